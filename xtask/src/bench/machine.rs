@@ -3,12 +3,17 @@
 use std::fs;
 use std::io::Write;
 use std::net::{Ipv4Addr, TcpListener};
+use std::ops::Range;
 use std::path::Path;
 use std::process::Command;
+use std::sync::atomic::{AtomicU16, Ordering};
 use std::time::{Duration, Instant};
 
 /// Page cache that is made ready for a run: more than one writes, and too little to be written back meanwhile.
 const BACKED_BYTES: usize = 1536 << 20;
+
+/// Where brokers listen: below those that Linux gives to whoever connects.
+const PORTS: Range<u16> = 21_000..32_000;
 
 /// Waits until less than 30 % of one core has been busy for 0.4 s, but not longer than 12 s.
 pub(super) fn wait_until_quiet() {
@@ -45,10 +50,15 @@ pub(super) fn back_page_cache(dir: &Path) {
     let _ = fs::remove_file(&path);
 }
 
-/// A port that was free a moment ago.
+/// A port that was free a moment ago, and that this process has not named before.
+///
+/// Not one of the kernel's choosing: seconds pass until a JVM binds it, and all that time its peers connect from such ports.
 pub(super) fn free_port() -> Result<u16, String> {
-    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).map_err(|error| error.to_string())?;
-    listener.local_addr().map(|addr| addr.port()).map_err(|error| error.to_string())
+    static NEXT: AtomicU16 = AtomicU16::new(PORTS.start);
+    std::iter::repeat_with(|| NEXT.fetch_add(1, Ordering::Relaxed))
+        .take_while(|port| PORTS.contains(port))
+        .find(|port| TcpListener::bind((Ipv4Addr::LOCALHOST, *port)).is_ok())
+        .ok_or_else(|| format!("no port of {PORTS:?} is free"))
 }
 
 /// Cores, processor, memory, kernel, file system of `dir`: what figures mean nothing without.
