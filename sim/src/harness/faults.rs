@@ -22,6 +22,8 @@ struct Waiting {
     from_ms: u64,
     /// Whichever broker tells the event is struck.
     whoever: bool,
+    /// Whose events count, if not those of the broker that is struck.
+    teller: Option<i32>,
     kind: EventKind,
     /// Events still to come.
     left: u32,
@@ -36,15 +38,18 @@ impl Triggers {
         for fault in faults {
             match &fault.trigger {
                 Trigger::At(ms) => timed.entry(*ms).or_default().push(fault.clone()),
-                Trigger::Event { since, during, from_ms, whoever, kind, nth, .. } => waiting.push(Waiting {
-                    fault: fault.clone(),
-                    since: since.clone(),
-                    during: during.clone(),
-                    from_ms: *from_ms,
-                    whoever: *whoever,
-                    kind: *kind,
-                    left: *nth,
-                }),
+                Trigger::Event { since, during, from_ms, whoever, teller, kind, nth, .. } => {
+                    waiting.push(Waiting {
+                        fault: fault.clone(),
+                        since: since.clone(),
+                        during: during.clone(),
+                        from_ms: *from_ms,
+                        whoever: *whoever,
+                        teller: *teller,
+                        kind: *kind,
+                        left: *nth,
+                    })
+                }
             }
         }
         (Triggers { waiting }, timed)
@@ -56,12 +61,13 @@ impl Triggers {
         self.waiting.retain_mut(|waiting| {
             let called = waiting.since.is_none() && waiting.during.is_none();
             let counts = called && waiting.from_ms <= at_ms;
-            let its = waiting.whoever || waiting.fault.broker == broker;
+            let its = waiting.whoever || waiting.teller.unwrap_or(waiting.fault.broker) == broker;
             if !counts || waiting.kind != kind || !its {
                 return true;
             }
             waiting.left -= 1;
             if waiting.left == 0 {
+                let broker = if waiting.whoever { broker } else { waiting.fault.broker };
                 due.push(Fault { broker, ..waiting.fault.clone() });
             }
             waiting.left > 0

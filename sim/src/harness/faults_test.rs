@@ -10,6 +10,7 @@ fn fault(name: &str, since: Option<&str>, nth: u32) -> Fault {
         during: None,
         from_ms: 5,
         whoever: false,
+        teller: None,
         kind: EventKind::Synced,
         nth,
         after_us: 0,
@@ -67,6 +68,21 @@ fn whoever_tells_the_event_is_struck() {
     let due = triggers.event(2, EventKind::Synced, 7);
     assert_eq!(due.iter().map(|fault| fault.broker).collect::<Vec<_>>(), [2]);
     assert!(triggers.event(2, EventKind::Synced, 7).is_empty());
+}
+
+#[test]
+fn one_event_strikes_all_who_wait_for_its_teller() {
+    let of = |broker| {
+        let mut fault = Fault { broker, ..fault("a", None, 1) };
+        if let Trigger::Event { teller, .. } = &mut fault.trigger {
+            *teller = Some(2);
+        }
+        fault
+    };
+    let (mut triggers, _) = Triggers::new(&[of(1), of(2), of(3)]);
+    assert!(triggers.event(1, EventKind::Synced, 7).is_empty());
+    let due = triggers.event(2, EventKind::Synced, 7);
+    assert_eq!(due.iter().map(|fault| fault.broker).collect::<Vec<_>>(), [1, 2, 3]);
 }
 
 #[test]

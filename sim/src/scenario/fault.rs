@@ -48,6 +48,9 @@ pub enum Trigger {
         /// Whichever broker tells it, and it happens to that one: a fault that is meant for a role.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         whoever: bool,
+        /// The broker that tells it, where that need not be the fault's own: so several are struck at the same moment.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        teller: Option<i32>,
         /// Which kind.
         kind: EventKind,
         /// Which one, from 1.

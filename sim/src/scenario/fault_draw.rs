@@ -32,7 +32,7 @@ pub(super) struct FaultDraw {
     /// Where it waits for an event: it counts those of all brokers, and strikes the one that tells it.
     #[serde(default)]
     whoever: bool,
-    /// It strikes every broker at the same time.
+    /// It strikes every broker at the same time; where it waits for an event, for that of one of them.
     #[serde(default)]
     everywhere: bool,
     /// It strikes every broker, one after the other.
@@ -154,9 +154,12 @@ impl FaultDraw {
             let broker = if self.always_the_same { *same.get_or_insert(drawn) } else { drawn };
             let waits = !self.events.is_empty() && stream.chance(self.event_percent * PERCENT);
             let from_ms = self.from_ms.unwrap_or(Range(0, duration_ms)).draw(stream);
-            let trigger = if waits { self.wait(stream, from_ms) } else { Trigger::At(from_ms) };
+            let mut trigger = if waits { self.wait(stream, from_ms) } else { Trigger::At(from_ms) };
             let action = self.action.draw(stream);
             if self.everywhere {
+                if let Trigger::Event { teller, .. } = &mut trigger {
+                    *teller = Some(broker);
+                }
                 let strike = |broker: &i32| Fault {
                     name: format!("{name}.b{broker}"),
                     broker: *broker,
@@ -181,6 +184,9 @@ impl FaultDraw {
 
     /// What would be dropped of it without a word, if anything.
     pub(super) fn validate(&self) -> Result<(), String> {
+        if self.everywhere && self.whoever {
+            return Err("what strikes every broker does not strike `whoever` tells an event".into());
+        }
         let mut others = self.then.iter().chain(&self.meanwhile).peekable();
         if (self.everywhere || self.in_turn) && others.peek().is_some() {
             return Err(
@@ -218,6 +224,7 @@ impl FaultDraw {
             during: None,
             from_ms,
             whoever: self.whoever,
+            teller: None,
             kind: stream.pick(&self.events).copied().unwrap_or(EventKind::Started),
             nth: self.nth.draw_log(stream).max(1) as u32,
             after_us: self.after_us.draw_log(stream),

@@ -56,6 +56,7 @@ fn a_disk_that_is_emptied_is_that_of_a_broker_known_beforehand() {
             during: None,
             from_ms: 0,
             whoever,
+            teller: None,
             kind: EventKind::Appended,
             nth: 1,
             after_us: 0,
