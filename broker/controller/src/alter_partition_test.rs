@@ -137,8 +137,7 @@ fn a_leader_that_was_elected_uncleanly_recovers_alone() {
     scene.unfence(1);
     assert_eq!(partition(&scene).1.leader, None, "3 has everything committed");
     let request = crate::ElectLeaders { kind: crate::ElectionKind::Unclean, partitions: None };
-    let decision = scene.controller.elect_leaders(&request).unwrap();
-    scene.append(decision);
+    scene.elect(&request);
     scene.unfence(2);
     assert_eq!(partition(&scene).1.recovery, LeaderRecovery::Recovering);
     let recovering = |scene: &mut Scene, isr: &[i32]| {

@@ -27,12 +27,13 @@ use crate::lose_replicas::{self, LoseReplicas, LossOutcome};
 use crate::permits::Permits;
 use crate::producer_ids::{self, ProducerIdBlock};
 use crate::reassign_partitions::{self, ReassignPartitions, ReassignmentOutcomes};
+use crate::recovery::{self, Recovery};
 use crate::replay::ReplayError;
 use crate::sessions::Sessions;
 use crate::update_features::{self, UpdateFeatures};
 use model::config::{BrokerSettings, Overrides};
 use model::time::Duration;
-use model::{BrokerEpoch, BrokerId, ClusterId, Instant, LeaderEpoch, Offset};
+use model::{BrokerEpoch, BrokerId, ClusterId, Instant, LeaderEpoch, Offset, PartitionKey};
 use records::metadata::MetadataRecord;
 use std::collections::VecDeque;
 
@@ -257,9 +258,32 @@ impl Controller {
         update_features::update_features(self.ready()?, request, &self.settings)
     }
 
-    /// Decides an ElectLeaders request.
-    pub fn elect_leaders(&self, request: &ElectLeaders) -> Result<Decision<Vec<ElectionOutcomes>>, Refusal> {
-        elect_leaders::elect_leaders(self.ready()?, request, &self.settings)
+    /// Decides an ElectLeaders request. Unclean elections go by `recoveries`: what [`Controller::recoveries_for`] gave, with what
+    /// replicas have told since.
+    pub fn elect_leaders(
+        &self,
+        request: &ElectLeaders,
+        recoveries: &[Recovery],
+    ) -> Result<Decision<Vec<ElectionOutcomes>>, Refusal> {
+        elect_leaders::elect_leaders(self.ready()?, request, recoveries, &self.settings)
+    }
+
+    /// The comparisons of replicas that a request for unclean elections calls for; none on a standby.
+    pub fn recoveries_for(&self, request: &ElectLeaders) -> Vec<Recovery> {
+        self.ready().map_or(Vec::new(), |image| elect_leaders::recoveries(image, request))
+    }
+
+    /// The partitions that wait for nothing but a comparison of their replicas; none on a standby.
+    pub fn recoveries(&self) -> Vec<Recovery> {
+        self.ready().map_or(Vec::new(), |image| recovery::due(image, &self.settings))
+    }
+
+    /// Decides who leads partitions whose replicas have been compared, or will tell no more. Replies where that is not the last leader.
+    pub fn recover(
+        &self,
+        recoveries: &[Recovery],
+    ) -> Result<Decision<Vec<(PartitionKey, BrokerId)>>, Refusal> {
+        Ok(recovery::recover(self.ready()?, recoveries, &self.settings))
     }
 
     /// Decides an AlterPartitionReassignments request.

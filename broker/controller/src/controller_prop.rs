@@ -75,6 +75,7 @@ enum Step {
         unclean: bool,
     },
     Commit(u8),
+    Recover,
     Resign,
     Lead,
 }
@@ -110,6 +111,7 @@ fn step() -> impl Strategy<Value = Step> {
         2 => (prop::option::of(0..NAMES.len()), 1..4u8, prop::bool::weighted(0.2))
             .prop_map(|(name, min_isr, unclean)| Step::Configure { name, min_isr, unclean }),
         4 => any::<u8>().prop_map(Step::Commit),
+        3 => Just(Step::Recover),
         1 => Just(Step::Resign),
         2 => Just(Step::Lead),
     ]
@@ -218,8 +220,7 @@ fn take(scene: &mut Scene, step: &Step) {
             let kind = if *unclean { ElectionKind::Unclean } else { ElectionKind::Preferred };
             let before = scene.image().clone();
             let request = ElectLeaders { kind, partitions: None };
-            let decision = scene.controller.elect_leaders(&request).unwrap();
-            for (name, outcomes) in scene.append(decision) {
+            for (name, outcomes) in scene.elect(&request) {
                 let (before, after) =
                     (before.topic_named(&name).unwrap(), scene.image().topic_named(&name).unwrap());
                 for (index, outcome) in outcomes {
@@ -232,6 +233,10 @@ fn take(scene: &mut Scene, step: &Step) {
                     );
                 }
             }
+        }
+        Step::Recover => {
+            scene.recover();
+            assert_eq!(scene.controller.recoveries(), [], "what was due has a leader");
         }
         Step::Alter { name, mask, stale } => alter(scene, NAMES[*name], *mask, *stale),
         Step::Lose { name, id } if registered(scene, id) => lose(scene, NAMES[*name], *id),

@@ -185,6 +185,8 @@ fn a_broker_that_may_have_lost_records_is_no_longer_eligible() {
     scene.unfence(2);
     assert_eq!(of(&scene, "orders"), (None, vec![], vec![]), "nobody knows what 2 lacks");
     scene.unfence(1);
+    assert_eq!(of(&scene, "orders"), (None, vec![], vec![]), "2 may have what 1 has lost");
+    scene.recover();
     assert_eq!(of(&scene, "orders"), (Some(1), vec![1], vec![]), "1 has led last");
     let partition = scene.image().topic_named("orders").unwrap().partition(PartitionIndex(0)).unwrap();
     assert_eq!(partition.recovery, LeaderRecovery::Recovering);

@@ -10,13 +10,14 @@ use crate::decision::{Decision, RECORDS_MAX, Reason, Refusal};
 use crate::directories;
 use crate::election::{TopicRules, may_lead};
 use crate::image::ClusterImage;
-use crate::partition_change::{self, Election, Target};
+use crate::partition_change::{self, Compared, Election, Target};
 use crate::reassignment::Assignment;
+use crate::recovery::Recovery;
 use crate::topic::{Partition, Topic};
 use model::time::Duration;
-use model::{BrokerId, Instant, PartitionIndex};
+use model::{BrokerId, Instant, PartitionIndex, PartitionKey};
 use records::metadata::{MetadataRecord, PartitionChangeRecord};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The most elections of one round of balancing, Kafka's bound. More are left to the next round, which follows soon.
 pub const BALANCE_MAX: usize = 1000;
@@ -29,7 +30,7 @@ const BALANCE_AGAIN: Duration = Duration::from_millis(100);
 pub enum ElectionKind {
     /// The preferred ones.
     Preferred,
-    /// Any, for partitions that have none: what the leader lacks is lost.
+    /// Those that have most, for partitions that have none: what the leader lacks is lost.
     Unclean,
 }
 
@@ -45,16 +46,33 @@ pub struct ElectLeaders {
 /// What became of the partitions of one topic, by their numbers.
 pub type ElectionOutcomes = (String, Vec<(i32, Result<(), Refusal>)>);
 
+/// The comparisons of replicas for the partitions without a leader that a request names.
+pub(crate) fn recoveries(image: &ClusterImage, request: &ElectLeaders) -> Vec<Recovery> {
+    let keys: BTreeSet<PartitionKey> = match &request.partitions {
+        Some(topics) => {
+            let known = topics.iter().filter_map(|(name, indexes)| Some((image.topic_named(name)?, indexes)));
+            known
+                .flat_map(|(topic, indexes)| indexes.iter().map(|index| topic.key(PartitionIndex(*index))))
+                .collect()
+        }
+        None => image.partitions_without_leader().collect(),
+    };
+    keys.into_iter().filter_map(|key| Recovery::of(image, key)).collect()
+}
+
 /// Decides a request. Where all partitions are meant, those that need no election are not listed.
 pub(crate) fn elect_leaders(
     image: &ClusterImage,
     request: &ElectLeaders,
+    recoveries: &[Recovery],
     settings: &Settings,
 ) -> Result<Decision<Vec<ElectionOutcomes>>, Refusal> {
     let mut rules = TopicRules::new(image, settings);
     let mut records = Vec::new();
+    let verdicts: BTreeMap<_, _> = recoveries.iter().map(|it| (it.key, it.verdict(image))).collect();
     let mut elect = |topic: &Topic, index: i32| {
-        let record = elect(image, topic, index, request.kind, &mut rules)?;
+        let compared = verdicts.get(&topic.key(PartitionIndex(index))).copied().unwrap_or(Compared::NotYet);
+        let record = elect(image, topic, index, (request.kind, compared), &mut rules)?;
         records.push(MetadataRecord::PartitionChange(record));
         Ok(())
     };
@@ -94,7 +112,7 @@ fn elect(
     image: &ClusterImage,
     topic: &Topic,
     index: i32,
-    kind: ElectionKind,
+    (kind, compared): (ElectionKind, Compared),
     rules: &mut TopicRules<'_>,
 ) -> Result<PartitionChangeRecord, Refusal> {
     let Some(partition) = topic.partition(PartitionIndex(index)) else {
@@ -108,7 +126,8 @@ fn elect(
         let message = "Leader election not needed for topic partition.";
         return Err(Refusal::new(Reason::ElectionNotNeeded, message));
     }
-    let change = change(image, topic, PartitionIndex(index), partition, election, rules);
+    let target = Target { compared, ..Target::of(partition, election) };
+    let change = change(image, topic, PartitionIndex(index), partition, target, rules);
     change.ok_or_else(|| match kind {
         ElectionKind::Preferred => {
             Refusal::new(Reason::PreferredLeaderNotAvailable, "The preferred leader was not available.")
@@ -127,7 +146,7 @@ fn change(
     topic: &Topic,
     index: PartitionIndex,
     partition: &Partition,
-    election: Election,
+    target: Target,
     rules: &mut TopicRules<'_>,
 ) -> Option<PartitionChangeRecord> {
     let mut attempt = |target: Target| {
@@ -136,14 +155,15 @@ fn change(
             partition_change::change(topic.key(index), partition, target, rules.of(topic), &may_lead);
         change.filter(|record| record.leader >= 0 && partition.leader != Some(BrokerId(record.leader)))
     };
-    let target = Target::of(partition, election);
     let change = attempt(target.clone());
-    if change.is_some() || election != Election::Unclean {
+    let is_anybody_there = partition.replicas.iter().copied().any(may_lead(image, &target.assignment));
+    if is_anybody_there || target.election != Election::Unclean {
         return change;
     }
     // Nobody has anything left of it. A replica whose disk was replaced is where it is now, and begins with nothing.
     let directories = directories::present(partition, |id| image.broker(id).map(AsRef::as_ref))?;
-    attempt(Target { assignment: Assignment { directories, ..target.assignment.clone() }, ..target })
+    let assignment = Assignment { directories, ..target.assignment.clone() };
+    attempt(Target { assignment, compared: Compared::Best(None), ..target })
 }
 
 fn unknown(message: String) -> Refusal {
@@ -192,7 +212,7 @@ impl Balance {
         let changes = image.partitions_led_by_another().filter_map(|key| {
             let topic = image.topic(key.topic).expect("indexed partitions exist");
             let partition = topic.partition(key.index).expect("indexed partitions exist");
-            change(image, topic, key.index, partition, Election::Preferred, &mut rules)
+            change(image, topic, key.index, partition, Target::of(partition, Election::Preferred), &mut rules)
         });
         let records: Vec<_> = changes.take(BALANCE_MAX).map(MetadataRecord::PartitionChange).collect();
         self.due = Some(now + if records.len() < BALANCE_MAX { interval } else { BALANCE_AGAIN });

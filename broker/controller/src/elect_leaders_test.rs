@@ -26,9 +26,8 @@ fn leaders(scene: &Scene, name: &str) -> Vec<Option<i32>> {
 fn elect(scene: &mut Scene, kind: ElectionKind, partitions: Option<&[(&str, &[i32])]>) -> Vec<String> {
     let named = |(name, indexes): &(&str, &[i32])| ((*name).to_owned(), indexes.to_vec());
     let partitions = partitions.map(|topics| topics.iter().map(named).collect());
-    let decision = scene.controller.elect_leaders(&ElectLeaders { kind, partitions }).unwrap();
     let mut lines = Vec::new();
-    for (name, outcomes) in scene.append(decision) {
+    for (name, outcomes) in scene.elect(&ElectLeaders { kind, partitions }) {
         for (index, outcome) in outcomes {
             let outcome = outcome.map_or_else(|refusal| refusal.to_string(), |()| "elected".to_owned());
             lines.push(format!("{name}-{index} {outcome}"));

@@ -54,6 +54,7 @@ mod producer_ids;
 mod quotas;
 mod reassign_partitions;
 mod reassignment;
+mod recovery;
 mod replay;
 #[cfg(test)]
 #[path = "scene_test.rs"]
@@ -86,6 +87,7 @@ pub use permits::Permits;
 pub use producer_ids::{PRODUCER_ID_BLOCK_SIZE, ProducerIdBlock};
 pub use quotas::{Allowance, EntityKind, QuotaEntity, Quotas};
 pub use reassign_partitions::{ReassignPartitions, ReassignedPartition, ReassignmentOutcomes};
+pub use recovery::Recovery;
 pub use replay::ReplayError;
 pub use topic::{LeaderRecovery, Partition, Topic};
 pub use topic_name::{INTERNAL_TOPICS, METADATA_TOPIC, check_topic_name};

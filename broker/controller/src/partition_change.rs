@@ -8,8 +8,8 @@
 //!   ISR ≥ min.insync.replicas:   the ELR is empty
 //!   ISR < min.insync.replicas:   ELR = (ELR ∪ old ISR) − new ISR − who lost data when it went down
 //!   ISR empty:                   no leader, until a member of the ELR is available: then it is the ISR
-//!   ISR and ELR empty:           nobody is known to have everything; the last leader leads again when it is
-//!                                available, and is to recover first
+//!   ISR and ELR empty:           nobody is known to have everything; when the last leader is available the
+//!                                replicas' logs are compared (`recovery`), and whoever leads is to recover first
 //! ```
 //!
 //! Members of the ELR that are not available stay in it. The last leader is remembered while there is none. Where the
@@ -19,8 +19,8 @@
 //! replica then is in no ISR and no ELR any more, and a leader among them gives way. Where anybody goes the leader's epoch ends,
 //! so that what he asks late is of the past.
 //!
-//! An *unclean* election, where the topic allows it, takes any replica that is available when nothing else is left.
-//! What the leader lacks is lost: it alone is the ISR, and nobody is eligible.
+//! An *unclean* election, where the topic allows it, takes any replica that is available when nothing else is left: of several,
+//! the one that a comparison names. What the leader lacks is lost: it alone is the ISR, and nobody is eligible.
 
 use crate::reassignment::Assignment;
 use crate::replay::LEADER_UNCHANGED;
@@ -38,6 +38,15 @@ pub(crate) enum Election {
     Online,
     /// As `Online`, and anybody when nobody may lead.
     Unclean,
+}
+
+/// What is known of the replicas' logs, for an election in which nobody is known to have everything.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Compared {
+    /// Nothing: where there is a choice, nobody is elected for now.
+    NotYet,
+    /// This one should lead. None: there is no saying, and the last leader does, or else the first replica that is available.
+    Best(Option<BrokerId>),
 }
 
 /// What holds for all partitions of a topic.
@@ -64,13 +73,22 @@ pub(crate) struct Target {
     pub lost: Option<BrokerId>,
     /// How a leader is elected.
     pub election: Election,
+    /// Who is, if it is an unclean one.
+    pub compared: Compared,
 }
 
 impl Target {
     /// What the partition is, with an election.
     pub(crate) fn of(partition: &Partition, election: Election) -> Target {
-        let assignment = Assignment::of(partition);
-        Target { assignment, isr: partition.isr.clone(), recovery: partition.recovery, lost: None, election }
+        let (assignment, isr) = (Assignment::of(partition), partition.isr.clone());
+        Target {
+            assignment,
+            isr,
+            recovery: partition.recovery,
+            lost: None,
+            election,
+            compared: Compared::NotYet,
+        }
     }
 }
 
@@ -83,7 +101,7 @@ pub(crate) fn change(
     rules: Rules,
     may_lead: &dyn Fn(BrokerId) -> bool,
 ) -> Option<PartitionChangeRecord> {
-    let Target { mut assignment, mut isr, mut recovery, lost, election } = target;
+    let Target { mut assignment, mut isr, mut recovery, lost, election, compared } = target;
     complete(&mut assignment, &mut isr, rules);
     let mut elr = match rules.elr {
         true => eligible(partition, &isr, lost, rules.min_isr.min(assignment.replicas.len())),
@@ -91,7 +109,8 @@ pub(crate) fn change(
         false => sorted(partition.elr.clone()),
     };
     elr.retain(|member| assignment.replicas.contains(member));
-    let (leader, unclean) = elect(partition, &assignment.replicas, (&isr, &elr), election, rules, may_lead);
+    let (leader, unclean) =
+        elect(partition, &assignment.replicas, (&isr, &elr), (election, compared), rules, may_lead);
     if let Some(leader) = leader.filter(|_| leader != partition.leader) {
         if unclean {
             (isr, elr, recovery) = (vec![leader], Vec::new(), LeaderRecovery::Recovering);
@@ -196,7 +215,7 @@ fn elect(
     partition: &Partition,
     replicas: &[BrokerId],
     (isr, elr): (&[BrokerId], &[BrokerId]),
-    election: Election,
+    (election, compared): (Election, Compared),
     rules: Rules,
     may_lead: &dyn Fn(BrokerId) -> bool,
 ) -> (Option<BrokerId>, bool) {
@@ -219,7 +238,14 @@ fn elect(
         Election::Unclean => replicas.iter().copied().find(|id| may_lead(*id)),
         Election::Preferred | Election::Online => None,
     };
-    (last.or_else(anybody), true)
+    let Some(unclean) = last.or_else(anybody) else { return (None, true) };
+    let is_rival = |id: &BrokerId| *id != unclean && (election != Election::Unclean || may_lead(*id));
+    let leader = match compared {
+        // Without eligible replicas the ISR would go on saying of whoever has gone that it has everything.
+        Compared::NotYet => Some(unclean).filter(|_| !rules.elr || !replicas.iter().any(is_rival)),
+        Compared::Best(best) => best.filter(|id| replicas.contains(id) && may_lead(*id)).or(Some(unclean)),
+    };
+    (leader, true)
 }
 
 #[cfg(test)]

@@ -7,7 +7,7 @@
 //! many copies without it as `min.insync.replicas` promises, or were not before.
 
 use crate::image::ClusterImage;
-use crate::partition_change::{Election, Rules, Target, change};
+use crate::partition_change::{Compared, Election, Rules, Target, change};
 use crate::reassignment::Assignment;
 use crate::scene::cluster_id;
 use crate::topic::{LeaderRecovery, Partition};
@@ -211,6 +211,7 @@ impl Model {
             (Step::Back(id), leader) => {
                 self.available.insert(BrokerId(id));
                 if leader.is_none() {
+                    target.compared = Compared::Best(None);
                     self.change(target);
                 }
             }

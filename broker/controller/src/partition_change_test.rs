@@ -99,7 +99,14 @@ fn who_comes_back_leads_if_he_may() {
     assert_eq!(becomes(&[1, 2], &[1], &[2, 3]), "isr [2], elr [1], last [], leader 2");
     assert_eq!(becomes(&[2], &[1], &[1, 3]), "nothing", "2 may have what 1 lacks");
     assert_eq!(becomes(&[], &[1], &[2, 3]), "nothing", "nobody knows whether 2 and 3 have everything");
-    assert_eq!(becomes(&[], &[1], &[1, 2]), "isr [1], last [], leader 1, recovery 1");
+    assert_eq!(becomes(&[], &[1], &[1, 2]), "nothing", "their logs have not been compared");
+    let compared = |best: Option<i32>, available: &[i32]| {
+        let compare = |target: &mut Target| target.compared = Compared::Best(best.map(BrokerId));
+        self::becomes(&partition(&[], &[], &[1]), ELR, available, compare)
+    };
+    assert_eq!(compared(None, &[1, 2]), "isr [1], last [], leader 1, recovery 1");
+    assert_eq!(compared(Some(2), &[1, 2]), "isr [2], last [], leader 2, recovery 1");
+    assert_eq!(compared(Some(2), &[2]), "nothing", "1 may have more");
     assert_eq!(
         becomes(&[], &[1, 2], &[1, 2]),
         "nothing",
@@ -191,6 +198,8 @@ fn answer(fields: &[&str]) -> String {
         isr: ids(&numbers(target)),
         recovery: recovery(to_recover),
         lost: id(lost),
+        // Kafka compares no logs.
+        compared: Compared::Best(None),
         ..Target::of(&before, elections[election.parse::<usize>().unwrap()])
     };
     let rules = Rules { elr: known == "1", min_isr: min_isr.parse().unwrap(), unclean: false };

@@ -8,7 +8,7 @@ use crate::controller::Settings;
 use crate::decision::{Decision, Reason, Refusal};
 use crate::election::{TopicRules, may_lead};
 use crate::image::ClusterImage;
-use crate::partition_change::{self, Election, Rules, Target};
+use crate::partition_change::{self, Compared, Election, Rules, Target};
 use crate::reassignment::Assignment;
 use crate::topic::{Partition, Topic};
 use model::{BrokerId, DirectoryId, PartitionIndex};
@@ -116,7 +116,11 @@ fn cancel(
     let before = Assignment::of(partition).cancelled();
     let enough = before.keeps_enough(partition, rules.min_isr);
     let election = if rules.unclean { Election::Unclean } else { Election::Online };
-    let target = with(partition, before, election);
+    let mut target = with(partition, before, election);
+    if !enough {
+        // Nothing would be left that says whom to wait for.
+        target.compared = Compared::Best(None);
+    }
     let may_lead = may_lead(image, &target.assignment);
     let change =
         partition_change::change(topic.key(PartitionIndex(index)), partition, target, rules, &may_lead);

@@ -2,8 +2,9 @@
 
 use crate::brokers;
 use crate::{
-    BrokerRegistration, ClusterImage, Controller, CreateTopics, Decision, Due, Heartbeat, HeartbeatReply,
-    NewTopic, NodeEndpoint, Permits, Refusal, Settings, TopicDraws, TopicOutcome, features,
+    BrokerRegistration, ClusterImage, Controller, CreateTopics, Decision, Due, ElectLeaders,
+    ElectionOutcomes, Heartbeat, HeartbeatReply, NewTopic, NodeEndpoint, Permits, Refusal, Settings,
+    TopicDraws, TopicOutcome, features,
 };
 use model::config::Overrides;
 use model::time::Duration;
@@ -179,6 +180,18 @@ impl Scene {
         change(&mut request);
         let decision = self.controller.heartbeat(self.now, &request).unwrap();
         self.append(decision)
+    }
+
+    /// Elects where replicas were to be compared, none of which has told anything.
+    pub fn recover(&mut self) {
+        let decision = self.controller.recover(&self.controller.recoveries()).unwrap();
+        self.append(decision);
+    }
+
+    /// Decides elections on request, for which no replica has told anything.
+    pub fn elect(&mut self, request: &ElectLeaders) -> Vec<ElectionOutcomes> {
+        let decision = self.controller.elect_leaders(request, &self.controller.recoveries_for(request));
+        self.append(decision.unwrap())
     }
 
     /// Time passes, and what is due is done. Says which brokers were fenced.

@@ -170,6 +170,7 @@ fn whoever_led_last_leads_again_though_he_comes_back_without_a_word() {
             assert_eq!(state(&scene), (None, vec![2], vec![]));
         }
         scene.unfence(2);
+        scene.recover();
         assert_eq!(state(&scene), (Some(2), vec![2], vec![]));
         assert_eq!(partition(&scene).recovery, LeaderRecovery::Recovering);
     }

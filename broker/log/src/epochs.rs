@@ -84,6 +84,16 @@ impl Epochs {
         Some(EpochEnd { epoch: floor, end: next.start })
     }
 
+    /// The last epoch up to `epoch` that has records in a log that ends at `log_end`, and where they end.
+    pub(crate) fn records_up_to(&self, epoch: LeaderEpoch, log_end: Offset) -> Option<EpochEnd> {
+        let above = self.entries.partition_point(|entry| entry.epoch <= epoch && entry.start < log_end);
+        let last = self.entries[..above].last()?;
+        Some(EpochEnd {
+            epoch: last.epoch,
+            end: self.entries.get(above).map_or(log_end, |next| next.start.min(log_end)),
+        })
+    }
+
     /// The epoch that the record at `offset` was, or would be, written in.
     pub(crate) fn at(&self, offset: Offset) -> Option<LeaderEpoch> {
         let after = self.entries.partition_point(|entry| entry.start <= offset);

@@ -34,6 +34,18 @@ fn an_epoch_ends_where_the_next_begins() {
 }
 
 #[test]
+fn an_epoch_that_has_only_begun_has_no_records() {
+    let epochs = epochs(&[(2, 10), (4, 20), (7, 50)]);
+    let up_to = |epoch, log_end| {
+        epochs.records_up_to(LeaderEpoch(epoch), Offset(log_end)).map(|end| (end.epoch.0, end.end.0))
+    };
+    assert_eq!(
+        [up_to(9, 50), up_to(9, 51), up_to(3, 51), up_to(1, 51)],
+        [Some((4, 50)), Some((7, 51)), Some((2, 20)), None]
+    );
+}
+
+#[test]
 fn epoch_zero_counts() {
     let epochs = epochs(&[(0, 0)]);
     assert_eq!(epochs.latest(), Some(LeaderEpoch(0)));

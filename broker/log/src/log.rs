@@ -90,6 +90,13 @@ impl<D: Disk> Log<D> {
         self.epochs.end_of(epoch, self.end.0)
     }
 
+    /// The last epoch up to `epoch` of which there are records, and where they end; where there are none, the start of the log and
+    /// [`LeaderEpoch::UNKNOWN`]. An epoch that has only begun does not count: other replicas know nothing of it.
+    pub fn records_up_to(&self, epoch: LeaderEpoch) -> EpochEnd {
+        let none = EpochEnd { epoch: LeaderEpoch::UNKNOWN, end: self.start() };
+        self.epochs.records_up_to(epoch, self.end.0).unwrap_or(none)
+    }
+
     /// The epoch of the record at `offset`.
     pub fn epoch_at(&self, offset: Offset) -> Option<LeaderEpoch> {
         self.epochs.at(offset)

@@ -147,6 +147,7 @@ impl Run {
         self.watch_usage();
         self.create_topics().await?;
         self.chaos(timed).await;
+        self.operate().await;
         self.read_all(1).await?;
         self.all_arrived().await?;
         self.rest().await;
@@ -238,6 +239,16 @@ impl Run {
         self.clients.iter().for_each(NodeHandle::kill);
         // A broker that was still stopping when everything healed is down by now, and is started again.
         chaos.heal();
+    }
+
+    /// Does what is left to an operator, where there is one.
+    async fn operate(&self) {
+        if self.scenario.knobs.operated {
+            let around = self.in_quiesce_time();
+            let operator = move |runtime| Client::of_harness("operator", around, runtime);
+            self.harness.boot(move |runtime| workload::elect_who_is_left(operator(runtime)));
+            self.harness.ended().await;
+        }
     }
 
     async fn read_all(&self, round: u32) -> Result<(), Failed> {

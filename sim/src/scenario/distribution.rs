@@ -138,6 +138,8 @@ struct Brokers {
     configs: BTreeMap<String, String>,
     /// Of a hundred seeds, how many have brokers whose advertised addresses lead other nodes nowhere.
     unreachable_percent: u32,
+    /// See [`Knobs::operated`].
+    operated: bool,
 }
 
 impl Default for Brokers {
@@ -148,6 +150,7 @@ impl Default for Brokers {
             shards: Range(1, 4),
             configs: BTreeMap::new(),
             unreachable_percent: 0,
+            operated: false,
         }
     }
 }
@@ -307,6 +310,7 @@ impl Distribution {
                 configs: self.brokers.configs(&stream),
                 formatted,
                 unreachable,
+                operated: self.brokers.operated,
             },
             net: self.rough.net(&mut stream("net")),
             disk: self.rough.disk(&mut stream("disk")),

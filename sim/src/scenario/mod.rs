@@ -171,6 +171,9 @@ pub struct Knobs {
     /// Brokers whose advertised addresses clients reach and other nodes don't, as behind a forwarded port.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unreachable: Vec<i32>,
+    /// Whether somebody asks for unclean elections when faults have healed, as OPERATIONS.md says to where a disk was replaced.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub operated: bool,
 }
 
 impl Topology {

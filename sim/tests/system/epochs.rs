@@ -1,21 +1,26 @@
-//! Consumers that name another epoch than the one in which their leader leads are refused, whatever they ask (KIP-320).
+//! Consumers that name another epoch than the one in which their leader leads are refused, whatever they ask (KIP-320); whoever asks
+//! another than the leader is told who that is (KIP-951).
 
-use super::retention::{FETCH, PARTITION, Scene, run, topic};
+use super::retention::{FETCH, LATEST, PARTITION, Scene, run, topic};
 use ::client::single::{self, FetchLimits};
 use ::runtime::Runtime;
-use model::Offset;
 use model::time::Duration;
+use model::{Offset, Timestamp, TopicId};
 use protocol::ErrorCode;
 use protocol::messages::offset_for_leader_epoch::{
     OffsetForLeaderEpochRequest, OffsetForLeaderPartition, OffsetForLeaderTopic,
 };
+use records::batch::BatchBuilder;
 
 /// Versions that know topics by their names.
 const ENDS: i16 = 4;
 const LIST: i16 = 6;
 const METADATA: i16 = 9;
+/// Versions that know their ids, and name leaders with their addresses.
+const METADATA_OF_IDS: i16 = 12;
+const PRODUCE_WITH_HINTS: i16 = 10;
+const FETCH_WITH_HINTS: i16 = 16;
 
-const LATEST: i64 = -1;
 const CONSUMER: i32 = -1;
 const LIMITS: FetchLimits = FetchLimits { max_wait_ms: 0, min_bytes: 0, max_bytes: 1 };
 
@@ -62,5 +67,35 @@ fn whoever_names_another_epoch_than_the_leaders_is_refused() {
         assert_eq!(scene.told(epoch).await, [ErrorCode::None; 3]);
         assert_eq!(scene.told(epoch - 1).await, [ErrorCode::FencedLeaderEpoch; 3]);
         assert_eq!(scene.told(epoch + 1).await, [ErrorCode::UnknownLeaderEpoch; 3]);
+    });
+}
+
+#[test]
+fn a_follower_tells_producers_and_consumers_who_leads_and_where() {
+    run(51, &[], |scene| async move {
+        scene.in_sync(3).await;
+        let ((leader, _), epoch) = (scene.leader().await, scene.epoch().await);
+        let (id, host) = (leader as i32 + 1, scene.nodes[leader].ip().to_string());
+        let soon = scene.client.now() + Duration::from_secs(60);
+        let mut follower = scene.connect((leader + 1) % 3).await;
+        let known = follower.call(METADATA_OF_IDS, &single::one_topic(&topic().name), soon).await.unwrap();
+        let topic = single::Topic { id: TopicId(known.topics[0].topic_id), ..topic() };
+
+        let mut batch = BatchBuilder::produced();
+        batch.push(Timestamp(1), None, Some(b"x"));
+        let request = single::produce(&topic, PARTITION, -1, 1000, batch.build());
+        let answer = follower.call(PRODUCE_WITH_HINTS, &request, soon).await.unwrap();
+        let (told, at) = (single::produced(&answer).unwrap(), &answer.node_endpoints[0]);
+        assert_eq!(ErrorCode::from_code(told.error_code), ErrorCode::NotLeaderOrFollower);
+        assert_eq!((told.current_leader.leader_id, told.current_leader.leader_epoch), (id, epoch));
+        assert_eq!((at.node_id, at.host.as_str(), at.port), (id, host.as_str(), 9092));
+
+        // Any replica serves what it has: this is beyond it.
+        let request = single::fetch(&topic, PARTITION, Offset(7), LIMITS);
+        let answer = follower.call(FETCH_WITH_HINTS, &request, soon).await.unwrap();
+        let (told, at) = (single::fetched(&answer).unwrap(), &answer.node_endpoints[0]);
+        assert_eq!(ErrorCode::from_code(told.error_code), ErrorCode::NotLeaderOrFollower);
+        assert_eq!((told.current_leader.leader_id, told.current_leader.leader_epoch), (id, epoch));
+        assert_eq!((at.node_id, at.host.as_str(), at.port), (id, host.as_str(), 9092));
     });
 }

@@ -21,6 +21,7 @@ mod metrics;
 mod one_broker;
 mod quotas;
 mod reading;
+mod recoveries;
 mod retention;
 mod throttle;
 mod unregistered;

@@ -25,7 +25,7 @@ const NAME: &str = "t";
 pub(super) const PARTITION: PartitionIndex = PartitionIndex(0);
 const LIMITS: FetchLimits = FetchLimits { max_wait_ms: 0, min_bytes: 0, max_bytes: 1 };
 const EARLIEST: i64 = -2;
-const LATEST: i64 = -1;
+pub(super) const LATEST: i64 = -1;
 /// Bytes of a record's value.
 const VALUE: usize = 900;
 const MONTH_MS: i64 = 30 * 24 * 3_600_000;
@@ -191,7 +191,7 @@ impl Scene {
         }
     }
 
-    async fn offset(&self, name: i64) -> i64 {
+    pub(super) async fn offset(&self, name: i64) -> i64 {
         let request = single::list_offsets(&topic(), PARTITION, name);
         let (answer, code) =
             self.ask(LIST, &request, |answer| single::listed(answer).unwrap().error_code).await;

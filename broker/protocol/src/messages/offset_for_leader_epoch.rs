@@ -4,6 +4,9 @@
 
 use super::pair;
 
+/// The `replica_id` of whoever looks at a replica's own log: Kafka's `DEBUGGING_REPLICA_ID`.
+pub const DEBUGGER: i32 = -2;
+
 records::message! {
     /// Where do these epochs end?
     pub struct OffsetForLeaderEpochRequest("2-4", flexible "4+") {

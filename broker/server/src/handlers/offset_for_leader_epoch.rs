@@ -6,6 +6,8 @@
 //! * Only a leader answers, and only in the epoch that the sender names, if it names one.
 //! * Whoever asks for a later epoch than its leader's has heard of another one. Unless this broker is sure to know of all there are, it
 //!   says UNKNOWN_LEADER_EPOCH: told that there is no such epoch, consumers begin anew.
+//! * Beyond Kafka: of a partition without a leader any replica tells where its records end, to whoever names that epoch and asks as
+//!   replica -2, from version 3 on. So the controller compares logs (`metadata/recoveries.rs`).
 //! * A partition that is named twice is answered twice.
 
 use super::offset_queries::OffsetQueries;
@@ -16,8 +18,8 @@ use controller::{ClusterImage, Topic};
 use model::{LeaderEpoch, PartitionIndex, PartitionKey, Uuid};
 use protocol::ErrorCode;
 use protocol::messages::offset_for_leader_epoch::{
-    EpochEndOffset, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse, OffsetForLeaderPartition,
-    OffsetForLeaderTopicResult,
+    DEBUGGER, EpochEndOffset, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse,
+    OffsetForLeaderPartition, OffsetForLeaderTopicResult,
 };
 use std::sync::Arc;
 
@@ -59,6 +61,8 @@ async fn answer(
     let image = context.image();
     let mut topics: Vec<OffsetForLeaderTopicResult> = Vec::with_capacity(request.topics.len());
     let mut queries = OffsetQueries::new(context, Asker::Consumer);
+    let mut comparisons = OffsetQueries::new(context, Asker::Debugger);
+    let compares = asked.version >= 3 && request.replica_id == DEBUGGER;
     for topic in request.topics {
         let known = super::topic(&image, &topic.topic, Uuid::ZERO);
         let mut partitions = Vec::with_capacity(topic.partitions.len());
@@ -71,9 +75,14 @@ async fn answer(
                 Some(topic) if !is_current && later(topic) => ErrorCode::UnknownLeaderEpoch,
                 Some(topic) => {
                     let key = PartitionKey { topic: topic.id, index };
-                    let target = Target::EndOf(LeaderEpoch(wanted.leader_epoch));
-                    let place = (topics.len(), partitions.len());
-                    queries.push(context, place, key, LeaderEpoch(wanted.current_leader_epoch), target);
+                    let (current, up_to) =
+                        (LeaderEpoch(wanted.current_leader_epoch), LeaderEpoch(wanted.leader_epoch));
+                    let (place, partition) = ((topics.len(), partitions.len()), &topic.partitions[&index]);
+                    if compares && partition.leader.is_none() && partition.leader_epoch == current {
+                        comparisons.push(context, place, key, current, Target::RecordsUpTo(up_to));
+                    } else {
+                        queries.push(context, place, key, current, Target::EndOf(up_to));
+                    }
                     // Stands only if the shard is gone.
                     ErrorCode::KafkaStorageError
                 }
@@ -86,7 +95,9 @@ async fn answer(
         }
         topics.push(OffsetForLeaderTopicResult { topic: topic.topic, partitions });
     }
-    for ((topic, partition), result) in queries.ask(context).await {
+    for ((topic, partition), result) in
+        queries.ask(context).await.into_iter().chain(comparisons.ask(context).await)
+    {
         tell(&mut topics[topic].partitions[partition], result);
     }
     let response = OffsetForLeaderEpochResponse { topics, ..OffsetForLeaderEpochResponse::default() };

@@ -11,6 +11,7 @@ use super::holdings::Holdings;
 use super::node::{HEARD_MAX, Leadership, METADATA, Node};
 use super::peers::{Peers, Replicas};
 use super::probes::{ALARMS_MAX, Probes};
+use super::recoveries::{REQUESTED_MAX, Recoveries};
 use super::restore::{Restored, restore};
 use super::shelf::Shelf;
 use super::vacancy::Vacancy;
@@ -123,6 +124,7 @@ pub async fn boot<R: Runtime>(
     let leadership = Arc::new(Snapshot::new(Leadership::default()));
     let stopping = Arc::new(Notify::new());
     let stuck = Arc::new(Snapshot::new(None));
+    let leaderless = Arc::new(Notify::new());
     let node = Node {
         rt: rt.clone(),
         settings: settings.clone(),
@@ -148,6 +150,7 @@ pub async fn boot<R: Runtime>(
         heard: hearing,
         peers,
         alarms: alarms.clone(),
+        leaderless: leaderless.clone(),
         asked: BTreeMap::new(),
         next_token: 0,
         leadership: leadership.clone(),
@@ -156,7 +159,13 @@ pub async fn boot<R: Runtime>(
     checkpoints.note(node.points());
     rt.spawn_detached("metadata", node.run());
     rt.spawn_detached("applier", applier.run());
-    let handle = Handle { requests, stopping, stuck, heard, applied, leadership, alarms, refuses: false };
+    let (recoveries, requested) = mpsc::channel(REQUESTED_MAX);
+    let handle =
+        Handle { requests, stopping, stuck, heard, applied, leadership, alarms, recoveries, refuses: false };
+    if settings.roles.controller {
+        let recoveries = Recoveries::new(rt.clone(), settings, handle.clone());
+        rt.spawn_detached("recoveries", recoveries.run(leaderless, requested));
+    }
     // Where nobody else can register there is nobody to ask.
     if settings.roles.controller && !settings.controller_listeners.is_empty() {
         let probes = Probes::new(rt.clone(), settings, handle.clone(), alarmed);

@@ -236,6 +236,7 @@ impl<R: Runtime> Node<R> {
         let mut replayed = 0;
         if self.controller.active().is_some() {
             self.controller.committed_to(to);
+            self.tell_of_leaderless();
         } else {
             let from = self.controller.committed().end().max(self.log.start());
             let controller = &mut self.controller;
@@ -254,9 +255,17 @@ impl<R: Runtime> Node<R> {
         Ok(())
     }
 
+    /// Partitions without a leader may wait for this controller to compare their replicas.
+    fn tell_of_leaderless(&self) {
+        if self.controller.committed().partitions_without_leader().next().is_some() {
+            self.leaderless.notify_one();
+        }
+    }
+
     /// This node is the active controller, once what a cluster begins with has been appended.
     fn take_over(&mut self, epoch: LeaderEpoch) {
         let decision = self.controller.became_leader(self.rt.now(), epoch);
+        self.tell_of_leaderless();
         if !decision.records.is_empty() {
             self.activation.push_back(decision);
         }

@@ -6,12 +6,13 @@
 use super::applier::Applied;
 use super::node::{Heard, Leadership, Question, Told};
 use super::probes::Alarm;
+use super::recoveries::Requested;
 use crate::descriptors::Descriptors;
 use crate::quotas::{Mutations, Mutator};
 use controller::{
     AlterConfigs, AlterOutcome, AlterPartitions, AlterQuotas, BrokerRegistration, Controller,
     ControllerRegistration, CreatePartitions, CreateTopics, Decision, DeletedTopic, ElectLeaders,
-    ElectionOutcomes, Heartbeat, HeartbeatReply, LoseReplicas, LossOutcome, PartitionsOutcome,
+    ElectionKind, ElectionOutcomes, Heartbeat, HeartbeatReply, LoseReplicas, LossOutcome, PartitionsOutcome,
     ProducerIdBlock, Reason, ReassignPartitions, ReassignmentOutcomes, Refusal, TopicDraws, TopicOutcome,
     TopicToDelete, UpdateFeatures,
 };
@@ -109,6 +110,7 @@ pub struct Handle {
     pub(super) applied: Applied,
     pub(super) leadership: Arc<Snapshot<Leadership>>,
     pub(super) alarms: mpsc::Sender<Alarm>,
+    pub(super) recoveries: mpsc::Sender<Requested>,
     /// Whether whatever is to be decided is refused.
     pub(super) refuses: bool,
 }
@@ -320,9 +322,16 @@ impl Handle {
         self.change(move |desk| desk.controller.reassign_partitions(&request)).await
     }
 
-    /// Has leaders elected.
+    /// Has leaders elected. For unclean elections replicas are asked first what they have.
     pub async fn elect_leaders(&self, request: ElectLeaders) -> Result<Vec<ElectionOutcomes>, Refusal> {
-        self.change(move |desk| desk.controller.elect_leaders(&request)).await
+        let mut recoveries = Vec::new();
+        if request.kind == ElectionKind::Unclean && !self.refuses {
+            let (reply, compared) = oneshot::channel();
+            // A node that is no controller has nobody to hear it, and refuses below.
+            let _ = self.recoveries.send((request.clone(), reply)).await;
+            recoveries = compared.await.unwrap_or_default();
+        }
+        self.change(move |desk| desk.controller.elect_leaders(&request, &recoveries)).await
     }
 
     /// Sets quotas and takes them away.

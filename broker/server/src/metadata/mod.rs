@@ -12,6 +12,7 @@
 //! - `lifecycle`: registers this broker, keeps it alive, and takes it out again.
 //! - `membership`: registers this controller.
 //! - `probes`: asks brokers that may be gone, and fences those that are. `suspicion`: who may be.
+//! - `recoveries`: asks replicas what they have, where nobody is known to have everything, and elects by that.
 //! - `vacancy`: when it is said that there is no active controller.
 //! - `snapshots`: taken, served, fetched, installed. `shelf`: which there are, and when the next is due.
 //! - `boot`: opens the log. `restore`: the snapshots beside it. `replay`: the log as records.
@@ -29,6 +30,7 @@ mod membership;
 mod node;
 mod peers;
 mod probes;
+mod recoveries;
 mod replay;
 mod restore;
 #[cfg(test)]

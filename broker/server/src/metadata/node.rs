@@ -90,6 +90,8 @@ pub struct Node<R: Runtime> {
     pub(super) peers: Peers,
     /// Who sees to it that brokers live: the active controller does.
     pub(super) alarms: mpsc::Sender<Alarm>,
+    /// Tells the active controller's `recoveries` that partitions have no leader.
+    pub(super) leaderless: Arc<Notify>,
     /// Whom to tell the quorum's answers. Bound: fetches that wait, one of each replica.
     pub(super) asked: BTreeMap<Token, Asked>,
     pub(super) next_token: u64,

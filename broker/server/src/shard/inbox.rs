@@ -440,6 +440,8 @@ pub enum Target {
     LatestTiered,
     /// One past the last offset of this epoch, or of the last one before it (OffsetForLeaderEpoch).
     EndOf(LeaderEpoch),
+    /// The same of epochs that have records here, which any replica tells: the start of the log, in no epoch, if none has.
+    RecordsUpTo(LeaderEpoch),
 }
 
 /// What an `OffsetQuery` found.

@@ -223,6 +223,10 @@ impl<D: Disk> Partition<D> {
                 let found = self.log.epoch_end_offset(epoch);
                 return Ok(found.map_or(Listing::Known(None), |found| end(found.end, found.epoch)));
             }
+            Target::RecordsUpTo(epoch) => {
+                let found = self.log.records_up_to(epoch);
+                return Ok(end(found.end, found.epoch));
+            }
             Target::MaxTimestamp => self.log.max_timestamp(),
             Target::At(timestamp) => self.log.offset_for_timestamp(timestamp),
         };

@@ -1,0 +1,71 @@
+//! After a power cut of all replicas nobody can vouch for anything: whoever has most leads (KIP-966).
+
+use super::retention::{LATEST, Scene, run};
+use ::runtime::Runtime;
+use model::time::Duration;
+use protocol::ErrorCode;
+use protocol::messages::elect_leaders::ElectLeadersRequest;
+
+const ELECT: i16 = 2;
+const UNCLEAN: i8 = 1;
+const TWO: &[(&str, &str)] = &[("min.insync.replicas", "2")];
+
+impl Scene {
+    /// All lose their power, and these start again.
+    async fn black_out(&self, back: [usize; 2]) {
+        self.nodes.iter().for_each(|node| node.power_loss());
+        back.into_iter().for_each(|node| self.boot(node));
+        self.seconds(5).await;
+    }
+}
+
+#[test]
+fn a_last_leader_whose_disk_has_lied_does_not_take_the_others_records() {
+    for seed in 0..6 {
+        run(seed, TWO, move |scene| async move {
+            let liar = 1 + seed as usize % 2;
+            scene.in_sync(3).await;
+            scene.produce(5, 1).await;
+            scene.nodes[liar].disk().adjust(|knobs| knobs.lies = true);
+            scene.produce(20, 1).await;
+            scene.black_out([0, 3 - liar]).await;
+            scene.boot(liar);
+            assert_eq!(scene.offset(LATEST).await, 25, "seed {seed}");
+        });
+    }
+}
+
+#[test]
+fn a_replica_that_stays_away_is_not_waited_for_for_ever() {
+    run(0, TWO, |scene| async move {
+        scene.in_sync(3).await;
+        scene.nodes[2].kill();
+        scene.in_sync(2).await;
+        scene.produce(5, 1).await;
+        scene.black_out([0, 1]).await;
+        scene.in_sync(2).await;
+        assert_eq!(scene.offset(LATEST).await, 5);
+    });
+}
+
+#[test]
+fn an_unclean_election_on_request_loses_nothing_that_one_of_those_who_are_there_has() {
+    for seed in 0..8 {
+        run(seed, TWO, move |scene| async move {
+            scene.in_sync(3).await;
+            scene.produce(5, 1).await;
+            scene.nodes[1].kill();
+            scene.in_sync(2).await;
+            scene.produce(5, 1).await;
+            scene.black_out([0, 1]).await;
+            let request =
+                ElectLeadersRequest { election_type: UNCLEAN, topic_partitions: None, ..Default::default() };
+            let soon = scene.client.now() + Duration::from_secs(60);
+            let answer = scene.connect(0).await.call(ELECT, &request, soon).await.unwrap();
+            let elected = &answer.replica_election_results[0].partition_result[0];
+            assert_eq!(ErrorCode::from_code(elected.error_code), ErrorCode::None, "seed {seed}");
+            scene.in_sync(2).await;
+            assert_eq!(scene.offset(LATEST).await, 10, "seed {seed}");
+        });
+    }
+}
