@@ -2,18 +2,19 @@
 //! and is given to those that are left.
 
 use super::{Client, Session};
-use protocol::messages::elect_leaders::ElectLeadersRequest;
+use ::runtime::Runtime;
+use protocol::messages::elect_leaders::{ElectLeadersRequest, ElectLeadersResponse};
 
-/// So long the cluster is left to itself first, in milliseconds.
-const WATCH_MS: u64 = 5_000;
+/// So long the cluster is left to itself first, in milliseconds: until then a process that has ended may be shown as available.
+const WATCH_MS: u64 = 12_000;
 /// How long the controller may take, in milliseconds.
 const ELECT_MS: u64 = 5_000;
 /// ElectLeaders' number for unclean elections.
 const UNCLEAN: i8 = 1;
 
-/// Asks for unclean elections when all brokers are available. Who reads afterwards notices if that has not helped.
+/// Asks for unclean elections when all brokers are available, until none is refused. Who reads afterwards notices if that has not helped.
 pub(crate) async fn elect_who_is_left(mut client: Client) {
-    client.rest_ms(WATCH_MS).await;
+    client.runtime().sleep_until(client.after_ms(WATCH_MS)).await;
     while let Some(mut session) = Session::open(&mut client).await {
         let shown = session.refresh(&client).await.map_or(0, |metadata| metadata.brokers.len());
         if shown == client.brokers() {
@@ -24,10 +25,15 @@ pub(crate) async fn elect_who_is_left(mut client: Client) {
             };
             let version = session.highest::<ElectLeadersRequest>();
             let told = session.connection.call(version, &request, client.after_ms(ELECT_MS + 500)).await;
-            if told.is_ok_and(|response| response.error_code == 0) {
+            if told.is_ok_and(|response| all_are_led(&response)) {
                 return;
             }
         }
         client.rest_ms(200).await;
     }
+}
+
+fn all_are_led(response: &ElectLeadersResponse) -> bool {
+    let mut partitions = response.replica_election_results.iter().flat_map(|topic| &topic.partition_result);
+    response.error_code == 0 && partitions.all(|partition| partition.error_code == 0)
 }
