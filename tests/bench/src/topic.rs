@@ -52,12 +52,12 @@ impl Admin {
         self.create_topic(&topic.set("min.insync.replicas", MIN_INSYNC), PATIENCE)
     }
 
-    /// The id of the broker that leads a topic's first partition, -1 while nobody does.
+    /// The id of the broker that leads a topic's first partition, -1 while nobody does, or the broker that is asked has not heard of it.
     pub(crate) fn leader(&self, name: &str) -> Result<i32, String> {
         let metadata = self.client.inner().fetch_metadata(Some(name), PATIENCE);
         let metadata = metadata.map_err(|error| error.to_string())?;
         let topic = metadata.topics().first().ok_or("the broker said nothing about the topic")?;
-        topic.partitions().first().map(|partition| partition.leader()).ok_or_else(|| format!("no {name}"))
+        Ok(topic.partitions().first().map_or(-1, |partition| partition.leader()))
     }
 
     fn create_topic(&self, topic: &NewTopic<'_>, patience: Duration) -> Result<(), String> {
