@@ -1,4 +1,4 @@
-//! Logs in which something is damaged that was stored whole: an unreadable sector, a batch that is not what was written, an end that is gone.
+//! Logs in which something is damaged that was stored whole: an unreadable sector, a batch that is not what was written, an end or a beginning that is gone.
 //! Where others have all of the partition this broker gives its replica up, keeps what is left of it, and copies it anew.
 //!
 //! A start that follows a kill says that its replicas are as they were left before it has opened any. Where that is wrong, since the disk has

@@ -36,6 +36,8 @@ pub struct InSync {
     left: BTreeSet<(i32, PartitionKey)>,
     /// Those that have begun anew since, and in which epoch.
     anew: BTreeMap<(i32, PartitionKey), LeaderEpoch>,
+    /// Brokers that have lost what they had synced: their disks lied, or were replaced.
+    robbed: BTreeSet<i32>,
 }
 
 /// Who is in sync, in the words of the leader of the latest epoch. Who learns late that it led before says so, and nothing
@@ -67,6 +69,9 @@ impl Checker for InSync {
     }
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
+        if let Seen::Note(Note::DiskLied { broker } | Note::Wiped { broker }) = seen {
+            self.robbed.insert(*broker);
+        }
         match seen {
             Seen::Note(Note::PowerLost { broker } | Note::Wiped { broker }) => {
                 self.replicas.retain(|(of, _), _| of != broker);
@@ -224,10 +229,10 @@ impl InSync {
         if account.leader != broker {
             return;
         }
-        // A page cache is gone with the power; what was synced is not.
+        // A page cache is gone with the power; what was synced is not, where the disk is true.
         let counts = |member: &&i32| {
             self.is_meant(**member, partition, account.epoch)
-                && (durable || !account.without.contains(*member))
+                && (durable && !self.robbed.contains(*member) || !account.without.contains(*member))
         };
         for member in account.members.iter().filter(counts) {
             let Some(has) = self.has(*member, partition, durable).filter(|has| *has < to) else { continue };

@@ -57,6 +57,19 @@ fn who_has_no_power_is_not_asked() {
     commits(forge, 5).fires(&[]);
 }
 
+/// Its leader has heard that it has synced, and is yet to hear that it is gone.
+#[test]
+fn what_was_synced_is_asked_for_after_a_power_cut_unless_the_disk_has_lied() {
+    let back = |lied: bool| {
+        let forge = told(scene(true, (5, 5)), &[1, 2]).note(Note::PowerLost { broker: 2 });
+        let forge = if lied { forge.note(Note::DiskLied { broker: 2 }) } else { forge };
+        let synced = Event::Synced { partition: T0, end: DurableEnd(Offset::ZERO) };
+        commits(forge.seen(&Seen::Event { broker: 2, event: &synced }), 5)
+    };
+    back(false).fires(&["in_sync"]);
+    back(true).fires(&[]);
+}
+
 #[test]
 fn whom_the_controller_has_taken_in_must_have_what_is_committed() {
     // Broker 1 leads in epoch 0 and knows the partition as of its epoch 0; the controller, broker 3, writes something else of it.

@@ -168,6 +168,22 @@ fn a_broker_starts_though_one_of_its_logs_has_lost_its_end() {
     });
 }
 
+#[test]
+fn a_follower_that_has_lost_the_beginning_of_its_log_copies_it_anew() {
+    run(64, CONFIGS, |scene| async move {
+        scene.in_sync(3).await;
+        scene.produce(30, 1).await;
+        let follower = if scene.leader().await.0 == 2 { 1 } else { 2 };
+        scene.nodes[follower].power_loss();
+        let first = scene.segments(follower).remove(0);
+        scene.nodes[follower]
+            .boot(|runtime| async move { runtime.disk().remove_file(&first).await.unwrap() });
+        scene.nodes[follower].ended().await;
+        scene.boot(follower);
+        scene.mended(follower).await;
+    });
+}
+
 /// All have everything still, but for what has rotted: whoever led cuts nothing off, and nobody has what it would have left.
 #[test]
 fn a_killed_leader_does_not_lead_again_without_what_has_rotted() {

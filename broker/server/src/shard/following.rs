@@ -199,6 +199,7 @@ impl<R: Runtime> Shard<R> {
         if !matches!(answer.found, Found::Records { .. }) {
             return;
         }
+        partition.compare_start(answer.start);
         let (advance, start) = partition.following().expect("looked at by the caller").learned(answer);
         if let Some(start) = start {
             self.trims.want(key, start);

@@ -18,6 +18,8 @@ pub struct Opened<D: Disk> {
     pub recovered: Recovered,
     /// What was known to be committed: the log may end before that.
     pub high_watermark: Offset,
+    /// Where it begins, if it was not closed in order and nothing says that it was to begin there.
+    pub unexplained_start: Option<Offset>,
 }
 
 /// A log could not be opened. What was done so far may be done again.
@@ -101,7 +103,8 @@ pub async fn open<D: Disk>(
     if !owned {
         partition_metadata::write(&disk, log.dir(), key.topic).await?;
     }
-    Ok(Opened { log, recovered, high_watermark })
+    let unexplained_start = Some(log.start()).filter(|start| !recovery.clean && *start > recovery.log_start);
+    Ok(Opened { log, recovered, high_watermark, unexplained_start })
 }
 
 /// Tells what opening a log has found.

@@ -43,6 +43,8 @@ pub struct Partition<D: Disk> {
     pub(super) watermark_noted: Option<Offset>,
     /// Where its log is about to begin: the checkpoint says so already, or will.
     pub(super) moving_to: Option<Offset>,
+    /// Where its log began when it was opened, while the disk may have lost what was before: until a leader's begins no earlier.
+    unexplained_start: Option<Offset>,
     /// Its topic's configuration.
     pub config: TopicConfig,
     /// What is counted of its topic.
@@ -109,7 +111,7 @@ impl<D: Disk> Partition<D> {
         now: Instant,
     ) -> Partition<D> {
         let Wanted { topic, role, config, traffic, .. } = wanted;
-        let Opened { mut log, high_watermark, .. } = opened;
+        let Opened { mut log, high_watermark, unexplained_start, .. } = opened;
         // It may have changed while the log was being opened.
         log.set_config(log_config(config));
         let ends = ends(&log);
@@ -126,6 +128,7 @@ impl<D: Disk> Partition<D> {
             in_sync_told: None,
             watermark_noted: None,
             moving_to: None,
+            unexplained_start,
             config: config.clone(),
             traffic: traffic.clone(),
             open,
@@ -164,6 +167,15 @@ impl<D: Disk> Partition<D> {
                 self.early = Early::default();
                 Step::default()
             }
+        }
+    }
+
+    /// Its leader's log begins at `start`. If this one has lost what that one still has it is damaged: as a leader it would have all others
+    /// delete that. A start is noted before segments go, but not on a full disk, nor by Apache Kafka: then a sound log is copied anew.
+    pub(super) fn compare_start(&mut self, start: Offset) {
+        self.unexplained_start = self.unexplained_start.filter(|ours| *ours > start);
+        if self.unexplained_start.is_some() {
+            self.host.damage.found(self.key);
         }
     }
 
