@@ -17,7 +17,10 @@ use sync::Snapshot;
 /// So long after touch was lost the controller may take to fence a broker that is dead. One that is out of this broker's reach
 /// only costs its clients no more than this, once.
 const JUDGED_WITHIN: Duration = Duration::from_millis(300);
-/// So long after that a broker is shown that has been fenced meanwhile.
+/// So much earlier than its followers a client may hear of a leader's death: the connections of a process end one after the other, and
+/// whoever is woken by that may keep it from the processor.
+pub const HEAD_START: Duration = Duration::from_millis(10);
+/// So long after a loss a broker is shown that has been fenced meanwhile.
 const SHOWN_FOR: Duration = Duration::from_secs(2);
 
 /// When touch was lost, and not found again since.

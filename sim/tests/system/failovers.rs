@@ -230,6 +230,33 @@ impl Scene {
     }
 }
 
+/// The connections of a process end one after the other: its client may have asked before its followers have noticed.
+#[test]
+fn whoever_asks_as_a_leader_dies_is_told_of_the_next_one() {
+    for seed in 0..6 {
+        run(seed, USUAL, move |scene| async move {
+            scene.ready().await;
+            scene.seconds(3).await;
+            for name in ["a", "b", "c", "d", "e", "f"] {
+                scene.create_replicated(name).await;
+                scene.seconds(3).await;
+                let (leader, active) = (scene.leader_of(0, name).await, scene.active().0);
+                if leader == active {
+                    continue;
+                }
+                let mut connection = scene.connect(active).await;
+                let dies = async {
+                    scene.world.sleep(Duration::from_millis(3)).await;
+                    scene.nodes[leader].kill();
+                };
+                let ((told, _), ()) = tokio::join!(biased; scene.ask_leader(&mut connection, name), dies);
+                return assert_ne!(told, leader, "seed {seed}");
+            }
+            panic!("seed {seed}: the active controller leads everything");
+        });
+    }
+}
+
 #[test]
 fn a_paused_controller_holds_nobody_up() {
     let mut asked_was_elected = [false; 2];

@@ -10,13 +10,15 @@
 //!   name that is null, makes the whole request an INVALID_REQUEST.
 //! * The answer is made when it is about to leave: one that waits behind others costs what its question does.
 //! * Fenced brokers are not shown, but for a moment after they were lost; and while a leader has just been lost, the answer
-//!   waits until the controller has judged it, or a moment is over (`doubts`). The controller told is this broker, as any broker passes requests on (KIP-590), or while
+//!   waits until the controller has judged it, or a moment is over (`doubts`). Of topics that this broker follows nothing is told
+//!   within ten milliseconds, so that it knows of such a loss. The controller told is this broker, as any broker passes requests on (KIP-590), or while
 //!   it is fenced another one that is shown.
 //! * Authorized operations, when asked for, are all there are: there is no authorizer yet.
 
 use super::shown::{self, CLUSTER_OPERATIONS, TOPIC_OPERATIONS};
 use super::{Asked, Outcome, encode, find_coordinator, forward};
 use crate::context::Context;
+use crate::doubts;
 use crate::groups::OFFSETS_TOPIC;
 use controller::{Broker, ClusterImage, INTERNAL_TOPICS, Partition, Topic, check_topic_name};
 use model::config::BrokerSettings;
@@ -76,6 +78,9 @@ pub(super) async fn apply(
         cluster: request.include_cluster_authorized_operations,
     };
     Ok(Outcome::Later(Box::pin(async move {
+        if names_what_is_followed(&context, wanted.as_deref().unwrap_or_default()) {
+            context.sleep_until(asked.arrived + doubts::HEAD_START).await;
+        }
         settled(&context).await;
         let response = respond(&context, &asked, wanted.as_deref(), include);
         encode(&asked, &response, Vec::new())
@@ -107,6 +112,18 @@ async fn auto_create(context: &Arc<Context>, client: Option<&str>, names: Vec<St
     if let Err(why) = forward::ask(context, client, version, &request, deadline).await {
         debug!(why, "topics that somebody asked for are not created");
     }
+}
+
+/// Whether this broker follows a partition of those topics: then it will soon know if the client asks because that one's leader has died.
+fn names_what_is_followed(context: &Context, wanted: &[Wanted]) -> bool {
+    let (image, me) = (context.image(), context.settings.node_id);
+    let is_followed = |partition: &Arc<Partition>| {
+        partition.leader.is_some_and(|leader| leader != me) && partition.is_replica(me)
+    };
+    wanted
+        .iter()
+        .filter_map(|wanted| find(&image, wanted))
+        .any(|topic| topic.partitions.values().any(is_followed))
 }
 
 /// Waits for a moment while the controller may be about to fence a leader that has just been lost (`doubts`).
