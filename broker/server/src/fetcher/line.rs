@@ -2,6 +2,9 @@
 //!
 //! A fetch waits at the leader until there are records. A second one, sent meanwhile, ends that wait: so what has been synced
 //! here is told at once. More than two are never under way.
+//!
+//! A connection that was cut off for long stays silent for as long again, since the kernel retransmits ever more rarely. So what is
+//! wanted while an answer is overdue is asked for on a new one.
 
 use super::plan::{Ask, Plan};
 use super::throttling::Throttling;
@@ -37,6 +40,8 @@ const LIST_OFFSETS: RangeInclusive<i16> = 4..=9;
 const UNDER_WAY_MAX: usize = 2;
 /// How long a leader may take, beyond what the fetch lets it wait.
 const ANSWER_MAX: Duration = Duration::from_secs(30);
+/// After so long of that an answer is overdue.
+const OVERDUE_AFTER: Duration = Duration::from_secs(2);
 /// How long a connection may take to be made. The kernel tries ever more rarely to reach a machine that is gone: dialled anew,
 /// one that is back is found soon.
 const CONNECT_MAX: Duration = Duration::from_secs(2);
@@ -60,6 +65,8 @@ struct UnderWay {
     number: u64,
     /// Whether it begins a session.
     begins: bool,
+    /// From then on it is overdue.
+    due: Instant,
 }
 
 /// The task's state.
@@ -75,6 +82,9 @@ pub(super) struct Line<R: Runtime> {
     under_way: VecDeque<UnderWay>,
     /// How often in a row the leader could not be asked.
     failures: u32,
+    /// Whether an overdue fetch has been given up since the last answer. Then the next one has all of its time, so that an answer
+    /// comes over the slowest link too.
+    has_redialled: bool,
     /// Not before then.
     paused: Instant,
     throttling: Throttling,
@@ -99,6 +109,7 @@ impl<R: Runtime> Line<R> {
             plan: Plan::default(),
             under_way: VecDeque::new(),
             failures: 0,
+            has_redialled: false,
             paused: Instant::default(),
             throttling: Throttling::new(quotas),
         }
@@ -107,6 +118,7 @@ impl<R: Runtime> Line<R> {
     /// Fetches until nobody can want anything any more.
     pub(super) async fn run(mut self, mut wanted: mpsc::UnboundedReceiver<Wanted>) {
         let rt = self.rt.clone();
+        let mut is_wanted_anew = false;
         loop {
             let now = self.rt.now();
             self.plan.wake(now);
@@ -116,6 +128,9 @@ impl<R: Runtime> Line<R> {
             }
             let paused = (!self.plan.is_empty() && self.under_way.is_empty()).then_some(self.paused);
             let deadline = self.plan.next_deadline().into_iter().chain(paused.filter(|at| *at > now)).min();
+            let is_held_up = std::mem::take(&mut is_wanted_anew)
+                && !self.has_redialled
+                && self.under_way.front().is_some_and(|first| now >= first.due);
             let answer = async {
                 match self.under_way.front_mut() {
                     Some(UnderWay { answer, .. }) => answer.await,
@@ -130,6 +145,7 @@ impl<R: Runtime> Line<R> {
                     // One sync brings several: the leader is asked for all of them at once.
                     let mut next = want;
                     while let Some((key, position)) = next {
+                        is_wanted_anew |= position.is_some();
                         match position {
                             Some(position) => self.plan.want(key, position),
                             None => self.plan.leave(key),
@@ -141,6 +157,7 @@ impl<R: Runtime> Line<R> {
                     let UnderWay { number, begins, .. } = self.under_way.pop_front().expect("just answered");
                     match answer {
                         Ok(response) => {
+                            self.has_redialled = false;
                             if self.lost.load().is_some() {
                                 self.lost.publish(None);
                             }
@@ -148,6 +165,12 @@ impl<R: Runtime> Line<R> {
                         }
                         Err(error) => self.failed(&error.to_string()),
                     }
+                }
+                // After the answer: one that has come while this task was busy is not overdue.
+                () = std::future::ready(()), if is_held_up => {
+                    debug!(leader = %self.leader, "a fetch is overdue: the leader is dialled anew");
+                    self.has_redialled = true;
+                    self.hang_up();
                 }
                 () = rt.sleep_until(deadline.unwrap_or_default()), if deadline.is_some() => {}
             }
@@ -159,12 +182,17 @@ impl<R: Runtime> Line<R> {
     fn forget_the_dead(&mut self) {
         let Some((asked, _)) = &self.link else { return };
         if is_replaced(&self.cluster, self.leader, *asked) {
-            self.link = None;
-            self.under_way.clear();
-            self.plan.lost();
+            self.hang_up();
             self.failures = 0;
             self.paused = self.rt.now();
         }
+    }
+
+    /// Gives up the connection, and with it the session and what is under way.
+    fn hang_up(&mut self) {
+        self.link = None;
+        self.under_way.clear();
+        self.plan.lost();
     }
 
     fn may_ask(&self) -> bool {
@@ -182,7 +210,7 @@ impl<R: Runtime> Line<R> {
         if let Err(failure) = link.ready(link.deadline(CONNECT_MAX)).await {
             return self.failed(&format!("{failure:?}"));
         }
-        let deadline = link.deadline(ANSWER_MAX);
+        let asked = self.rt.now();
         self.throttling.hold_back(&self.cluster, &mut self.plan, self.rt.now()).await;
         let Some(ask) = self.plan.ask() else { return };
         let (number, begins) = (ask.number, ask.epoch == 0);
@@ -190,8 +218,9 @@ impl<R: Runtime> Line<R> {
         let wait = Duration::from_millis(self.cluster.settings.replication.fetch_wait_ms.into());
         match link.send(FETCH, |_| Some(request)).await {
             Ok((_, pending)) => {
-                let answer = Box::pin(pending.answer(deadline + wait));
-                self.under_way.push_back(UnderWay { answer, number, begins });
+                let answer = Box::pin(pending.answer(asked + wait + ANSWER_MAX));
+                let due = asked + wait + OVERDUE_AFTER;
+                self.under_way.push_back(UnderWay { answer, number, begins, due });
             }
             Err(LinkError::Unspoken) => {
                 warn!(leader = %self.leader, "it does not speak the versions of Fetch that followers need");
@@ -207,9 +236,7 @@ impl<R: Runtime> Line<R> {
         if self.failures == 0 {
             self.lost.publish(Some(self.rt.now()));
         }
-        self.link = None;
-        self.under_way.clear();
-        self.plan.lost();
+        self.hang_up();
         self.paused = self.rt.now() + pause(self.failures);
         self.failures += 1;
     }
@@ -221,9 +248,7 @@ impl<R: Runtime> Line<R> {
             | ErrorCode::InvalidFetchSessionEpoch
             | ErrorCode::FetchSessionTopicIdError => {
                 // What was sent after it was about the same session.
-                self.link = None;
-                self.under_way.clear();
-                return self.plan.lost();
+                return self.hang_up();
             }
             code => return self.failed(&code.to_string()),
         }
