@@ -49,6 +49,7 @@ use protocol::messages::assign_replicas_to_dirs::{
 use records::batch::BatchError;
 use runtime::{DiskErrorKind, Event, Fence, Runtime};
 use std::collections::BTreeMap;
+use std::sync::Weak;
 use tokio::sync::{mpsc, oneshot};
 use tracing::{debug, error, info, warn};
 
@@ -78,10 +79,11 @@ pub struct Damages {
     found: mpsc::Receiver<Found>,
 }
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Debug)]
 struct Found {
     partition: PartitionKey,
     state: State,
+    lasts: Option<Weak<()>>,
 }
 
 /// What a damaged log is good for.
@@ -104,17 +106,22 @@ impl Damage {
 
     /// Something is damaged in a log that is open.
     pub fn found(&self, partition: PartitionKey) {
-        let _ = self.found.try_send(Found { partition, state: State::Open });
+        let _ = self.found.try_send(Found { partition, state: State::Open, lasts: None });
+    }
+
+    /// The same, where no reader will find it again: it is seen to for as long as `lasts` lives. False when nobody can hear it now.
+    pub fn lasts(&self, partition: PartitionKey, lasts: Weak<()>) -> bool {
+        self.found.try_send(Found { partition, state: State::Open, lasts: Some(lasts) }).is_ok()
     }
 
     /// A log is so damaged that it can't be opened. False when nobody can see to it.
     pub fn closed(&self, partition: PartitionKey) -> bool {
-        self.found.try_send(Found { partition, state: State::Closed }).is_ok()
+        self.found.try_send(Found { partition, state: State::Closed, lasts: None }).is_ok()
     }
 
     /// The disk does not give back all of a log that is to be opened. False when nobody can see to it.
     pub fn unreadable(&self, partition: PartitionKey) -> bool {
-        self.found.try_send(Found { partition, state: State::Unreadable }).is_ok()
+        self.found.try_send(Found { partition, state: State::Unreadable, lasts: None }).is_ok()
     }
 }
 
@@ -145,6 +152,8 @@ struct Case {
     state: State,
     /// Whether the controller is to be asked.
     is_new: bool,
+    /// While this lives the controller is asked again and again.
+    lasts: Weak<()>,
     /// Since when the controller refuses, or has not been asked.
     since: Instant,
     /// When it is looked at next.
@@ -196,10 +205,14 @@ impl<R: Runtime> Mender<R> {
         }
     }
 
-    fn found(&mut self, Found { partition, state }: Found) {
+    fn found(&mut self, Found { partition, state, lasts }: Found) {
         let now = self.rt.now();
         let next = if state == State::Unreadable { now + SETTLE } else { now };
-        let case = self.cases.entry(partition).or_insert(Case { state, is_new: true, since: now, next });
+        let new = Case { state, is_new: true, lasts: Weak::new(), since: now, next };
+        let case = self.cases.entry(partition).or_insert(new);
+        if let Some(lasts) = lasts {
+            case.lasts = lasts;
+        }
         if state != State::Open {
             // Of one that is open many readers may tell, some of them when it is closed already.
             (case.state, case.is_new) = (state, true);
@@ -208,6 +221,8 @@ impl<R: Runtime> Mender<R> {
 
     async fn see_to(&mut self, key: PartitionKey) {
         let Case { state, is_new, since, .. } = self.cases[&key];
+        let lasts = self.cases[&key].lasts.clone();
+        let is_new = is_new || lasts.strong_count() > 0;
         let is_open = state == State::Open;
         // Its topic may be gone meanwhile, or the log open after all.
         if !is_new || !self.is_damaged(key, is_open).await {
@@ -227,7 +242,7 @@ impl<R: Runtime> Mender<R> {
         // One that can't be opened is asked for until it can, or is another.
         let again = !lost && !is_open;
         let (since, next) = if again { (since, now + AGAIN) } else { (now, now + REST) };
-        self.cases.insert(key, Case { state, is_new: again, since, next });
+        self.cases.insert(key, Case { state, is_new: again, lasts, since, next });
     }
 
     /// Whether more can't be read than a sector here and there explains.

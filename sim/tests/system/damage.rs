@@ -65,6 +65,14 @@ impl Scene {
         self.nodes[node].ended().await;
     }
 
+    /// Has a power cut cost a node its first segment.
+    async fn lose_first_segment(&self, node: usize) {
+        self.nodes[node].power_loss();
+        let first = self.segments(node).remove(0);
+        self.nodes[node].boot(|runtime| async move { runtime.disk().remove_file(&first).await.unwrap() });
+        self.nodes[node].ended().await;
+    }
+
     /// Whether a node has set a damaged log aside.
     fn keeps_one(&self, node: usize) -> bool {
         self.nodes[node].disk().live().dirs().any(|dir| dir.to_string_lossy().ends_with("-stray"))
@@ -174,14 +182,39 @@ fn a_follower_that_has_lost_the_beginning_of_its_log_copies_it_anew() {
         scene.in_sync(3).await;
         scene.produce(30, 1).await;
         let follower = if scene.leader().await.0 == 2 { 1 } else { 2 };
-        scene.nodes[follower].power_loss();
-        let first = scene.segments(follower).remove(0);
-        scene.nodes[follower]
-            .boot(|runtime| async move { runtime.disk().remove_file(&first).await.unwrap() });
-        scene.nodes[follower].ended().await;
+        scene.lose_first_segment(follower).await;
         scene.boot(follower);
         scene.mended(follower).await;
     });
+}
+
+/// Nothing is written meanwhile, and nobody reads: there is nothing to find it by once more.
+#[test]
+fn a_lost_beginning_is_remembered_until_the_replica_can_be_spared() {
+    for in_order in [false, true] {
+        run(64, CONFIGS, move |scene| async move {
+            scene.in_sync(3).await;
+            scene.produce(30, 1).await;
+            let (leader, _) = scene.leader().await;
+            let away = if leader == 2 { 1 } else { 2 };
+            let follower = 3 - leader - away;
+            scene.nodes[away].kill();
+            scene.in_sync(2).await;
+            scene.lose_first_segment(follower).await;
+            scene.boot_for(follower, in_order.then_some(NOTED_AFTER));
+            if in_order {
+                scene.nodes[follower].ended().await;
+            } else {
+                scene.seconds(NOTED_AFTER).await;
+                scene.nodes[follower].kill();
+            }
+            scene.boot(follower);
+            scene.seconds(2 * AGAIN_AFTER).await;
+            assert_eq!((scene.leader().await.0, scene.keeps_one(follower)), (leader, false));
+            scene.boot(away);
+            scene.mended(follower).await;
+        });
+    }
 }
 
 /// All have everything still, but for what has rotted: whoever led cuts nothing off, and nobody has what it would have left.

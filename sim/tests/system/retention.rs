@@ -60,6 +60,11 @@ where
 
 impl Scene {
     pub(super) fn boot(&self, node: usize) {
+        self.boot_for(node, None);
+    }
+
+    /// Boots a broker that is asked to stop after so many seconds, if any.
+    pub(super) fn boot_for(&self, node: usize, seconds: Option<u64>) {
         let ip = self.nodes[node].ip();
         let controller = format!("{}:{CONTROLLER_PORT}", self.nodes[0].ip());
         let (mut listeners, mut roles) = (format!("PLAINTEXT://{ip}:9092"), "broker");
@@ -82,7 +87,13 @@ impl Scene {
         self.nodes[node].boot(move |runtime| async move {
             let pairs = pairs.into_iter().map(|(key, value)| (key.to_string(), value));
             let (settings, _) = BrokerSettings::from_pairs(pairs).unwrap();
-            Broker::start(runtime, settings, 1024).await.unwrap().stopped().await;
+            let broker = Broker::start(runtime.clone(), settings, 1024).await.unwrap();
+            let Some(seconds) = seconds else {
+                broker.stopped().await;
+                return;
+            };
+            runtime.sleep_until(runtime.now() + Duration::from_secs(seconds)).await;
+            broker.stop().await;
         });
     }
 

@@ -32,8 +32,11 @@ impl<R: Runtime> Shard<R> {
                 && !self.fences.is_fenced()
                 && let Some((key, partition)) = open.next()
             {
+                // After a stop in order nothing would be suspected.
+                let before_loss = partition.start_before_loss();
+                restless += usize::from(before_loss.is_some());
                 let Partition { name, log, .. } = *partition;
-                let log_start = log.start();
+                let log_start = before_loss.unwrap_or(log.start());
                 let task = self.rt.spawn("closing", log.close());
                 under_way.push_back(Closing { key, name, log_start, task });
             }

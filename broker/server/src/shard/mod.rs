@@ -27,6 +27,7 @@ mod high_watermarks;
 mod holding;
 mod in_sync;
 pub mod inbox;
+mod lost_start;
 pub mod open;
 mod opening;
 mod partition;
@@ -591,6 +592,6 @@ fn points<D: Disk>(partition: &Partition<D>) -> Points {
     Points {
         name: partition.name.clone(),
         recovery_point: partition.log.recovery_point(),
-        log_start: partition.moving_to.unwrap_or(partition.log.start()),
+        log_start: partition.moving_to.or(partition.start_before_loss()).unwrap_or(partition.log.start()),
     }
 }

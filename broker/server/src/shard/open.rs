@@ -1,5 +1,6 @@
 //! Opening a partition's log: whose directory it is, how it is to be kept, what was found.
 
+use super::lost_start::LostStart;
 use crate::aside::{self, Owner};
 use crate::checkpoints::{Checkpoints, Known};
 use crate::damage;
@@ -18,8 +19,8 @@ pub struct Opened<D: Disk> {
     pub recovered: Recovered,
     /// What was known to be committed: the log may end before that.
     pub high_watermark: Offset,
-    /// Where it begins, if it was not closed in order and nothing says that it was to begin there.
-    pub unexplained_start: Option<Offset>,
+    /// If it was not closed in order, and nothing says that it was to begin where it does.
+    pub lost_start: Option<LostStart>,
 }
 
 /// A log could not be opened. What was done so far may be done again.
@@ -103,8 +104,8 @@ pub async fn open<D: Disk>(
     if !owned {
         partition_metadata::write(&disk, log.dir(), key.topic).await?;
     }
-    let unexplained_start = Some(log.start()).filter(|start| !recovery.clean && *start > recovery.log_start);
-    Ok(Opened { log, recovered, high_watermark, unexplained_start })
+    let lost_start = LostStart::suspect(recovery.log_start, log.start()).filter(|_| !recovery.clean);
+    Ok(Opened { log, recovered, high_watermark, lost_start })
 }
 
 /// Tells what opening a log has found.

@@ -2,6 +2,7 @@
 
 use super::early::Early;
 use super::inbox::{Placed, Position, ProducePart, Refused, Role};
+use super::lost_start::LostStart;
 use super::open::{Opened, log_config};
 use super::opening::Wanted;
 use crate::damage::Damage;
@@ -43,8 +44,8 @@ pub struct Partition<D: Disk> {
     pub(super) watermark_noted: Option<Offset>,
     /// Where its log is about to begin: the checkpoint says so already, or will.
     pub(super) moving_to: Option<Offset>,
-    /// Where its log began when it was opened, while the disk may have lost what was before: until a leader's begins no earlier.
-    unexplained_start: Option<Offset>,
+    /// While the disk may have lost the beginning of its log.
+    lost_start: Option<LostStart>,
     /// Its topic's configuration.
     pub config: TopicConfig,
     /// What is counted of its topic.
@@ -111,7 +112,7 @@ impl<D: Disk> Partition<D> {
         now: Instant,
     ) -> Partition<D> {
         let Wanted { topic, role, config, traffic, .. } = wanted;
-        let Opened { mut log, high_watermark, unexplained_start, .. } = opened;
+        let Opened { mut log, high_watermark, lost_start, .. } = opened;
         // It may have changed while the log was being opened.
         log.set_config(log_config(config));
         let ends = ends(&log);
@@ -128,7 +129,7 @@ impl<D: Disk> Partition<D> {
             in_sync_told: None,
             watermark_noted: None,
             moving_to: None,
-            unexplained_start,
+            lost_start,
             config: config.clone(),
             traffic: traffic.clone(),
             open,
@@ -152,6 +153,7 @@ impl<D: Disk> Partition<D> {
             }
             (Role::Leader(leadership), Tenure::Follower(_)) => {
                 self.log.begin_epoch(leadership.epoch);
+                self.lost_start.iter_mut().for_each(LostStart::believe);
                 self.early = Early::new(leadership.epoch, self.log.end().0, now);
                 let rules = Rules { durability: self.config.durability(), lag_max: self.host.lag_max };
                 let leader = Leader::new(self.host.me, leadership, rules, ends, committed, now);
@@ -170,13 +172,19 @@ impl<D: Disk> Partition<D> {
         }
     }
 
-    /// Its leader's log begins at `start`. If this one has lost what that one still has it is damaged: as a leader it would have all others
-    /// delete that. A start is noted before segments go, but not on a full disk, nor by Apache Kafka: then a sound log is copied anew.
+    /// Its leader's log begins at `start`. If this one has lost what that one still has it is damaged.
     pub(super) fn compare_start(&mut self, start: Offset) {
-        self.unexplained_start = self.unexplained_start.filter(|ours| *ours > start);
-        if self.unexplained_start.is_some() {
-            self.host.damage.found(self.key);
+        match &mut self.lost_start {
+            Some(lost) if lost.is_confirmed(self.log.start(), start) => {
+                lost.tell(&self.host.damage, self.key)
+            }
+            _ => self.lost_start = None,
         }
+    }
+
+    /// Where the checkpoint is to say that the log begins, if the disk may have lost what is between.
+    pub(super) fn start_before_loss(&self) -> Option<Offset> {
+        self.lost_start.as_ref()?.to_note(self.log.start())
     }
 
     /// The epoch of the role that is played.
