@@ -1,3 +1,5 @@
+//! What is noted of a log that may have lost its beginning, and when a leader confirms the loss.
+
 use super::*;
 
 #[test]
