@@ -130,6 +130,8 @@ pub enum Refusal {
     GroupSubscribedToTopic,
     /// OFFSET_METADATA_TOO_LARGE.
     OffsetMetadataTooLarge,
+    /// INVALID_COMMIT_OFFSET_SIZE: the records of a commit are too long together.
+    InvalidCommitOffsetSize,
     /// UNKNOWN_SERVER_ERROR, as Kafka says it: members have so much to tell each other that no record can hold it.
     RecordTooLarge,
     /// UNSTABLE_OFFSET_COMMIT: a transaction's offsets are pending (KIP-447).

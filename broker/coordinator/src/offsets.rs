@@ -12,6 +12,10 @@ use model::{LeaderEpoch, Offset, PartitionIndex, TopicId, Uuid};
 use records::group::{GroupRecord, OffsetCommitKey, OffsetCommitValue};
 use std::collections::{BTreeMap, BTreeSet};
 
+/// Bytes of names and metadata that the records of one commit have together. Each of them repeats the group's name, which the request has
+/// once. Kafka writes a commit as one batch, which by default can't be longer.
+const COMMIT_BYTES_MAX: usize = 1024 * 1024;
+
 impl Group {
     /// A member commits how far it is, or somebody who assigns partitions itself.
     pub(crate) fn commit(&mut self, commit: &Commit, turn: &mut Turn) -> Vec<Result<(), Refusal>> {
@@ -21,8 +25,17 @@ impl Group {
         if self.members.get(&commit.member).is_some() {
             self.hear_of(&commit.member, turn);
         }
+        if self.bytes_of(commit, turn) > COMMIT_BYTES_MAX {
+            return vec![Err(Refusal::InvalidCommitOffsetSize); commit.offsets.len()];
+        }
         let keep = commit.retention_ms.map_or(-1, |keep| turn.wall.0.saturating_add(keep));
         commit.offsets.iter().map(|offset| self.commit_one(offset, keep, turn)).collect()
+    }
+
+    /// How much text the records of a commit would have.
+    fn bytes_of(&self, commit: &Commit, turn: &Turn) -> usize {
+        let written = commit.offsets.iter().filter(|offset| !says_too_much(offset, turn));
+        written.map(|offset| self.id.len() + offset.topic.len() + offset.metadata.len()).sum()
     }
 
     fn check_commit(&self, commit: &Commit) -> Result<(), Refusal> {
@@ -49,8 +62,7 @@ impl Group {
     }
 
     fn commit_one(&mut self, offset: &CommitOffset, keep: i64, turn: &mut Turn) -> Result<(), Refusal> {
-        // Kafka counts characters, as Java has them.
-        if offset.metadata.encode_utf16().count() > turn.settings.offset_metadata_bytes_max {
+        if says_too_much(offset, turn) {
             return Err(Refusal::OffsetMetadataTooLarge);
         }
         // A record that says when its offset expires can't say of which epoch and topic it is.
@@ -133,6 +145,11 @@ impl Group {
         }
         Subscribed::To(all)
     }
+}
+
+/// Whether its metadata is too long. Kafka counts characters, as Java has them.
+fn says_too_much(offset: &CommitOffset, turn: &Turn) -> bool {
+    offset.metadata.encode_utf16().count() > turn.settings.offset_metadata_bytes_max
 }
 
 /// Topics that a group reads.

@@ -198,3 +198,17 @@ fn offsets_of_topics_that_members_read_are_not_deleted() {
     let ids = scene.stable_of("c", "connect", vec![connect]);
     assert_eq!((delete(&mut scene, "c", "v"), ids.len()), (Err(Refusal::NonEmptyGroup), 1));
 }
+
+/// A request of 100 KB had 158 MB written.
+#[test]
+fn a_commit_whose_records_would_be_too_long_is_refused_whole() {
+    let mut scene = Scene::new(Settings::default());
+    let group = "g".repeat(32_767);
+    let repeated = |times| {
+        let once = commit(member(&group, "", -1), 0, 5);
+        Commit { offsets: vec![once.offsets[0].clone(); times], ..once }
+    };
+    assert_eq!(committed(&mut scene, repeated(33)), Err(Refusal::InvalidCommitOffsetSize));
+    assert_eq!(offset(&mut scene, &group, TOPIC, 0), None);
+    assert_eq!(committed(&mut scene, repeated(31)), Ok(()));
+}

@@ -79,6 +79,7 @@ pub fn group(refused: coordinator::Refusal) -> ErrorCode {
         Refusal::NonEmptyGroup => ErrorCode::NonEmptyGroup,
         Refusal::GroupSubscribedToTopic => ErrorCode::GroupSubscribedToTopic,
         Refusal::OffsetMetadataTooLarge => ErrorCode::OffsetMetadataTooLarge,
+        Refusal::InvalidCommitOffsetSize => ErrorCode::InvalidCommitOffsetSize,
         Refusal::UnstableOffsetCommit => ErrorCode::UnstableOffsetCommit,
         Refusal::UnknownTopicOrPartition => ErrorCode::UnknownTopicOrPartition,
         // As Kafka says it: nothing that the member could do about it.
