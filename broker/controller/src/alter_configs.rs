@@ -16,7 +16,7 @@ use crate::election::{self, Event};
 use crate::features;
 use crate::image::ClusterImage;
 use crate::topic_name::check_topic_name;
-use model::config::{self, ConfigError, Kind, Lookup, Overrides, Scope, TopicConfig, lookup};
+use model::config::{self, ConfigError, Kind, Layers, Lookup, Overrides, Scope, TopicConfig, lookup};
 use model::{BrokerId, PartitionIndex, PartitionKey, TopicId};
 use records::metadata::{ConfigRecord, MetadataRecord, PartitionChangeRecord};
 use std::collections::{BTreeMap, BTreeSet};
@@ -124,7 +124,10 @@ fn alter(
     check_sizes(&after)?;
     match kind {
         ResourceKind::Topic => check_topic(image, &resource.name, &after, settings)?,
-        ResourceKind::Broker => check_broker(image, &resource.name, &names, before, &after)?,
+        ResourceKind::Broker => {
+            check_broker(image, &resource.name, &names, before, &after)?;
+            check_defaults(image, resource.name.is_empty(), before, &after, settings)?;
+        }
         ResourceKind::Group if resource.name.is_empty() => {
             return invalid("Default group resources are not allowed.");
         }
@@ -243,6 +246,25 @@ fn check_broker(
         return Err(Refusal::new(Reason::InvalidConfig, refused));
     }
     check_node(image, id)
+}
+
+/// Checks that the defaults of topics don't come to contradict each other: no topic could be created then, and none be altered.
+fn check_defaults(
+    image: &ClusterImage,
+    of_all: bool,
+    before: &Overrides,
+    after: &Overrides,
+    settings: &Settings,
+) -> Result<(), Refusal> {
+    let (none, below) = (Overrides::new(), image.layers_below(settings.node, &settings.fixed));
+    let with = |set| match of_all {
+        true => TopicConfig::validate(&none, Layers { cluster: set, ..below }),
+        false => TopicConfig::validate(&none, Layers { broker: set, ..below }),
+    };
+    match with(after) {
+        Err(error) if with(before).is_ok() => invalid(error.to_string()),
+        _ => Ok(()),
+    }
 }
 
 fn check_node(image: &ClusterImage, id: Option<BrokerId>) -> Result<(), Refusal> {

@@ -249,3 +249,17 @@ fn a_leader_is_elected_as_soon_as_anybody_may_lead() {
     assert_eq!(one(&mut scene, TOPIC, "t", &[set("unclean.leader.election.enable", "true")]), "");
     assert_eq!(partition(&scene).leader, Some(BrokerId(2)));
 }
+
+#[test]
+fn the_defaults_of_topics_do_not_come_to_contradict_each_other() {
+    for broker in ["", "1"] {
+        let mut scene = Scene::with_brokers(&[1]);
+        let mut lag = |bound: &str, ms| {
+            one(&mut scene, BROKER, broker, &[set(&format!("log.cleaner.{bound}.compaction.lag.ms"), ms)])
+        };
+        assert_eq!(lag("min", "100"), "");
+        let refused = lag("max", "10");
+        assert!(refused.contains("conflict topic config setting"), "{refused}");
+        assert_eq!(lag("max", "100"), "");
+    }
+}
