@@ -113,7 +113,6 @@ fn bytes_after_a_body_are_ignored() {
     );
 }
 
-/// An error message may quote what a client sent; too long a one is refused, not a panic.
 #[test]
 fn a_text_that_is_too_long_is_an_error() {
     let request =

@@ -14,7 +14,7 @@
 use std::fmt;
 
 use bytes::Bytes;
-use records::codec::{DecodeError, EncodeError, Reader, Writer};
+use records::codec::{DecodeError, EncodeError, Reader, STRING_BYTES_MAX, Writer};
 
 use crate::ApiKey;
 
@@ -63,7 +63,7 @@ impl RequestHeader {
         let (api_key, api_version) = (reader.i16()?, reader.i16()?);
         let correlation_id = reader.i32()?;
         let version = request_header_version(api_key, api_version);
-        let client_id = if version >= 1 { reader.nullable_string(false)? } else { None };
+        let client_id = if version >= 1 { client_id(reader)? } else { None };
         if version >= 2 {
             reader.skip_tagged_fields()?;
         }
@@ -88,6 +88,15 @@ impl RequestHeader {
         }
         Ok(())
     }
+}
+
+/// A client's name, which people choose in whatever encoding they have. As in Kafka, what is no UTF-8 is replaced; the name is cut where
+/// that makes it longer than a string can be.
+fn client_id(reader: &mut Reader) -> Result<Option<String>, DecodeError> {
+    let Some(length) = reader.string_length(false)? else { return Ok(None) };
+    let mut name = String::from_utf8_lossy(reader.raw(length)?).into_owned();
+    name.truncate(name.floor_char_boundary(STRING_BYTES_MAX));
+    Ok(Some(name))
 }
 
 /// The header version of a request.

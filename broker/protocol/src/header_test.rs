@@ -86,10 +86,20 @@ fn a_header_that_ends_early_or_lies_is_refused() {
         let cut = RequestHeader::decode(whole.slice(..length));
         assert_eq!(cut, Err(HeaderError { cause: DecodeError::Truncated }), "{length} bytes");
     }
-    let mut not_text = whole.to_vec();
-    not_text[10] = 0xff;
-    let refused = RequestHeader::decode(Bytes::from(not_text));
-    assert_eq!(refused.unwrap_err().to_string(), "request header: a string is not UTF-8");
+    let mut negative = whole.to_vec();
+    negative[8] = 0x80;
+    let refused = RequestHeader::decode(Bytes::from(negative));
+    assert_eq!(refused.unwrap_err().to_string(), "request header: a length is negative");
+}
+
+#[test]
+fn a_client_may_name_itself_in_any_encoding() {
+    let named = |name: &[u8]| {
+        let frame = [&[0, 3, 0, 1, 0, 0, 0, 7][..], &(name.len() as i16).to_be_bytes(), name].concat();
+        RequestHeader::decode(Bytes::from(frame)).unwrap().0.client_id.unwrap()
+    };
+    assert_eq!(named(b"caf\xe9"), "caf\u{fffd}");
+    assert_eq!(named(&[0xff; STRING_BYTES_MAX]), "\u{fffd}".repeat(STRING_BYTES_MAX / 3));
 }
 
 #[test]

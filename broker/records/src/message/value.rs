@@ -9,7 +9,7 @@ use bytes::Bytes;
 use model::Uuid;
 
 use super::{Fallback, Field, Message, RecordBytes, Type, coding};
-use crate::codec::{DecodeError, EncodeError, Reader, Writer};
+use crate::codec::{DecodeError, EncodeError, Reader, STRING_BYTES_MAX, Writer};
 
 /// Where a value stands: its field and the version that is being read or written.
 #[derive(Clone, Copy, Debug)]
@@ -221,6 +221,10 @@ impl Value for Option<String> {
 
     fn encode_value(&self, writer: &mut Writer, place: Place) -> Result<(), EncodeError> {
         match self {
+            // These quote what a client has sent, which may be as long as a string can be. The rest of the answer matters more than their end.
+            Some(text) if text.len() > STRING_BYTES_MAX && place.field.name.ends_with("error_message") => {
+                text[..text.floor_char_boundary(STRING_BYTES_MAX)].to_owned().encode_value(writer, place)
+            }
             Some(text) => text.encode_value(writer, place),
             None => {
                 place.check_null()?;
