@@ -17,6 +17,7 @@
 mod broker;
 mod broker_table;
 mod cleaner;
+mod connections;
 mod documentation;
 mod dynamic;
 mod entry;
@@ -37,6 +38,7 @@ pub use broker::{
     SnapshotSettings,
 };
 pub use cleaner::CleanerSettings;
+pub use connections::ConnectionLimits;
 pub use documentation::documentation;
 pub use dynamic::{check_dynamic, check_own};
 pub use entry::{Change, Check, Effect, Entry, Kind, Lookup, Scope, Synonym, Unit, lookup, table};

@@ -3,10 +3,10 @@
 use crate::alterations::{self, Proposals};
 use crate::checkpoints::Checkpoints;
 use crate::cleaner;
-use crate::connection;
 use crate::context::{Context, Shards, Ways, WorldOf};
 use crate::damage::{self, Damage};
 use crate::descriptors::Descriptors;
+use crate::doors::Doors;
 use crate::doubts::Doubts;
 use crate::endpoints;
 use crate::ends::Ends;
@@ -15,11 +15,10 @@ use crate::fetcher::{self, Cluster, Wants};
 use crate::format::identify;
 use crate::forwarder::Forwarder;
 use crate::groups;
-use crate::guests::Guests;
 use crate::handlers::Side;
 use crate::metadata::{self, Booted, Identity, Leave, Lifecycle, Membership, Way};
 use crate::producer_ids::{self, ProducerIds};
-use crate::quotas::{self, Quotas, Windows};
+use crate::quotas::{Quotas, Windows};
 use crate::shard::inbox::Message;
 use crate::shard::{INBOX_MAX, Others, Shard};
 use crate::space::Space;
@@ -29,21 +28,19 @@ use log::{Directory, DirectoryError};
 use model::config::{BrokerSettings, Endpoint};
 use model::time::Duration;
 use model::{BrokerEpoch, Uuid};
-use runtime::{Event, Fence, Listener, Runtime, Task};
+use runtime::{Event, Fence, Listener, Runtime};
 use std::fmt;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use sync::{Budget, Snapshot};
 use tokio::sync::{Semaphore, SetOnce, mpsc, oneshot};
-use tracing::{debug, info, warn};
+use tracing::{info, warn};
 
 /// How long a broker that is fenced waits until nothing vouches for its replicas any more.
 const DISTRUST_MAX: Duration = Duration::from_secs(2);
 /// How long connections may take to be answered once the broker stops.
 const DRAIN_MAX: Duration = Duration::from_secs(5);
-/// How long accepting pauses when the system has no descriptors left.
-const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
 /// How long a broker that stops waits to be let go by the controller: until others lead what it led.
 const LEAVE_MAX: Duration = Duration::from_secs(10);
@@ -57,18 +54,11 @@ pub struct Broker<R: Runtime> {
     /// Where to ask to be let go; of a broker whose cluster has other nodes.
     leaving: Option<mpsc::Sender<Leave>>,
     context: Arc<Context>,
-    doors: Vec<Door<R>>,
+    doors: Vec<Doors<R>>,
     /// Set: connections end where they stand.
     cut: Arc<SetOnce<()>>,
     checkpoints: Checkpoints,
     fences: Fences,
-}
-
-/// A listener, and who came in by it or by others of its side.
-struct Door<R: Runtime> {
-    accepting: R::Task<()>,
-    connections: Arc<Semaphore>,
-    connections_max: u32,
 }
 
 /// How a broker came to its end.
@@ -252,14 +242,8 @@ impl<R: Runtime> Broker<R> {
 
     /// Lets in whoever comes by these, so many at once together.
     fn open_doors(&mut self, bound: Vec<(R::Listener, SocketAddr)>, side: Side, connections_max: u32) {
-        let connections = Arc::new(Semaphore::new(connections_max as usize));
-        for (number, (listener, _)) in bound.into_iter().enumerate() {
-            let (context, cut) = (self.context.clone(), self.cut.clone());
-            let accepting =
-                accept(self.rt.clone(), listener, (side, number), context, connections.clone(), cut);
-            let accepting = self.rt.spawn("accept", accepting);
-            self.doors.push(Door { accepting, connections: connections.clone(), connections_max });
-        }
+        let listeners = bound.into_iter().map(|(listener, _)| listener);
+        self.doors.push(Doors::open(&self.rt, listeners, side, connections_max, &self.context, &self.cut));
     }
 
     /// Where it listens.
@@ -285,12 +269,12 @@ impl<R: Runtime> Broker<R> {
     /// Stops in order: no new requests, answers to those that took effect, everything synced and closed.
     pub async fn stop(self) -> Stopped {
         self.leave().await;
-        self.doors.iter().for_each(|door| door.accepting.abort());
+        self.doors.iter().for_each(Doors::close);
         self.context.close();
         let doors = &self.doors;
         let gone = async {
             for door in doors {
-                let _ = door.connections.acquire_many(door.connections_max).await;
+                door.all_gone().await;
             }
         };
         tokio::select! { biased;
@@ -300,7 +284,7 @@ impl<R: Runtime> Broker<R> {
                 let _ = self.cut.set(());
                 // Nothing is asked any more once all are gone, which takes each of them one poll.
                 for door in doors {
-                    let _ = door.connections.acquire_many(door.connections_max).await;
+                    door.all_gone().await;
                 }
             }
         }
@@ -450,73 +434,6 @@ fn start_shards<R: Runtime>(
         sender
     };
     Shards::new((0..settings.shards).map(start).collect())
-}
-
-/// `max.connections.per.ip`, as it is now. Other nodes are not limited.
-fn connections_per_ip(context: &Context, side: Side) -> usize {
-    match side {
-        Side::Broker => {
-            let image = context.image();
-            let layers = image.layers_below(context.settings.node_id, &context.settings.given);
-            layers
-                .broker_value("max.connections.per.ip")
-                .map_or(usize::MAX, |max| max.number().max(0) as usize)
-        }
-        Side::Controller => usize::MAX,
-    }
-}
-
-/// Accepts connections for as long as it is let live. Beyond `max.connections` a new one waits unaccepted.
-async fn accept<R: Runtime>(
-    rt: R,
-    mut listener: R::Listener,
-    (side, number): (Side, usize),
-    context: Arc<Context>,
-    connections: Arc<Semaphore>,
-    cut: Arc<SetOnce<()>>,
-) {
-    let mut guests = Guests::default();
-    loop {
-        let place = connections.clone().acquire_owned().await.expect("nobody closes this semaphore");
-        match listener.accept().await {
-            Ok((stream, peer)) => {
-                let ip = peer.ip().to_canonical();
-                let Some(guest) = guests.admit(ip, connections_per_ip(&context, side)) else {
-                    debug!(%peer, "closed: as many connections as max.connections.per.ip allows");
-                    continue;
-                };
-                let (rt, context, cut) = (rt.clone(), context.clone(), cut.clone());
-                let throttle = match side {
-                    Side::Broker => quotas::connect(&context, ip).await,
-                    Side::Controller => Duration::ZERO,
-                };
-                if !throttle.is_zero() {
-                    debug!(%peer, "closed in a while: more connections than connection_creation_rate allows");
-                    rt.clone().spawn_detached("throttled", async move {
-                        // Whoever is sent away at once is back at once.
-                        tokio::select! { biased;
-                            () = context.closing() => {}
-                            () = rt.sleep_until(rt.now() + throttle) => {}
-                        }
-                        drop((stream, place, guest));
-                    });
-                    continue;
-                }
-                rt.clone().spawn_detached("connection", async move {
-                    tokio::select! { biased;
-                        () = connection::serve(rt.clone(), stream, peer, context, (side, number)) => {}
-                        // What it was to be told besides goes on in its own task, and ends with the process.
-                        () = cut.wait() => rt.observe(Event::Disconnected),
-                    }
-                    drop((place, guest));
-                });
-            }
-            Err(error) => {
-                debug!(%error, "a connection could not be accepted");
-                rt.sleep_until(rt.now() + ACCEPT_PAUSE).await;
-            }
-        }
-    }
 }
 
 impl fmt::Display for StartError {

@@ -43,6 +43,7 @@ mod connection;
 mod context;
 mod damage;
 mod descriptors;
+mod doors;
 mod doubts;
 mod endpoints;
 mod ends;

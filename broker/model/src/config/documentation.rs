@@ -159,8 +159,10 @@ const BROKER: &[(&str, &str)] = &[
     ("log.flush.offset.checkpoint.interval.ms", "How often recovery points are written, in milliseconds."),
     ("log.flush.start.offset.checkpoint.interval.ms", "How often the first offsets of logs are written, in milliseconds."),
     ("log.retention.check.interval.ms", "How often logs are looked at for segments to remove, in milliseconds."),
-    ("max.connections", "How many connections the broker has at once; further ones wait."),
+    ("max.connection.creation.rate", "How many new connections the broker takes in a second; further ones wait."),
+    ("max.connections", "How many connections the broker has at once; further ones wait. More than at its start need a restart."),
     ("max.connections.per.ip", "How many connections one address has at once."),
+    ("max.connections.per.ip.overrides", "Hosts that have another number of connections, as host:count with commas between."),
     (
         "max.incremental.fetch.session.cache.slots",
         "How many fetch sessions of consumers are kept at once; further consumers name everything in each fetch.",

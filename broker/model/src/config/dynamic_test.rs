@@ -43,8 +43,8 @@ fn values_are_read_as_at_the_start() {
 fn names_that_mean_nothing_here_are_refused() {
     assert_eq!(of_brokers(&[("foo.bar", "1")], false), "Configuration foo.bar is not known");
     assert_eq!(
-        of_brokers(&[("max.connection.creation.rate", "2")], false),
-        "Configuration max.connection.creation.rate is not supported"
+        of_brokers(&[("metric.reporters", "2")], false),
+        "Configuration metric.reporters is not supported"
     );
     let keystore = of_brokers(&[("listener.name.external.ssl.keystore.location", "/k")], false);
     assert!(keystore.ends_with("it would leave unsecured what it is to secure"), "{keystore}");
@@ -56,6 +56,13 @@ fn groups_and_subscriptions_have_configs_of_their_own() {
     let message =
         "Invalid value 5 for configuration consumer.session.timeout.ms: Value must be at least 45000";
     assert_eq!(of(Scope::Group, &[("consumer.session.timeout.ms", "5")]), message);
+    let reset = |text| of(Scope::Group, &[("share.auto.offset.reset", text)]);
+    for text in ["earliest", "by_duration:PT1H", "by_duration:P2D", "by_duration:P1DT2H3M4.5S"] {
+        assert_eq!(reset(text), "");
+    }
+    for text in ["none", "by_duration:P", "by_duration:PT", "by_duration:P1H", "by_duration:PT-1S"] {
+        assert!(reset(text).starts_with("Invalid value"), "{text}");
+    }
     assert_eq!(of(Scope::Group, &[("retention.ms", "5")]), "Unknown group config name: retention.ms");
     let pairs =
         [("match", "client_id=b.*,client_software_name=Java"), ("metrics", "*"), ("interval.ms", "100")];

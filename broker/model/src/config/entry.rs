@@ -91,6 +91,10 @@ pub enum Check {
     ThrottledReplicas,
     /// A list of `attribute=pattern`, which clients are chosen by.
     ClientMatch,
+    /// `earliest`, `latest`, or `by_duration:` and a duration of ISO 8601 (KIP-1106).
+    OffsetReset,
+    /// `host:count`, divided by commas.
+    HostCounts,
 }
 
 /// Whether a config may change while the broker runs, and where.
@@ -260,3 +264,7 @@ pub(super) fn row(scope: Scope, name: &str) -> &'static Entry {
         Lookup::KafkaOnly | Lookup::Unknown => panic!("config {name} is missing from the table"),
     }
 }
+
+#[cfg(test)]
+#[path = "entry_test.rs"]
+mod tests;

@@ -23,7 +23,7 @@ pub(super) static GROUP: &[Entry] = &[
         .from(&[same("group.consumer.heartbeat.interval.ms")]),
     Entry::group("consumer.session.timeout.ms", Kind::Int, "45000").check(SESSION).from(&[same("group.consumer.session.timeout.ms")]),
     Entry::group("share.assignment.interval.ms", Kind::Int, "1000").check(ASSIGNMENT).from(&[same("group.share.assignment.interval.ms")]),
-    Entry::group("share.auto.offset.reset", Kind::Text, "latest").check(Check::OneOf(&["latest", "earliest"])),
+    Entry::group("share.auto.offset.reset", Kind::Text, "latest").check(Check::OffsetReset),
     Entry::group("share.delivery.count.limit", Kind::Int, "5").check(Check::Between(2, 10)).from(&[same("group.share.delivery.count.limit")]),
     Entry::group("share.heartbeat.interval.ms", Kind::Int, "5000").check(HEARTBEAT).from(&[same("group.share.heartbeat.interval.ms")]),
     Entry::group("share.isolation.level", Kind::Text, "read_uncommitted").check(Check::OneOf(&["read_committed", "read_uncommitted"])),

@@ -125,8 +125,6 @@ pub(super) static NAMES: &[&str] = &[
     "kafka.metrics.reporters",
     "log.dir.failure.timeout.ms",
     "log.initial.task.delay.ms",
-    "max.connection.creation.rate",
-    "max.connections.per.ip.overrides",
     "max.request.partition.size.limit",
     "metadata.max.idle.interval.ms",
     "metric.reporters",

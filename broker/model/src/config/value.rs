@@ -1,5 +1,6 @@
 //! Reading and checking the text of a config, with the messages that Kafka's users know.
 
+use super::connections;
 use super::entry::{Check, Entry, Kind, Scope};
 use super::group_table::CLIENT_ATTRIBUTES;
 use super::throttled;
@@ -120,6 +121,8 @@ impl Value {
             (Check::ListOf { of, empty }, Value::List(members)) => list_of(entry, of, empty, members),
             (Check::ThrottledReplicas, Value::List(members)) => throttled::check(entry, members),
             (Check::ClientMatch, Value::List(members)) => members.iter().try_for_each(|it| client_match(it)),
+            (Check::OffsetReset, Value::Text(text)) => offset_reset(entry, text),
+            (Check::HostCounts, Value::Text(text)) => connections::overrides(text).map(drop),
             (check, value) => panic!("{check:?} can't check {value:?} of {}", entry.name),
         }
     }
@@ -210,4 +213,31 @@ fn client_match(pattern: &str) -> Result<(), ConfigError> {
         Some((name, value)) if known(trim(name)) && !value.is_empty() && !value.contains('=') => Ok(()),
         _ => Err(ConfigError::Conflict(format!("Illegal client matching pattern: {pattern}"))),
     }
+}
+
+fn offset_reset(entry: &Entry, text: &str) -> Result<(), ConfigError> {
+    if matches!(text, "earliest" | "latest") || text.strip_prefix("by_duration:").is_some_and(is_duration) {
+        return Ok(());
+    }
+    let reason =
+        "The value must be either 'earliest', 'latest' or of the format 'by_duration:<PnDTnHnMn.nS>'";
+    Err(ConfigError::invalid(entry.name, text, reason))
+}
+
+/// Whether it is `PnDTnHnMn.nS`, with at least one of the numbers.
+fn is_duration(text: &str) -> bool {
+    let text = text.to_ascii_uppercase();
+    let Some(all) = text.strip_prefix('P').filter(|all| !all.is_empty() && !all.ends_with('T')) else {
+        return false;
+    };
+    let only = |part: &str, units: &str| {
+        let rest = units.chars().try_fold(part, |rest, unit| {
+            let Some((number, rest)) = rest.split_once(unit) else { return Some(rest) };
+            let (whole, fraction) = number.split_once('.').filter(|_| unit == 'S').unwrap_or((number, "0"));
+            (whole.parse::<u64>().is_ok() && fraction.parse::<u64>().is_ok()).then_some(rest)
+        });
+        rest == Some("")
+    };
+    let (days, time) = all.split_once('T').unwrap_or((all, ""));
+    only(days, "D") && only(time, "HMS")
 }

@@ -37,6 +37,9 @@ pub const THROTTLE_MAX: Duration = Duration::from_secs(60);
 /// which is as long by default.
 const WORKED_WAIT_MAX: Duration = Duration::from_secs(1);
 
+/// So long a listener stands still at the most, as Kafka's does: whoever has set a rate of nothing can still come and set another.
+const ACCEPT_WAIT_MAX: Duration = Duration::from_secs(1);
+
 /// Nanoseconds of a second that are a percent of it.
 const PERCENT_NS: f64 = 1e7;
 
@@ -56,7 +59,7 @@ pub enum Limited {
     Followed,
     /// Nanoseconds that threads work for requests.
     Worked,
-    /// Connections that an address opens.
+    /// Connections that an address opens, or all of them.
     Connected,
     /// Partitions that are created and deleted.
     Changed,
@@ -165,6 +168,12 @@ pub async fn connect(context: &Context, from: IpAddr) -> Duration {
         context.quotas.charge(payer, per_second, 1, context.now()).await;
     }
     owed
+}
+
+/// Takes in one more connection where the broker takes so many a second. How long it has to wait.
+pub async fn accept(context: &Context, per_second: u32) -> Duration {
+    let payer = Payer { limited: Limited::Connected, user: None, client: None };
+    context.quotas.charge(payer, per_second.into(), 1, context.now()).await.min(ACCEPT_WAIT_MAX)
 }
 
 /// A wait as answers tell it: whoever comes back after so long is not early.

@@ -1,0 +1,49 @@
+//! How many connections a broker lets in, as that is while it runs (KIP-308, KIP-402, KIP-612).
+
+use super::layers::Layers;
+use super::value::{ConfigError, trim};
+
+const OVERRIDES: &str = "max.connections.per.ip.overrides";
+
+/// The limits on clients' connections.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ConnectionLimits {
+    /// `max.connections`: of all addresses together.
+    pub max: usize,
+    /// `max.connections.per.ip`.
+    pub per_ip: usize,
+    /// `max.connections.per.ip.overrides`: hosts, by name or address, that have another number.
+    pub overrides: Vec<(String, usize)>,
+    /// `max.connection.creation.rate`: new ones a second, of all addresses together; none for no limit.
+    pub per_second: Option<u32>,
+}
+
+impl ConnectionLimits {
+    /// What these layers say.
+    pub fn of(layers: &Layers<'_>) -> ConnectionLimits {
+        let value = |name| layers.broker_value(name).expect("a config with a default");
+        let count = |name| value(name).number() as u32;
+        ConnectionLimits {
+            max: count("max.connections") as usize,
+            per_ip: count("max.connections.per.ip") as usize,
+            overrides: overrides(&value(OVERRIDES).text()).expect("values have passed their checks"),
+            per_second: Some(count("max.connection.creation.rate")).filter(|rate| *rate < i32::MAX as u32),
+        }
+    }
+}
+
+/// Reads `host:count,host:count`. An address of IPv6 has colons of its own, and may have brackets.
+pub(super) fn overrides(text: &str) -> Result<Vec<(String, usize)>, ConfigError> {
+    let read = |pair: &str| {
+        let (host, count) = pair.rsplit_once(':')?;
+        let host = trim(host).trim_matches(['[', ']']);
+        Some((host.to_owned(), trim(count).parse().ok()?)).filter(|_| !host.is_empty())
+    };
+    let refused = |pair| ConfigError::invalid(OVERRIDES, pair, "Expected a host, a colon and a number");
+    let pairs = text.split(',').filter(|pair| !trim(pair).is_empty());
+    pairs.map(|pair| read(pair).ok_or_else(|| refused(pair))).collect()
+}
+
+#[cfg(test)]
+#[path = "connections_test.rs"]
+mod tests;

@@ -1,0 +1,14 @@
+//! Hosts and their numbers of connections, as operators write them.
+
+use super::*;
+
+#[test]
+fn hosts_are_names_or_addresses() {
+    let read = overrides("app:100, 10.0.0.1:0,::1:7,[fe80::1]:8,").unwrap();
+    let read: Vec<(&str, usize)> = read.iter().map(|(host, count)| (host.as_str(), *count)).collect();
+    assert_eq!(read, [("app", 100), ("10.0.0.1", 0), ("::1", 7), ("fe80::1", 8)]);
+    assert_eq!(overrides(""), Ok(Vec::new()));
+    for wrong in ["app", "app:", ":5", "app:-1"] {
+        assert!(overrides(wrong).is_err(), "{wrong}");
+    }
+}

@@ -1,0 +1,42 @@
+//! The table beside what Apache Kafka 4.3.0 says of its own configs: scope, name, type and default, as its `ConfigDef`s have them.
+
+use super::*;
+
+const KAFKA: &str = include_str!("../../testdata/kafka-4.3.0-configs.tsv");
+
+/// Configs whose defaults are others on purpose, or that have none in Kafka, which does not start without a file.
+const OWN_DEFAULTS: &[&str] = &[
+    "controller.listener.names",
+    "group.initial.rebalance.delay.ms",
+    "listeners",
+    "log.dir",
+    "log.flush.interval.messages",
+    "node.id",
+    "process.roles",
+    "flush.messages",
+];
+
+#[test]
+fn every_config_of_kafka_is_known_and_a_row_has_its_type_and_default() {
+    let mut others = Vec::new();
+    for line in KAFKA.lines() {
+        let [scope, name, kind, default] = line.split('\t').collect::<Vec<_>>()[..] else { panic!("{line}") };
+        let scope = match scope {
+            "broker" => Scope::Broker,
+            "topic" => Scope::Topic,
+            _ => Scope::Group,
+        };
+        let entry = match lookup(scope, name) {
+            Lookup::Known(entry) => entry,
+            Lookup::KafkaOnly => continue,
+            Lookup::Unknown => panic!("{line}"),
+        };
+        assert_eq!(entry.kind.name(), kind, "{name}");
+        // Java prints lists in brackets.
+        let default = (default != "null").then(|| entry.parse(default.trim_matches(['[', ']'])));
+        if default != entry.default.map(|text| entry.parse(text)) {
+            others.push(name);
+        }
+    }
+    assert_eq!(others, OWN_DEFAULTS);
+}
