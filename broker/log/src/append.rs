@@ -98,6 +98,7 @@ impl<D: Disk> Log<D> {
                 self.assign_epoch(header.leader_epoch, header.base_offset);
             }
         }
+        self.durability.appended(position - self.active.size);
         self.active.size = position;
         self.end = LogEnd(call.next);
         self.assert_invariants();

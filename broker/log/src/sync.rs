@@ -39,6 +39,8 @@ pub(crate) struct Durability<D: Disk> {
     epochs_missing: bool,
     /// Counts truncations and fresh starts: a sync that was begun before one proves nothing about what was appended after it.
     truncations: u64,
+    /// Bytes appended since the last ticket was drawn.
+    bytes: u64,
     /// Whether a ticket is out.
     out: bool,
     /// Why nothing may be written any more.
@@ -57,6 +59,7 @@ impl<D: Disk> Durability<D> {
             epochs_synced: 0,
             epochs_missing: false,
             truncations: 0,
+            bytes: 0,
             out: false,
             fence: None,
         }
@@ -81,6 +84,11 @@ impl<D: Disk> Durability<D> {
     /// Nothing may be written any more, because of this.
     pub(crate) fn set_fence(&mut self, why: &DiskError) {
         self.fence.get_or_insert_with(|| why.clone());
+    }
+
+    /// So many bytes were appended.
+    pub(crate) fn appended(&mut self, bytes: u64) {
+        self.bytes += bytes;
     }
 
     /// A segment was sealed: it stays dirty until a ticket that names it is done.
@@ -150,6 +158,7 @@ impl<D: Disk> Durability<D> {
                 epochs: self.epochs,
                 epochs_missing: None,
                 truncations: self.truncations,
+                bytes: std::mem::take(&mut self.bytes),
             },
         })
     }
@@ -196,6 +205,14 @@ pub struct SyncDone {
     /// Whether there is no checkpoint of the epochs, if it was written.
     epochs_missing: Option<bool>,
     truncations: u64,
+    bytes: u64,
+}
+
+impl SyncDone {
+    /// How many bytes were appended between the ticket before and this one.
+    pub fn bytes(&self) -> u64 {
+        self.bytes
+    }
 }
 
 impl<D: Disk> SyncTicket<D> {

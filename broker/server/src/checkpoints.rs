@@ -26,6 +26,9 @@ const INBOX_MAX: usize = 4096;
 /// How often changed recovery points are written: Kafka's `log.flush.offset.checkpoint.interval.ms`.
 const WRITE_EVERY: Duration = Duration::from_secs(60);
 
+/// How long what is to be written out of turn waits, so that it is written once for all shards that ask.
+const WRITE_SOON: Duration = Duration::from_millis(50);
+
 /// A handle to the task. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct Checkpoints {
@@ -50,6 +53,7 @@ pub struct Points {
 #[derive(Debug)]
 enum Note {
     Points(Points),
+    Hasten,
     HighWatermarks(Vec<(PartitionName, Offset)>),
     Cleaned(PartitionName, Offset),
     Closed(Points),
@@ -181,6 +185,12 @@ impl Checkpoints {
     /// for what a power cut has torn.
     pub fn note(&self, points: Points) -> bool {
         self.notes.try_send(Note::Points(points)).is_ok()
+    }
+
+    /// Has the points that were taken down written soon, if there is room.
+    pub fn hasten(&self) {
+        // Who has asked in vain asks again when it has synced as much once more.
+        let _ = self.notes.try_send(Note::Hasten);
     }
 
     /// Takes down up to where a log is clean, if there is room.
@@ -315,6 +325,7 @@ async fn run<R: Runtime>(
                 changed = true;
                 table.note(noted);
             }
+            Some(Note::Hasten) => next_write = next_write.min(rt.now() + WRITE_SOON),
             Some(Note::Registering { boot, incarnation, found, reply }) => {
                 if !fences.is_fenced()
                     && let Err(error) = directory.write_boot(&boot, incarnation, found).await

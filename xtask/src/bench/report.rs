@@ -53,6 +53,7 @@ fn figures(load: Load) -> &'static [Figure] {
         Load::WrittenAndRead { .. } => &[ResidentPeak],
         Load::Latency { .. } => &[Median, P99, P999, BrokerLoad],
         Load::Start => &[Listen, FirstAck, Resident],
+        Load::Recovery { .. } => &[LedKilled],
         Load::Restart { .. } => &[LedKilled, LedStopped, BrokerLoad, Resident],
         Load::ControllerFailover => &[Created],
         Load::LeadersMoved { .. } => &[Moved],

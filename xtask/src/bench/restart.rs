@@ -1,10 +1,10 @@
 //! A node that has thousands of partitions by itself: how soon it leads them all again, killed or stopped in order, and what it costs while
-//! nobody uses it.
+//! nobody uses it. And one that is killed when it has just taken gigabytes.
 
 use super::Programs;
 use super::broker::{Broker, Recipe, Who};
 use super::machine::{settle, wait_until_quiet};
-use super::rows::Mode;
+use super::rows::{Load, Mode};
 use super::run::{Measured, generate};
 use super::sample::Sample;
 use serde_json::json;
@@ -17,28 +17,42 @@ const CALM: Duration = Duration::from_secs(65);
 
 /// The pairs of a row. Each run has a new node.
 pub(super) fn measure(
-    partitions: u64,
+    load: Load,
     mode: Mode,
     programs: &Programs,
     pairs: usize,
     measured: &mut Measured,
 ) -> Result<(), String> {
+    let once = |who| match load {
+        Load::Restart { partitions } => restarted(who, partitions, mode, programs),
+        Load::Recovery { count, partitions } => recovered(who, count, partitions, mode, programs),
+        _ => unreachable!("no node is started again"),
+    };
     for pair in 1..=pairs {
         eprint!("pair {pair} of {pairs}\r");
-        measured.tidemark.push(once(Who::Tidemark, partitions, mode, programs)?);
+        measured.tidemark.push(once(Who::Tidemark)?);
         if programs.kafka.is_some() {
-            measured.kafka.push(once(Who::Kafka, partitions, mode, programs)?);
+            measured.kafka.push(once(Who::Kafka)?);
         }
     }
     eprintln!();
     Ok(())
 }
 
-fn once(who: Who, partitions: u64, mode: Mode, programs: &Programs) -> Result<Sample, String> {
+fn recovered(who: Who, count: u64, each: u64, mode: Mode, programs: &Programs) -> Result<Sample, String> {
+    let mut node = Node { broker: Broker::start(Recipe::new(who, mode, programs)?)?, topics: 1, each };
+    settle();
+    wait_until_quiet();
+    node.fill(programs, count, 1024)?;
+    node.broker.kill();
+    Ok(Sample(json!({ "killed_ms": node.start_again(programs)?.as_secs_f64() * 1e3 })))
+}
+
+fn restarted(who: Who, partitions: u64, mode: Mode, programs: &Programs) -> Result<Sample, String> {
     let topics = partitions.div_ceil(TOPIC_PARTITIONS).max(1);
     let broker = Broker::start(Recipe::new(who, mode, programs)?)?;
     let mut node = Node { broker, topics, each: partitions / topics };
-    node.fill(programs)?;
+    node.fill(programs, node.each, 100)?;
     std::thread::sleep(CALM);
     settle();
     wait_until_quiet();
@@ -65,15 +79,16 @@ struct Node {
 }
 
 impl Node {
-    /// Creates the topics, and gives each partition a message.
-    fn fill(&self, programs: &Programs) -> Result<(), String> {
+    /// Creates the topics, and gives each of them so many messages of `size` bytes, partition after partition.
+    fn fill(&self, programs: &Programs, count: u64, size: u64) -> Result<(), String> {
         let Node { topics, each, .. } = *self;
         self.generate("ready", &[("topics", topics), ("partitions", each)], programs)?;
         let (addr, each) = (self.broker.addr().to_string(), each.to_string());
+        let (count, size) = (count.to_string(), size.to_string());
         for topic in 0..topics {
             let topic = format!("ready-{topic}");
             let words = ["produce", "--brokers", &addr, "--topic", &topic, "--partitions", &each];
-            let words = words.into_iter().chain(["--count", &each, "--size", "100"]);
+            let words = words.into_iter().chain(["--count", &count, "--size", &size]);
             generate(programs, &words.map(str::to_string).collect::<Vec<_>>())?;
         }
         Ok(())

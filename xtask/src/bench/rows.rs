@@ -37,6 +37,8 @@ pub(super) enum Load {
     /// A node that has so many partitions, one message in each, is killed and started again, has ten idle seconds, is stopped and started
     /// again.
     Restart { partitions: u64 },
+    /// `count` messages of 1 KiB go to so many partitions of a new broker, which is killed right after the last one and started again.
+    Recovery { count: u64, partitions: u64 },
     /// Of three nodes the active controller is killed, and a topic created.
     ControllerFailover,
     /// Of three nodes one is killed that leads a third of so many partitions of two replicas.
@@ -72,6 +74,7 @@ impl Load {
             Load::Rejoin { .. } | Load::Restart { .. } => 3,
             // Each takes minutes.
             Load::WrittenAndRead { .. } | Load::Latency { count: 100_000.., .. } => 3,
+            Load::Recovery { .. } => 3,
             _ => 5,
         }
     }
@@ -83,7 +86,7 @@ impl Load {
             Produce { .. } | Consume { .. } | Latency { .. } | Start | Restart { .. } => false,
             ControllerFailover | LeadersMoved { .. } | IdleCluster { .. } => true,
             Replicated { .. } | LeaderLost(_) | Rejoin { .. } => true,
-            WrittenAndRead { .. } | Connections { .. } => false,
+            WrittenAndRead { .. } | Connections { .. } | Recovery { .. } => false,
         }
     }
 
@@ -91,6 +94,7 @@ impl Load {
     pub(super) fn goal(self, figure: Figure) -> Option<f64> {
         match (self, figure) {
             (Load::Restart { .. }, Figure::LedKilled | Figure::LedStopped) => Some(1000.0),
+            (Load::Recovery { .. }, Figure::LedKilled) => Some(1000.0),
             (Load::Restart { .. }, Figure::BrokerLoad) => Some(3.0),
             (Load::ControllerFailover, Figure::Created) => Some(500.0),
             (Load::LeadersMoved { .. }, Figure::Moved) => Some(1000.0),
@@ -149,6 +153,11 @@ pub(super) const ROWS: &[Row] = &[
     },
     Row { name: "start", mode: Mode::Durable, load: Load::Start },
     Row { name: "start-10k", mode: Mode::Durable, load: Load::Restart { partitions: 10_000 } },
+    Row {
+        name: "recovery-10gb",
+        mode: Mode::Durable,
+        load: Load::Recovery { count: 9_765_625, partitions: 3 },
+    },
     Row { name: "controller-failover", mode: Mode::Durable, load: Load::ControllerFailover },
     Row { name: "leaders-moved", mode: Mode::Durable, load: Load::LeadersMoved { partitions: 10_000 } },
     Row { name: "idle-cluster", mode: Mode::Durable, load: Load::IdleCluster { partitions: 1_000 } },

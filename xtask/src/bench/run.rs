@@ -38,8 +38,8 @@ pub(super) fn row(row: &Row, programs: &Programs, pairs: usize, quick: u64) -> R
         }
         return Ok(measured);
     }
-    if let Load::Restart { partitions } = load {
-        restart::measure(partitions, row.mode, programs, pairs, &mut measured)?;
+    if let Load::Restart { .. } | Load::Recovery { .. } = load {
+        restart::measure(load, row.mode, programs, pairs, &mut measured)?;
         measured.keep_quiet_pairs();
         return Ok(measured);
     }
@@ -240,6 +240,7 @@ fn shortened(load: Load, quick: u64) -> Load {
         }
         Load::Rejoin { partitions } => Load::Rejoin { partitions: partitions / quick },
         Load::Restart { partitions } => Load::Restart { partitions: partitions / quick },
+        Load::Recovery { count, partitions } => Load::Recovery { count: count / quick, partitions },
         Load::Start | Load::ControllerFailover | Load::LeaderLost(_) => load,
     }
 }

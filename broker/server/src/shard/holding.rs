@@ -97,7 +97,7 @@ impl<R: Runtime> Shard<R> {
                 let host = Host { me: self.me, lag_max, damage: self.others.damage.clone() };
                 let partition = Partition::new(host, key, &wanted, opened, self.rt.now());
                 if !self.checkpoints.note(super::points(&partition)) {
-                    self.untold.add(key);
+                    self.untold.add(key, 0);
                 }
                 if partition.log.has_garbage() {
                     self.trims.sweep(key, partition.log.start(), self.rt.now());

@@ -461,9 +461,9 @@ impl<R: Runtime> Shard<R> {
             // It may have been left meanwhile.
             let Some(partition) = self.partitions.get_mut(&key) else { continue };
             let before = partition.position();
+            self.untold.add(key, done.bytes());
             let (end, step) = partition.synced(done, self.rt.now());
             self.rt.observe(Event::Synced { partition: key, end });
-            self.untold.add(key);
             // Where that is left to the page cache it has been said already: said late it would send the fetcher back.
             if partition.position() != before {
                 self.want(key);

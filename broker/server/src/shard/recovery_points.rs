@@ -1,6 +1,9 @@
 //! How far logs need no recovery, told to the task that writes it down once a minute (`checkpoints`): behind the answers that a sync
 //! owes, and of many syncs at once, because each telling wakes that task. What has not been told when it writes is read again at the next
 //! start, with all that came since: the records of a second, beside those of a minute.
+//!
+//! A minute of a fast producer is tens of gigabytes, which a start would check and copy. So much as [`BYTES_MAX`] is told at once, and
+//! written down soon.
 
 use super::{Shard, points};
 use model::time::Duration;
@@ -11,22 +14,37 @@ use std::collections::BTreeSet;
 /// Between two tellings.
 const EVERY: Duration = Duration::from_secs(1);
 
+/// Bytes that a shard syncs until its recovery points are written down out of turn: what a start recovers in a tenth of a second.
+const BYTES_MAX: u64 = 64 * 1024 * 1024;
+
 /// The logs that have been synced since they were told of.
 pub(super) struct Untold {
     /// Bound: the shard's partitions.
     logs: BTreeSet<PartitionKey>,
     /// Nobody is told before.
     next: Instant,
+    /// Synced since recovery points were last asked to be written out of turn.
+    bytes: u64,
 }
 
 impl Untold {
     pub(super) fn new(now: Instant) -> Untold {
-        Untold { logs: BTreeSet::new(), next: now }
+        Untold { logs: BTreeSet::new(), next: now, bytes: 0 }
     }
 
-    /// A log has been synced, or there was no room for what was told of it.
-    pub(super) fn add(&mut self, key: PartitionKey) {
+    /// So many bytes of a log have been synced, or there was no room for what was told of it.
+    pub(super) fn add(&mut self, key: PartitionKey, bytes: u64) {
         self.logs.insert(key);
+        self.bytes += bytes;
+    }
+
+    /// Whether so much has been synced that it must not wait: then everything is due.
+    fn is_urgent(&mut self, now: Instant) -> bool {
+        if self.bytes < BYTES_MAX {
+            return false;
+        }
+        (self.bytes, self.next) = (0, now);
+        true
     }
 
     /// When there is something to tell.
@@ -47,13 +65,17 @@ impl Untold {
 impl<R: Runtime> Shard<R> {
     /// Tells how far logs are that have been synced, unless others were told of a moment ago.
     pub(super) fn tell_recovery_points(&mut self, now: Instant) {
+        let is_urgent = self.untold.is_urgent(now);
         for key in self.untold.take(now) {
             // It may have been left meanwhile.
             if let Some(partition) = self.partitions.get(&key)
                 && !self.checkpoints.note(points(partition))
             {
-                self.untold.add(key);
+                self.untold.add(key, 0);
             }
+        }
+        if is_urgent {
+            self.checkpoints.hasten();
         }
     }
 }

@@ -12,11 +12,11 @@ fn syncs_that_follow_closely_are_told_of_together() {
     let begin = Instant(5_000_000_000);
     let mut untold = Untold::new(begin);
     assert_eq!(untold.due(), None);
-    untold.add(key(1));
+    untold.add(key(1), 100);
     assert_eq!(untold.take(begin), BTreeSet::from([key(1)]));
     assert_eq!(untold.due(), None);
     let soon = begin + EVERY / 2;
-    [key(1), key(2), key(1)].into_iter().for_each(|key| untold.add(key));
+    [key(1), key(2), key(1)].into_iter().for_each(|key| untold.add(key, 100));
     assert!(untold.take(soon).is_empty());
     let due = untold.due().unwrap();
     assert_eq!(due, begin + EVERY);
