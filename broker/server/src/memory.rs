@@ -71,6 +71,11 @@ impl AnswerMemory {
     }
 }
 
+/// Whether the memory that this is a part of is nearly all taken: then whoever takes no answers has to give way.
+pub fn is_short(part: &OwnedSemaphorePermit) -> bool {
+    part.semaphore().available_permits() < ANSWER_KIB_MAX as usize / 8
+}
+
 struct Pool {
     kib: Arc<Semaphore>,
     max: u32,

@@ -195,3 +195,49 @@ fn a_record_without_a_key_is_refused_however_it_is_compressed() {
         }
     });
 }
+
+#[test]
+fn the_cleaner_reads_and_writes_no_more_than_it_may() {
+    run(16, COMPACT, |scene| async move {
+        scene.configure(&[("log.cleaner.io.max.bytes.per.second", "100000")]).await;
+        for _ in 0..10 {
+            scene.put(0, Some(&vec![0; 900_000])).await;
+        }
+        scene.seconds(15).await;
+        assert!(scene.stored().iter().all(|(bytes, _)| *bytes > 6_000_000), "{:?}", scene.stored());
+        scene.configure(&[("log.cleaner.io.max.bytes.per.second", "100000000")]).await;
+        scene.seconds(15).await;
+        assert!(scene.stored().iter().all(|(bytes, _)| *bytes < 2_000_000), "{:?}", scene.stored());
+    });
+}
+
+#[test]
+fn a_topic_may_be_compacted_and_lose_what_is_too_old_besides() {
+    const BOTH: &[(&str, &str)] = &[
+        SMALL,
+        ("cleanup.policy", "compact,delete"),
+        ("min.cleanable.dirty.ratio", "0.01"),
+        ("retention.ms", "30000"),
+    ];
+    run(17, BOTH, |scene| async move {
+        scene.put_each(5, 20).await;
+        scene.seconds(10).await;
+        scene.is_small(5);
+        assert!(scene.stored().iter().all(|(bytes, _)| *bytes > 0));
+        scene.seconds(30).await;
+        assert_eq!(scene.stored(), [(0, 1); 3]);
+    });
+}
+
+#[test]
+fn what_may_wait_no_longer_is_compacted_though_its_segment_is_not_full() {
+    run(18, &[("cleanup.policy", "compact"), ("max.compaction.lag.ms", "20000")], |scene| async move {
+        scene.put_each(2, 20).await;
+        scene.seconds(10).await;
+        assert!(scene.stored().iter().all(|(bytes, _)| *bytes > 36_000));
+        scene.seconds(15).await;
+        scene.put(0, Some(&[0; VALUE])).await;
+        scene.seconds(10).await;
+        scene.is_small(3);
+    });
+}

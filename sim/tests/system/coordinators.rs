@@ -1,7 +1,7 @@
 //! What a group's coordinator does while it can commit nothing, as too few replicas are in sync, or there is no space; and when a topic goes
 //! while another coordinator takes over.
 
-use super::retention::{Scene, run, topic};
+use super::retention::{SMALL, Scene, run, topic};
 use ::runtime::Runtime;
 use model::time::Duration;
 use protocol::ErrorCode;
@@ -13,6 +13,7 @@ use protocol::messages::offset_commit::{
     OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic, OffsetCommitResponse,
 };
 use protocol::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestTopic};
+use std::path::Path;
 
 /// Versions that know topics by their names, and ask about one group.
 const CREATE: i16 = 2;
@@ -24,7 +25,7 @@ const FETCH: i16 = 7;
 const TRIES: usize = 600;
 
 impl Scene {
-    async fn create_topic(&self, topic: CreatableTopic) {
+    pub(super) async fn create_topic(&self, topic: CreatableTopic) {
         let request = CreateTopicsRequest { topics: vec![topic], timeout_ms: 10_000, ..Default::default() };
         let soon = self.client.now() + Duration::from_secs(60);
         let answer = self.connect(0).await.call(CREATE, &request, soon).await.unwrap();
@@ -41,7 +42,7 @@ impl Scene {
     }
 
     /// Asks these nodes in turn, until one of them has the groups and knows them.
-    async fn ask_coordinator<Q: protocol::Request>(
+    pub(super) async fn ask_coordinator<Q: protocol::Request>(
         &self,
         nodes: &[usize],
         version: i16,
@@ -62,7 +63,7 @@ impl Scene {
     }
 
     /// Commits how far a group is that has no members.
-    async fn commit(&self, nodes: &[usize], group: &str, offset: i64) -> ErrorCode {
+    pub(super) async fn commit(&self, nodes: &[usize], group: &str, offset: i64) -> ErrorCode {
         self.ask_coordinator(nodes, COMMIT, &commit(group, offset), code).await.1
     }
 
@@ -74,7 +75,7 @@ impl Scene {
     }
 
     /// How far a group is, as tools are told.
-    async fn committed(&self, nodes: &[usize], group: &str) -> i64 {
+    pub(super) async fn committed(&self, nodes: &[usize], group: &str) -> i64 {
         let of = OffsetFetchRequestTopic { name: topic().name, partition_indexes: vec![0] };
         let request =
             OffsetFetchRequest { group_id: group.to_owned(), topics: Some(vec![of]), ..Default::default() };
@@ -85,7 +86,7 @@ impl Scene {
 }
 
 /// The topic in which groups are: all in one partition, which commits nothing without so many in sync.
-fn offsets(min_insync: &str) -> CreatableTopic {
+pub(super) fn offsets(min_insync: &str) -> CreatableTopic {
     let (name, value) = ("min.insync.replicas".to_owned(), Some(min_insync.to_owned()));
     CreatableTopic {
         name: "__consumer_offsets".to_owned(),
@@ -96,7 +97,7 @@ fn offsets(min_insync: &str) -> CreatableTopic {
     }
 }
 
-fn commit(group: &str, offset: i64) -> OffsetCommitRequest {
+pub(super) fn commit(group: &str, offset: i64) -> OffsetCommitRequest {
     let partition = OffsetCommitRequestPartition {
         committed_offset: offset,
         committed_metadata: Some(String::new()),
@@ -107,7 +108,7 @@ fn commit(group: &str, offset: i64) -> OffsetCommitRequest {
     OffsetCommitRequest { group_id: group.to_owned(), topics: vec![of], ..Default::default() }
 }
 
-fn code(answer: &OffsetCommitResponse) -> i16 {
+pub(super) fn code(answer: &OffsetCommitResponse) -> i16 {
     answer.topics[0].partitions[0].error_code
 }
 
@@ -185,5 +186,34 @@ fn what_is_committed_for_a_topic_goes_with_it_also_when_the_coordinator_changes(
         scene.committed(&[2], "g").await;
         scene.seconds(5).await;
         assert_eq!(scene.committed(&[2], "g").await, -1);
+    });
+}
+
+#[test]
+fn groups_are_loaded_from_a_log_that_was_compacted() {
+    run(63, &[], |scene| async move {
+        scene.in_sync(3).await;
+        let mut offsets = offsets("2");
+        for (name, value) in [SMALL, ("cleanup.policy", "compact"), ("min.cleanable.dirty.ratio", "0.01")] {
+            offsets.configs.push(CreatableTopicConfig { name: name.into(), value: Some(value.into()) });
+        }
+        scene.create_topic(offsets).await;
+        assert_eq!(scene.commit(&[0, 1, 2], "once", 7).await, ErrorCode::None);
+        for offset in 0..400 {
+            assert_eq!(scene.commit(&[0, 1, 2], "often", offset).await, ErrorCode::None);
+        }
+        scene.seconds(10).await;
+        for node in &scene.nodes {
+            let live = node.disk().live();
+            let is_log = |path: &Path| {
+                path.starts_with("__consumer_offsets-0") && path.extension() == Some("log".as_ref())
+            };
+            let bytes: u64 = live.files().filter(|(path, _)| is_log(path)).map(|(_, len)| len).sum();
+            assert!(bytes < 12_000, "{bytes} bytes of more than 40,000");
+            node.power_loss();
+        }
+        (0..3).for_each(|node| scene.boot(node));
+        assert_eq!(scene.committed(&[0, 1, 2], "once").await, 7);
+        assert_eq!(scene.committed(&[0, 1, 2], "often").await, 399);
     });
 }

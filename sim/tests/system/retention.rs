@@ -10,6 +10,9 @@ use model::{Instant, Offset, PartitionIndex, Timestamp, TopicId, Uuid};
 use protocol::ErrorCode;
 use protocol::messages::create_topics::{CreatableTopic, CreatableTopicConfig, CreateTopicsRequest};
 use protocol::messages::delete_records::{DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic};
+use protocol::messages::incremental_alter_configs::{
+    AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
+};
 use records::batch::BatchBuilder;
 use std::net::SocketAddr;
 
@@ -83,6 +86,7 @@ impl Scene {
             ("log.retention.check.interval.ms", "1000".to_string()),
             ("log.cleaner.backoff.ms", "1000".to_string()),
             ("log.segment.delete.delay.ms", "2000".to_string()),
+            ("max.incremental.fetch.session.cache.slots", "2".to_string()),
         ];
         self.nodes[node].boot(move |runtime| async move {
             let pairs = pairs.into_iter().map(|(key, value)| (key.to_string(), value));
@@ -97,7 +101,7 @@ impl Scene {
         });
     }
 
-    fn soon(&self) -> Instant {
+    pub(super) fn soon(&self) -> Instant {
         self.client.now() + Duration::from_secs(60)
     }
 
@@ -131,6 +135,22 @@ impl Scene {
         let request = CreateTopicsRequest { topics: vec![topic], timeout_ms: 10_000, ..Default::default() };
         let answer = self.connect(0).await.call(CREATE, &request, self.soon()).await.unwrap();
         assert_eq!(ErrorCode::from_code(answer.topics[0].error_code), ErrorCode::None);
+    }
+
+    /// Sets configs of all brokers, and waits until they have heard of it.
+    pub(super) async fn configure(&self, configs: &[(&str, &str)]) {
+        let config = |(name, value): &(&str, &str)| AlterableConfig {
+            name: name.to_string(),
+            config_operation: 0,
+            value: Some(value.to_string()),
+        };
+        let configs = configs.iter().map(config).collect();
+        let resources =
+            vec![AlterConfigsResource { resource_type: 4, resource_name: String::new(), configs }];
+        let request = IncrementalAlterConfigsRequest { resources, validate_only: false };
+        let answer = self.connect(0).await.call(1, &request, self.soon()).await.unwrap();
+        assert_eq!(answer.responses[0].error_code, 0, "{answer:?}");
+        self.seconds(1).await;
     }
 
     /// Waits for all brokers: those that can't lead yet get replicas, too, and whoever was there first would lead each time.

@@ -19,6 +19,7 @@ pub use vectored::write_all;
 
 use crate::context::Context;
 use crate::handlers::{self, Answer, Conversation, Outcome, Side, measured};
+use crate::memory;
 use crate::timer::Timer;
 use bytes::Bytes;
 use model::Instant;
@@ -39,7 +40,7 @@ const IN_FLIGHT_MAX: usize = 256;
 const KEPT_KIB_MAX: u32 = 1024;
 
 /// When room for arriving frames is short, a connection that holds some must bring so many bytes of its frame in each
-/// so long, or it is ended: that is the line of a bad modem.
+/// so long, or it is ended: that is the line of a bad modem. So it is with memory for answers, and taking them.
 const PROGRESS_BYTES_MIN: usize = 32 * 1024;
 const PROGRESS_WITHIN: Duration = Duration::from_secs(10);
 
@@ -190,7 +191,7 @@ async fn request<R: Runtime>(
                 Err(end) => return end,
             },
             () = queue.closed() => return End::Unwritable,
-            () = idle.until(idle_until) => return End::Idle,
+            () = rest(&mut idle, idle_until, context, conversation) => return End::Idle,
         };
         if side == Side::Broker
             && !context.is_open()
@@ -231,6 +232,20 @@ async fn request<R: Runtime>(
             return End::Unwritable;
         }
     }
+}
+
+/// Completes when a connection has been idle for too long. Meanwhile its fetch session may be evicted.
+async fn rest<R: Runtime>(
+    timer: &mut Timer<'_, R>,
+    idle_until: Instant,
+    context: &Context,
+    conversation: &mut Conversation,
+) {
+    while let Some(stale_at) = conversation.fetches.stale_at().filter(|at| *at < idle_until) {
+        timer.until(stale_at).await;
+        conversation.fetches.evict(context);
+    }
+    timer.until(idle_until).await;
 }
 
 /// Waits until the broker has its place in the cluster. Why the connection ends before that, if it does.
@@ -349,12 +364,7 @@ async fn answer<R: Runtime>(
             for event in events {
                 rt.observe(event);
             }
-            let writing = async {
-                tokio::select! { biased;
-                    written = write_all(&mut writer, &mut parts) => written.is_ok(),
-                    () = rt.sleep_until(rt.now() + idle_max) => false,
-                }
-            };
+            let writing = write(&rt, &mut writer, &mut parts, holds.as_ref(), idle_max);
             let taken = bill.as_mut().map(|bill| &mut bill.taken);
             let written = measured(pin!(writing), taken, || rt.now()).await;
             drop(holds);
@@ -368,5 +378,28 @@ async fn answer<R: Runtime>(
         }
         let nanos = u64::try_from(rt.now().since(arrived).as_nanos()).unwrap_or(u64::MAX);
         rt.observe(Event::Answered(runtime::Answer { api, version, nanos }));
+    }
+}
+
+/// Writes an answer that `holds` memory. Whether its client has taken it: memory that is short is for those that get on.
+async fn write<R: Runtime>(
+    rt: &R,
+    writer: &mut <R::Stream as Stream>::Writer,
+    parts: &mut [Bytes],
+    holds: Option<&OwnedSemaphorePermit>,
+    idle_max: Duration,
+) -> bool {
+    let left = |parts: &[Bytes]| parts.iter().map(Bytes::len).sum::<usize>();
+    let idle_until = rt.now() + idle_max;
+    loop {
+        let before = left(parts);
+        tokio::select! { biased;
+            written = write_all(writer, parts) => return written.is_ok(),
+            () = rt.sleep_until(idle_until.min(rt.now() + PROGRESS_WITHIN)) => {}
+        }
+        let is_stalled = before - left(parts) < PROGRESS_BYTES_MIN;
+        if rt.now() >= idle_until || is_stalled && holds.is_some_and(memory::is_short) {
+            return false;
+        }
     }
 }

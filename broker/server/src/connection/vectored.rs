@@ -8,7 +8,7 @@ use tokio::io::AsyncWrite;
 /// Buffers handed to one system call; Linux takes 1,024 at most.
 const SLICES_MAX: usize = 64;
 
-/// Writes all of `parts`, in order.
+/// Writes all of `parts`, in order. Safe to drop and call again: what is written is taken off them.
 pub async fn write_all<W: AsyncWrite + Unpin>(writer: &mut W, parts: &mut [Bytes]) -> io::Result<()> {
     let mut first = 0;
     loop {

@@ -2,7 +2,7 @@
 //!
 //! * Versions 4 and up (KIP-896). From version 13 on topics are named by id (KIP-516).
 //! * Consumers see whole batches below the high watermark; the first batch of an answer comes whole even if it
-//!   is longer than any limit, so that a consumer always gets on (KIP-74).
+//!   is longer than any limit, so that a consumer always gets on (KIP-74); while the memory for answers is taken, a long one waits.
 //! * An answer leaves when there are `min_bytes`, when a known partition has an error, or after `max_wait_ms`;
 //!   unknown partitions are answered along, but hold up nothing. Nobody waits at the end of an old segment: what is behind it
 //!   is there, and comes with the next fetch. A parked fetch holds no data: woken by a
@@ -17,7 +17,7 @@
 //! * Followers see everything, and say by it how far they are. Who tells the epoch of the record before, as they do, and has
 //!   another one than this log is told where they part (KIP-595).
 //! * Fetch sessions (KIP-227) live in their connection (`fetch_session`). When `max.incremental.fetch.session.cache.slots`
-//!   are in use, a consumer is told to go on without one: session id 0.
+//!   are in use, a consumer is told to go on without one: session id 0. Those that have not been used for two minutes are evicted then.
 //! * A follower's fetch that waits is answered when its next one comes: what it has synced must not wait for records.
 //! * A consumer that tells its rack is sent to a replica in it (KIP-392), if `replica.selector.class` says so; and each
 //!   replica serves consumers of version 11 and up with what it knows to be committed. One that can't copy any more sends those back who
@@ -30,6 +30,7 @@ use super::nearest::{is_left_behind, nearest};
 use super::{Answered, Asked, Later, Outcome, encode};
 use crate::context::{ColdReads, Context};
 use crate::fetch_session::{self, Keep, Session, TopicName};
+use crate::memory::AnswerMemory;
 use crate::quotas::{self, Account, Throttle};
 use crate::shard::inbox::{
     Fetch, FetchPart, Fetched, Found, FromWhom, Message, Park, Records, ReplicaFetch, Wake,
@@ -56,6 +57,9 @@ const FOLLOWERS_FROM: i16 = 11;
 /// ordinary failure another one leads.
 const OUT_OF_TOUCH_AFTER: Duration = Duration::from_secs(5);
 
+/// For so long a session is safe from eviction when it has been used, as in Kafka.
+const SESSION_KEPT: Duration = Duration::from_secs(120);
+
 /// One partition that is wanted, in the order in which they are served.
 struct Slot {
     topic: TopicName,
@@ -72,6 +76,24 @@ struct Allowance {
     bytes_max: usize,
     /// The memory that they take; none if there was none.
     holds: Option<OwnedSemaphorePermit>,
+    /// Whose memory that is.
+    is_follower: bool,
+}
+
+impl Allowance {
+    /// Sees to memory for a first batch, whose length may be known only when it has been read. Whether there is some.
+    fn stretch(&mut self, memory: &AnswerMemory, bytes: usize) -> bool {
+        let held = self.holds.as_ref().map_or(0, |holds| holds.num_permits() * 1024);
+        if bytes <= held.max(SPARING_BYTES_MAX) {
+            return true;
+        }
+        let Some(more) = memory.take(self.is_follower, bytes - held) else { return false };
+        match &mut self.holds {
+            Some(holds) => holds.merge(more),
+            None => self.holds = Some(more),
+        }
+        true
+    }
 }
 
 /// What a fetch has read from disk of one partition, counted and let go.
@@ -98,6 +120,8 @@ pub struct Fetches {
     session: Option<oneshot::Receiver<Option<Held>>>,
     /// Ends the wait of the fetch before, if that is a follower's.
     hurry: Option<oneshot::Sender<()>>,
+    /// When the session may be evicted; none where no consumer has fetched since that was done.
+    stale_at: Option<Instant>,
 }
 
 /// A session, and its place among those that there may be at once; followers need none.
@@ -109,7 +133,20 @@ struct Held {
 impl Fetches {
     /// Of a connection that has just been accepted. `drawn`: where its sessions' ids begin.
     pub fn new(drawn: u64) -> Fetches {
-        Fetches { id: (drawn as i32 & i32::MAX).max(1), session: None, hurry: None }
+        Fetches { id: (drawn as i32 & i32::MAX).max(1), session: None, hurry: None, stale_at: None }
+    }
+
+    /// When [`Fetches::evict`] is due, unless a fetch comes before.
+    pub fn stale_at(&self) -> Option<Instant> {
+        self.stale_at
+    }
+
+    /// Gives up a session that nobody uses, if there is no place for another one. Its client begins anew when it is back.
+    pub fn evict(&mut self, context: &Context) {
+        match context.fetch_session() {
+            Some(_free) => self.stale_at = Some(context.now() + SESSION_KEPT),
+            None => (self.session, self.stale_at) = (None, None),
+        }
     }
 }
 
@@ -130,6 +167,7 @@ pub(super) async fn apply(
         // What it waits for is known to its asker now, or comes with this one. It may have been answered.
         let _ = before.send(());
     }
+    fetches.stale_at = follower(&request).is_none().then(|| asked.arrived + SESSION_KEPT);
     let id = fetches.id;
     fetches.id = id.checked_add(1).unwrap_or(1);
     let context = context.clone();
@@ -398,11 +436,11 @@ async fn look_within(
     // Each shard keeps to the limit by itself; the answer does too, but for its first batch.
     let holds = context.answer_memory.take(is_follower, sum.min(bytes_max.max(longest)));
     if holds.is_some() {
-        return (found, Allowance { bytes_max, holds });
+        return (found, Allowance { bytes_max, holds, is_follower });
     }
     drop(found);
     let bytes_max = bytes_max.min(SPARING_BYTES_MAX);
-    (look(context, slots, counted, bytes_max).await, Allowance { bytes_max, holds })
+    (look(context, slots, counted, bytes_max).await, Allowance { bytes_max, holds, is_follower })
 }
 
 /// Asks the shards what there is, behind what is `counted` (by slot). One answer for each slot.

@@ -175,7 +175,8 @@ impl Parsed {
 
 /// What the requests of one connection leave for those that come after them.
 pub struct Conversation {
-    fetches: fetch::Fetches,
+    /// Its fetch session.
+    pub fetches: fetch::Fetches,
     /// Where the client is.
     peer: IpAddr,
     /// By which listener it came.

@@ -25,6 +25,9 @@ use std::sync::Arc;
 /// is copied, and the rest stays where the socket put it.
 const COPY_BELOW: usize = 32 * 1024;
 
+/// The least that `segment.bytes` can be.
+const SEGMENT_BYTES_MIN: u32 = 1024 * 1024;
+
 /// A partition of which this broker has a replica.
 pub struct Partition<D: Disk> {
     pub(super) host: Host,
@@ -421,6 +424,10 @@ impl<D: Disk> Partition<D> {
             }
             _ => refusal::produce(why),
         })?;
+        // Shorter segments are those of tests (`internal.segment.bytes`), which may have one for each batch.
+        if led_in.is_none() && batch.len() > self.config.segment_bytes.max(SEGMENT_BYTES_MIN) as usize {
+            return Err(ErrorCode::RecordListTooLarge.into());
+        }
         if rules.keys && !keyless.is_empty() {
             let faults: Vec<_> = keyless.into_iter().map(|index| ProduceRefusal::NoKey { index }).collect();
             return Err(refusal::faulty(faults[0], faults));

@@ -21,6 +21,20 @@ use std::sync::Arc;
 /// From this version on an answer tells who leads instead (KIP-951).
 const HINTS_FROM: i16 = 16;
 
+/// How long an answer waits that is empty for want of memory: its client asks again at once.
+const STARVED_WAIT: Duration = Duration::from_millis(200);
+
+/// What an answer can still take.
+struct Room {
+    /// Bytes of records.
+    left: usize,
+    /// Whether it has any.
+    any: bool,
+    /// Whether a first batch was left out for want of memory.
+    starved: bool,
+    allowance: Allowance,
+}
+
 /// A partition's answer, its records in memory.
 struct Filled {
     high_watermark: Offset,
@@ -54,19 +68,20 @@ pub(super) async fn respond(
     found: Vec<Result<Found, ErrorCode>>,
     mut keep: Keep,
 ) -> (Answered, Option<Session>) {
-    let Terms { read_committed, allowance: Allowance { bytes_max, holds }, account, throttle } = terms;
+    let Terms { read_committed, allowance, account, throttle } = terms;
+    let bytes_max = allowance.bytes_max;
     let mut topics: Vec<FetchableTopicResponse> = Vec::new();
     let image = context.image();
     let mut hints = LeaderHints::new(&image, context.listener(&asked));
     let mut last = None;
     let mut events = Vec::new();
-    let mut left = bytes_max;
-    let (mut any, mut charged) = (false, 0);
+    let mut room = Room { left: bytes_max, any: false, starved: false, allowance };
+    let mut charged = 0;
     for ((Slot { topic, index, part, throttled }, elsewhere), found) in slots.into_iter().zip(found) {
         let mut data = PartitionData { partition_index: index, ..PartitionData::default() };
         data.preferred_read_replica = elsewhere.map_or(-1, |replica| replica.0);
         let mut served = None;
-        match fill(context, found, &mut left, &mut any).await {
+        match fill(context, found, &mut room).await {
             Ok(filled) => {
                 charged += if throttled { filled.records.len() } else { 0 };
                 if let (Ok(part), Some(traffic)) = (&part, &filled.traffic) {
@@ -142,6 +157,11 @@ pub(super) async fn respond(
         // The follower is not told: its next fetch gets nothing of these partitions.
         throttle.charge(&context.quotas, charged, context.now()).await;
     }
+    let Room { left, any, starved, allowance: Allowance { mut holds, .. } } = room;
+    if starved && !any {
+        holds = None;
+        context.sleep_until(context.now() + STARVED_WAIT).await;
+    }
     let throttle = match account {
         Some(account) => account.charge(context, bytes_max - left).await,
         None => Duration::ZERO,
@@ -170,8 +190,7 @@ pub(super) fn suited(code: ErrorCode, version: i16) -> ErrorCode {
 async fn fill(
     context: &Context,
     found: Result<Found, ErrorCode>,
-    left: &mut usize,
-    any: &mut bool,
+    room: &mut Room,
 ) -> Result<Filled, ErrorCode> {
     let Found { high_watermark, log_start, parting, is_alone, traffic, records, .. } = found?;
     let diverging = match parting {
@@ -180,10 +199,10 @@ async fn fill(
         None if is_alone => return Err(ErrorCode::NotLeaderOrFollower),
         None => None,
     };
-    let room = |bytes: usize, left: usize, any: bool| !any || bytes <= left;
-    let (records, to) = match records {
-        Records::Memory { pieces, to, bytes } if room(bytes, *left, *any) => (RecordBytes::from(pieces), to),
-        Records::Disk { bytes_max, read } if room(bytes_max, *left, *any) => {
+    let fits = |bytes: usize| !room.any || bytes <= room.left;
+    let (mut records, mut to) = match records {
+        Records::Memory { pieces, to, bytes } if fits(bytes) => (RecordBytes::from(pieces), to),
+        Records::Disk { bytes_max, read } if fits(bytes_max) => {
             let _open = context.cold_reads.place().await;
             let (bytes, to) = read.await?;
             (RecordBytes::from(bytes), to)
@@ -191,7 +210,10 @@ async fn fill(
         // Each shard keeps to the limit by itself; what all of them found together may exceed it.
         _ => (RecordBytes::new(), Offset::ZERO),
     };
-    *left = left.saturating_sub(records.len());
-    *any |= !records.is_empty();
+    if !room.any && !room.allowance.stretch(&context.answer_memory, records.len()) {
+        (records, to, room.starved) = (RecordBytes::new(), Offset::ZERO, true);
+    }
+    room.left = room.left.saturating_sub(records.len());
+    room.any |= !records.is_empty();
     Ok(Filled { high_watermark, log_start, diverging, traffic, records, to })
 }

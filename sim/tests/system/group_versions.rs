@@ -1,0 +1,177 @@
+//! What the groups' requests say at their several versions, and at the size for which coordinators are made.
+
+use super::coordinators::{code, commit, offsets};
+use super::retention::{Scene, run, topic};
+use crate::runtime::SimRuntime;
+use ::client::Connection;
+use bytes::Bytes;
+use protocol::ErrorCode;
+use protocol::messages::describe_groups::DescribeGroupsRequest;
+use protocol::messages::heartbeat::HeartbeatRequest;
+use protocol::messages::join_group::{JoinGroupRequest, JoinGroupRequestProtocol, JoinGroupResponse};
+use protocol::messages::list_groups::ListGroupsRequest;
+use protocol::messages::offset_commit::OffsetCommitRequest;
+use protocol::messages::offset_delete::{
+    OffsetDeleteRequest, OffsetDeleteRequestPartition, OffsetDeleteRequestTopic,
+};
+use protocol::messages::sync_group::{SyncGroupRequest, SyncGroupRequestAssignment};
+
+const NODES: &[usize] = &[0, 1, 2];
+
+impl Scene {
+    /// The node that coordinates all groups, of which there is one: `g`, at offset 5.
+    async fn with_groups(&self) -> usize {
+        self.in_sync(3).await;
+        self.create_topic(offsets("2")).await;
+        assert_eq!(self.commit(NODES, "g", 5).await, ErrorCode::None);
+        self.coordinator().await
+    }
+
+    async fn coordinator(&self) -> usize {
+        self.committed(NODES, "g").await;
+        for node in 0..3 {
+            let answer = self.connect(node).await.call(7, &commit("g", 5), self.soon()).await.unwrap();
+            if code(&answer) == 0 {
+                return node;
+            }
+        }
+        panic!("nobody has the groups");
+    }
+}
+
+fn join(group: &str, member: &str) -> JoinGroupRequest {
+    JoinGroupRequest {
+        group_id: group.to_owned(),
+        member_id: member.to_owned(),
+        session_timeout_ms: 300_000,
+        rebalance_timeout_ms: 300_000,
+        protocol_type: "any".to_owned(),
+        protocols: vec![JoinGroupRequestProtocol { name: "range".to_owned(), metadata: Bytes::new() }],
+        ..JoinGroupRequest::default()
+    }
+}
+
+/// A leader gives each member its own id.
+fn sync(group: &str, joined: &JoinGroupResponse) -> SyncGroupRequest {
+    let own =
+        |id: &String| SyncGroupRequestAssignment { member_id: id.clone(), assignment: id.clone().into() };
+    SyncGroupRequest {
+        group_id: group.to_owned(),
+        generation_id: joined.generation_id,
+        member_id: joined.member_id.clone(),
+        assignments: joined.members.iter().map(|member| own(&member.member_id)).collect(),
+        ..SyncGroupRequest::default()
+    }
+}
+
+#[test]
+fn a_group_that_is_not_there_is_told_of_as_each_version_understands_it() {
+    run(130, &[], |scene| async move {
+        let mut connection = scene.connect(scene.with_groups().await).await;
+        let (member_id, generation_id_or_member_epoch) = ("m".to_owned(), 3);
+        let request = OffsetCommitRequest { member_id, generation_id_or_member_epoch, ..commit("none", 1) };
+        for (version, told) in [(8, ErrorCode::IllegalGeneration), (9, ErrorCode::GroupIdNotFound)] {
+            assert_eq!(code(&connection.call(version, &request, scene.soon()).await.unwrap()), told as i16);
+        }
+        let request = DescribeGroupsRequest { groups: vec!["none".to_owned()], ..Default::default() };
+        for (version, told) in [(5, ErrorCode::None), (6, ErrorCode::GroupIdNotFound)] {
+            let group = connection.call(version, &request, scene.soon()).await.unwrap().groups.remove(0);
+            assert_eq!((group.group_state.as_str(), group.error_code), ("Dead", told as i16));
+        }
+    });
+}
+
+#[test]
+fn offsets_go_when_they_are_deleted_or_when_an_old_client_said_so() {
+    run(131, &[], |scene| async move {
+        let node = scene.with_groups().await;
+        let mut connection = scene.connect(node).await;
+        for (group, retention_time_ms) in [("brief", 1000), ("lasting", -1)] {
+            let request = OffsetCommitRequest { retention_time_ms, ..commit(group, 6) };
+            assert_eq!(code(&connection.call(4, &request, scene.soon()).await.unwrap()), 0);
+        }
+        let partitions = vec![OffsetDeleteRequestPartition { partition_index: 0 }];
+        let topics = vec![OffsetDeleteRequestTopic { name: topic().name, partitions }];
+        let request = OffsetDeleteRequest { group_id: "g".to_owned(), topics };
+        assert_eq!(connection.call(0, &request, scene.soon()).await.unwrap().error_code, 0);
+        assert_eq!(scene.committed(&[node], "g").await, -1);
+        // `offsets.retention.check.interval.ms`.
+        scene.seconds(601).await;
+        assert_eq!(scene.committed(NODES, "brief").await, -1);
+        assert_eq!(scene.committed(NODES, "lasting").await, 6);
+    });
+}
+
+#[test]
+fn a_static_leader_that_is_back_assigns_nothing_at_any_version() {
+    run(132, &[], |scene| async move {
+        let mut connection = scene.connect(scene.with_groups().await).await;
+        let request = JoinGroupRequest { group_instance_id: Some("i".to_owned()), ..join("s", "") };
+        let first = connection.call(9, &request, scene.soon()).await.unwrap();
+        assert_eq!(connection.call(3, &sync("s", &first), scene.soon()).await.unwrap().error_code, 0);
+        let told = connection.call(9, &request, scene.soon()).await.unwrap();
+        assert!(told.skip_assignment && told.leader == told.member_id, "{told:?}");
+        // Who can't be told so takes another for the leader (KIP-814).
+        let told = connection.call(8, &request, scene.soon()).await.unwrap();
+        assert!(told.error_code == 0 && told.leader != told.member_id, "{told:?}");
+        assert_eq!(told.generation_id, first.generation_id);
+    });
+}
+
+/// A thousand members join `big`, on a few connections: a broker of the scene has few descriptors. What each is told.
+async fn thousand(scene: &Scene, connections: &mut [Connection<SimRuntime>]) -> Vec<JoinGroupResponse> {
+    let leader = connections[0].call(1, &join("big", ""), scene.soon()).await.unwrap();
+    let mut joins = Vec::new();
+    for member in 1..1000 {
+        joins.push(connections[member % connections.len()].send(1, &join("big", "")).await.unwrap());
+    }
+    scene.seconds(2).await;
+    joins.insert(0, connections[0].send(1, &join("big", &leader.member_id)).await.unwrap());
+    let mut joined = Vec::new();
+    for join in joins {
+        joined.push(join.answer(scene.soon()).await.unwrap());
+    }
+    joined
+}
+
+#[test]
+fn ten_thousand_groups_and_one_of_a_thousand_members_outlast_a_power_cut() {
+    run(133, &[], |scene| async move {
+        let node = scene.with_groups().await;
+        let mut connections = Vec::new();
+        for _ in 0..10 {
+            connections.push(scene.connect(node).await);
+        }
+        for hundred in 0..100 {
+            let mut commits = Vec::new();
+            for group in hundred * 100..(hundred + 1) * 100 {
+                commits.push(connections[0].send(7, &commit(&format!("g{group}"), group)).await.unwrap());
+            }
+            for commit in commits {
+                assert_eq!(code(&commit.answer(scene.soon()).await.unwrap()), 0);
+            }
+        }
+        let joined = thousand(&scene, &mut connections).await;
+        assert_eq!(joined[0].members.len(), 1000);
+        for member in &joined {
+            let given = connections[0].call(1, &sync("big", member), scene.soon()).await.unwrap();
+            assert_eq!((given.error_code, &given.assignment[..]), (0, member.member_id.as_bytes()));
+        }
+
+        scene.nodes.iter().for_each(|node| node.power_loss());
+        (0..3).for_each(|node| scene.boot(node));
+        scene.in_sync(3).await;
+        let node = scene.coordinator().await;
+        let mut connection = scene.connect(node).await;
+        let listed = connection.call(1, &ListGroupsRequest::default(), scene.soon()).await.unwrap();
+        assert_eq!(listed.groups.len(), 10_002);
+        for group in [0, 4_999, 9_999] {
+            assert_eq!(scene.committed(&[node], &format!("g{group}")).await, group);
+        }
+        for JoinGroupResponse { member_id, generation_id, .. } in joined {
+            let beat =
+                HeartbeatRequest { group_id: "big".into(), member_id, generation_id, ..Default::default() };
+            assert_eq!(connection.call(1, &beat, scene.soon()).await.unwrap().error_code, 0);
+        }
+    });
+}
