@@ -17,6 +17,7 @@
 //!   it sends again as it was, under the same sequence: each attempt is an operation. A record's value on the wire
 //!   begins with that text and ends there or at a space; what follows is filler.
 //! * Topics whose names begin with `compacted` are ([`COMPACTED`]): records there have the key that their value implies.
+//!   Some are tombstones, which are known by their key ([`Value::tombstone`]).
 //! * `note` lines tell what was done to the brokers (`killed`, `power_lost`, ...): without them a page-cache topic
 //!   that lost its unsynced tail would look like a broken promise.
 
@@ -137,6 +138,9 @@ pub enum Call {
         /// `retention.ms`, likewise.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         retention_ms: Option<u64>,
+        /// `delete.retention.ms`; none: tombstones stay for longer than a history takes.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        delete_retention_ms: Option<u64>,
     },
     /// A topic gets more partitions.
     GrowTopic {
@@ -349,7 +353,7 @@ pub enum Note {
 /// Topics whose names begin so are compacted: of each key the last record stays.
 pub const COMPACTED: &str = "compacted";
 
-/// Keys in each partition of a compacted topic.
+/// Keys in each partition of a compacted topic that are written again and again, at most.
 const KEYS: u64 = 8;
 
 /// A record's value: which client made it, and its number there.
@@ -391,12 +395,25 @@ impl FromStr for Value {
 
 impl Value {
     /// The key of its record in a compacted topic. Elsewhere records have none.
-    pub fn key(&self) -> u64 {
-        self.counter % KEYS
+    pub fn key(&self) -> String {
+        self.tombstone().map_or_else(|| (self.counter % KEYS).to_string(), |tombstone| tombstone.to_string())
     }
 
-    /// The value that a record's bytes begin with.
-    pub fn from_record(bytes: &[u8]) -> Result<Value, ValueError> {
+    /// In a compacted topic a few keys are written once and then deleted. Of both records: the one that is the tombstone, and names the key.
+    pub fn tombstone(&self) -> Option<Value> {
+        match self.counter % 32 {
+            7 => Some(Value { counter: self.counter + 8, ..*self }),
+            15 => Some(*self),
+            _ => None,
+        }
+    }
+
+    /// The value that a record's own begins with, or the key of a tombstone.
+    pub fn from_record(key: Option<&[u8]>, value: Option<&[u8]>) -> Result<Value, ValueError> {
+        let Some(bytes) = value else {
+            let named = Value::from_record(None, Some(key.ok_or(ValueError)?))?;
+            return named.tombstone().filter(|tombstone| *tombstone == named).ok_or(ValueError);
+        };
         let end = bytes.iter().position(|b| *b == b' ').unwrap_or(bytes.len());
         std::str::from_utf8(&bytes[..end]).map_err(|_| ValueError)?.parse()
     }

@@ -24,7 +24,9 @@ fn a_bad_line_is_named() {
 
 #[test]
 fn a_value_ends_at_the_first_space() {
-    assert_eq!(Value::from_record(b"3/17 xxxx"), Ok(Value { client: 3, counter: 17 }));
-    assert_eq!(Value::from_record(b"3/17"), Ok(Value { client: 3, counter: 17 }));
-    assert_eq!(Value::from_record(b"3-17"), Err(ValueError));
+    assert_eq!(Value::from_record(None, Some(b"3/17 xxxx")), Ok(Value { client: 3, counter: 17 }));
+    assert_eq!(Value::from_record(None, Some(b"3/17")), Ok(Value { client: 3, counter: 17 }));
+    assert_eq!(Value::from_record(None, Some(b"3-17")), Err(ValueError));
+    assert_eq!(Value::from_record(Some(b"3/15"), None), Ok(Value { client: 3, counter: 15 }));
+    assert_eq!(Value::from_record(Some(b"3/7"), None), Err(ValueError), "that one is no tombstone");
 }

@@ -6,9 +6,10 @@
 //! whose creation was acknowledged is there, too, with all of its partitions and those that were added, whatever it promises
 //! for its records; and one whose deletion was is not, unless somebody has tried to create it since. Once nobody knows what
 //! became of a creation, a growth or a deletion, nothing is expected of that name any more: it may take effect later. What lies
-//! below where its partition may begin by now need not be there; in a compacted topic, one behind which there is another of its key
-//! (I18).
+//! below where its partition may begin by now need not be there; in a compacted topic, one behind which there is another of its key.
+//! Keys that are deleted there are judged by `tombstones`.
 
+use super::reading::Reading;
 use super::{Checker, Context, Outcome, Place, Report, Seen};
 use crate::history::{COMPACTED, Call, Note, Reply, Value};
 use std::collections::{BTreeMap, BTreeSet};
@@ -27,21 +28,6 @@ pub struct AckedDurable {
     unsettled: BTreeSet<String>,
     /// What the readers of this round have read so far.
     reading: Option<Reading>,
-}
-
-struct Reading {
-    round: u32,
-    found: BTreeMap<Place, BTreeMap<i64, Value>>,
-}
-
-impl Reading {
-    /// Whether a client is one of the round's readers: the first one, `reader-1`, or one of those that read along with it,
-    /// `reader-1.7`.
-    fn is_by(&self, client: &str) -> bool {
-        let of = |round: &str| round.parse() == Ok(self.round);
-        let number = client.strip_prefix("reader-");
-        number.is_some_and(|number| of(number.split_once('.').map_or(number, |(round, _)| round)))
-    }
 }
 
 impl Checker for AckedDurable {
@@ -103,7 +89,7 @@ impl Checker for AckedDurable {
                 _ => {}
             },
             Seen::Note(Note::ReadAll { round }) => {
-                self.reading = Some(Reading { round: *round, found: BTreeMap::new() });
+                self.reading = Some(Reading::new(*round));
             }
             Seen::Note(Note::ReadDone { .. }) => {
                 if let Some(reading) = self.reading.take() {
@@ -154,12 +140,15 @@ impl AckedDurable {
                 None => found.values().any(|other| other == value),
             };
             // The last record of each key, where others may be gone for its sake.
-            let mut lasts: BTreeMap<u64, i64> = BTreeMap::new();
+            let mut lasts: BTreeMap<String, i64> = BTreeMap::new();
             if topic.starts_with(COMPACTED) {
                 lasts.extend(found.iter().map(|(offset, value)| (value.key(), *offset)));
             }
             let is_superseded = |value: &Value, offset: Option<i64>| {
-                lasts.get(&value.key()).is_some_and(|last| offset.is_none_or(|offset| offset < *last))
+                let last = || lasts.get(&value.key());
+                topic.starts_with(COMPACTED)
+                    && (value.tombstone().is_some()
+                        || last().is_some_and(|last| offset.is_none_or(|offset| offset < *last)))
             };
             let lost: Vec<_> = acked
                 .iter()

@@ -52,6 +52,7 @@ impl Forge {
             min_insync: 1,
             retention_bytes: None,
             retention_ms: None,
+            delete_retention_ms: None,
         };
         self.done("admin", call, Step::Ok { reply: Reply::Done })
     }

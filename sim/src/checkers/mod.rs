@@ -35,6 +35,7 @@ mod passed_over;
 mod polls;
 mod quiet;
 mod quorum_epochs;
+mod reading;
 mod recovered;
 mod sequences;
 mod settled;
@@ -43,6 +44,7 @@ mod sound_disks;
 mod stable_leadership;
 mod stale_epochs;
 mod starts;
+mod tombstones;
 mod watermark;
 
 #[cfg(test)]
@@ -397,6 +399,7 @@ impl Checkers {
     fn of_clients(calm: bool) -> Checkers {
         let mut checkers = Checkers::with(vec![
             deaf(acked_durable::AckedDurable::default()),
+            deaf(tombstones::Tombstones::default()),
             deaf(one_record::OneRecord::default()),
             deaf(acked_offset::AckedOffset::default()),
             deaf(order::Order::default()),

@@ -21,6 +21,7 @@ fn starts(retention_bytes: Option<u64>, retention_ms: Option<u64>) -> Starts {
         min_insync,
         retention_bytes,
         retention_ms,
+        delete_retention_ms: None,
     });
     starts
 }

@@ -90,8 +90,8 @@ fn records_from(from: i64, batch: &Bytes) -> Result<Vec<Record>, String> {
         if record.offset.0 < from {
             continue;
         }
-        let bytes = record.value.ok_or_else(|| format!("offset {} has no value", record.offset))?;
-        let value = Value::from_record(&bytes).map_err(|e| format!("offset {}: {e}", record.offset))?;
+        let value = Value::from_record(record.key.as_deref(), record.value.as_deref());
+        let value = value.map_err(|e| format!("offset {}: {e}", record.offset))?;
         read.push((record.offset.0, value));
     }
     Ok(read)

@@ -159,6 +159,7 @@ pub async fn create(client: &Client, session: &mut Session, spec: &TopicSpec) ->
         min_insync: number("min.insync.replicas").unwrap_or(1) as i16,
         retention_bytes: number("retention.bytes"),
         retention_ms: number("retention.ms"),
+        delete_retention_ms: number("delete.retention.ms"),
     });
     let mut configs: Vec<_> = configs.clone().into_iter().collect();
     let flush = if durable { "1".to_string() } else { i64::MAX.to_string() };

@@ -250,7 +250,7 @@ impl Reading {
             let from = self.next.get(&place).copied().expect("it was told that it reads this");
             let op = client.invoke(Call::Fetch { topic, partition, from });
             let value = |record: &Consumed| {
-                let value = Value::from_record(record.value.as_deref().unwrap_or_default());
+                let value = Value::from_record(record.key.as_deref(), record.value.as_deref());
                 let named = |why| format!("offset {}: {why}", record.offset);
                 value.map(|value| (record.offset, value)).map_err(named)
             };

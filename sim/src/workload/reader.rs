@@ -91,7 +91,7 @@ fn read(
         let op = client.invoke(Call::Fetch { topic: topic.clone(), partition, from: *from });
         let high_watermark = consumer.high_watermark(&topic, partition).expect("it was fetched");
         let value = |record: &Consumed| {
-            let value = Value::from_record(record.value.as_deref().unwrap_or_default());
+            let value = Value::from_record(record.key.as_deref(), record.value.as_deref());
             value
                 .map(|value| (record.offset, value))
                 .map_err(|why| format!("offset {}: {why}", record.offset))

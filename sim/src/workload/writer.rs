@@ -69,8 +69,11 @@ pub(super) async fn run(mut client: Client, kind: &ClientKind) {
             // Aborted tasks are those of a machine that is going down with this one.
             let _ = oldest.await;
         }
-        let partition = client.stream.below(topic.partitions.max(1) as u64) as i32;
-        let value = Value { client: *number, counter };
+        let partitions = topic.partitions.max(1) as u64;
+        let (drawn, value) = (client.stream.below(partitions), Value { client: *number, counter });
+        // A tombstone goes where its key is.
+        let deleted = value.tombstone().filter(|_| topic.name.starts_with(COMPACTED));
+        let partition = deleted.map_or(drawn, |tombstone| tombstone.counter / 32 % partitions) as i32;
         counter += 1;
         let length = client.stream.between(1, u64::from((*value_bytes).max(1))) as usize;
         under_way.push_back(send(&client, &producer, &topic.name, partition, value, length).await);
@@ -98,11 +101,13 @@ async fn send(
     }
     let acks = Acks::All.wire();
     let op = client.invoke(Call::Produce { topic: topic.to_string(), partition, acks, values: vec![value] });
+    let is_compacted = topic.starts_with(COMPACTED);
+    let is_tombstone = is_compacted && value.tombstone() == Some(value);
     let record = Record {
         topic: topic.to_string(),
         partition: Some(partition),
-        key: topic.starts_with(COMPACTED).then(|| value.key().to_string().into_bytes().into()),
-        value: Some(bytes.into()),
+        key: is_compacted.then(|| value.key().into_bytes().into()),
+        value: (!is_tombstone).then(|| bytes.into()),
         ..Record::default()
     };
     let delivery = producer.send(record).await;
