@@ -29,7 +29,12 @@ pub(crate) fn copy(name: &str, version: &str, folder: &str, to: &Path) -> Result
     let source = source(&metadata, name, version).ok_or_else(|| format!("cargo has not fetched {name}"))?;
     // What an earlier copy left that was cut short.
     let _ = std::fs::remove_dir_all(to);
-    done(Command::new("cp").arg("-R").arg(source.join(folder)).arg(to)).map(drop)
+    done(Command::new("cp").arg("-R").arg(source.join(folder)).arg(to))?;
+    // Its authors' compiler need not be here, and the versions that they have locked for it need not build with this workspace's.
+    if std::fs::remove_file(to.join("rust-toolchain.toml")).is_ok() {
+        let _ = std::fs::remove_file(to.join("Cargo.lock"));
+    }
+    Ok(())
 }
 
 /// The folder of a crate in what `cargo metadata` tells. It has the crate's name and version, and more where that has build metadata.
