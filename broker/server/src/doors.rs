@@ -2,7 +2,8 @@
 //!
 //! Who is too many for the broker waits (`max.connections`, `max.connection.creation.rate`). Who is too many for its address is sent away
 //! (`max.connections.per.ip` and its overrides, the quota `connection_creation_rate`). All of these may change while the broker runs, and
-//! bind those who come after. The controllers' listeners know none of them.
+//! bind those who come after. The controllers' listeners know none of them, and one that brokers have for each other lets nobody wait for the
+//! first two, as in Kafka.
 
 use crate::connection;
 use crate::context::Context;
@@ -144,20 +145,32 @@ impl<R: Runtime> Door<R> {
         if let (Side::Controller, _) = self.name {
             return Some((self.guests.admit(ip, usize::MAX)?, Duration::ZERO));
         }
-        let mut limits = self.limits();
-        if let Some(per_second) = limits.per_second {
-            let wait = quotas::accept(&self.context, per_second).await;
-            self.rt.sleep_until(self.rt.now() + wait).await;
+        if !self.is_of_brokers() {
+            self.wait_for_a_place().await;
         }
-        while Arc::strong_count(&self.inside).saturating_sub(self.doors) >= limits.max {
-            self.rt.sleep_until(self.rt.now() + ACCEPT_PAUSE).await;
-            limits = self.limits();
-        }
+        let limits = self.limits();
         if limits.overrides != self.overrides.told {
             self.overrides = resolve(&self.rt, limits.overrides).await;
         }
         let guest = self.guests.admit(ip, self.overrides.by_ip.get(&ip).copied().unwrap_or(limits.per_ip))?;
         Some((guest, quotas::connect(&self.context, ip).await))
+    }
+
+    /// Whether this is a listener that brokers have for each other, beside that of clients.
+    fn is_of_brokers(&self) -> bool {
+        let (settings, (_, number)) = (&self.context.settings, self.name);
+        settings.listeners.len() > 1 && settings.listeners[number].name == settings.inter_broker_listener
+    }
+
+    async fn wait_for_a_place(&self) {
+        if let Some(per_second) = self.limits().per_second {
+            let wait = quotas::accept(&self.context, per_second).await;
+            self.rt.sleep_until(self.rt.now() + wait).await;
+        }
+        // There is always one: whoever has set none can still come and set more.
+        while Arc::strong_count(&self.inside).saturating_sub(self.doors) >= self.limits().max.max(1) {
+            self.rt.sleep_until(self.rt.now() + ACCEPT_PAUSE).await;
+        }
     }
 
     fn limits(&self) -> ConnectionLimits {

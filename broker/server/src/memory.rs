@@ -64,6 +64,9 @@ impl Default for AnswerMemory {
 }
 
 impl AnswerMemory {
+    /// What one answer can hold: a longer one is alone.
+    pub const BYTES_MAX: usize = ANSWER_KIB_MAX as usize * 1024;
+
     /// Memory for so many bytes, if there is some now.
     pub fn take(&self, is_follower: bool, bytes: usize) -> Option<OwnedSemaphorePermit> {
         let pool = if is_follower { &self.followers } else { &self.consumers };

@@ -22,12 +22,12 @@ pub struct Tombstones {
 /// What is known of a key in one partition.
 #[derive(Default)]
 struct Key {
-    /// Its value, and where it was acknowledged.
-    written: Option<(Value, i64)>,
+    /// Its value, and where it was acknowledged: nowhere, if it came a second time when its place was forgotten.
+    written: Option<(Value, Option<i64>)>,
     /// When its tombstone was sent: no horizon is reckoned from an earlier time.
     sent_at: Option<u64>,
-    /// Where the tombstone was acknowledged.
-    deleted: Option<i64>,
+    /// Whether the tombstone was acknowledged, and where.
+    deleted: Option<Option<i64>>,
 }
 
 impl Checker for Tombstones {
@@ -55,11 +55,11 @@ impl Checker for Tombstones {
             },
             Seen::Done(operation, Outcome::Ok(reply)) => match (&operation.call, reply) {
                 (Call::Produce { topic, partition, values, .. }, Reply::Produced { base })
-                    if topic.starts_with(COMPACTED) && *base >= 0 && context.durable(topic) =>
+                    if topic.starts_with(COMPACTED) && context.durable(topic) =>
                 {
-                    let binding = (*base..).zip(values).filter(|_| context.binding(operation, topic));
-                    binding
-                        .for_each(|(offset, value)| self.acked((topic.clone(), *partition), *value, offset));
+                    for (n, value) in (0..).zip(values).filter(|_| context.binding(operation, topic)) {
+                        self.acked((topic.clone(), *partition), *value, (*base >= 0).then(|| base + n));
+                    }
                 }
                 (Call::Fetch { topic, partition, .. }, Reply::Fetched { records, .. }) => {
                     if let Some((reading, _)) = &mut self.reading
@@ -87,7 +87,7 @@ impl Checker for Tombstones {
 }
 
 impl Tombstones {
-    fn acked(&mut self, place: Place, value: Value, offset: i64) {
+    fn acked(&mut self, place: Place, value: Value, offset: Option<i64>) {
         let Some(tombstone) = value.tombstone() else { return };
         let key = self.keys.entry((place, tombstone)).or_default();
         match value == tombstone {
@@ -103,17 +103,17 @@ impl Tombstones {
             let (topic, partition) = place;
             let retention = self.retention.get(topic).copied().unwrap_or(u64::MAX);
             let is_over = |since: u64| context.now - since >= retention;
-            let is_kept = |offset: i64| offset >= context.may_begin_at(place).0;
+            let is_kept = |offset: Option<i64>| offset.unwrap_or(0) >= context.may_begin_at(place).0;
             if found.contains(&(place, *tombstone)) {
                 continue;
             }
             let may_have_expired = key.sent_at.is_some_and(is_over);
             let wrong = match (key.written, key.deleted) {
                 (_, Some(at)) if !may_have_expired && is_kept(at) => {
-                    format!("its tombstone at offset {at} is gone before its time")
+                    format!("its tombstone at {at:?} is gone before its time")
                 }
                 // Whoever takes longer to read the log may get the one and miss the other: that is what the time is for.
-                (Some((value, at)), Some(deleted))
+                (Some((value, Some(at))), Some(Some(deleted)))
                     if found.contains(&(place, value)) && at < deleted && !is_over(began) =>
                 {
                     format!("it is back at offset {at}, and its tombstone at {deleted} is gone")
@@ -121,7 +121,7 @@ impl Tombstones {
                 (Some((value, at)), _)
                     if !found.contains(&(place, value)) && !may_have_expired && is_kept(at) =>
                 {
-                    format!("its value at offset {at} is gone, and nothing has deleted it")
+                    format!("its value at {at:?} is gone, and nothing has deleted it")
                 }
                 _ => continue,
             };

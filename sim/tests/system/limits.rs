@@ -68,6 +68,9 @@ fn who_is_one_too_many_waits_for_a_place() {
         inside.truncate(4);
         scene.seconds(1).await;
         assert_eq!(scene.crowd(node, 3).await.len(), 2);
+        drop(inside);
+        scene.configure(&[("max.connections", "0")]).await;
+        assert_eq!(scene.crowd(node, 2).await.len(), 1, "somebody has to be able to take that back");
     });
 }
 

@@ -342,3 +342,25 @@ fn a_partition_is_served_while_others_are_opened() {
     // A sync takes a millisecond here, and opening 300 logs some thousand of them.
     assert!(served > 10, "{served} requests were served while 300 logs were opened in {took:?}");
 }
+
+#[test]
+fn brokers_with_a_listener_of_their_own_do_not_wait_behind_clients() {
+    let listen = |addr: SocketAddr| {
+        vec![
+            ("listeners", format!("INSIDE://{addr},OUTSIDE://{}:{OUTSIDE}", addr.ip())),
+            ("listener.security.protocol.map", "INSIDE:PLAINTEXT,OUTSIDE:PLAINTEXT".to_owned()),
+            ("inter.broker.listener.name", "INSIDE".to_owned()),
+            ("max.connection.creation.rate", "0".to_owned()),
+        ]
+    };
+    run_with(7, listen, |scene| async move {
+        let metadata = MetadataRequest { topics: Some(Vec::new()), ..MetadataRequest::default() };
+        scene.connect().await.call(METADATA, &metadata, scene.soon()).await.unwrap();
+        for (addr, seconds) in [(scene.addr, 0), (SocketAddr::new(scene.addr.ip(), OUTSIDE), 1)] {
+            let began = scene.client.now();
+            let mut connection = Scene { addr, ..scene.clone() }.connect().await;
+            connection.call(METADATA, &metadata, scene.soon()).await.unwrap();
+            assert_eq!(scene.client.now().since(began).as_secs(), seconds);
+        }
+    });
+}

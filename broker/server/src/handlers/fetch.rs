@@ -81,8 +81,9 @@ struct Allowance {
 }
 
 impl Allowance {
-    /// Sees to memory for a first batch, whose length may be known only when it has been read. Whether there is some.
+    /// Sees to memory for so many bytes in all: how long a first batch is may be known only when it has been read. Whether there is some.
     fn stretch(&mut self, memory: &AnswerMemory, bytes: usize) -> bool {
+        let bytes = bytes.min(AnswerMemory::BYTES_MAX);
         let held = self.holds.as_ref().map_or(0, |holds| holds.num_permits() * 1024);
         if bytes <= held.max(SPARING_BYTES_MAX) {
             return true;

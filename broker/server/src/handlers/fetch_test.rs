@@ -163,3 +163,15 @@ fn old_clients_are_not_told_of_storage_errors() {
     assert_eq!(suited(ErrorCode::KafkaStorageError, 6), ErrorCode::KafkaStorageError);
     assert_eq!(suited(ErrorCode::OffsetOutOfRange, 4), ErrorCode::OffsetOutOfRange);
 }
+
+#[test]
+fn an_answer_takes_memory_for_what_turns_out_longer_and_all_of_it_for_the_longest() {
+    let memory = AnswerMemory::default();
+    let allowance = || Allowance { bytes_max: 1, holds: memory.take(false, 1), is_follower: false };
+    let (mut first, mut second) = (allowance(), allowance());
+    assert!(first.stretch(&memory, 200 << 20));
+    assert!(!second.stretch(&memory, 100 << 20));
+    assert!(second.stretch(&memory, SPARING_BYTES_MAX), "so much is there for everybody");
+    drop(second);
+    assert!(first.stretch(&memory, 300 << 20), "more than there is, it is alone");
+}

@@ -28,9 +28,9 @@ const STARVED_WAIT: Duration = Duration::from_millis(200);
 struct Room {
     /// Bytes of records.
     left: usize,
-    /// Whether it has any.
-    any: bool,
-    /// Whether a first batch was left out for want of memory.
+    /// Those that it has.
+    taken: usize,
+    /// Whether a batch was left out for want of memory.
     starved: bool,
     allowance: Allowance,
 }
@@ -75,7 +75,7 @@ pub(super) async fn respond(
     let mut hints = LeaderHints::new(&image, context.listener(&asked));
     let mut last = None;
     let mut events = Vec::new();
-    let mut room = Room { left: bytes_max, any: false, starved: false, allowance };
+    let mut room = Room { left: bytes_max, taken: 0, starved: false, allowance };
     let mut charged = 0;
     for ((Slot { topic, index, part, throttled }, elsewhere), found) in slots.into_iter().zip(found) {
         let mut data = PartitionData { partition_index: index, ..PartitionData::default() };
@@ -157,8 +157,8 @@ pub(super) async fn respond(
         // The follower is not told: its next fetch gets nothing of these partitions.
         throttle.charge(&context.quotas, charged, context.now()).await;
     }
-    let Room { left, any, starved, allowance: Allowance { mut holds, .. } } = room;
-    if starved && !any {
+    let Room { left, taken, starved, allowance: Allowance { mut holds, .. } } = room;
+    if starved && taken == 0 {
         holds = None;
         context.sleep_until(context.now() + STARVED_WAIT).await;
     }
@@ -199,7 +199,7 @@ async fn fill(
         None if is_alone => return Err(ErrorCode::NotLeaderOrFollower),
         None => None,
     };
-    let fits = |bytes: usize| !room.any || bytes <= room.left;
+    let fits = |bytes: usize| room.taken == 0 || bytes <= room.left;
     let (mut records, mut to) = match records {
         Records::Memory { pieces, to, bytes } if fits(bytes) => (RecordBytes::from(pieces), to),
         Records::Disk { bytes_max, read } if fits(bytes_max) => {
@@ -210,10 +210,13 @@ async fn fill(
         // Each shard keeps to the limit by itself; what all of them found together may exceed it.
         _ => (RecordBytes::new(), Offset::ZERO),
     };
-    if !room.any && !room.allowance.stretch(&context.answer_memory, records.len()) {
+    // Each shard gives a first batch whole.
+    if !fits(records.len()) {
+        (records, to) = (RecordBytes::new(), Offset::ZERO);
+    } else if !room.allowance.stretch(&context.answer_memory, room.taken + records.len()) {
         (records, to, room.starved) = (RecordBytes::new(), Offset::ZERO, true);
     }
     room.left = room.left.saturating_sub(records.len());
-    room.any |= !records.is_empty();
+    room.taken += records.len();
     Ok(Filled { high_watermark, log_start, diverging, traffic, records, to })
 }
