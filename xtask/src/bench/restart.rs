@@ -50,7 +50,12 @@ fn recovered(who: Who, count: u64, each: u64, mode: Mode, programs: &Programs) -
 
 fn restarted(who: Who, partitions: u64, mode: Mode, programs: &Programs) -> Result<Sample, String> {
     let topics = partitions.div_ceil(TOPIC_PARTITIONS).max(1);
-    let broker = Broker::start(Recipe::new(who, mode, programs)?)?;
+    let mut recipe = Recipe::new(who, mode, programs)?;
+    if let Who::Tidemark = who {
+        // Else it sets half of its descriptors aside for connections, and under a limit of 20,000 the rest is too few.
+        recipe.command.extend(["--set", "max.connections=1000"].map(str::to_string));
+    }
+    let broker = Broker::start(recipe)?;
     let mut node = Node { broker, topics, each: partitions / topics };
     node.fill(programs, node.each, 100)?;
     std::thread::sleep(CALM);
