@@ -30,8 +30,8 @@
 //! ```
 //!
 //! After a field's name, type and versions come, in any order: `nullable("1+")` (the type is then an
-//! `Option`), `default(-1)`, `default_true`, `default_null`, `ignorable`, `tag(0, "3+")`, `records`: the const
-//! methods of [`Field`]. A field left out of a version keeps its default; encoding another value there is an
+//! `Option`), `default(-1)`, `default_true`, `default_null`, `ignorable`, `tag(0, "3+")`, `records`, `abridged`: the
+//! const methods of [`Field`]. A field left out of a version keeps its default; encoding another value there is an
 //! error unless the field is ignorable, as in Kafka. A nullable field without `default_null` defaults to the
 //! empty value, not to null: Kafka's rule too, so name such fields when you build a message.
 //!

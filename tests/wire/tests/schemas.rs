@@ -91,6 +91,7 @@ fn compare_field(ours: &Field, theirs: &schema::Field, path: &str) {
     assert_eq!(ours.nullable, theirs.nullable, "nullable versions of {path}");
     assert_eq!(ours.optional, !theirs.nullable.is_empty(), "an option, {path}");
     assert_eq!(ours.ignorable, theirs.ignorable, "ignorable, {path}");
+    assert_eq!(ours.abridged, theirs.name.ends_with("ErrorMessage"), "abridged, {path}");
     assert_eq!(ours.tagged, theirs.tagged, "tagged versions of {path}");
     assert_eq!((!ours.tagged.is_empty()).then_some(ours.tag), theirs.tag, "tag of {path}");
     assert_eq!(ours.default, default(theirs), "default of {path}");

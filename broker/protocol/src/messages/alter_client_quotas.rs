@@ -52,7 +52,7 @@ records::message! {
         /// Zero, or why nothing was changed.
         error_code: i16, "0+";
         /// What went wrong, in words; null when nothing did.
-        error_message: Option<String>, "0+", nullable("0+");
+        error_message: Option<String>, "0+", nullable("0+"), abridged;
         /// Who it is.
         entity: Vec<EntityData>, "0+";
     }

@@ -45,7 +45,7 @@ records::message! {
         /// Zero, or why nothing of it was changed.
         error_code: i16, "0+";
         /// What went wrong, in words; null when nothing did.
-        error_message: Option<String>, "0+", nullable("0+");
+        error_message: Option<String>, "0+", nullable("0+"), abridged;
         /// Its kind.
         resource_type: i8, "0+";
         /// Its name.

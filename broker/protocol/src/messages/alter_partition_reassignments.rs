@@ -41,7 +41,7 @@ records::message! {
         /// Zero, or what went wrong.
         error_code: i16, "0+";
         /// What went wrong, in words; null when nothing did.
-        error_message: Option<String>, "0+", nullable("0+");
+        error_message: Option<String>, "0+", nullable("0+"), abridged;
         /// The topics.
         responses: Vec<ReassignableTopicResponse>, "0+";
     }
@@ -61,7 +61,7 @@ records::message! {
         /// Zero, or why it does not move.
         error_code: i16, "0+";
         /// What went wrong, in words; null when nothing did.
-        error_message: Option<String>, "0+", nullable("0+");
+        error_message: Option<String>, "0+", nullable("0+"), abridged;
     }
 }
 

@@ -46,7 +46,7 @@ records::message! {
         /// Zero, or what went wrong.
         error_code: i16, "0+";
         /// What went wrong, in words; null when nothing did.
-        error_message: Option<String>, "0+", nullable("0+"), default_null;
+        error_message: Option<String>, "0+", nullable("0+"), default_null, abridged;
         /// The member's id, which version 0 may have from the coordinator.
         member_id: Option<String>, "0+", nullable("0+"), default_null;
         /// The epoch that it is in.

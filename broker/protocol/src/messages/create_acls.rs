@@ -40,7 +40,7 @@ records::message! {
         /// Zero, or why there is no such rule.
         error_code: i16, "0+";
         /// The same for people.
-        error_message: Option<String>, "0+", nullable("0+");
+        error_message: Option<String>, "0+", nullable("0+"), abridged;
     }
 }
 

@@ -47,7 +47,7 @@ records::message! {
         /// Zero, or why it has no more partitions.
         error_code: i16, "0+";
         /// What went wrong, in words; null when nothing did.
-        error_message: Option<String>, "0+", nullable("0+"), default_null;
+        error_message: Option<String>, "0+", nullable("0+"), default_null, abridged;
     }
 }
 

@@ -64,7 +64,7 @@ records::message! {
         /// Zero, or why it was not created.
         error_code: i16, "0+";
         /// What was wrong, in words; null when nothing was.
-        error_message: Option<String>, "1+", nullable("0+"), ignorable;
+        error_message: Option<String>, "1+", nullable("0+"), ignorable, abridged;
         /// Why the configuration is not told.
         topic_config_error_code: i16, "5+", tag(0, "5+"), ignorable;
         /// How many partitions it got.

@@ -40,7 +40,7 @@ records::message! {
         /// Zero, or why nothing was looked for.
         error_code: i16, "0+";
         /// The same for people.
-        error_message: Option<String>, "0+", nullable("0+");
+        error_message: Option<String>, "0+", nullable("0+"), abridged;
         /// The rules that match it.
         matching_acls: Vec<DeleteAclsMatchingAcl>, "0+";
     }
@@ -50,7 +50,7 @@ records::message! {
         /// Zero, or why it stays.
         error_code: i16, "0+";
         /// The same for people.
-        error_message: Option<String>, "0+", nullable("0+");
+        error_message: Option<String>, "0+", nullable("0+"), abridged;
         /// The kind of what it protects.
         resource_type: i8, "0+";
         /// Its name.

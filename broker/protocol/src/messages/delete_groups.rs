@@ -26,7 +26,7 @@ records::message! {
         /// Zero, or why it was not deleted.
         error_code: i16, "0+";
         /// What went wrong, in words; null when nothing did.
-        error_message: Option<String>, "3+", nullable("3+"), default_null, ignorable;
+        error_message: Option<String>, "3+", nullable("3+"), default_null, ignorable, abridged;
     }
 }
 

@@ -41,7 +41,7 @@ records::message! {
         /// Zero, or why it was not deleted.
         error_code: i16, "0+";
         /// What was wrong, in words.
-        error_message: Option<String>, "5+", nullable("5+"), default_null, ignorable;
+        error_message: Option<String>, "5+", nullable("5+"), default_null, ignorable, abridged;
     }
 }
 

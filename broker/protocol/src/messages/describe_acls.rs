@@ -28,7 +28,7 @@ records::message! {
         /// Zero, or why there is nothing to tell.
         error_code: i16, "0+";
         /// The same for people.
-        error_message: Option<String>, "0+", nullable("0+");
+        error_message: Option<String>, "0+", nullable("0+"), abridged;
         /// What is protected.
         resources: Vec<DescribeAclsResource>, "0+";
     }

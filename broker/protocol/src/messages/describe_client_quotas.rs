@@ -30,7 +30,7 @@ records::message! {
         /// Zero, or why there is nothing to tell.
         error_code: i16, "0+";
         /// What went wrong, in words; null when nothing did.
-        error_message: Option<String>, "0+", nullable("0+");
+        error_message: Option<String>, "0+", nullable("0+"), abridged;
         /// Who has quotas; null with an error.
         entries: Option<Vec<EntryData>>, "0+", nullable("0+");
     }

@@ -23,7 +23,7 @@ records::message! {
         /// Zero, or what went wrong.
         error_code: i16, "0+";
         /// What went wrong, in words; null when nothing did.
-        error_message: Option<String>, "0+", nullable("0+"), default_null;
+        error_message: Option<String>, "0+", nullable("0+"), default_null, abridged;
         /// Who is told of: 1 for brokers, 2 for controllers.
         endpoint_type: i8, "1+", default(1);
         /// The id of the cluster.

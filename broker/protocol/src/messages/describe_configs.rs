@@ -38,7 +38,7 @@ records::message! {
         /// Zero, or why there is nothing to tell.
         error_code: i16, "0+";
         /// What was wrong, in words; null when nothing was.
-        error_message: Option<String>, "0+", nullable("0+");
+        error_message: Option<String>, "0+", nullable("0+"), abridged;
         /// Its kind.
         resource_type: i8, "0+";
         /// Its name.

@@ -28,7 +28,7 @@ records::message! {
         /// Zero, or why there is nothing to tell.
         error_code: i16, "0+";
         /// What went wrong, in words; null when nothing did.
-        error_message: Option<String>, "6+", nullable("6+"), default_null;
+        error_message: Option<String>, "6+", nullable("6+"), default_null, abridged;
         /// Its id.
         group_id: String, "0+";
         /// `Empty`, `PreparingRebalance`, `CompletingRebalance`, `Stable` or `Dead`; empty where it is not known.

@@ -41,7 +41,7 @@ records::message! {
         /// Zero, or why there is nothing to tell.
         error_code: i16, "0+";
         /// What went wrong, in words; null when there is no more to say.
-        error_message: Option<String>, "0+", nullable("0+"), default_null;
+        error_message: Option<String>, "0+", nullable("0+"), default_null, abridged;
         /// Its producers.
         active_producers: Vec<ProducerState>, "0+";
     }

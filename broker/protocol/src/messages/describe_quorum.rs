@@ -32,7 +32,7 @@ records::message! {
         /// Zero, or what went wrong.
         error_code: i16, "0+";
         /// What went wrong, in words.
-        error_message: Option<String>, "2+", nullable("2+"), ignorable;
+        error_message: Option<String>, "2+", nullable("2+"), ignorable, abridged;
         /// One topic: the metadata log.
         topics: Vec<AnsweredTopicData>, "0+";
         /// The voters as nodes.
@@ -54,7 +54,7 @@ records::message! {
         /// Zero, or what went wrong.
         error_code: i16, "0+";
         /// What went wrong, in words.
-        error_message: Option<String>, "2+", nullable("2+"), ignorable;
+        error_message: Option<String>, "2+", nullable("2+"), ignorable, abridged;
         /// The leader; -1 when it is not known.
         leader_id: i32, "0+";
         /// Its epoch.

@@ -22,7 +22,7 @@ records::message! {
         /// Zero, or why there is nothing to tell.
         error_code: i16, "0+";
         /// The same for people.
-        error_message: Option<String>, "0+", nullable("0+");
+        error_message: Option<String>, "0+", nullable("0+"), abridged;
         /// Each user.
         results: Vec<DescribeUserScramCredentialsResult>, "0+";
     }
@@ -34,7 +34,7 @@ records::message! {
         /// Zero, or why there is nothing to tell.
         error_code: i16, "0+";
         /// The same for people.
-        error_message: Option<String>, "0+", nullable("0+");
+        error_message: Option<String>, "0+", nullable("0+"), abridged;
         /// One entry for each mechanism.
         credential_infos: Vec<CredentialInfo>, "0+";
     }

@@ -23,7 +23,7 @@ records::message! {
         /// Zero, or why there is no coordinator.
         error_code: i16, "0-3";
         /// What went wrong, in words; null when nothing did.
-        error_message: Option<String>, "1-3", nullable("1-3"), ignorable;
+        error_message: Option<String>, "1-3", nullable("1-3"), ignorable, abridged;
         /// The broker; -1 when there is none.
         node_id: i32, "0-3";
         /// Its host.
@@ -47,7 +47,7 @@ records::message! {
         /// Zero, or why there is no coordinator.
         error_code: i16, "4+";
         /// What went wrong, in words; null when nothing did.
-        error_message: Option<String>, "4+", nullable("4+"), ignorable;
+        error_message: Option<String>, "4+", nullable("4+"), ignorable, abridged;
     }
 }
 

@@ -73,7 +73,7 @@ records::message! {
         /// The records for whose sake the batch was refused.
         record_errors: Vec<BatchIndexAndErrorMessage>, "8+", ignorable;
         /// What was wrong, in words.
-        error_message: Option<String>, "8+", nullable("8+"), default_null, ignorable;
+        error_message: Option<String>, "8+", nullable("8+"), default_null, ignorable, abridged;
         /// Who leads now, when it is not this broker.
         current_leader: LeaderIdAndEpoch, "10+", tag(0, "10+");
     }
@@ -83,7 +83,7 @@ records::message! {
         /// Its place in the batch.
         batch_index: i32, "8+";
         /// What was wrong, in words.
-        batch_index_error_message: Option<String>, "8+", nullable("8+"), default_null;
+        batch_index_error_message: Option<String>, "8+", nullable("8+"), default_null, abridged;
     }
 
     /// A leader and its epoch.

@@ -35,7 +35,7 @@ records::message! {
         /// Zero, or what went wrong.
         error_code: i16, "0+";
         /// What went wrong, in words; null when nothing did.
-        error_message: Option<String>, "0+", nullable("0+");
+        error_message: Option<String>, "0+", nullable("0+"), abridged;
         /// The features, before version 2.
         results: Vec<UpdatableFeatureResult>, "0-1", ignorable;
     }
@@ -47,7 +47,7 @@ records::message! {
         /// Zero, or why its level is what it was.
         error_code: i16, "0+";
         /// What went wrong, in words; null when nothing did.
-        error_message: Option<String>, "0+", nullable("0+");
+        error_message: Option<String>, "0+", nullable("0+"), abridged;
     }
 }
 

@@ -166,6 +166,8 @@ pub struct Field {
     pub tagged: Versions,
     /// True when the Rust type has a place for null.
     pub optional: bool,
+    /// True when a text that is too long for the wire loses its end, where another one can't be encoded. Ours, not the schemas'.
+    pub abridged: bool,
 }
 
 impl Field {
@@ -181,6 +183,7 @@ impl Field {
             tag: 0,
             tagged: Versions::NONE,
             optional,
+            abridged: false,
         }
     }
 
@@ -212,6 +215,14 @@ impl Field {
     /// May be dropped at versions that lack it.
     pub const fn ignorable(mut self) -> Field {
         self.ignorable = true;
+        self
+    }
+
+    /// Is cut to what a string can hold. For error messages: they quote what a client has sent, which may be as long as a string can be,
+    /// and the rest of the answer matters more than their end.
+    pub const fn abridged(mut self) -> Field {
+        assert!(matches!(self.ty, Type::String) && self.optional, "only a nullable string is abridged");
+        self.abridged = true;
         self
     }
 

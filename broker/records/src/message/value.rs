@@ -221,8 +221,7 @@ impl Value for Option<String> {
 
     fn encode_value(&self, writer: &mut Writer, place: Place) -> Result<(), EncodeError> {
         match self {
-            // These quote what a client has sent, which may be as long as a string can be. The rest of the answer matters more than their end.
-            Some(text) if text.len() > STRING_BYTES_MAX && place.field.name.ends_with("error_message") => {
+            Some(text) if text.len() > STRING_BYTES_MAX && place.field.abridged => {
                 text[..text.floor_char_boundary(STRING_BYTES_MAX)].to_owned().encode_value(writer, place)
             }
             Some(text) => text.encode_value(writer, place),
