@@ -329,7 +329,8 @@ impl Distribution {
 impl Brokers {
     /// Configs. In half of the seeds the tail cache is too small for what a run writes: else nobody who keeps up
     /// would ever read a file, and no batch would leave the cache. In half of them replicas of the metadata ask for little at
-    /// once: else whoever is behind catches up in one fetch, and nothing can happen in the midst of it.
+    /// once: else whoever is behind catches up in one fetch, and nothing can happen in the midst of it. In half of them recovery points
+    /// are written for a few bytes: else most runs are over before the first one is.
     fn configs(&self, stream: &dyn Fn(&str) -> Stream) -> BTreeMap<String, String> {
         let mut configs = self.configs.clone();
         let mut draw = |part: &str, keys: &[(&str, Range)]| {
@@ -342,6 +343,7 @@ impl Brokers {
             }
         };
         draw("tail cache", &[("tidemark.tail.cache.bytes", Range(1 << 10, 1 << 20))]);
+        draw("recovery points", &[("tidemark.recovery.point.bytes", Range(1 << 12, 1 << 20))]);
         if self.count.1 > 1 {
             let log = ("controller.quorum.fetch.max.bytes", Range(1, 1 << 20));
             let snapshot = ("controller.quorum.fetch.snapshot.max.bytes", Range(1 << 10, 1 << 20));

@@ -191,6 +191,8 @@ pub struct BrokerSettings {
     pub shards: u32,
     /// `tidemark.tail.cache.bytes`: the budget of recently appended bytes kept for consumers.
     pub tail_cache_bytes: u64,
+    /// `tidemark.recovery.point.bytes`: what a shard syncs until its recovery points are written out of turn.
+    pub recovery_point_bytes: u64,
     /// Every pair of a known config that was set, by name: the `Static` layer of topics' configs.
     pub given: Overrides,
 }
@@ -330,6 +332,7 @@ impl BrokerSettings {
             retention_check_ms: given.number("log.retention.check.interval.ms") as u64,
             shards: given.number("tidemark.shards") as u32,
             tail_cache_bytes: given.number("tidemark.tail.cache.bytes") as u64,
+            recovery_point_bytes: given.number("tidemark.recovery.point.bytes") as u64,
             given: given.0,
         };
         settings.check()?;

@@ -154,6 +154,7 @@ pub(super) static BROKER: &[Entry] = &[
     Entry::broker("socket.request.max.bytes", Kind::Int, "104857600").check(Check::AtLeast(1)).obeyed(),
     Entry::broker("socket.send.buffer.bytes", Kind::Int, "102400"),
     Entry::broker("tidemark.cluster.id", Kind::Text, "").unset().obeyed(),
+    Entry::broker("tidemark.recovery.point.bytes", Kind::Long, "67108864").check(Check::AtLeast(1)).obeyed(),
     Entry::broker("tidemark.shards", Kind::Int, "0").check(Check::Between(0, 1024)).obeyed(),
     Entry::broker("tidemark.tail.cache.bytes", Kind::Long, "33554432").check(Check::AtLeast(0)).obeyed(),
     Entry::broker("transaction.state.log.min.isr", Kind::Int, "2").check(Check::AtLeast(1)),

@@ -174,7 +174,8 @@ impl<R: Runtime> Shard<R> {
         let next_tick = rt.now() + TICK_EVERY;
         let forgetting = Forgetting::new(rt.now(), settings.producers);
         let every = Duration::from_millis(settings.replication.high_watermark_every_ms);
-        let (noting, untold) = (Noting::new(rt.now(), every), Untold::new(rt.now()));
+        let noting = Noting::new(rt.now(), every);
+        let untold = Untold::new(rt.now(), settings.recovery_point_bytes);
         let every = Duration::from_millis(settings.retention_check_ms);
         let looks = Looks::new(rt.now(), every, checkpoints.calendar());
         // A leader that is as far behind as no follower in sync may be.

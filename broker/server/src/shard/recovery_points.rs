@@ -2,8 +2,8 @@
 //! owes, and of many syncs at once, because each telling wakes that task. What has not been told when it writes is read again at the next
 //! start, with all that came since: the records of a second, beside those of a minute.
 //!
-//! A minute of a fast producer is tens of gigabytes, which a start would check and copy. So much as [`BYTES_MAX`] is told at once, and
-//! written down soon.
+//! A minute of a fast producer is tens of gigabytes, which a start would check and copy. So much as `tidemark.recovery.point.bytes` is
+//! told at once, and written down soon: by default 64 MiB, which a start recovers in a tenth of a second.
 
 use super::{Shard, points};
 use model::time::Duration;
@@ -14,9 +14,6 @@ use std::collections::BTreeSet;
 /// Between two tellings.
 const EVERY: Duration = Duration::from_secs(1);
 
-/// Bytes that a shard syncs until its recovery points are written down out of turn: what a start recovers in a tenth of a second.
-const BYTES_MAX: u64 = 64 * 1024 * 1024;
-
 /// The logs that have been synced since they were told of.
 pub(super) struct Untold {
     /// Bound: the shard's partitions.
@@ -25,11 +22,13 @@ pub(super) struct Untold {
     next: Instant,
     /// Synced since recovery points were last asked to be written out of turn.
     bytes: u64,
+    /// When they are.
+    bytes_max: u64,
 }
 
 impl Untold {
-    pub(super) fn new(now: Instant) -> Untold {
-        Untold { logs: BTreeSet::new(), next: now, bytes: 0 }
+    pub(super) fn new(now: Instant, bytes_max: u64) -> Untold {
+        Untold { logs: BTreeSet::new(), next: now, bytes: 0, bytes_max }
     }
 
     /// So many bytes of a log have been synced, or there was no room for what was told of it.
@@ -40,7 +39,7 @@ impl Untold {
 
     /// Whether so much has been synced that it must not wait: then everything is due.
     fn is_urgent(&mut self, now: Instant) -> bool {
-        if self.bytes < BYTES_MAX {
+        if self.bytes < self.bytes_max {
             return false;
         }
         (self.bytes, self.next) = (0, now);
