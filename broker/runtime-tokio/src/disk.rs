@@ -250,15 +250,20 @@ fn is_whole(root: BorrowedFd<'_>) -> rustix::io::Result<bool> {
 
 /// Files and directories by name; names that are not UTF-8, sockets, pipes and devices are nobody's business here.
 fn list_dir(root: BorrowedFd<'_>, path: &Path) -> rustix::io::Result<Vec<Entry>> {
-    let fd = open_dir(root, path)?;
+    let mut dir = Dir::new(open_dir(root, path)?)?;
     let mut entries = Vec::new();
-    for name in Dir::read_from(&fd)? {
+    while let Some(name) = dir.read() {
         let name = name?;
         let Ok(text) = name.file_name().to_str() else { continue };
         if text == "." || text == ".." {
             continue;
         }
-        let stat = match rustix::fs::statat(&fd, name.file_name(), AtFlags::empty()) {
+        // The root has one for each partition, and nothing more is asked of them. Of links, and on some file systems, the type is not told.
+        if name.file_type() == FileType::Directory {
+            entries.push(Entry { name: text.to_string(), kind: EntryKind::Dir });
+            continue;
+        }
+        let stat = match rustix::fs::statat(dir.fd()?, name.file_name(), AtFlags::empty()) {
             Ok(stat) => stat,
             // Removed since the directory was read, or a link to nowhere.
             Err(Errno::NOENT) => continue,

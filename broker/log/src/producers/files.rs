@@ -172,7 +172,10 @@ impl<D: Disk> Log<D> {
         from: Offset,
         end: Offset,
     ) -> Result<(), DiskError> {
-        let file = self.disk.open(&segment_file(&self.dir, base, names::LOG), OpenMode::Read).await?;
+        let file = match base == self.active.base {
+            true => self.active.file.clone(),
+            false => self.disk.open(&segment_file(&self.dir, base, names::LOG), OpenMode::Read).await?,
+        };
         let mut walk = Walk::new(file, 0, size);
         while let Step::Batch(at) = walk.next().await? {
             if at.header.base_offset >= end {
