@@ -24,7 +24,15 @@ const DUMP: &str = "org.apache.kafka.tools.DumpLogSegments";
 /// One command: what people call it, its class, its arguments, its input, and why it may say something else; empty: it may not.
 struct Step(&'static str, &'static str, &'static str, &'static str, &'static str);
 
-/// In the order in which they are run. `DIR` is a data directory, `FILE` one with offsets to delete.
+/// What commands are given to read, by name.
+const FILES: &[(&str, &str)] = &[
+    ("offsets.json", r#"{"version":1,"partitions":[{"topic":"tide","partition":0,"offset":2}]}"#),
+    ("topics.json", r#"{"version":1,"topics":[{"topic":"tide"}]}"#),
+    ("plan.json", r#"{"version":1,"partitions":[{"topic":"tide","partition":0,"replicas":[1]}]}"#),
+    ("astray.json", r#"{"version":1,"partitions":[{"topic":"tide","partition":0,"replicas":[1,7]}]}"#),
+];
+
+/// In the order in which they are run. `DIR` is a data directory, `FILES` the one that has [`FILES`].
 const STEPS: &[Step] = &[
     Step("kafka-topics", TOPICS, "--create --topic tide --partitions 3 --config retention.ms=100000", "", ""),
     Step("kafka-topics", TOPICS, "--create --topic tide", "", ""),
@@ -89,6 +97,7 @@ const STEPS: &[Step] = &[
     ),
     Step("kafka-consumer-groups", GROUPS, "--list", "", ""),
     Step("kafka-consumer-groups", GROUPS, "--describe --group readers --state", "", ""),
+    Step("kafka-consumer-groups", GROUPS, "--describe --group readers --offsets", "", ""),
     Step("kafka-consumer-groups", GROUPS, "--describe --group none", "", ""),
     Step(
         "kafka-consumer-groups",
@@ -100,8 +109,33 @@ const STEPS: &[Step] = &[
     Step("kafka-consumer-groups", GROUPS, "--delete-offsets --group readers --topic tide:0", "", ""),
     Step("kafka-consumer-groups", GROUPS, "--delete --group readers", "", ""),
     Step("kafka-consumer-groups", GROUPS, "--delete --group readers", "", ""),
-    Step("kafka-delete-records", DELETE_RECORDS, "--offset-json-file FILE", "", ""),
+    Step("kafka-delete-records", DELETE_RECORDS, "--offset-json-file FILES/offsets.json", "", ""),
+    Step("kafka-get-offsets", OFFSETS, "--topic tide --time earliest", "", ""),
+    Step("kafka-get-offsets", OFFSETS, "--topic tide --time latest", "", ""),
+    Step("kafka-log-dirs", LOG_DIRS, "--describe --topic-list tide", "", ""),
     Step("kafka-log-dirs", LOG_DIRS, "--describe --topic-list none", "", ""),
+    Step(
+        "kafka-reassign-partitions",
+        REASSIGN,
+        "--generate --topics-to-move-json-file FILES/topics.json --broker-list 1",
+        "",
+        "",
+    ),
+    Step(
+        "kafka-reassign-partitions",
+        REASSIGN,
+        "--execute --reassignment-json-file FILES/astray.json",
+        "",
+        "",
+    ),
+    Step(
+        "kafka-reassign-partitions",
+        REASSIGN,
+        "--execute --reassignment-json-file FILES/plan.json --throttle 100000",
+        "",
+        "",
+    ),
+    Step("kafka-reassign-partitions", REASSIGN, "--verify --reassignment-json-file FILES/plan.json", "", ""),
     Step("kafka-reassign-partitions", REASSIGN, "--list", "", ""),
     Step("kafka-leader-election", ELECTION, "--election-type preferred --topic tide --partition 0", "", ""),
     Step("kafka-cluster", CLUSTER, "cluster-id", "", ""),
@@ -153,7 +187,7 @@ fn normal(text: &str, address: &str, data: &str) -> String {
     said.collect::<Vec<_>>().join("\n")
 }
 
-fn say(Step(_, class, arguments, input, _): &Step, address: &str, data: &str, file: &str) -> String {
+fn say(Step(_, class, arguments, input, _): &Step, address: &str, data: &str, files: &str) -> String {
     let mut java = kafka_tools().expect("looked for before");
     java.arg(class);
     if *class != DUMP {
@@ -168,7 +202,7 @@ fn say(Step(_, class, arguments, input, _): &Step, address: &str, data: &str, fi
         java.args(arguments.split(' '));
         java.args(["--bootstrap-server", address].iter().take(if at == 0 { 0 } else { 2 }));
     } else {
-        java.args(arguments.split_whitespace().map(|word| word.replace("DIR", data).replace("FILE", file)));
+        java.args(arguments.split_whitespace().map(|word| word.replace("DIR", data).replace("FILES", files)));
     }
     let output = run(&mut java, input.as_bytes());
     let exit = if output.success { "" } else { "\n(it failed)" };
@@ -180,10 +214,10 @@ fn say(Step(_, class, arguments, input, _): &Step, address: &str, data: &str, fi
 fn tools_say_the_same_of_both() {
     let Some(peer) = Peer::start() else { return };
     let ours = Broker::start(&[]);
-    let file = ours.scratch().join("offsets.json");
-    let json = r#"{"version":1,"partitions":[{"topic":"tide","partition":0,"offset":0}]}"#;
-    std::fs::write(&file, json).expect("a file beside the data");
-    let file = file.display().to_string();
+    for (name, json) in FILES {
+        std::fs::write(ours.scratch().join(name), json).expect("a file beside the data");
+    }
+    let files = ours.scratch().display().to_string();
     let (ours_data, peers_data) = (ours.data().display().to_string(), peer.data().display().to_string());
     let mut table = String::from(
         "# Apache Kafka's tools\n\nThe same commands against Apache Kafka and against Tidemark, one after the other: `cargo xtask conformance` writes this.\n\n\
@@ -192,8 +226,8 @@ fn tools_say_the_same_of_both() {
     let mut unexplained = 0;
     for step in STEPS {
         let Step(name, _, arguments, _, why) = step;
-        let theirs = say(step, &peer.address(), &peers_data, &file);
-        let ours = say(step, &ours.address(), &ours_data, &file);
+        let theirs = say(step, &peer.address(), &peers_data, &files);
+        let ours = say(step, &ours.address(), &ours_data, &files);
         let verdict = match (theirs == ours, *why) {
             (true, _) => "the same",
             (false, "") => {
