@@ -103,14 +103,50 @@ fn platformatic() {
     keeps_its_claims("@platformatic/kafka", &|| javascript("platformatic.mjs"));
 }
 
+/// One of `python_clients.py`.
+fn driven_by_python(client: &str) {
+    let Some(python) = python() else { return };
+    keeps_its_claims(client, &|| {
+        let mut command = Command::new(&python);
+        command.arg("-B").arg(sources().join("claims.py")).arg(client);
+        command
+    });
+}
+
 #[test]
 #[ignore = "cargo xtask conformance"]
 fn aiokafka() {
-    let Some(python) = python() else { return };
-    keeps_its_claims("aiokafka", &|| {
-        let mut command = Command::new(&python);
-        command.arg("-B").arg(sources().join("aiokafka_claims.py"));
-        command
+    driven_by_python("aiokafka");
+}
+
+#[test]
+#[ignore = "cargo xtask conformance"]
+fn kafka_python() {
+    driven_by_python("kafka-python");
+}
+
+#[test]
+#[ignore = "cargo xtask conformance"]
+fn confluent_kafka() {
+    driven_by_python("confluent-kafka");
+}
+
+#[test]
+#[ignore = "cargo xtask conformance"]
+fn kcat() {
+    if tidemark_tests::kcat("", &[]).is_some() {
+        driven_by_python("kcat");
+    }
+}
+
+#[test]
+#[ignore = "cargo xtask conformance"]
+fn rdkafka() {
+    keeps_its_claims("rdkafka", &|| {
+        let mut cargo = Command::new(env!("CARGO"));
+        cargo.args(["run", "--locked", "--quiet", "--release", "--package", "tidemark-bench"]);
+        cargo.args(["--bin", "rdkafka-claims", "--"]).current_dir(root());
+        cargo
     });
 }
 

@@ -1,4 +1,4 @@
-//! Consumer groups with stock clients and Apache Kafka's own tool for them, through restarts and a failover.
+//! Consumer groups with stock clients and Apache Kafka's own tool for them, through restarts of one node. Failovers are in `conformance.rs`.
 
 // Runs other programs.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
