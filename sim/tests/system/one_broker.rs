@@ -364,3 +364,26 @@ fn brokers_with_a_listener_of_their_own_do_not_wait_behind_clients() {
         }
     });
 }
+
+/// It asked to be registered before it had elected itself, and then waited for 50 ms: most of a start.
+#[test]
+fn a_node_by_itself_waits_for_little_but_its_disk() {
+    for seed in 0..8 {
+        let mut knobs = WorldKnobs::default();
+        knobs.disk.slow_percent = 1;
+        let finished = run_seed(seed, knobs, |world| async move {
+            let broker = world.node("b1");
+            let listen = vec![("listeners", format!("PLAINTEXT://{}:9092", broker.ip()))];
+            let (tell, told) = tokio::sync::oneshot::channel();
+            broker.boot(move |runtime| async move {
+                let began = runtime.now();
+                let broker = Broker::start(runtime.clone(), settings(listen), 1024).await.unwrap();
+                tell.send(runtime.now().since(began)).unwrap();
+                broker.stopped().await;
+            });
+            told.await.unwrap()
+        });
+        let took = finished.unwrap_or_else(|failure| panic!("{failure}")).value;
+        assert!(took < Duration::from_millis(25), "seed {seed}: {took:?} of simulated time");
+    }
+}

@@ -39,6 +39,8 @@ use tracing::{debug, error, info, warn};
 
 /// Between two tries of what failed.
 const PAUSE: Duration = Duration::from_millis(50);
+/// Before the second try of a node by itself to be registered: it is elected in a few syncs. It doubles up to [`PAUSE`].
+const PAUSE_ALONE: Duration = Duration::from_millis(1);
 /// Between two heartbeats while the broker waits to become available, or to stop.
 const EAGER: Duration = Duration::from_millis(10);
 /// Between two heartbeats of a broker that is short of space.
@@ -203,7 +205,7 @@ impl<R: Runtime> Lifecycle<R> {
                     warn!("there is no controller to let this broker go: it stops all the same");
                     break;
                 }
-                Err(failed) => self.pause(&failed.why()).await,
+                Err(failed) => self.pause(&failed.why(), PAUSE).await,
             }
         }
         let _ = leave.send(());
@@ -254,6 +256,7 @@ impl<R: Runtime> Lifecycle<R> {
     /// Asks for a registration until it is accepted; none where a later one stands.
     async fn accepted(&mut self, registration: &BrokerRegistration) -> Result<Option<BrokerEpoch>, String> {
         let mut tell = self.rt.now() + TELL_EVERY;
+        let mut pause = if self.alone { PAUSE_ALONE } else { PAUSE };
         loop {
             let failed = match self.register(registration.clone()).await {
                 Ok(epoch) => return Ok(Some(epoch)),
@@ -276,7 +279,8 @@ impl<R: Runtime> Lifecycle<R> {
                             }
                         }
                     }
-                    self.pause(&why).await;
+                    self.pause(&why, pause).await;
+                    pause = PAUSE.min(pause * 2);
                 }
             }
         }
@@ -390,9 +394,9 @@ impl<R: Runtime> Lifecycle<R> {
         Ok(())
     }
 
-    async fn pause(&mut self, why: &str) {
+    async fn pause(&mut self, why: &str, long: Duration) {
         debug!(why, "the controller can't be asked now");
-        self.rt.sleep_until(self.rt.now() + PAUSE).await;
+        self.rt.sleep_until(self.rt.now() + long).await;
     }
 
     /// Whether this broker has applied that it is available.
