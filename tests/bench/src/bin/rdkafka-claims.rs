@@ -21,6 +21,8 @@ const PATIENCE: Duration = Duration::from_secs(60);
 
 type Outcome<T = ()> = Result<T, Box<dyn Error>>;
 
+type Claim = fn(&ClientConfig) -> Outcome;
+
 /// Its partition, key, value and headers.
 type Record = (i32, Vec<u8>, Vec<u8>, Vec<(String, Vec<u8>)>);
 
@@ -142,7 +144,7 @@ fn main() -> ExitCode {
     let mut config = ClientConfig::new();
     config.set("bootstrap.servers", std::env::args().nth(1).expect("usage: rdkafka-claims BOOTSTRAP"));
     let mut failed = 0;
-    let claims: [(_, fn(&ClientConfig) -> Outcome); _] = [
+    let claims: [(_, Claim); _] = [
         ("records_come_back_as_they_were_sent", records_come_back_as_they_were_sent),
         ("a_group_goes_on_where_it_committed", a_group_goes_on_where_it_committed),
         ("what_is_acknowledged_is_there_after_restarts", what_is_acknowledged_is_there_after_restarts),
