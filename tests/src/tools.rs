@@ -69,7 +69,7 @@ pub fn kcat(address: &str, arguments: &[&str]) -> Option<Command> {
     Some(command)
 }
 
-/// A Python that has the pinned clients: `TIDEMARK_PYTHON`, the one that `.ci/run` sets up, or the machine's own.
+/// A Python that has the pinned clients: `TIDEMARK_PYTHON`, the one that `cargo xtask ci` sets up, or the machine's own.
 pub fn python() -> Option<PathBuf> {
     let ours = root().join("target").join("ci-venv").join("bin").join("python3");
     let named = std::env::var_os("TIDEMARK_PYTHON").map(PathBuf::from);
@@ -79,8 +79,9 @@ pub fn python() -> Option<PathBuf> {
             &["-c", "import confluent_kafka, kafka, prometheus_client"],
         )
     });
-    found
-        .or_else(|| missing("Python with the clients of tests/clients/requirements.txt (.ci/run sets it up)"))
+    found.or_else(|| {
+        missing("Python with the clients of tests/clients/requirements.txt (cargo xtask ci sets it up)")
+    })
 }
 
 /// Runs a script of `tests/clients` and passes its report on.

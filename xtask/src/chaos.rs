@@ -2,7 +2,7 @@
 //!
 //! The program that does it is `tests/chaos`: this one may not depend on what it needs.
 
-use crate::{Outcome, cargo, simulate};
+use crate::{Outcome, cargo, python, simulate};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
@@ -55,7 +55,7 @@ pub(crate) fn run(args: &[String]) -> Outcome {
     let sources = cargo::root().join("tests").join("chaos").join("clients");
     for client in &wish.clients {
         match client.as_str() {
-            "librdkafka" => command.arg("--python").arg(python()?),
+            "librdkafka" => command.arg("--python").arg(python::with_clients()?),
             "java" => command.arg("--jars").arg(jars()?),
             _ => command.arg("--franz-go").arg(franz_go(&sources)?),
         };
@@ -114,15 +114,6 @@ fn build(package: &str) -> Result<PathBuf, String> {
         true => Ok(cargo::target_dir().join("release").join(package)),
         false => Err(format!("{package} does not build")),
     }
-}
-
-/// A Python with confluent-kafka: the one that `.ci/run` sets up, or the machine's own.
-fn python() -> Result<PathBuf, String> {
-    let named = std::env::var_os("TIDEMARK_PYTHON").map(PathBuf::from);
-    let ours = cargo::root().join("target").join("ci-venv").join("bin").join("python3");
-    let mut candidates = named.into_iter().chain([ours, PathBuf::from("python3")]);
-    let found = candidates.find(|python| works(python, &["-c", "import confluent_kafka"]));
-    found.ok_or_else(|| lacks("librdkafka", "a Python with confluent-kafka, which .ci/run sets up"))
 }
 
 /// The folder of Apache Kafka's jars: that of the tests, fetched through Maven unless it is there.

@@ -11,7 +11,7 @@ mod aside;
 mod tally;
 
 use crate::tidy::layers;
-use crate::{Outcome, cargo, chaos, simulate, tidy};
+use crate::{Outcome, cargo, chaos, python, simulate, tidy};
 use aside::Aside;
 use std::io::{BufRead, BufReader};
 use std::path::PathBuf;
@@ -161,6 +161,11 @@ fn doc(_: &mut Run) -> Outcome {
 
 /// Stock clients against the broker's binary.
 fn clients(run: &mut Run) -> Outcome {
+    match python::with_clients() {
+        // The tests that need them say that they are skipped.
+        Err(why) if !nothing_left_out() => println!("{why}"),
+        installed => drop(installed?),
+    }
     let built = built()?;
     let simulator = built.join("tidemark-sim");
     if run.simulates {

@@ -1,14 +1,15 @@
 //! `cargo xtask conformance [CLIENT…]`: stock clients in many languages against the release binary, and Apache Kafka's own tools beside
 //! Apache Kafka itself, each with a table of what they say.
 //!
-//! The clients come from their registries: npm, PyPI, the Go module proxy and Maven Central have to answer. `TIDEMARK_PEER=127.0.0.1:PORT`
-//! holds them to the same claims on a broker that runs already, Apache Kafka for one; then no table is written.
+//! The clients come from their registries: npm, PyPI, the Go module proxy and Maven Central have to answer. kcat has to be installed.
+//! `TIDEMARK_PEER=127.0.0.1:PORT` holds them to the same claims on a broker that runs already, Apache Kafka for one; then no table is
+//! written.
 //!
 //! `cargo xtask conformance suites` runs the tests that others wrote.
 
 mod suites;
 
-use crate::{Outcome, cargo};
+use crate::{Outcome, cargo, python};
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
@@ -35,7 +36,8 @@ pub(crate) fn run(args: &[String]) -> Outcome {
     let mut command = cargo::command(&["test", "--locked", "--quiet", "--package", "tidemark-tests"]);
     command.args(["--test", "conformance", "--test", "side_by_side", "--no-fail-fast", "--"]);
     command.args(["--ignored", "--test-threads=1", "--nocapture"]).args(args);
-    command.env("TIDEMARK_BIN", program);
+    // A client that is missing has failed: skipped, it would only vanish from the table.
+    command.env("TIDEMARK_BIN", program).env("TIDEMARK_PYTHON", python::with_clients()?).env("CI", "true");
     let mut child = command.stdout(Stdio::piped()).spawn().map_err(|why| format!("cargo test: {why}"))?;
     let mut lines = Vec::new();
     for line in BufReader::new(child.stdout.take().expect("piped above")).lines() {

@@ -12,6 +12,7 @@ mod chaos;
 mod ci;
 mod conformance;
 mod mutants;
+mod python;
 mod shrink;
 mod simulate;
 mod tidy;
