@@ -72,8 +72,9 @@ fn prepare(kept: &Path) -> Result<Vec<Part>, String> {
 fn build(source: &Path) -> Result<(), String> {
     crates::copy(CRATE.0, CRATE.1, "librdkafka", source)?;
     done(Command::new(source.join("configure")).current_dir(source))?;
-    let made = fs::read_to_string(source.join("Makefile.config")).unwrap_or_default();
-    if !made.contains("WITH_RAPIDJSON") {
+    // Its Makefile.config names the option either way.
+    let made = fs::read_to_string(source.join("config.h")).unwrap_or_default();
+    if !made.contains("#define WITH_RAPIDJSON 1") {
         // Tests that read statistics would be skipped, and nobody would notice.
         let _ = fs::remove_dir_all(source);
         return Err("librdkafka's tests need RapidJSON's headers (Debian: rapidjson-dev)".to_string());
