@@ -59,6 +59,10 @@ impl Scenario {
 
     /// Whether processes end and connections break, and nothing else goes wrong: then whoever lives can always answer.
     pub fn is_calm(&self) -> bool {
+        // However rarely packets are lost, it may be all that one broker has to say for a while.
+        if self.net.link.loss_ppm > 0 {
+            return false;
+        }
         self.faults.iter().all(|fault| match fault.action {
             Action::Kill { .. }
             | Action::PowerLoss { .. }

@@ -86,3 +86,13 @@ fn a_disk_that_is_emptied_is_that_of_a_broker_known_beforehand() {
         assert_eq!(scenario.validate(), Ok(()));
     }
 }
+
+#[test]
+fn no_scenario_is_calm_that_loses_packets() {
+    let mut scenario = any();
+    scenario.faults.clear();
+    scenario.net.link.loss_ppm = 0;
+    assert!(scenario.is_calm());
+    scenario.net.link.loss_ppm = 1;
+    assert!(!scenario.is_calm());
+}
