@@ -20,7 +20,7 @@ root: network namespaces, TUN devices, mounted disks.
   --rate R       records a second of each producer; of each client there is one in each of two topics (100)
   --full-disks F whether disks are filled, too: yes or no (yes)
   --keep DIR     where reports are kept, and all files of runs that fail (target/chaos)
-  --built DIR    where tidemark-chaos and tidemark-sim are already
+  --built DIR    where tidemark-chaos, tidemark and tidemark-sim are already
 ";
 
 /// All clients.
@@ -96,10 +96,10 @@ fn seed() -> u64 {
     now.map_or(1, |since| since.as_secs())
 }
 
-/// What disturbs, what is disturbed and what judges. The first and the last are in `built`, or built now.
+/// What disturbs, what is disturbed and what judges. They are in `built`, or built now.
 fn binaries(built: Option<&Path>) -> Result<[PathBuf; 3], String> {
     match built {
-        Some(folder) => Ok([folder.join("tidemark-chaos"), build("tidemark")?, folder.join("tidemark-sim")]),
+        Some(folder) => Ok(["tidemark-chaos", "tidemark", "tidemark-sim"].map(|name| folder.join(name))),
         None => {
             let checker = simulate::build(&cargo::root(), &cargo::target_dir(), "sim", cargo::cores())?;
             Ok([build("tidemark-chaos")?, build("tidemark")?, checker])
