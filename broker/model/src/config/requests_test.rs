@@ -36,3 +36,17 @@ fn replication_has_no_limit_unless_one_is_set() {
     let settings = RequestSettings::resolve(&Layers { cluster: &cluster, ..Layers::fixed(&none, &none) });
     assert_eq!((settings.led_per_second, settings.followed_per_second), (Some(7), None));
 }
+
+#[test]
+fn compression_level_comes_from_the_topic_then_the_broker_then_the_default() {
+    let none = Overrides::new();
+    let cluster = Overrides::from([("compression.zstd.level".into(), "-5".into())]);
+    let own = Overrides::from([("compression.lz4.level".into(), "17".into())]);
+    let below = Layers { cluster: &cluster, ..Layers::fixed(&none, &none) };
+    let settings = RequestSettings::resolve(&below);
+    let levels = LEVELS.map(|(codec, _)| settings.compression_level(&own, codec));
+    assert_eq!(levels, [Some(-1), Some(17), Some(-5)]);
+    assert_eq!(settings.compression_level(&own, CompressionType::Snappy), None);
+    let config = TopicConfig::in_force(&Layers { own: &own, ..below });
+    assert_eq!([config.gzip_level, config.lz4_level, config.zstd_level], [-1, 17, -5]);
+}

@@ -25,11 +25,14 @@ const SEGMENT_BYTES_MIN: i64 = 1 << 20;
 pub(super) static TOPIC: &[Entry] = &[
     Entry::topic("cleanup.policy", Kind::List, "delete").check(Check::ListOf { of: &["compact", "delete"], empty: true }).obeyed()
         .from(&[same("log.cleanup.policy")]),
-    Entry::topic("compression.gzip.level", Kind::Int, "-1").check(Check::GzipLevel).from(&[same("compression.gzip.level")]),
-    Entry::topic("compression.lz4.level", Kind::Int, "9").check(Check::Between(1, 17)).from(&[same("compression.lz4.level")]),
+    Entry::topic("compression.gzip.level", Kind::Int, "-1").check(Check::GzipLevel).obeyed()
+        .from(&[same("compression.gzip.level")]),
+    Entry::topic("compression.lz4.level", Kind::Int, "9").check(Check::Between(1, 17)).obeyed()
+        .from(&[same("compression.lz4.level")]),
     Entry::topic("compression.type", Kind::Text, "producer").check(Check::OneOf(super::broker_table::COMPRESSION_TYPES)).obeyed()
         .from(&[same("compression.type")]),
-    Entry::topic("compression.zstd.level", Kind::Int, "3").check(Check::Between(-131072, 22)).from(&[same("compression.zstd.level")]),
+    Entry::topic("compression.zstd.level", Kind::Int, "3").check(Check::Between(-131072, 22)).obeyed()
+        .from(&[same("compression.zstd.level")]),
     Entry::topic("delete.retention.ms", Kind::Long, "86400000").check(Check::AtLeast(0)).obeyed().from(&[same("log.cleaner.delete.retention.ms")]),
     Entry::topic("file.delete.delay.ms", Kind::Long, "60000").check(Check::AtLeast(0)).obeyed().from(&[same("log.segment.delete.delay.ms")]),
     Entry::topic("flush.messages", Kind::Long, "1").check(Check::AtLeast(1)).obeyed().from(&[same("log.flush.interval.messages")]),
