@@ -17,6 +17,7 @@ use protocol::messages::envelope::EnvelopeRequest;
 use runtime::Runtime;
 use std::collections::BTreeMap;
 use std::future::Future;
+use std::net::IpAddr;
 use std::pin::pin;
 use tokio::sync::{mpsc, oneshot};
 
@@ -27,6 +28,21 @@ const ANSWER_MAX: Duration = Duration::from_secs(5);
 /// Between two looks at who leads.
 const LOOK_EVERY: Duration = Duration::from_millis(20);
 
+/// `User:ANONYMOUS`, the principal of a client that is not authenticated, as Kafka's default principal builder
+/// serializes it: version 0 of DefaultPrincipalData with type, name, "not a token" and no tagged fields.
+/// A Kafka controller rejects an envelope without a principal.
+const ANONYMOUS: &[u8] = b"\x00\x00\x05User\x0aANONYMOUS\x00\x00";
+
+/// Wraps `request`, header included, of the client at `host`.
+pub fn envelope(request: Bytes, host: IpAddr) -> EnvelopeRequest {
+    let client_host_address = match host.to_canonical() {
+        IpAddr::V4(host) => Bytes::copy_from_slice(&host.octets()),
+        IpAddr::V6(host) => Bytes::copy_from_slice(&host.octets()),
+    };
+    let request_principal = Some(Bytes::from_static(ANONYMOUS));
+    EnvelopeRequest { request_data: request, request_principal, client_host_address }
+}
+
 /// The way. Cheap to clone.
 #[derive(Clone)]
 pub struct Forwarder {
@@ -34,7 +50,7 @@ pub struct Forwarder {
 }
 
 struct Passed {
-    request: Bytes,
+    request: EnvelopeRequest,
     /// Whether it is asked how much is committed once the request is answered.
     changes: bool,
     deadline: Instant,
@@ -74,9 +90,15 @@ impl Forwarder {
         Forwarder { lines: lines.collect() }
     }
 
-    /// Passes a request, header included, on to `to`. `changes`: it changes metadata. Dropped before it is done: the request
+    /// Passes an [`envelope`] on to `to`. `changes`: it changes metadata. Dropped before it is done: the request
     /// may have been carried out, or be yet.
-    pub async fn pass_on(&self, to: BrokerId, request: Bytes, changes: bool, deadline: Instant) -> Forwarded {
+    pub async fn pass_on(
+        &self,
+        to: BrokerId,
+        request: EnvelopeRequest,
+        changes: bool,
+        deadline: Instant,
+    ) -> Forwarded {
         let (reply, answer) = oneshot::channel();
         let Some(line) = self.lines.get(&to) else { return Forwarded::Elsewhere };
         if line.send(Passed { request, changes, deadline, reply }).await.is_err() {
@@ -155,15 +177,8 @@ async fn succeeded<R: Runtime>(rt: &R, metadata: &Handle, before: BrokerId) {
     }
 }
 
-async fn put<R: Runtime>(link: &mut Link<R>, request: Bytes, deadline: Instant) -> Forwarded {
-    // Nobody is authenticated yet; the client's address is of no use without that, and 0.0.0.0 says so.
-    let make = |_| {
-        Some(EnvelopeRequest {
-            request_data: request,
-            request_principal: None,
-            client_host_address: Bytes::from_static(&[0; 4]),
-        })
-    };
+async fn put<R: Runtime>(link: &mut Link<R>, request: EnvelopeRequest, deadline: Instant) -> Forwarded {
+    let make = |_| Some(request);
     let deadline = deadline.min(link.deadline(ANSWER_MAX));
     match link.call(0..=0, deadline, make).await {
         Ok((_, answer)) => match (ErrorCode::from_code(answer.error_code), answer.response_data) {

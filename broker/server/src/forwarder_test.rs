@@ -51,3 +51,27 @@ fn the_end_of_an_answered_change_is_told_and_what_changes_nothing_has_none() {
     let outcomes = around_a_succession(true, async |_| refused.clone(), end);
     assert_eq!(outcomes[0], Poll::Ready(refused));
 }
+
+#[test]
+fn envelope_carries_the_anonymous_principal_as_kafka_serializes_it() {
+    let sent = envelope(Bytes::from_static(b"request"), "10.0.0.7".parse().unwrap());
+    let mut expected = records::codec::Writer::new();
+    expected.i16(0);
+    let mut expected = expected.into_bytes().to_vec();
+    for compact_string in ["User", "ANONYMOUS"] {
+        expected.push(compact_string.len() as u8 + 1);
+        expected.extend(compact_string.bytes());
+    }
+    // TokenAuthenticated is false, and there are no tagged fields.
+    expected.extend([0, 0]);
+    assert_eq!(sent.request_principal.as_deref(), Some(&expected[..]));
+    assert_eq!(sent.request_data, "request");
+}
+
+#[test]
+fn envelope_carries_the_client_address_in_four_or_sixteen_bytes() {
+    let address = |host: &str| envelope(Bytes::new(), host.parse().unwrap()).client_host_address.to_vec();
+    assert_eq!(address("10.0.0.7"), [10, 0, 0, 7]);
+    assert_eq!(address("::ffff:10.0.0.7"), [10, 0, 0, 7]);
+    assert_eq!(address("::1"), [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1]);
+}

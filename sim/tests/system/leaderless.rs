@@ -65,7 +65,21 @@ fn topics_are_created_by_themselves_while_another_controller_is_elected() {
             // It is known to be gone, and the election under way.
             scene.world.sleep(Duration::from_millis(10 + 20 * seed)).await;
             let told = scene.want(&mut connection, "new").await;
+            assert_eq!(told, ErrorCode::UnknownTopicOrPartition, "seed {seed}");
+            let told = scene.want(&mut connection, "new").await;
             assert_ne!(told, ErrorCode::UnknownTopicOrPartition, "seed {seed}");
         });
     }
+}
+
+#[test]
+fn metadata_request_that_creates_a_topic_gets_an_error_and_the_next_one_gets_the_topic() {
+    run(0, USUAL, move |scene| async move {
+        scene.ready().await;
+        for (node, topic) in ["a", "b", "__consumer_offsets"].into_iter().enumerate() {
+            let mut connection = scene.connect(node).await;
+            assert_eq!(scene.want(&mut connection, topic).await, ErrorCode::UnknownTopicOrPartition);
+            assert_eq!(scene.want(&mut connection, topic).await, ErrorCode::None, "{topic}");
+        }
+    });
 }

@@ -1,9 +1,9 @@
 //! Envelope (key 58): a request that a broker passes on to the active controller, in the name of its client (KIP-590).
 //!
-//! * Only changes are passed on: what else is in the envelope, or an envelope in it, is refused with UNKNOWN_SERVER_ERROR,
-//!   a request that can't be read with INVALID_REQUEST.
+//! * The controller serves every request that a Tidemark or Kafka broker forwards, if it offers that API. Any other
+//!   request, an envelope included, gets UNKNOWN_SERVER_ERROR. A request that cannot be parsed gets INVALID_REQUEST.
 //! * A node that is not the active controller answers NOT_CONTROLLER, and the broker asks another one.
-//! * There are no principals yet: nobody is authenticated, and everybody may do everything.
+//! * The controller has no authorizer, so it accepts any principal, and an envelope without one.
 
 use super::forward::is_forwarded;
 use super::{Answer, Asked, LENGTH_LEN, Later, Outcome, Side, controller, encode, parse};
@@ -34,7 +34,7 @@ fn open(context: Arc<Context>, arrived: Instant, request: Bytes) -> Later<Result
         }
         let parsed = parse(request).map_err(|_| ErrorCode::InvalidRequest)?;
         let offered = Side::Controller.offers().iter().find(|range| range.key as i16 == parsed.api);
-        let api = ApiKey::from_key(parsed.api).filter(|api| is_forwarded(*api));
+        let api = ApiKey::from_key(parsed.api).filter(|api| is_forwardable(*api));
         let api = api.ok_or(ErrorCode::UnknownServerError)?;
         if !offered.is_some_and(|range| range.accepts(parsed.version)) {
             return Err(ErrorCode::UnsupportedVersion);
@@ -51,6 +51,11 @@ fn open(context: Arc<Context>, arrived: Instant, request: Bytes) -> Later<Result
         }
         Ok(without_length(&parts))
     })
+}
+
+/// Whether a broker may forward requests of `api`. Kafka's brokers forward more than Tidemark's do.
+fn is_forwardable(api: ApiKey) -> bool {
+    is_forwarded(api) || matches!(api, ApiKey::ListPartitionReassignments | ApiKey::AllocateProducerIds)
 }
 
 /// A frame without its length, in one piece.

@@ -150,7 +150,7 @@ pub(super) async fn create(context: &Arc<Context>) {
     let request = CreateTopicsRequest { topics: vec![topic], ..CreateTopicsRequest::default() };
     let version = CreateTopicsRequest::SCHEMA.versions.max;
     let deadline = context.now() + CREATE_MAX;
-    if let Err(why) = forward::ask(context, None, version, &request, deadline).await {
+    if let Err(why) = forward::ask(context, forward::Origin::BROKER, version, &request, deadline).await {
         debug!(why, "{OFFSETS_TOPIC} is not created");
     }
 }

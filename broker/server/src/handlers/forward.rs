@@ -15,11 +15,12 @@
 
 use super::{Answer, Conversation, LENGTH_LEN, Outcome, Parsed, change, controller, parse, throttle};
 use crate::context::Context;
-use crate::forwarder::Forwarded;
+use crate::forwarder::{Forwarded, envelope};
 use bytes::Bytes;
 use model::time::Duration;
 use model::{Instant, Offset};
 use protocol::{ApiKey, Frame, Request};
+use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 
 /// How long a request may wait for a controller. Then whatever this node has to say about it is answered.
@@ -28,6 +29,20 @@ const PATIENCE: Duration = Duration::from_secs(30);
 const SHOW_MAX: Duration = Duration::from_secs(1);
 /// Between two tries.
 const PAUSE: Duration = Duration::from_millis(20);
+
+/// The client on whose behalf the broker sends a request to the controller.
+#[derive(Clone, Copy)]
+pub(super) struct Origin<'a> {
+    /// Its `client.id`.
+    pub(super) id: Option<&'a str>,
+    /// Its address.
+    pub(super) host: IpAddr,
+}
+
+impl Origin<'_> {
+    /// The broker itself.
+    pub(super) const BROKER: Origin<'static> = Origin { id: None, host: IpAddr::V4(Ipv4Addr::UNSPECIFIED) };
+}
 
 /// Whether an API's requests are the active controller's to decide.
 pub(super) fn is_forwarded(api: ApiKey) -> bool {
@@ -57,7 +72,7 @@ pub(super) async fn apply(
     arrived: Instant,
 ) -> Result<Outcome, String> {
     let (api, version) = (ApiKey::from_key(parsed.api).expect("an API that is offered"), parsed.version);
-    let mut outcome = carry(context, parsed, arrived, arrived + PATIENCE).await?;
+    let mut outcome = carry(context, parsed, conversation.peer, arrived, arrived + PATIENCE).await?;
     if let Outcome::Ready(Ok(answer)) = &mut outcome
         && is_change(api)
     {
@@ -71,19 +86,20 @@ pub(super) async fn apply(
 /// image, if it does before the deadline.
 pub(super) async fn ask<Q: Request>(
     context: &Arc<Context>,
-    client: Option<&str>,
+    client: Origin<'_>,
     version: i16,
     request: &Q,
     deadline: Instant,
 ) -> Result<(), String> {
-    let frame = Frame::request(0, client, version, request).map_err(|error| error.to_string())?;
+    let frame = Frame::request(0, client.id, version, request).map_err(|error| error.to_string())?;
     let parsed = parse(Bytes::from(frame.concat()).slice(LENGTH_LEN..))?;
-    carry(context, parsed, context.now(), deadline).await.map(drop)
+    carry(context, parsed, client.host, context.now(), deadline).await.map(drop)
 }
 
 async fn carry(
     context: &Arc<Context>,
     parsed: Parsed,
+    host: IpAddr,
     arrived: Instant,
     deadline: Instant,
 ) -> Result<Outcome, String> {
@@ -94,8 +110,8 @@ async fn carry(
         let patient = context.now() < deadline;
         match leader {
             Some(leader) if leader != context.settings.node_id && patient => {
-                let passed =
-                    context.forwarder.pass_on(leader, parsed.frame.clone(), is_change(api), deadline);
+                let request = envelope(parsed.frame.clone(), host);
+                let passed = context.forwarder.pass_on(leader, request, is_change(api), deadline);
                 match passed.await {
                     Forwarded::Answer { answer, committed } => {
                         if let Some(end) = committed {

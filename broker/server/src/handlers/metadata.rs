@@ -2,7 +2,8 @@
 //!
 //! * No topics asked for means all of them in version 0; from 1 on that is null, and an empty list means none.
 //! * An unknown name is created when both the broker (`auto.create.topics.enable`) and the client (from version
-//!   4 on) allow it, and then answered as it was created. `__consumer_offsets` is created as for a group (`find_coordinator`).
+//!   4 on) allow it. As in Kafka, that request gets UNKNOWN_TOPIC_OR_PARTITION and a later one gets the topic.
+//!   `__consumer_offsets` is created as for a group (`find_coordinator`).
 //! * A topic that is named twice is answered once.
 //! * One that this broker has heard of, and is still opening, is waited for: its client may have created it by another one. Apache Kafka says
 //!   that there is no such topic.
@@ -15,6 +16,7 @@
 //!   it is fenced another one that is shown.
 //! * Authorized operations, when asked for, are all there are: there is no authorizer yet.
 
+use super::forward::Origin;
 use super::shown::{self, CLUSTER_OPERATIONS, TOPIC_OPERATIONS};
 use super::{Asked, Outcome, encode, find_coordinator, forward};
 use crate::context::Context;
@@ -43,7 +45,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(5);
 pub(super) async fn apply(
     context: &Arc<Context>,
     asked: Asked,
-    client: Option<&str>,
+    client: Origin<'_>,
     request: MetadataRequest,
 ) -> Result<Outcome, String> {
     let named = request.asked(asked.version);
@@ -58,17 +60,21 @@ pub(super) async fn apply(
     if !wanted.iter().flatten().all(|wanted| find(&context.image(), wanted).is_some()) {
         context.catch_up().await;
     }
+    // The topics that this request creates. The response reports them as unknown.
+    let mut created = BTreeSet::new();
     if request.allow_auto_topic_creation && context.settings.auto_create_topics {
         let missing = missing(&context.image(), wanted.as_deref().unwrap_or_default());
         // Without a controller nothing comes of it, and other requests of this connection would wait.
         let has_controller = !context.metadata.is_vacant(context.now());
         if has_controller && !missing.is_empty() {
+            created.extend(missing.iter().cloned().map(Wanted::Named));
             auto_create(context, client, missing).await;
         }
         // Monitors ask for it before any group does.
         let is_offsets = |topic: &Wanted| matches!(topic, Wanted::Named(name) if name == OFFSETS_TOPIC);
         let wants_offsets = has_controller && wanted.iter().flatten().any(is_offsets);
         if wants_offsets && context.image().topic_named(OFFSETS_TOPIC).is_none() {
+            created.insert(Wanted::Named(OFFSETS_TOPIC.to_owned()));
             find_coordinator::create(context).await;
         }
     }
@@ -82,14 +88,14 @@ pub(super) async fn apply(
             context.sleep_until(asked.arrived + doubts::HEAD_START).await;
         }
         settled(&context).await;
-        let response = respond(&context, &asked, wanted.as_deref(), include);
+        let response = respond(&context, &asked, wanted.as_deref(), &created, include);
         encode(&asked, &response, Vec::new())
     })))
 }
 
-/// Has topics created with default settings, because somebody asked for their metadata, whose quota they count for. Whatever comes of it in
-/// time shows in the image.
-async fn auto_create(context: &Arc<Context>, client: Option<&str>, names: Vec<String>) {
+/// Creates topics with default settings, charged to the client's mutation quota. Waits until they are in the
+/// image, so that the client's next request finds them.
+async fn auto_create(context: &Arc<Context>, client: Origin<'_>, names: Vec<String>) {
     // What this broker's file says counts, and where it says nothing the controller's.
     let BrokerSettings { given, num_partitions, default_replication_factor, .. } = &context.settings;
     let says = |name| given.contains_key(name);
@@ -110,7 +116,7 @@ async fn auto_create(context: &Arc<Context>, client: Option<&str>, names: Vec<St
     let version = CreateTopicsRequest::SCHEMA.versions.max;
     let deadline = context.now() + AUTO_CREATE_MAX;
     if let Err(why) = forward::ask(context, client, version, &request, deadline).await {
-        debug!(why, "topics that somebody asked for are not created");
+        debug!(why, "automatic topic creation failed");
     }
 }
 
@@ -194,17 +200,24 @@ fn refuse(topics: &[MetadataRequestTopic], code: ErrorCode) -> MetadataResponse 
     }
 }
 
-/// The answer from the image as it is now; `None` wants all topics.
+/// The answer from the image as it is now; `None` wants all topics. Topics in `created` are reported as unknown.
 fn respond(
     context: &Context,
     asked: &Asked,
     wanted: Option<&[Wanted]>,
+    created: &BTreeSet<Wanted>,
     include: Include,
 ) -> MetadataResponse {
     let image = context.image();
     let topics = match wanted {
         None => image.topics().map(|topic| describe(&image, topic, include)).collect(),
-        Some(wanted) => wanted.iter().map(|wanted| look_up(&image, wanted, include)).collect(),
+        Some(wanted) => {
+            let topic = |wanted| match created.contains(wanted) {
+                true => unknown(wanted),
+                false => look_up(&image, wanted, include),
+            };
+            wanted.iter().map(topic).collect()
+        }
     };
     let lost = context.doubts.shown(context.now());
     let is_dying = |broker: &Broker| lost.contains(&broker.id) && !broker.in_controlled_shutdown;
@@ -231,9 +244,10 @@ fn find<'a>(image: &'a ClusterImage, wanted: &Wanted) -> Option<&'a Arc<Topic>> 
 }
 
 fn look_up(image: &ClusterImage, wanted: &Wanted, include: Include) -> MetadataResponseTopic {
-    if let Some(topic) = find(image, wanted) {
-        return describe(image, topic, include);
-    }
+    find(image, wanted).map_or_else(|| unknown(wanted), |topic| describe(image, topic, include))
+}
+
+fn unknown(wanted: &Wanted) -> MetadataResponseTopic {
     let (name, id, unknown) = match wanted {
         Wanted::Named(name) => {
             let unknown = match check_topic_name(name) {

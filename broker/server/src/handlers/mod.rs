@@ -384,7 +384,7 @@ async fn broker(
         }
         ApiKey::ListOffsets => list_offsets::apply(context, asked, decode(body, version)?).await,
         ApiKey::Metadata => {
-            let client = parsed.header.client_id.as_deref();
+            let client = forward::Origin { id: parsed.header.client_id.as_deref(), host: conversation.peer };
             metadata::apply(context, asked, client, decode(body, version)?).await
         }
         ApiKey::InitProducerId => Ok(init_producer_id::apply(context, asked, decode(body, version)?)),

@@ -161,9 +161,11 @@ impl<R: Runtime> Node<R> {
     async fn append(&mut self, records: &[MetadataRecord]) -> Result<(), NodeError> {
         let placed = self.quorum.propose(records.len()).map_err(|_| NodeError::NotLeader)?;
         let mut batch = BatchBuilder::new(placed.base, placed.epoch);
+        // One timestamp for the batch: Kafka's raft client exits on a timestamp delta other than 0.
+        let now = self.wall();
         for record in records {
             let value = record.encode().expect("the controller decides records that can be written");
-            batch.push(self.wall(), None, Some(&value));
+            batch.push(now, None, Some(&value));
         }
         // Replayed before it is written, so that what can't be replayed never gets into the log; and on a copy, which
         // costs little, so that what does not get into the log was never replayed.
