@@ -16,7 +16,9 @@ use crate::election::{self, Event};
 use crate::features;
 use crate::image::ClusterImage;
 use crate::topic_name::check_topic_name;
-use model::config::{self, ConfigError, Kind, Layers, Lookup, Overrides, Scope, TopicConfig, lookup};
+use model::config::{
+    self, ConfigError, ConnectionLimits, Kind, Layers, Lookup, Overrides, Scope, TopicConfig, lookup,
+};
 use model::{BrokerId, PartitionIndex, PartitionKey, TopicId};
 use records::metadata::{ConfigRecord, MetadataRecord, PartitionChangeRecord};
 use std::collections::{BTreeMap, BTreeSet};
@@ -172,7 +174,9 @@ fn apply(config: &AlteredConfig, scope: Scope, configs: &mut Overrides) -> Resul
             };
             let members = configs.get(name.as_str()).map_or(default, |text| text);
             let mut members: Vec<&str> = members.split(',').filter(|member| !member.is_empty()).collect();
-            for member in value.split(',') {
+            // Like Java's `split`, which drops trailing empty members unless the whole value is empty.
+            let listed = value.trim_end_matches(',');
+            for member in listed.split(',').filter(|_| !listed.is_empty() || value.is_empty()) {
                 let at = members.iter().position(|known| *known == member);
                 match (*operation, at) {
                     (AlteredConfig::APPEND, None) => members.push(member),
@@ -257,9 +261,10 @@ fn check_defaults(
     settings: &Settings,
 ) -> Result<(), Refusal> {
     let (none, below) = (Overrides::new(), image.layers_below(settings.node, &settings.fixed));
-    let with = |set| match of_all {
-        true => TopicConfig::validate(&none, Layers { cluster: set, ..below }),
-        false => TopicConfig::validate(&none, Layers { broker: set, ..below }),
+    let with = |set| {
+        let layers = if of_all { Layers { cluster: set, ..below } } else { Layers { broker: set, ..below } };
+        ConnectionLimits::of(&layers).check()?;
+        TopicConfig::validate(&none, layers)
     };
     match with(after) {
         Err(error) if with(before).is_ok() => invalid(error.to_string()),

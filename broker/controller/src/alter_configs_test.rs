@@ -263,3 +263,24 @@ fn the_defaults_of_topics_do_not_come_to_contradict_each_other() {
         assert_eq!(lag("max", "100"), "");
     }
 }
+
+#[test]
+fn append_drops_trailing_commas_and_accepts_a_member_that_is_already_listed() {
+    let mut scene = scene_with(&[1], "cleanup.policy", "delete");
+    for (value, stored) in
+        [(",", "delete"), ("compact,", "delete,compact"), (" delete", "delete,compact, delete")]
+    {
+        let append = config("cleanup.policy", AlteredConfig::APPEND, Some(value));
+        assert_eq!(one(&mut scene, TOPIC, "t", &[append]), "", "{value:?}");
+        assert_eq!(overrides(&scene, ResourceKind::Topic, "t")[0].1, stored);
+    }
+}
+
+#[test]
+fn zero_connections_per_ip_is_rejected_without_overrides() {
+    let mut scene = Scene::with_brokers(&[1]);
+    let zero = set("max.connections.per.ip", "0");
+    let error = one(&mut scene, BROKER, "", std::slice::from_ref(&zero));
+    assert!(error.contains("can be 0 only if max.connections.per.ip.overrides is set"), "{error}");
+    assert_eq!(one(&mut scene, BROKER, "", &[zero, set("max.connections.per.ip.overrides", "app:5")]), "");
+}

@@ -10,6 +10,7 @@ mod epochs;
 mod ids;
 mod offsets;
 mod snapshot_id;
+pub mod text;
 pub mod time;
 
 pub use calendar::Calendar;

@@ -56,6 +56,7 @@ mod full;
 mod groups;
 mod guests;
 mod handlers;
+mod ignored_configs;
 mod memory;
 mod metadata;
 mod metrics;

@@ -1,9 +1,11 @@
 //! A node's settings, typed, from the pairs of its file and command line.
 
+use super::connections::ConnectionLimits;
 use super::entry::{Effect, Lookup, Scope, lookup, row};
 use super::layers::{Layers, Overrides};
 use super::listener::{self, Endpoint, Listener, Voter};
 use super::notice::Notice;
+use super::security;
 use super::topic::TopicConfig;
 use super::value::{ConfigError, Value};
 use crate::{BrokerId, ClusterId};
@@ -197,25 +199,10 @@ pub struct BrokerSettings {
     pub given: Overrides,
 }
 
-/// Names whose meaning is security: ignoring one of them would be a promise broken in silence.
-const SECURITY: &[&str] = &[
-    "ssl.",
-    "sasl.",
-    "security.",
-    "authorizer.",
-    "delegation.token.",
-    "principal.builder.",
-    "password.encoder.",
-    "super.users",
-    "allow.everyone.if.no.acl.found",
-    "listener.name.",
-    "early.start.listeners",
-];
-
 impl BrokerSettings {
     /// Settings from pairs, of which later ones override earlier ones (the command line comes after the file).
-    /// Fails on the first value that is refused, on contradictions, and on configs of security that are not
-    /// implemented.
+    /// Fails on invalid values, on contradictions, and on settings that ask for TLS, SASL or authorization.
+    /// The error names every refused setting.
     pub fn from_pairs<K, V>(
         pairs: impl IntoIterator<Item = (K, V)>,
     ) -> Result<(BrokerSettings, Vec<Notice>), ConfigError>
@@ -223,22 +210,40 @@ impl BrokerSettings {
         K: Into<String>,
         V: Into<String>,
     {
-        let pairs: BTreeMap<String, String> = pairs.into_iter().map(|(k, v)| (k.into(), v.into())).collect();
+        let pairs = pairs.into_iter().map(|(k, v)| (k.into(), v.into())).collect();
+        BrokerSettings::from_map(pairs).map_err(|mut errors| match errors.len() {
+            1 => errors.remove(0),
+            _ => ConfigError::Conflict(errors.iter().map(ToString::to_string).collect::<Vec<_>>().join("; ")),
+        })
+    }
+
+    /// As [`BrokerSettings::from_pairs`], with a separate error for each fault.
+    pub fn from_map(
+        pairs: BTreeMap<String, String>,
+    ) -> Result<(BrokerSettings, Vec<Notice>), Vec<ConfigError>> {
         let mut given = Overrides::new();
-        let mut notices = Vec::new();
-        for (name, text) in pairs {
-            match lookup(Scope::Broker, &name) {
-                Lookup::Known(entry) => {
-                    entry.parse(&text)?;
-                    if entry.effect == Effect::AcceptedWithoutEffect {
-                        notices.push(Notice::WithoutEffect(name.clone()));
+        let (mut notices, mut errors, mut protective) = (Vec::new(), Vec::new(), Vec::new());
+        for (name, text) in &pairs {
+            match lookup(Scope::Broker, name) {
+                Lookup::Known(entry) => match entry.parse(text) {
+                    Ok(_) => {
+                        if entry.effect == Effect::AcceptedWithoutEffect {
+                            notices.push(Notice::WithoutEffect(name.clone()));
+                        }
+                        given.insert(Arc::from(name.as_str()), Arc::from(text.as_str()));
                     }
-                    given.insert(Arc::from(name), Arc::from(text));
-                }
-                _ if is_of_security(&name) => not_secured(&name, &text)?,
-                Lookup::KafkaOnly => notices.push(Notice::KafkaOnly(name)),
-                Lookup::Unknown => notices.push(Notice::of_unknown(name)),
+                    Err(error) => errors.push(error),
+                },
+                _ if security::asks_for_protection(name, text) => protective.push(name.as_str()),
+                // Its only accepted value is PLAINTEXT, which brokers do use.
+                _ if name == "security.inter.broker.protocol" => {}
+                _ if security::is_security_setting(name) => notices.push(Notice::KafkaOnly(name.clone())),
+                Lookup::KafkaOnly => notices.push(Notice::KafkaOnly(name.clone())),
+                Lookup::Unknown => notices.push(Notice::of_unknown(name.clone())),
             }
+        }
+        if !protective.is_empty() {
+            errors.push(security::unsupported(&protective));
         }
         // Each of them stands for the other where that is not given.
         for (name, other) in [("node.id", "broker.id"), ("broker.id", "node.id")] {
@@ -247,7 +252,12 @@ impl BrokerSettings {
                 given.insert(Arc::from(name), id);
             }
         }
-        Ok((BrokerSettings::read(Given(given))?, notices))
+        let given = Given(given);
+        errors.extend(given.listener_errors());
+        if !errors.is_empty() {
+            return Err(errors);
+        }
+        Ok((BrokerSettings::read(given).map_err(|error| vec![error])?, notices))
     }
 
     fn read(given: Given) -> Result<BrokerSettings, ConfigError> {
@@ -343,6 +353,7 @@ impl BrokerSettings {
     fn check(&self) -> Result<(), ConfigError> {
         let none = Overrides::new();
         let topics = TopicConfig::resolve(&Layers::fixed(&self.given, &none))?.consistent()?;
+        ConnectionLimits::of(&Layers::fixed(&self.given, &none)).check()?;
         let conflict = |message: String| Err(ConfigError::Conflict(message));
         if topics.retention_ms == Some(0) {
             let message = "log.retention.ms must be unlimited (-1) or, equal or greater than 1";
@@ -443,13 +454,27 @@ impl Given {
         }
     }
 
-    /// The listeners of brokers and those of controllers; all of them must be plain text.
+    /// An error for each listener whose security protocol is not PLAINTEXT, or for a list that does not parse.
+    fn listener_errors(&self) -> Vec<ConfigError> {
+        let (brokers, controllers) = match self.split_listeners() {
+            Ok(listeners) => listeners,
+            Err(error) => return vec![error],
+        };
+        let name = "listener.security.protocol.map";
+        let mut protocols = self.value(name).text();
+        if self.optional(name).is_none() {
+            // As in Kafka, the default map also makes the controller's listeners plaintext.
+            for listener in &controllers {
+                protocols = format!("{}:PLAINTEXT,{protocols}", listener.name);
+            }
+        }
+        let all = brokers.iter().chain(&controllers);
+        all.filter_map(|listener| plain_text(listener, &protocols).err()).collect()
+    }
+
+    /// The listeners of brokers and those of controllers.
     fn split_listeners(&self) -> Result<(Vec<Listener>, Vec<Listener>), ConfigError> {
         let all = listener::listeners("listeners", &self.value("listeners").list())?;
-        let protocols = self.value("listener.security.protocol.map").text();
-        for listener in &all {
-            plain_text(listener, &protocols)?;
-        }
         let controllers = self.value("controller.listener.names").list();
         let controller =
             |listener: &Listener| controllers.iter().any(|c| c.eq_ignore_ascii_case(&listener.name));
@@ -497,27 +522,6 @@ fn plain_text(listener: &Listener, protocols: &str) -> Result<(), ConfigError> {
             listener.name
         ))),
     }
-}
-
-/// A config of security is refused, unless it says what is the case anyway: nothing is secured.
-fn not_secured(name: &str, text: &str) -> Result<(), ConfigError> {
-    let harmless = matches!((name, text.trim()), ("security.inter.broker.protocol", "PLAINTEXT") | (_, ""));
-    if harmless {
-        return Ok(());
-    }
-    Err(unsecured(name))
-}
-
-/// Whether a config's meaning is security.
-pub(super) fn is_of_security(name: &str) -> bool {
-    SECURITY.iter().any(|prefix| name.starts_with(prefix))
-}
-
-/// Why such a config is refused.
-pub(super) fn unsecured(name: &str) -> ConfigError {
-    ConfigError::Conflict(format!(
-        "Configuration {name} is not supported: it would leave unsecured what it is to secure"
-    ))
 }
 
 #[cfg(test)]

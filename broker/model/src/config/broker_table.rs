@@ -103,7 +103,7 @@ pub(super) static BROKER: &[Entry] = &[
     Entry::broker("log.segment.delete.delay.ms", Kind::Long, "60000").check(Check::AtLeast(0)).change(Change::ClusterWide).obeyed(),
     Entry::broker("max.connection.creation.rate", Kind::Int, INT_MAX).check(Check::AtLeast(0)).change(Change::ClusterWide).obeyed(),
     Entry::broker("max.connections", Kind::Int, INT_MAX).check(Check::AtLeast(0)).change(Change::ClusterWide).obeyed(),
-    Entry::broker("max.connections.per.ip", Kind::Int, INT_MAX).check(Check::AtLeast(1)).change(Change::ClusterWide).obeyed(),
+    Entry::broker("max.connections.per.ip", Kind::Int, INT_MAX).check(Check::AtLeast(0)).change(Change::ClusterWide).obeyed(),
     Entry::broker("max.connections.per.ip.overrides", Kind::Text, "").check(Check::HostCounts).change(Change::ClusterWide).obeyed(),
     Entry::broker("max.incremental.fetch.session.cache.slots", Kind::Int, "1000").check(Check::AtLeast(0)).obeyed(),
     Entry::broker("message.max.bytes", Kind::Int, "1048588").check(Check::AtLeast(0)).change(Change::ClusterWide).obeyed(),

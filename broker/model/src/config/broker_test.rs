@@ -97,11 +97,11 @@ fn what_is_obeyed_is_not_said_to_have_no_effect() {
 fn security_that_does_not_exist_is_refused_and_not_ignored() {
     refused(
         "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-        "Configuration authorizer.class.name is not supported: it would leave unsecured what it is to secure",
+        "Configuration authorizer.class.name is not supported: Tidemark has no TLS, SASL or authorization",
     );
     refused(
         "ssl.keystore.location=/etc/keys",
-        "Configuration ssl.keystore.location is not supported: it would leave unsecured what it is to secure",
+        "Configuration ssl.keystore.location is not supported: Tidemark has no TLS, SASL or authorization",
     );
     refused(
         "listeners=SASL_SSL://:9092",

@@ -30,6 +30,24 @@ impl ConnectionLimits {
             per_second: Some(count("max.connection.creation.rate")).filter(|rate| *rate < i32::MAX as u32),
         }
     }
+
+    /// Rejects limits that admit no client from any address.
+    pub fn check(&self) -> Result<(), ConfigError> {
+        if self.per_ip == 0 && self.overrides.is_empty() {
+            let message = format!("max.connections.per.ip can be 0 only if {OVERRIDES} is set");
+            return Err(ConfigError::Conflict(message));
+        }
+        Ok(())
+    }
+}
+
+/// Rejects overrides for a host that is neither a name nor an address.
+pub(super) fn check_hosts(text: &str) -> Result<(), ConfigError> {
+    let legal = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '%' | '.' | '_' | ':');
+    match overrides(text)?.into_iter().find(|(host, _)| !host.chars().all(legal)) {
+        Some((host, _)) => Err(ConfigError::invalid(OVERRIDES, host, "Expected a host name or an address")),
+        None => Ok(()),
+    }
 }
 
 /// Reads `host:count,host:count`. An address of IPv6 has colons of its own, and may have brackets.
@@ -37,7 +55,9 @@ pub(super) fn overrides(text: &str) -> Result<Vec<(String, usize)>, ConfigError>
     let read = |pair: &str| {
         let (host, count) = pair.rsplit_once(':')?;
         let host = trim(host).trim_matches(['[', ']']);
-        Some((host.to_owned(), trim(count).parse().ok()?)).filter(|_| !host.is_empty())
+        // A negative count admits no connection, as in Kafka.
+        let count = trim(count).parse::<i128>().ok()?;
+        Some((host.to_owned(), usize::try_from(count.max(0)).ok()?)).filter(|_| !host.is_empty())
     };
     let refused = |pair| ConfigError::invalid(OVERRIDES, pair, "Expected a host, a colon and a number");
     let pairs = text.split(',').filter(|pair| !trim(pair).is_empty());

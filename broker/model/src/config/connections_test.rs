@@ -8,7 +8,7 @@ fn hosts_are_names_or_addresses() {
     let read: Vec<(&str, usize)> = read.iter().map(|(host, count)| (host.as_str(), *count)).collect();
     assert_eq!(read, [("app", 100), ("10.0.0.1", 0), ("::1", 7), ("fe80::1", 8)]);
     assert_eq!(overrides(""), Ok(Vec::new()));
-    for wrong in ["app", "app:", ":5", "app:-1"] {
+    for wrong in ["app", "app:", ":5", "app:many"] {
         assert!(overrides(wrong).is_err(), "{wrong}");
     }
 }

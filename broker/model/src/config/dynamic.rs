@@ -4,10 +4,10 @@
 //! Kafka keeps a broker's config that it does not know for plugins that might. Here there are none, and a name that nobody
 //! knows is refused like one that is not supported: it would be a setting that does nothing, and says so nowhere.
 
-use super::broker;
 use super::entry::{Change, Entry, Lookup, Scope, lookup};
 use super::layers::Overrides;
-use super::value::ConfigError;
+use super::security;
+use super::value::{ConfigError, Value};
 
 /// Whether a topic, a group or a subscription may have these configs, each by itself.
 pub fn check_own(scope: Scope, overrides: &Overrides) -> Result<(), ConfigError> {
@@ -27,21 +27,24 @@ pub fn check_own(scope: Scope, overrides: &Overrides) -> Result<(), ConfigError>
 /// Whether these configs can be changed while brokers run: those of one broker, or of all at once.
 pub fn check_dynamic(overrides: &Overrides, of_all: bool) -> Result<(), ConfigError> {
     let mut known: Vec<(&Entry, &str)> = Vec::new();
+    let (mut protective, mut refused) = (Vec::new(), Vec::new());
     for (name, text) in overrides {
-        let refused = match lookup(Scope::Broker, name) {
-            Lookup::Known(entry) => {
-                known.push((entry, text));
-                continue;
-            }
-            _ if broker::is_of_security(name) => broker::unsecured(name),
-            Lookup::KafkaOnly => ConfigError::Conflict(format!("Configuration {name} is not supported")),
-            Lookup::Unknown => ConfigError::Conflict(format!("Configuration {name} is not known")),
-        };
-        return Err(refused);
+        match lookup(Scope::Broker, name) {
+            Lookup::Known(entry) => known.push((entry, text)),
+            _ if security::asks_for_protection(name, text) => protective.push(&**name),
+            Lookup::KafkaOnly => refused.push(format!("Configuration {name} is not supported")),
+            Lookup::Unknown => refused.push(format!("Configuration {name} is not known")),
+        }
+    }
+    if !protective.is_empty() {
+        refused.push(security::unsupported(&protective).to_string());
+    }
+    if !refused.is_empty() {
+        return Err(ConfigError::Conflict(refused.join("; ")));
     }
     refuse_any(&known, Change::Restart, "Cannot update these configs dynamically")?;
     for (entry, text) in &known {
-        entry.parse(text)?;
+        Value::check_new(entry, text)?;
     }
     if of_all {
         let message = "Cannot update these configs at default cluster level, broker id must be specified";

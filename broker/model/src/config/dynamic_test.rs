@@ -47,7 +47,7 @@ fn names_that_mean_nothing_here_are_refused() {
         "Configuration metric.reporters is not supported"
     );
     let keystore = of_brokers(&[("listener.name.external.ssl.keystore.location", "/k")], false);
-    assert!(keystore.ends_with("it would leave unsecured what it is to secure"), "{keystore}");
+    assert!(keystore.ends_with("Tidemark has no TLS, SASL or authorization"), "{keystore}");
 }
 
 #[test]

@@ -70,7 +70,7 @@ pub enum Check {
     Any,
     /// Numbers from this one up.
     AtLeast(i64),
-    /// Numbers from 1 up, or -1 for no limit.
+    /// Numbers from 1 up, or a negative number for no limit.
     Limit,
     /// Numbers from the first to the second, both included.
     Between(i64, i64),
@@ -80,7 +80,7 @@ pub enum Check {
     GzipLevel,
     /// One of these texts, exactly.
     OneOf(&'static [&'static str]),
-    /// A list without duplicates or empty members, of these texts when there are any.
+    /// A list without empty members, of these texts when there are any. Repeated members are dropped.
     ListOf {
         /// The members allowed; when there are none here, all are.
         of: &'static [&'static str],
@@ -167,6 +167,15 @@ impl Entry {
     /// Reads and checks a value for this config, with Kafka's message when it is refused.
     pub fn parse(&self, text: &str) -> Result<Value, ConfigError> {
         Value::parse(self, text)
+    }
+
+    /// The text that DescribeConfigs returns for the stored `text`: the parsed value, printed again. As in
+    /// Kafka, an internal config is returned as stored. So is a value that does not parse.
+    pub fn described(&self, text: &str) -> String {
+        match self.parse(text) {
+            Ok(value) if !self.internal => value.to_string(),
+            _ => text.to_owned(),
+        }
     }
 
     /// The default's value. Panics for a config without one: the callers name configs of the table that have it.

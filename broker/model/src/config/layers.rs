@@ -1,6 +1,7 @@
 //! Where a config comes from: the first of five layers that says something (KIP-226).
 
 use super::entry::{self, Change, Entry, Kind, Lookup, Scope, Unit};
+use super::java;
 use super::value::{ConfigError, Value, trim};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -99,7 +100,7 @@ impl<'a> Layers<'a> {
         for (layer, source) in self.broker_layers() {
             for synonym in entry.synonyms {
                 if let Some(text) = layer.get(synonym.name) {
-                    return (Some(in_topic_unit(text, synonym.unit)), source);
+                    return (Some(in_topic_unit(text, synonym)), source);
                 }
             }
         }
@@ -118,7 +119,7 @@ impl<'a> Layers<'a> {
         let entry = entry::row(Scope::Topic, name);
         let below = self.broker_layers().into_iter().flat_map(|(layer, _)| {
             let text = |synonym: &'a entry::Synonym| {
-                layer.get(synonym.name).map(|text| in_topic_unit(text, synonym.unit))
+                layer.get(synonym.name).map(|text| in_topic_unit(text, synonym))
             };
             entry.synonyms.iter().filter_map(text)
         });
@@ -250,16 +251,18 @@ fn broker_entry(entry: &'static Entry, value: Option<String>, source: Source) ->
 
 /// Hours and minutes as milliseconds. A text that is no number stays as it is, for the check to refuse; negative
 /// ones mean "no limit" whatever their size.
-fn in_topic_unit(text: &str, unit: Unit) -> Cow<'_, str> {
-    let factor = match unit {
+fn in_topic_unit<'a>(text: &'a str, synonym: &entry::Synonym) -> Cow<'a, str> {
+    let is_negative = || java::integer::<i64>(trim(text)).is_some_and(|n| n < 0);
+    let factor = match synonym.unit {
+        Unit::Same if synonym.name == "log.retention.ms" && is_negative() => return Cow::Borrowed("-1"),
         Unit::Same => return Cow::Borrowed(text),
         Unit::Minutes => 60_000,
         Unit::Hours => 3_600_000,
     };
-    match trim(text).parse::<i32>() {
-        Ok(n) if n < 0 => Cow::Borrowed("-1"),
-        Ok(n) => Cow::Owned((i64::from(n) * factor).to_string()),
-        Err(_) => Cow::Borrowed(text),
+    match java::integer::<i32>(trim(text)) {
+        Some(n) if n < 0 => Cow::Borrowed("-1"),
+        Some(n) => Cow::Owned((i64::from(n) * factor).to_string()),
+        None => Cow::Borrowed(text),
     }
 }
 

@@ -40,7 +40,7 @@ impl Notice {
     /// What is to be said of it, and of all others of its kind.
     pub fn why(&self) -> &'static str {
         match self {
-            Notice::Unknown(_) => "settings that nobody knows",
+            Notice::Unknown(_) => "unknown settings, which are ignored",
             Notice::Former(_) => "settings that Kafka no longer has, and that are ignored",
             Notice::OfTopics { .. } => "settings of topics, which are ignored (in brackets the node's)",
             Notice::KafkaOnly(_) => "settings of Kafka that are not supported, and are ignored",

@@ -181,10 +181,6 @@ fn refusals_say_what_was_wrong_as_kafka_says_it() {
         &[("cleanup.policy", "delete,shred")],
         "Invalid value shred for configuration cleanup.policy: String must be one of: compact, delete",
     );
-    refused(
-        &[("cleanup.policy", "delete,delete")],
-        "Configuration 'cleanup.policy' values must not be duplicated.",
-    );
     refused(&[("cleanup.policy", "delete,")], "Configuration 'cleanup.policy' values must not be empty.");
     refused(
         &[("min.compaction.lag.ms", "5"), ("max.compaction.lag.ms", "4")],

@@ -3,7 +3,7 @@
 use super::connections;
 use super::entry::{Check, Entry, Kind, Scope};
 use super::group_table::CLIENT_ATTRIBUTES;
-use super::throttled;
+use super::{java, throttled};
 use std::collections::BTreeSet;
 use std::fmt;
 
@@ -79,8 +79,7 @@ impl Value {
     /// Reads `text` as `entry` has it and checks it.
     pub(super) fn parse(entry: &Entry, text: &str) -> Result<Value, ConfigError> {
         let trimmed = trim(text);
-        let not_a_number =
-            || ConfigError::invalid(entry.name, text, format!("Not a number of type {}", entry.kind.name()));
+        let not_a_number = || not_a_number(entry, text);
         let value = match entry.kind {
             Kind::Bool if trimmed.eq_ignore_ascii_case("true") => Value::Bool(true),
             Kind::Bool if trimmed.eq_ignore_ascii_case("false") => Value::Bool(false),
@@ -88,31 +87,49 @@ impl Value {
                 let reason = "Expected value to be either true or false";
                 return Err(ConfigError::invalid(entry.name, text, reason));
             }
-            Kind::Int => Value::Number(trimmed.parse::<i32>().map_err(|_| not_a_number())?.into()),
-            Kind::Short => Value::Number(trimmed.parse::<i16>().map_err(|_| not_a_number())?.into()),
-            Kind::Long => Value::Number(trimmed.parse().map_err(|_| not_a_number())?),
-            Kind::Double => match trimmed.parse::<f64>() {
-                Ok(real) if !real.is_nan() => Value::Real(real),
-                _ => return Err(not_a_number()),
-            },
+            Kind::Int => Value::Number(java::integer::<i32>(trimmed).ok_or_else(not_a_number)?.into()),
+            Kind::Short => Value::Number(java::integer::<i16>(trimmed).ok_or_else(not_a_number)?.into()),
+            Kind::Long => Value::Number(java::integer(trimmed).ok_or_else(not_a_number)?),
+            Kind::Double => {
+                // Existing files and metadata logs may spell infinity `inf`. `check_new` rejects it in requests.
+                let infinity = || trimmed.parse().ok().filter(|real: &f64| real.is_infinite());
+                let unbounded = || infinity().filter(|_| entry.check == Check::Any);
+                Value::Real(java::double(trimmed).or_else(unbounded).ok_or_else(not_a_number)?)
+            }
             Kind::Text => Value::Text(trimmed.to_owned()),
             Kind::List if trimmed.is_empty() => Value::List(Vec::new()),
-            Kind::List => Value::List(trimmed.split(',').map(|member| trim(member).to_owned()).collect()),
+            Kind::List => {
+                // Kafka drops repeated members of the lists whose members it validates.
+                let distinct = matches!(entry.check, Check::ListOf { .. } | Check::ClientMatch);
+                let mut seen = BTreeSet::new();
+                let members = trimmed.split(',').map(trim).filter(|member| !distinct || seen.insert(*member));
+                Value::List(members.map(str::to_owned).collect())
+            }
         };
         value.check(entry)?;
         Ok(value)
     }
 
+    /// Validates a value that a request sets. It rejects the spellings that `parse` accepts only because they
+    /// may be stored already.
+    pub(super) fn check_new(entry: &Entry, text: &str) -> Result<(), ConfigError> {
+        match Value::parse(entry, text)? {
+            Value::Real(_) if java::double(trim(text)).is_none() => Err(not_a_number(entry, text)),
+            Value::Text(text) if entry.check == Check::HostCounts => connections::check_hosts(&text),
+            _ => Ok(()),
+        }
+    }
+
     fn check(&self, entry: &Entry) -> Result<(), ConfigError> {
         match (entry.check, self) {
             (Check::Any, _) => Ok(()),
-            (Check::AtLeast(min), Value::Number(n)) => in_range(entry, *n, min, i64::MAX),
-            (Check::Limit, Value::Number(-1 | 1..)) => Ok(()),
+            (Check::AtLeast(min), Value::Number(n)) => in_range(entry, self, *n, min, i64::MAX),
+            (Check::Limit, Value::Number(..=-1 | 1..)) => Ok(()),
             (Check::Limit, Value::Number(n)) => {
                 Err(ConfigError::invalid(entry.name, n, "Value must be -1 for no limit, or at least 1"))
             }
-            (Check::Between(min, max), Value::Number(n)) => in_range(entry, *n, min, max),
-            (Check::Within(min, max), Value::Real(real)) => in_range(entry, *real, min, max),
+            (Check::Between(min, max), Value::Number(n)) => in_range(entry, self, *n, min, max),
+            (Check::Within(min, max), Value::Real(real)) => in_range(entry, self, *real, min, max),
             (Check::GzipLevel, Value::Number(-1 | 1..=9)) => Ok(()),
             (Check::GzipLevel, Value::Number(n)) => {
                 Err(ConfigError::invalid(entry.name, n, "Value must be between 1 and 9 or equal to -1"))
@@ -168,11 +185,34 @@ impl Value {
     }
 }
 
-fn in_range<N: PartialOrd + fmt::Display>(entry: &Entry, n: N, min: N, max: N) -> Result<(), ConfigError> {
+/// The text that Kafka prints for a parsed value.
+impl fmt::Display for Value {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Value::Bool(value) => value.fmt(f),
+            Value::Number(value) => value.fmt(f),
+            Value::Real(value) => f.write_str(&java::double_text(*value)),
+            Value::Text(value) => f.write_str(value),
+            Value::List(members) => f.write_str(&members.join(",")),
+        }
+    }
+}
+
+fn not_a_number(entry: &Entry, text: &str) -> ConfigError {
+    ConfigError::invalid(entry.name, text, format!("Not a number of type {}", entry.kind.name()))
+}
+
+fn in_range<N: PartialOrd + fmt::Display>(
+    entry: &Entry,
+    value: &Value,
+    n: N,
+    min: N,
+    max: N,
+) -> Result<(), ConfigError> {
     if n < min {
-        Err(ConfigError::invalid(entry.name, n, format!("Value must be at least {min}")))
+        Err(ConfigError::invalid(entry.name, value, format!("Value must be at least {min}")))
     } else if n > max {
-        Err(ConfigError::invalid(entry.name, n, format!("Value must be no more than {max}")))
+        Err(ConfigError::invalid(entry.name, value, format!("Value must be no more than {max}")))
     } else {
         Ok(())
     }
@@ -192,9 +232,6 @@ fn list_of(entry: &Entry, of: &[&str], empty: bool, members: &[String]) -> Resul
             if of.is_empty() { "any non-empty value".to_owned() } else { format!("[{}]", of.join(", ")) };
         let message = format!("Configuration '{name}' must not be empty. Valid values include: {valid}");
         return Err(ConfigError::Conflict(message));
-    }
-    if members.iter().collect::<BTreeSet<_>>().len() != members.len() {
-        return Err(ConfigError::Conflict(format!("Configuration '{name}' values must not be duplicated.")));
     }
     for member in members {
         if member.is_empty() {
@@ -216,7 +253,9 @@ fn client_match(pattern: &str) -> Result<(), ConfigError> {
 }
 
 fn offset_reset(entry: &Entry, text: &str) -> Result<(), ConfigError> {
-    if matches!(text, "earliest" | "latest") || text.strip_prefix("by_duration:").is_some_and(is_duration) {
+    if matches!(text, "earliest" | "latest")
+        || text.strip_prefix("by_duration:").is_some_and(java::is_non_negative_duration)
+    {
         return Ok(());
     }
     let reason =
@@ -224,20 +263,6 @@ fn offset_reset(entry: &Entry, text: &str) -> Result<(), ConfigError> {
     Err(ConfigError::invalid(entry.name, text, reason))
 }
 
-/// Whether it is `PnDTnHnMn.nS`, with at least one of the numbers.
-fn is_duration(text: &str) -> bool {
-    let text = text.to_ascii_uppercase();
-    let Some(all) = text.strip_prefix('P').filter(|all| !all.is_empty() && !all.ends_with('T')) else {
-        return false;
-    };
-    let only = |part: &str, units: &str| {
-        let rest = units.chars().try_fold(part, |rest, unit| {
-            let Some((number, rest)) = rest.split_once(unit) else { return Some(rest) };
-            let (whole, fraction) = number.split_once('.').filter(|_| unit == 'S').unwrap_or((number, "0"));
-            (whole.parse::<u64>().is_ok() && fraction.parse::<u64>().is_ok()).then_some(rest)
-        });
-        rest == Some("")
-    };
-    let (days, time) = all.split_once('T').unwrap_or((all, ""));
-    only(days, "D") && only(time, "HMS")
-}
+#[cfg(test)]
+#[path = "value_test.rs"]
+mod tests;

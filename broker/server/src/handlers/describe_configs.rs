@@ -6,7 +6,9 @@
 //!   itself: it is an INVALID_REQUEST here, as in Kafka.
 //! * A group or a subscription that nobody has configured has the defaults, whether there is one or not.
 //! * No keys, as null or as an empty list, means all of them; keys that are not configs are left out.
-//! * Values are texts as they were set. Of a broker's configs those are told that it knows, not whatever else its file says.
+//! * As in Kafka, a value is printed from its parsed form (` +05` as `5`), except the cluster-wide defaults and
+//!   the synonyms from a broker's layers, which are returned as they were set. Unknown names in a broker's file
+//!   are left out.
 //! * Synonyms, for those who ask for them, are all that say something about a config, what counts first; the first says
 //!   where the value comes from. As in Kafka hours and minutes are left out where milliseconds are not set, and what was
 //!   made of them seems to be a default.
@@ -161,13 +163,19 @@ fn tell(described: &Described<'_>, config: &ConfigEntry, include: Include) -> De
     let source = synonyms.first().map_or(Source::Default, |synonym| synonym.source);
     let synonym = |synonym: ConfigSynonym| DescribeConfigsSynonym {
         name: synonym.name.to_owned(),
-        value: Some(synonym.value),
+        value: Some(match synonym.source {
+            Source::Topic | Source::Group | Source::ClientMetrics => entry.described(&synonym.value),
+            Source::Broker | Source::Cluster | Source::Static | Source::Default => synonym.value,
+        }),
         source: synonym.source.code(),
     };
     let synonyms = if include.synonyms { synonyms.into_iter().map(synonym).collect() } else { Vec::new() };
     DescribeConfigsResourceResult {
         name: config.name.to_owned(),
-        value: config.value.clone(),
+        value: config
+            .value
+            .as_ref()
+            .map(|text| if only.is_some() { text.clone() } else { entry.described(text) }),
         read_only: config.read_only,
         config_source: source.code(),
         is_sensitive: config.sensitive,

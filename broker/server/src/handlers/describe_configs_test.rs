@@ -153,3 +153,15 @@ fn synonyms_and_documentation_are_for_those_who_ask() {
         results[0].configs.iter().all(|config| config.synonyms.is_empty() && config.documentation.is_none())
     );
 }
+
+#[test]
+fn values_are_printed_from_their_parsed_form_except_in_broker_synonyms_and_cluster_defaults() {
+    let image = with_config(image(), TOPIC, "a", "retention.bytes", " +07 ");
+    let image = with_config(image, BROKER, "", "log.retention.bytes", "08");
+    let results = ask(&image, &[(TOPIC, "a", None), (BROKER, "1", None), (BROKER, "", None)]);
+    let synonyms =
+        [("retention.bytes", "7", 1), ("log.retention.bytes", "08", 3), ("log.retention.bytes", "-1", 5)];
+    assert_eq!(told(&results[0], "retention.bytes"), expected("7", 1, &synonyms));
+    assert_eq!(told(&results[1], "log.retention.bytes"), expected("8", 3, &synonyms[1..]));
+    assert_eq!(told(&results[2], "log.retention.bytes"), expected("08", 3, &synonyms[1..2]));
+}

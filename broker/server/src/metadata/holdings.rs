@@ -239,6 +239,7 @@ impl<R: Runtime> Holdings<R> {
         image: &ClusterImage,
         changes: &Changes,
     ) -> Result<(), Ended> {
+        crate::ignored_configs::report(&self.settings, before, image, &changes.configs);
         for (key, config) in reconfigured(&self.settings, before, image, changes) {
             self.send(key, Message::Configure(key, Box::new(config))).await?;
         }
