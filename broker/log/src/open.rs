@@ -92,7 +92,7 @@ pub struct Recovered {
     pub end: LogEnd,
     /// What survives a power cut from now on. Equal to `end`: recovery syncs what it keeps.
     pub durable_end: DurableEnd,
-    /// Whether the clean-shutdown file vouched, and the files bore it out.
+    /// Whether the log needed no recovery: it is new, or the clean-shutdown file exists and the files match it.
     pub clean: bool,
     /// Bytes cut off behind the last whole batch, removed segments included.
     pub truncated_bytes: u64,
@@ -293,7 +293,7 @@ async fn fresh<D: Disk>(
         return Err(OpenError::Lost { end: base, reached: how.recovery_point });
     }
     let log = empty(disk, dir, config, base).await?;
-    let found = log.found(how.clean, 0, 0);
+    let found = log.found(true, 0, 0);
     Ok((log, found))
 }
 

@@ -30,7 +30,7 @@ pub enum Event {
         end: LogEnd,
         /// Bytes cut off behind the last whole batch.
         truncated_bytes: u64,
-        /// Whether the clean-shutdown file vouched for it.
+        /// Whether it needed no recovery: it is new, or it was shut down cleanly.
         clean: bool,
     },
     /// This broker has no replica of a partition any more: its log is set aside, durably. If it gets one again, that begins anew.

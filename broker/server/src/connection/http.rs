@@ -1,7 +1,8 @@
 //! HTTP on the port of Kafka's protocol, for those who watch a node: `/metrics`, `/health` and `/ready`.
 //!
-//! `GET ` as the length of a frame would be more than a gigabyte, which no request may have. So whoever begins like that speaks
-//! HTTP, and no port of its own has to be chosen, opened and remembered. One question is answered, then the connection ends.
+//! The first four bytes of an HTTP method, read as a frame length, exceed a gigabyte. A client that begins with
+//! them speaks HTTP, so HTTP needs no port of its own. The broker responds once and closes the connection.
+//! The routes support GET, HEAD and OPTIONS.
 //!
 //! `/health` says that the process lives, from the moment on at which its metadata are open; `/ready` whether it is of use, and what is in
 //! the way. Whoever restarts a node that is merely not ready keeps it from ever being.
@@ -20,29 +21,69 @@ pub(super) const NO_API: i16 = -1;
 /// Bytes of a request: its line and its headers. Browsers send more than monitors, and less than this.
 const HEAD_MAX: usize = 16 * 1024;
 
-/// Whether what was no length of a frame is the beginning of a request by HTTP.
-pub(super) fn is_get(length: &FrameLengthError) -> bool {
-    length.claimed.to_be_bytes() == *b"GET "
+/// The methods of RFC 9110 and RFC 5789, each with the space that follows it in a request line.
+const METHODS: [&str; 9] =
+    ["GET ", "HEAD ", "POST ", "PUT ", "DELETE ", "CONNECT ", "OPTIONS ", "TRACE ", "PATCH "];
+
+/// The header that lists the methods which the routes support.
+const ALLOW: &str = "Allow: GET, HEAD, OPTIONS\r\n";
+
+/// Whether an invalid frame length is the beginning of an HTTP request.
+pub(super) fn is_request(length: &FrameLengthError) -> bool {
+    METHODS.iter().any(|method| method.as_bytes().starts_with(&length.claimed.to_be_bytes()))
 }
 
-/// Reads the request and answers it.
+/// Reads the request and returns the response.
 pub(super) async fn answer<S: AsyncRead + Unpin>(
     reader: &mut FrameReader<S>,
     context: &Context,
     figures: impl FnOnce() -> Figures,
 ) -> Result<Vec<Bytes>, FrameError> {
     let Some(head) = reader.until(b"\r\n\r\n", HEAD_MAX).await? else {
-        return Ok(response("431 Request Header Fields Too Large", "too long\n".to_owned()));
+        return Ok(response("431 Request Header Fields Too Large", "", "too long\n".to_owned()));
     };
-    Ok(match path(&head) {
-        Some(b"/metrics") => response("200 OK", metrics::page(context, &figures()).await),
-        Some(b"/health") => response("200 OK", "alive\n".to_owned()),
-        Some(b"/ready") => match Standing::of(context).lacks() {
-            None => response("200 OK", "ready\n".to_owned()),
-            Some(why) => response("503 Service Unavailable", format!("{why}\n")),
+    let mut parts = match route(&head) {
+        Ok(Route::Metrics) => response("200 OK", "", metrics::page(context, &figures()).await),
+        Ok(Route::Health) => response("200 OK", "", "alive\n".to_owned()),
+        Ok(Route::Ready) => match Standing::of(context).lacks() {
+            None => response("200 OK", "", "ready\n".to_owned()),
+            Some(why) => response("503 Service Unavailable", "", format!("{why}\n")),
         },
-        _ => response("404 Not Found", "there are /metrics, /health and /ready\n".to_owned()),
-    })
+        Err(response) => response,
+    };
+    if head.starts_with(b"HEAD ") {
+        parts.truncate(1);
+    }
+    Ok(parts)
+}
+
+/// A page that GET and HEAD return.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Route {
+    Metrics,
+    Health,
+    Ready,
+}
+
+/// The page that a request names, or the complete response for a request that returns no page.
+fn route(head: &[u8]) -> Result<Route, Vec<Bytes>> {
+    let Some(method) = METHODS.into_iter().find(|method| head.starts_with(method.as_bytes())) else {
+        return Err(response("501 Not Implemented", "", "unknown method\n".to_owned()));
+    };
+    let route = match path(head) {
+        Some(b"/metrics") => Some(Route::Metrics),
+        Some(b"/health") => Some(Route::Health),
+        Some(b"/ready") => Some(Route::Ready),
+        Some(b"*") if method == "OPTIONS " => None,
+        _ => {
+            return Err(response("404 Not Found", "", "there are /metrics, /health and /ready\n".to_owned()));
+        }
+    };
+    match (method, route) {
+        ("GET " | "HEAD ", Some(route)) => Ok(route),
+        ("OPTIONS ", _) => Err(response("200 OK", ALLOW, String::new())),
+        _ => Err(response("405 Method Not Allowed", ALLOW, "use GET or HEAD\n".to_owned())),
+    }
 }
 
 /// What a node has of what it needs to be of use.
@@ -90,11 +131,13 @@ fn path(head: &[u8]) -> Option<&[u8]> {
     target.split(|byte| *byte == b'?').next()
 }
 
-fn response(status: &str, body: String) -> Vec<Bytes> {
+/// The head and the body of a response. Each line of `headers` ends in CRLF.
+fn response(status: &str, headers: &str, body: String) -> Vec<Bytes> {
     let kind = "text/plain; version=0.0.4; charset=utf-8";
     let length = body.len();
     let head = format!(
-        "HTTP/1.1 {status}\r\nContent-Type: {kind}\r\nContent-Length: {length}\r\nConnection: close\r\n\r\n"
+        "HTTP/1.1 {status}\r\n{headers}Content-Type: {kind}\r\nContent-Length: {length}\r\n\
+         Connection: close\r\n\r\n"
     );
     vec![head.into(), body.into()]
 }

@@ -6,9 +6,10 @@ use protocol::{Frame, REQUEST_BYTES_MAX_DEFAULT};
 #[test]
 fn http_is_no_length_of_a_frame() {
     let refused = |prefix: &[u8; 4]| Frame::length(*prefix, REQUEST_BYTES_MAX_DEFAULT).unwrap_err();
-    assert!(is_get(&refused(b"GET ")));
-    assert!(!is_get(&refused(b"POST")));
-    assert!(!is_get(&refused(&[0xff; 4])));
+    assert!(is_request(&refused(b"GET ")));
+    assert!([b"HEAD", b"POST", b"PUT ", b"DELE"].iter().all(|prefix| is_request(&refused(prefix))));
+    assert!(!is_request(&refused(b"AMQP")));
+    assert!(!is_request(&refused(&[0xff; 4])));
 }
 
 #[test]
@@ -20,7 +21,7 @@ fn a_path_is_what_stands_between_two_spaces() {
 
 #[test]
 fn an_answer_says_how_long_it_is() {
-    let parts = response("200 OK", "alive\n".to_owned()).concat();
+    let parts = response("200 OK", "", "alive\n".to_owned()).concat();
     let text = String::from_utf8(parts).unwrap();
     assert!(text.starts_with("HTTP/1.1 200 OK\r\n") && text.ends_with("\r\n\r\nalive\n"), "{text}");
     assert!(text.contains("Content-Length: 6\r\n"), "{text}");
@@ -41,4 +42,26 @@ fn a_node_that_is_not_ready_says_why() {
     assert_eq!(lacks(true, false, true, true), None, "a broker goes on without a controller");
     assert_eq!(lacks(false, false, false, false), Some("no active controller"));
     assert_eq!(lacks(false, true, false, false), None);
+}
+
+#[test]
+fn get_and_head_name_a_page_and_other_methods_get_a_status() {
+    let routed = |line: &str| {
+        let routed = route(format!("{line} HTTP/1.1\r\n\r\n").as_bytes());
+        routed.map_err(|parts| String::from_utf8(parts.concat()).unwrap())
+    };
+    assert_eq!(routed("GET /ready"), Ok(Route::Ready));
+    assert_eq!(routed("HEAD /health"), Ok(Route::Health));
+    for (line, status, allows) in [
+        ("POST /metrics", "405", true),
+        ("DELETE /health", "405", true),
+        ("OPTIONS /health", "200", true),
+        ("OPTIONS *", "200", true),
+        ("POST /other", "404", false),
+        ("HEADER /health", "501", false),
+    ] {
+        let response = routed(line).unwrap_err();
+        assert!(response.starts_with(&format!("HTTP/1.1 {status} ")), "{line}: {response}");
+        assert_eq!(response.contains(ALLOW), allows, "{line}");
+    }
 }

@@ -185,7 +185,7 @@ async fn request<R: Runtime>(
             () = &mut closing => return End::Closing,
             frame = next_frame(rt, &mut reader, &context.room) => match frame {
                 Ok(frame) => frame,
-                Err(End::Frame(FrameError::Length(error))) if http::is_get(&error) => {
+                Err(End::Frame(FrameError::Length(error))) if http::is_request(&error) => {
                     return Box::pin(talk_http(rt, reader, context, queue)).await;
                 }
                 Err(end) => return end,

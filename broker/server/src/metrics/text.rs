@@ -1,5 +1,6 @@
 //! Prometheus' text format, version 0.0.4: families of samples, each with its kind and what it means.
 
+use model::text::needs_escape;
 use std::fmt::{Display, Write};
 
 /// What a family's samples are.
@@ -36,11 +37,15 @@ impl Text {
             self.0.push(if n == 0 { '{' } else { ',' });
             self.0.push_str(label);
             self.0.push_str("=\"");
-            for c in of.chars() {
+            for (at, c) in of.char_indices() {
                 match c {
+                    // A literal `\u{` is escaped too, so that two different values never share a label.
+                    '\\' if of[at + 1..].starts_with("u{") => self.0.push_str("\\\\u{5c}"),
                     '\\' => self.0.push_str("\\\\"),
                     '"' => self.0.push_str("\\\""),
                     '\n' => self.0.push_str("\\n"),
+                    // The format has no escape for these, so the label's value contains the text `\u{1b}`.
+                    c if needs_escape(c) => self.0.push_str(&format!("\\{}", c.escape_unicode())),
                     c => self.0.push(c),
                 }
             }

@@ -11,3 +11,12 @@ fn names_that_clients_choose_stay_within_their_quotes() {
     let expected = "# HELP a As.\n# TYPE a gauge\na{of=\"x\\\"} 1\\ny\\\\\",n=\"2\"} 1.5\n# HELP b Bs.\n# TYPE b counter\nb 3\n";
     assert_eq!(text.done(), expected);
 }
+
+#[test]
+fn control_characters_in_labels_are_escaped_and_stay_distinct_from_their_escapes() {
+    let mut text = Text::default();
+    text.sample("a", &[("group", "\x1b[2J\r")], 1);
+    text.sample("a", &[("group", r"\u{1b}")], 2);
+    let expected = [r#"a{group="\\u{1b}[2J\\u{d}"} 1"#, r#"a{group="\\u{5c}u{1b}"} 2"#];
+    assert_eq!(text.done().lines().collect::<Vec<_>>(), expected);
+}
