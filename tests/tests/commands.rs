@@ -237,7 +237,11 @@ fn what_can_not_be_done_is_said_with_what_to_do() {
     let mut produce =
         tidemark(at, &["produce", "small", "--linger-ms", "0", "--batch-size", "1", "--report-gaps"]);
     let told = run(&mut produce, format!("short\n{long}\nafter\n").as_bytes());
-    assert!(!told.success && told.stderr.contains("MessageTooLarge"), "{}", told.stderr);
+    assert!(
+        !told.success && told.stderr.contains("line 2 was not delivered: MessageTooLarge"),
+        "{}",
+        told.stderr
+    );
     assert!(told.stderr.contains("2 records were delivered, 1 were not"), "{}", told.stderr);
     // Those around it are there, in order: the sequences began anew.
     assert_eq!(consume(at, "small", &[]), "short\nafter\n");

@@ -18,13 +18,14 @@ Examples:
   tidemark                                              run a broker
   tidemark --set listeners=PLAINTEXT://127.0.0.1:9093   run one on another port
   tidemark --config server.properties                   run one with a file of settings
+  tidemark --settings-from-env                          run one with the KAFKA_* variables of a container
   tidemark local                                        run a cluster of three on this machine
   echo hello | tidemark produce greetings               write a record into a topic
   tidemark consume greetings --from-beginning           read it";
 
 /// A Kafka-compatible broker. With no arguments: listens on 127.0.0.1:9092, stores in ./tidemark-data.
 ///
-/// Settings have Kafka's names. Logging is set by the environment variable TIDEMARK_LOG (`debug`, `warn`,
+/// Settings have Kafka's names, and their values may refer to Kafka's config providers. Logging is set by the environment variable TIDEMARK_LOG (`debug`, `warn`,
 /// `tidemark_server=trace`).
 #[derive(Debug, Parser)]
 #[command(name = "tidemark", version, after_help = EXAMPLES)]
@@ -37,7 +38,13 @@ pub struct Arguments {
     #[arg(short, long, value_name = "FILE", global = true)]
     pub config: Option<PathBuf>,
 
-    /// One setting of a node, or of a topic that is created; may be given several times, and overrides the file.
+    /// Read a node's settings from the KAFKA_* and CLUSTER_ID environment variables, as Kafka's container images do;
+    /// they override the file.
+    #[arg(long, global = true)]
+    pub settings_from_env: bool,
+
+    /// One setting of a node, or of a topic that is created; may be given several times, and overrides the file and
+    /// the environment.
     #[arg(long, visible_alias = "override", value_name = "KEY=VALUE", value_parser = pair, global = true)]
     pub set: Vec<(String, String)>,
 

@@ -26,7 +26,8 @@ fn what_people_are_told_to_type_is_understood() {
         std::fs::read_to_string(path).expect(name)
     };
     let (readme, operations) = (read("README.md"), read("OPERATIONS.md"));
-    let told = [commands(EXAMPLES), commands(&readme), commands(&operations)].concat();
+    let settings = read("docs/settings.md");
+    let told = [commands(EXAMPLES), commands(&readme), commands(&operations), commands(&settings)].concat();
     assert!(told.len() > 15, "{told:?}");
     for words in told {
         if let Err(error) = Arguments::try_parse_from(&words) {

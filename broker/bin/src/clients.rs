@@ -2,6 +2,7 @@
 
 use crate::arguments::Arguments;
 use crate::exit::Exit;
+use crate::output::eprintln_escaped;
 use crate::waits::SAID_AFTER;
 use clap::Args;
 use client::admin::{Admin, AdminError};
@@ -75,7 +76,7 @@ pub async fn connect(rt: &TokioRuntime, cluster: &ClusterConfig) -> Result<Admin
         patiently(rt, || format!("no broker answers at {}: waiting", brokers(cluster)), connecting);
     connected.await.map_err(|error| {
         Exit::Client(format!(
-            "{error}\nno broker answers: start one with `tidemark`, or name another with --bootstrap-server"
+            "{error}; no broker answers: start one with `tidemark`, or name another with --bootstrap-server"
         ))
     })
 }
@@ -89,7 +90,7 @@ pub async fn patiently<T>(
     let mut future = std::pin::pin!(future);
     tokio::select! { biased;
         done = &mut future => return done,
-        () = rt.sleep_until(rt.now() + SAID_AFTER) => eprintln!("{}", words()),
+        () = rt.sleep_until(rt.now() + SAID_AFTER) => eprintln_escaped!("{}", words()),
     }
     future.await
 }

@@ -4,6 +4,8 @@ use crate::arguments::Arguments;
 use crate::clients::{self, Bootstrap};
 use crate::exit::Exit;
 use crate::member;
+use crate::output::eprintln_escaped;
+use crate::separator::Separator;
 use crate::signals::Signals;
 use crate::waits::{Wait, Waits};
 use clap::Args;
@@ -68,9 +70,10 @@ pub struct Consume {
     #[arg(long)]
     pub print_key: bool,
 
-    /// What separates a key from its value, and everything else that is written before it.
-    #[arg(short = 'K', long, value_name = "TEXT", default_value = "\t")]
-    pub key_separator: String,
+    /// What separates a key from its value, and everything else that is written before it. Escapes: \t, \n, \r, \0,
+    /// \\, \xHH and \uHHHH.
+    #[arg(short = 'K', long, value_name = "TEXT", default_value = "\\t", value_parser = Separator::parse)]
+    pub key_separator: Separator,
 }
 
 /// Consumes until it is enough, or a signal comes.
@@ -247,13 +250,15 @@ impl Copy<'_> {
         }
         for wait in self.waits.look(&waits, self.rt.now()) {
             match wait {
-                Wait::Broker => eprintln!("no broker answers at {}: waiting", self.brokers),
-                Wait::Topic => eprintln!("{}", clients::waiting_for(topic)),
+                Wait::Broker => eprintln_escaped!("no broker answers at {}: waiting", self.brokers),
+                Wait::Topic => eprintln_escaped!("{}", clients::waiting_for(topic)),
                 Wait::Leader(index) => {
-                    eprintln!("partition {index} of topic {topic} has no leader: waiting for one")
+                    eprintln_escaped!("partition {index} of topic {topic} has no leader: waiting for one")
                 }
                 Wait::News => {
-                    eprintln!("waiting for new records: --from-beginning reads those that are there, too")
+                    eprintln_escaped!(
+                        "waiting for new records: --from-beginning reads those that are there, too"
+                    )
                 }
             }
         }
@@ -280,7 +285,7 @@ fn said(error: &ConsumeError) -> String {
 
 /// Writes a record as it is wanted.
 pub fn line(how: &Consume, record: &Consumed, out: &mut impl Write) -> io::Result<()> {
-    let separator = how.key_separator.as_bytes();
+    let separator = &how.key_separator.0;
     if how.print_partition {
         write!(out, "Partition:{}", record.partition)?;
         out.write_all(separator)?;

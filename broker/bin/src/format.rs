@@ -4,13 +4,14 @@ use crate::arguments::{Arguments, Format};
 use crate::exit::Exit;
 use crate::{local, settings};
 use model::ClusterId;
+use model::text::escape;
 use runtime_tokio::Threads;
 use server::{Formatted, Formatting};
 use std::hash::{BuildHasher, RandomState};
 
 /// Formats the data directory of one node.
 pub fn format(arguments: &Arguments, how: &Format) -> Result<(), Exit> {
-    let mut settings = settings::read(arguments)?;
+    let mut settings = settings::read(arguments)?.settings;
     if let Some(id) = &how.cluster_id {
         settings.cluster_id = Some(ClusterId(id.as_str().into()));
     }
@@ -23,12 +24,11 @@ pub fn format(arguments: &Arguments, how: &Format) -> Result<(), Exit> {
     let formatted =
         formatted.map_err(|error| Exit::Directory { path: data_dir.clone(), why: error.to_string() })?;
     let at = data_dir.display();
-    match formatted.map_err(|error| Exit::start(&error, &data_dir))? {
-        Formatted::Now(meta) => println!("formatted {at} for node {} of cluster {}", meta.node, meta.cluster),
-        Formatted::Before(meta) => {
-            println!("{at} is formatted already, for node {} of cluster {}", meta.node, meta.cluster);
-        }
-    }
+    let (verb, meta) = match formatted.map_err(|error| Exit::start(&error, &data_dir))? {
+        Formatted::Now(meta) => (format!("formatted {at}"), meta),
+        Formatted::Before(meta) => (format!("{at} is formatted already,"), meta),
+    };
+    println!("{}", escape(&format!("{verb} for node {} of cluster {}", meta.node, meta.cluster)));
     Ok(())
 }
 

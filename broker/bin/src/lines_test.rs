@@ -3,27 +3,62 @@
 use super::*;
 use std::time::Duration;
 
-fn lines(mut input: &[u8]) -> Vec<usize> {
-    std::iter::from_fn(|| next(&mut input).expect("memory does not fail")).map(|line| line.len()).collect()
+/// The lines of `input`, read in pieces of `piece` bytes. A line over 8 bytes is shown by its length.
+fn split(input: &[u8], keep_bytes: bool, piece: usize) -> io::Result<Vec<String>> {
+    let mut reader =
+        Reader::new(io::BufReader::with_capacity(piece, input), Format { keep_bytes, bytes_max: 8 });
+    let shown = |line: Result<Vec<u8>, usize>| match line {
+        Ok(bytes) => String::from_utf8_lossy(&bytes).into_owned(),
+        Err(length) => format!("{length} bytes"),
+    };
+    std::iter::from_fn(|| reader.next().transpose()).map(|line| line.map(shown)).collect()
+}
+
+#[track_caller]
+fn assert_lines(input: &str, keep_bytes: bool, expected: &[&str]) {
+    for piece in [1, 2, 3, 64] {
+        assert_eq!(split(input.as_bytes(), keep_bytes, piece).unwrap(), expected, "pieces of {piece}");
+    }
 }
 
 fn line() -> io::Result<Line> {
     let share = Room::take(&Arc::new(Room::new(1)), 1);
-    Ok(Line { bytes: b"line".to_vec(), share })
+    Ok(Line { bytes: Ok(b"line".to_vec()), share })
 }
 
 #[test]
-fn lines_are_what_stands_between_their_ends() {
-    assert_eq!(lines(b""), [0usize; 0]);
-    assert_eq!(lines(b"a\n\nabc"), [1, 0, 3]);
-    assert_eq!(lines(b"a\n\n"), [1, 0]);
+fn lf_crlf_and_cr_each_end_a_line() {
+    assert_lines("", false, &[]);
+    assert_lines("a\n\nabc", false, &["a", "", "abc"]);
+    assert_lines("a\r\nb\rc\n\r\r\n\n", false, &["a", "b", "c", "", "", ""]);
 }
 
 #[test]
-fn no_more_is_kept_of_a_line_than_shows_that_it_is_too_long() {
-    let max = LINE_BYTES_MAX as usize;
-    let input = format!("{}\nnext\n{}\nlast", "x".repeat(3 * max), "x".repeat(max));
-    assert_eq!(lines(input.as_bytes()), [max, 4, max, 4]);
+fn a_byte_order_mark_is_dropped_only_at_the_start() {
+    assert_lines("\u{feff}a\n\u{feff}b", false, &["a", "\u{feff}b"]);
+    assert_lines("\u{feff}", false, &[]);
+}
+
+#[test]
+fn keep_bytes_ends_lines_at_lf_and_changes_nothing() {
+    assert_lines("\u{feff}a\r\nb\rc\n", true, &["\u{feff}a\r", "b\rc"]);
+    assert_lines("k\0,\0v\0\n", true, &["k\0,\0v\0"]);
+}
+
+#[test]
+fn utf16_input_is_refused_by_name() {
+    for (input, name) in [(&b"\xff\xfek\0\n\0"[..], "UTF-16LE"), (b"\0k\0,\0v\0\n", "UTF-16BE")] {
+        assert!(split(input, false, 64).unwrap_err().to_string().contains(name), "{name}");
+    }
+}
+
+#[test]
+fn a_line_over_the_limit_is_measured_and_the_next_one_is_read() {
+    assert_lines(
+        "12345678\r\n123456789\r\nnext\n1234567890",
+        false,
+        &["12345678", "9 bytes", "next", "10 bytes"],
+    );
 }
 
 #[test]

@@ -17,7 +17,13 @@ fn pairs(of: &[(&str, &str)]) -> Vec<(String, String)> {
 
 /// What each of so many nodes makes of these settings on the command line and those in a file.
 fn nodes(count: u16, set: &[(&str, &str)], file: &[(&str, &str)]) -> Vec<BrokerSettings> {
-    let arguments = Arguments { command: None, config: None, set: pairs(set), supervised: false };
+    let arguments = Arguments {
+        command: None,
+        config: None,
+        settings_from_env: false,
+        set: pairs(set),
+        supervised: false,
+    };
     let how = Local { nodes: count, port: 9092, data: PathBuf::from("data") };
     let ports = ports(&how).expect("there are as many");
     let common = common(&arguments, count, &pairs(file));

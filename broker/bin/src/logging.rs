@@ -1,12 +1,15 @@
 //! What the process writes of what it does, on standard error: `info`, and what `TIDEMARK_LOG` says otherwise. The loggers of a
 //! running broker can be told more.
 
+use model::text::escape;
 use runtime::{LogLevel, Loggers};
 use std::collections::BTreeMap;
 use std::io::IsTerminal;
 use tracing::Level;
 use tracing_subscriber::Registry;
+use tracing_subscriber::field::MakeExt;
 use tracing_subscriber::filter::{LevelFilter, Targets};
+use tracing_subscriber::fmt::format::{FormatFields, debug_fn};
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::reload::{self, Handle};
 use tracing_subscriber::util::SubscriberInitExt;
@@ -22,6 +25,7 @@ impl Logging {
     pub fn start(wanted: &str) -> Logging {
         let (levels, handle) = reload::Layer::new(levels(wanted));
         let lines = tracing_subscriber::fmt::layer()
+            .fmt_fields(escaped_fields())
             .with_target(false)
             .with_ansi(std::io::stderr().is_terminal())
             .with_writer(std::io::stderr)
@@ -30,6 +34,19 @@ impl Logging {
         tracing_subscriber::registry().with(levels).with(lines).init();
         Logging(handle)
     }
+}
+
+/// Formats the message and the fields of an event with control characters escaped. Any of them may quote a
+/// client, and one event must stay one line.
+fn escaped_fields() -> impl for<'writer> FormatFields<'writer> + 'static {
+    let field = debug_fn(|writer, field, value| {
+        let text = format!("{value:?}");
+        match field.name() {
+            "message" => write!(writer, "{}", escape(&text)),
+            name => write!(writer, "{}={}", name.trim_start_matches("r#"), escape(&text)),
+        }
+    });
+    field.delimited(" ")
 }
 
 impl Loggers for Logging {

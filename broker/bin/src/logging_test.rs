@@ -36,3 +36,15 @@ fn a_logger_has_the_level_of_the_longest_name_that_it_begins_with() {
     assert_eq!(told.map(|name| level(&less, name)), [LogLevel::Fatal; 3], "the root always has one");
     assert_eq!(less.to_string(), "off");
 }
+
+#[test]
+fn client_text_in_a_message_or_a_field_stays_on_one_line() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let format = tracing_subscriber::fmt().fmt_fields(escaped_fields()).with_ansi(false);
+    let subscriber = format.with_writer(file.reopen().unwrap()).finish();
+    let group = "g\n\x1b[2J";
+    tracing::subscriber::with_default(subscriber, || tracing::warn!(%group, id = group, "lost {group}"));
+    let log = std::fs::read_to_string(file).unwrap();
+    let expected = r#"lost g\n\u{1b}[2J group=g\n\u{1b}[2J id="g\n\u{1b}[2J""#;
+    assert!(log.trim_end().ends_with(expected) && log.lines().count() == 1, "{log}");
+}

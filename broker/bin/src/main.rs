@@ -8,6 +8,7 @@
 mod arguments;
 mod clients;
 mod consume;
+mod encoding;
 mod exit;
 mod format;
 mod gaps;
@@ -16,7 +17,9 @@ mod local;
 mod logging;
 mod member;
 mod node;
+mod output;
 mod produce;
+mod separator;
 mod settings;
 mod signals;
 mod status;
@@ -27,6 +30,7 @@ use arguments::{Arguments, Command};
 use exit::Exit;
 use logging::Logging;
 use model::config::BrokerSettings;
+use output::eprintln_escaped;
 use runtime_tokio::{Threads, TokioRuntime, descriptors_max};
 use server::{Broker, Stopped};
 use signals::Signals;
@@ -54,10 +58,10 @@ fn main() -> ExitCode {
                 // It is on the screen.
                 Exit::Unwell => {}
                 // What a client has to say is for who called it, and no log.
-                Exit::Client(why) => eprintln!("tidemark: {why}"),
+                Exit::Client(why) => eprintln_escaped!("tidemark: {why}"),
                 exit if enabled!(Level::ERROR) => error!("{exit}"),
                 // Why the process ends is said, whatever the log leaves out.
-                exit => eprintln!("tidemark: {exit}"),
+                exit => eprintln_escaped!("tidemark: {exit}"),
             }
             exit.code()
         }
@@ -75,6 +79,9 @@ fn end_on_panic() {
 }
 
 fn run(arguments: &Arguments, logging: Logging) -> Result<(), Exit> {
+    if arguments.settings_from_env && !matches!(arguments.command, None | Some(Command::Format(_))) {
+        return Err(Exit::Usage("--settings-from-env applies to a node and to `tidemark format`".to_owned()));
+    }
     match &arguments.command {
         None => broker(settings::read(arguments)?, arguments.supervised, logging),
         Some(Command::Format(how)) => format::format(arguments, how),
@@ -90,12 +97,13 @@ fn run(arguments: &Arguments, logging: Logging) -> Result<(), Exit> {
     }
 }
 
-fn broker(settings: BrokerSettings, supervised: bool, logging: Logging) -> Result<(), Exit> {
-    let data_dir = settings.log_dirs[0].clone();
+fn broker(loaded: settings::Loaded, supervised: bool, logging: Logging) -> Result<(), Exit> {
     // Nodes of one terminal are told the same by who starts them.
     if !supervised {
-        info!("{}", settings::beginning(&settings));
+        info!("{}", loaded.beginning());
     }
+    let settings = loaded.settings;
+    let data_dir = settings.log_dirs[0].clone();
     local::keep_out(&data_dir)?;
     let serve = |rt: TokioRuntime| serve(rt.with_loggers(Arc::new(logging)), settings, supervised);
     let served = Threads::default().run(&data_dir, serve);

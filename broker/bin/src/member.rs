@@ -5,6 +5,7 @@
 //! where the reading began: else whoever reads on would begin at the end again, and pass over what has come meanwhile.
 
 use crate::consume::{Consume, Ended, POLL_MAX, line};
+use crate::output::eprintln_escaped;
 use crate::signals::Signals;
 use crate::waits::Waits;
 use client::ClusterConfig;
@@ -162,7 +163,7 @@ impl Copy<'_> {
                 self.begun = starts;
             }
             // The same offsets, or later ones, are committed next time.
-            Err(error) => eprintln!("not committed: {error}"),
+            Err(error) => eprintln_escaped!("not committed: {error}"),
         }
     }
 
@@ -175,9 +176,12 @@ impl Copy<'_> {
         };
         for wait in self.waits.look(&waits, now) {
             match wait {
-                Wait::Group => eprintln!("waiting for group {} to let this member in", self.group),
+                Wait::Group => eprintln_escaped!("waiting for group {} to let this member in", self.group),
                 Wait::Share => {
-                    eprintln!("the other members of group {} read all partitions: waiting", self.group)
+                    eprintln_escaped!(
+                        "the other members of group {} read all partitions: waiting",
+                        self.group
+                    )
                 }
             }
         }

@@ -5,9 +5,12 @@ use crate::clients::{self, Bootstrap};
 use crate::exit::Exit;
 use crate::gaps::{Gap, Gaps};
 use crate::lines::{self, Line, Share, left_behind};
+use crate::output::eprintln_escaped;
+use crate::separator::Separator;
 use crate::signals::Signals;
 use bytes::Bytes;
 use clap::{Args, ValueEnum};
+use client::admin::Admin;
 use client::producer::{self, Acks, Compression, Delivered, Producer, ProducerConfig, Record, Undelivered};
 use model::time::{Duration, Instant};
 use runtime::Runtime;
@@ -24,6 +27,14 @@ const COMPLAINTS_MAX: u64 = 10;
 /// A wait for an acknowledgement that is spoken of when it ends.
 const GAP_MIN: Duration = Duration::from_millis(200);
 
+/// A line of up to this many bytes is always sent, and the broker decides whether the topic allows it.
+const LINE_BYTES_MIN: usize = 1 << 20;
+/// The same for a compressed line, because `max.message.bytes` applies to the compressed batch. It is also the
+/// limit when the broker does not describe the topic.
+const COMPRESSED_LINE_BYTES_MIN: usize = 64 << 20;
+/// An upper bound on the bytes that a record takes in a batch besides its key and value.
+const RECORD_OVERHEAD: usize = 64;
+
 /// What is produced, and how.
 #[derive(Debug, Args)]
 pub struct Produce {
@@ -37,9 +48,15 @@ pub struct Produce {
     #[arg(short, long, value_name = "N")]
     pub partition: Option<i32>,
 
-    /// What separates a line's key from its value; without it, a line is a value.
-    #[arg(short = 'K', long, value_name = "TEXT")]
-    pub key_separator: Option<String>,
+    /// What separates a line's key from its value; without it, a line is a value. With it, empty lines are skipped.
+    /// Escapes: \t, \r, \0, \\, \xHH and \uHHHH.
+    #[arg(short = 'K', long, value_name = "TEXT", value_parser = Separator::parse)]
+    pub key_separator: Option<Separator>,
+
+    /// End lines at LF only, and keep every other byte. Without it, CRLF and CR end a line too, as in Kafka's console
+    /// producer, and a leading byte order mark is dropped.
+    #[arg(long)]
+    pub keep_bytes: bool,
 
     /// Who must have a record before it counts as written.
     #[arg(
@@ -106,9 +123,13 @@ pub enum Codec {
 /// Produces until standard input ends, or a signal comes.
 pub fn run(arguments: &Arguments, how: &Produce) -> Result<(), Exit> {
     clients::no_settings(arguments)?;
-    let separator = how.key_separator.as_deref();
-    if separator.is_some_and(str::is_empty) {
-        return Err(Exit::Usage("--key-separator may not be empty".to_owned()));
+    if let Some(Separator(separator)) = &how.key_separator {
+        if separator.is_empty() {
+            return Err(Exit::Usage("--key-separator may not be empty".to_owned()));
+        }
+        if separator.contains(&b'\n') || (separator.contains(&b'\r') && !how.keep_bytes) {
+            return Err(Exit::Usage("--key-separator may not contain a line end".to_owned()));
+        }
     }
     clients::run(arguments, |rt| produce(rt, how))
 }
@@ -128,20 +149,29 @@ async fn produce(rt: TokioRuntime, how: &Produce) -> Result<(), Exit> {
             how.topic
         )));
     }
+    let format =
+        lines::Format { keep_bytes: how.keep_bytes, bytes_max: line_bytes_max(&mut admin, how).await };
     drop(admin);
     if std::io::stdin().is_terminal() {
-        eprintln!("each line becomes a record of topic {}; Ctrl-D ends it", how.topic);
+        eprintln_escaped!("each line becomes a record of topic {}; Ctrl-D ends it", how.topic);
     }
-    let producer =
-        Producer::start(&rt, cluster, how.config()).map_err(|error| Exit::Usage(error.to_string()))?;
+    let producer = Producer::start(&rt, cluster, how.config(format.bytes_max))
+        .map_err(|error| Exit::Usage(error.to_string()))?;
     let (tell, fates) = mpsc::channel(FATES_MAX);
     let mut feed = Feed { rt, how, producer, signals: Signals::listen(), fates, report: Report::new(how) };
-    let trouble = feed.run(tell).await;
+    let trouble = feed.run(format, tell).await;
     feed.flush(trouble).await
 }
 
-/// What has become of a record.
-type Fate = Result<Delivered, Undelivered>;
+/// The longest line that is sent: the topic's `max.message.bytes`, or more if the broker has to decide.
+async fn line_bytes_max(admin: &mut Admin<TokioRuntime>, how: &Produce) -> usize {
+    let described = admin.topic_config(&how.topic, "max.message.bytes").await.ok().flatten();
+    let allowed = described.and_then(|text| text.trim().parse().ok()).unwrap_or(COMPRESSED_LINE_BYTES_MIN);
+    allowed.max(if how.compression_type == Codec::None { LINE_BYTES_MIN } else { COMPRESSED_LINE_BYTES_MIN })
+}
+
+/// The number of a line, and what has become of its record.
+type Fate = (u64, Result<Delivered, Undelivered>);
 
 /// Records on their way to a producer. While anything is waited for, fates are taken in and signals obeyed.
 struct Feed<'a> {
@@ -155,8 +185,8 @@ struct Feed<'a> {
 
 impl Feed<'_> {
     /// Gives lines to the producer until they end, a signal comes, or one is no record: what was read and not given, then.
-    async fn run(&mut self, tell: mpsc::Sender<Fate>) -> Option<String> {
-        let mut lines = lines::read();
+    async fn run(&mut self, format: lines::Format, tell: mpsc::Sender<Fate>) -> Option<String> {
+        let mut lines = lines::read(format);
         let mut number = 0_u64;
         loop {
             let line = tokio::select! { biased;
@@ -169,11 +199,21 @@ impl Feed<'_> {
             };
             number += 1;
             let given = match line {
-                Ok(Line { bytes, share }) => record(self.how, bytes.into()).map(|record| (record, share)),
+                // An empty line holds neither a key nor a value, and editors leave one at the end of a file.
+                Ok(Line { bytes: Ok(bytes), .. }) if bytes.is_empty() && self.how.key_separator.is_some() => {
+                    continue;
+                }
+                Ok(Line { bytes: Ok(bytes), share }) => {
+                    record(self.how, bytes.into()).map(|record| (record, share))
+                }
+                Ok(Line { bytes: Err(length), .. }) => {
+                    self.report.too_long(number, length, format.bytes_max);
+                    continue;
+                }
                 Err(why) => Err(format!("standard input: {why}")),
             };
             match given {
-                Ok((record, share)) => match self.give(record, share, &tell).await {
+                Ok((record, share)) => match self.give(number, record, share, &tell).await {
                     true => {}
                     false => return left_behind(number, 1, &mut lines),
                 },
@@ -183,7 +223,7 @@ impl Feed<'_> {
     }
 
     /// Gives a record to the producer when there is room for it; its fate is told later. False: a signal came before.
-    async fn give(&mut self, record: Record, share: Share, tell: &mpsc::Sender<Fate>) -> bool {
+    async fn give(&mut self, number: u64, record: Record, share: Share, tell: &mpsc::Sender<Fate>) -> bool {
         let mut giving = std::pin::pin!(self.producer.send(record));
         let delivery = loop {
             tokio::select! { biased;
@@ -197,7 +237,7 @@ impl Feed<'_> {
         self.rt.spawn_detached("delivery", async move {
             let fate = delivery.await;
             // The command has ended.
-            let _ = tell.send(fate).await;
+            let _ = tell.send((number, fate)).await;
             drop(share);
         });
         true
@@ -222,9 +262,9 @@ impl Feed<'_> {
 
 /// A line as a record, or why it is none.
 fn record(how: &Produce, line: Bytes) -> Result<Record, String> {
-    let (key, value) = match how.key_separator.as_deref().map(str::as_bytes) {
+    let (key, value) = match &how.key_separator {
         None => (None, line),
-        Some(separator) => {
+        Some(Separator(separator)) => {
             let at = line.windows(separator.len()).position(|window| window == separator);
             let at = at.ok_or("there is no key separator in it")?;
             (Some(line.slice(..at)), line.slice(at + separator.len()..))
@@ -240,7 +280,7 @@ fn record(how: &Produce, line: Bytes) -> Result<Record, String> {
 }
 
 impl Produce {
-    fn config(&self) -> ProducerConfig {
+    fn config(&self, line_bytes_max: usize) -> ProducerConfig {
         let acks = match self.acks {
             Acknowledgements::None => Acks::None,
             Acknowledgements::Leader => Acks::Leader,
@@ -259,6 +299,7 @@ impl Produce {
             linger: Duration::from_millis(self.linger_ms),
             batch_bytes: self.batch_size as usize,
             compression,
+            request_bytes_max: line_bytes_max + RECORD_OVERHEAD,
             delivery_timeout: Duration::from_millis(self.delivery_timeout_ms),
             ..ProducerConfig::default()
         }
@@ -288,30 +329,44 @@ impl Report {
         self.gaps.given(now);
     }
 
-    fn told(&mut self, fate: Fate, now: Instant) {
+    fn told(&mut self, (line, fate): Fate, now: Instant) {
         let gap = self.gaps.told(fate.is_ok(), now);
         match fate {
             Ok(_) => self.delivered += 1,
-            Err(why) => self.complain(&why),
+            Err(why) => self.failed(line, &why),
         }
         if let Some(gap) = gap.filter(|gap| self.wanted && gap.length >= GAP_MIN) {
-            eprintln!("nothing was acknowledged for {}", shown(gap));
+            eprintln_escaped!("nothing was acknowledged for {}", shown(gap));
         }
     }
 
-    fn complain(&mut self, why: &Undelivered) {
-        let said = self.undelivered + self.unknown;
-        if said < COMPLAINTS_MAX {
-            eprintln!("a record was not delivered: {why}");
-        } else if said == COMPLAINTS_MAX {
-            eprintln!("and more");
+    /// Counts a line that was not sent because of its length.
+    fn too_long(&mut self, line: u64, length: usize, bytes_max: usize) {
+        self.given += 1;
+        let why = format!(
+            "it has {length} bytes, and the limit is {bytes_max}: raise the topic's max.message.bytes"
+        );
+        self.complain(line, &why);
+        self.undelivered += 1;
+    }
+
+    fn failed(&mut self, line: u64, why: &Undelivered) {
+        self.complain(line, why);
+        if matches!(why.cause, producer::Cause::NoProducerId(_)) && self.undelivered + self.unknown == 0 {
+            eprintln_escaped!("(this cluster has no idempotent producers: --no-idempotence does without)");
         }
         match why.definite {
             true => self.undelivered += 1,
             false => self.unknown += 1,
         }
-        if matches!(why.cause, producer::Cause::NoProducerId(_)) && said == 0 {
-            eprintln!("(this cluster has no idempotent producers: --no-idempotence does without)");
+    }
+
+    fn complain(&self, line: u64, why: &dyn std::fmt::Display) {
+        let said = self.undelivered + self.unknown;
+        if said < COMPLAINTS_MAX {
+            eprintln_escaped!("line {line} was not delivered: {why}");
+        } else if said == COMPLAINTS_MAX {
+            eprintln_escaped!("and more");
         }
     }
 
@@ -328,9 +383,9 @@ impl Report {
     fn end(self, trouble: Option<String>) -> Result<(), Exit> {
         let Report { wanted, gaps, delivered, undelivered, unknown, .. } = self;
         if wanted {
-            eprintln!("{delivered} records delivered");
+            eprintln_escaped!("{delivered} records delivered");
             if let Some(gap) = gaps.longest() {
-                eprintln!("the longest time without an acknowledgement: {}", shown(gap));
+                eprintln_escaped!("the longest time without an acknowledgement: {}", shown(gap));
             }
         }
         if undelivered + unknown == 0 && trouble.is_none() {

@@ -1,84 +1,131 @@
-//! The settings of a node: the defaults, a file, the command line, and what only the machine knows.
+//! The settings of a node: the defaults, a file, the environment, the command line, and facts of the machine.
+//!
+//! ```text
+//! file < KAFKA_* variables < --set  ─▶ config providers ─▶ BrokerSettings, and warnings about ignored settings
+//! ```
+
+mod environment;
+mod file;
+mod notices;
+mod providers;
 
 use crate::arguments::Arguments;
 use crate::exit::Exit;
-use model::config::{BrokerSettings, Notice, Scope, properties, table};
+use environment::{DEFAULT_CLUSTER_ID, Environment};
+use model::ClusterId;
+use model::config::BrokerSettings;
+pub use notices::meant;
+use providers::References;
 use std::collections::BTreeMap;
 use std::path::Path;
+use std::sync::Arc;
 use tracing::{info, warn};
 
-/// The file's pairs, then the command line's, on top of the defaults.
-pub fn read(arguments: &Arguments) -> Result<BrokerSettings, Exit> {
-    of(arguments.config.as_deref(), arguments.set.clone())
+/// A node's settings, and what the log says about them.
+#[derive(Debug)]
+pub struct Loaded {
+    /// The settings, with every reference resolved.
+    pub settings: BrokerSettings,
+    /// The values that came from config providers, which messages must not show.
+    references: References,
+    warnings: Vec<String>,
 }
 
-/// The pairs of a file, if there is one, then these, on top of the defaults.
+/// Reads the settings of the broker or of `format`, and logs the warnings.
+pub fn read(arguments: &Arguments) -> Result<Loaded, Exit> {
+    let environment: Environment = std::env::vars_os().collect();
+    let variables = environment.setting_variables().join(", ");
+    if !arguments.settings_from_env && !arguments.supervised && !variables.is_empty() {
+        warn!("environment variables that are ignored without --settings-from-env: {variables}");
+    }
+    let from_env = arguments.settings_from_env;
+    load(arguments.config.as_deref(), from_env, &arguments.set, &environment).map(Loaded::logged)
+}
+
+/// Reads the settings of a node of `tidemark local` from a file, if there is one, and from `set`.
 pub fn of(file: Option<&Path>, set: Vec<(String, String)>) -> Result<BrokerSettings, Exit> {
-    let mut pairs = pairs(file)?;
-    pairs.extend(set);
-    let (mut settings, notices) =
-        BrokerSettings::from_pairs(pairs).map_err(|error| Exit::Usage(error.to_string()))?;
-    for line in told(&notices) {
-        warn!("{line}");
+    Ok(load(file, false, &set, &std::env::vars_os().collect())?.logged().settings)
+}
+
+fn load(
+    file: Option<&Path>,
+    from_env: bool,
+    set: &[(String, String)],
+    environment: &Environment,
+) -> Result<Loaded, Exit> {
+    let mut given = pairs(file)?;
+    let mut warnings = Vec::from_iter(notices::repeated(&given));
+    if from_env {
+        let mapped = environment.settings().map_err(Exit::Usage)?;
+        given.extend(mapped.pairs);
+        warnings.extend(mapped.warnings);
+    }
+    let mut given: BTreeMap<String, String> = given.into_iter().chain(set.iter().cloned()).collect();
+    let refused = |errors: Vec<String>| Exit::Usage(errors.join("; "));
+    let references = providers::resolve(&mut given, environment).map_err(refused)?;
+    let (mut settings, notices) = BrokerSettings::from_map(given)
+        .map_err(|errors| refused(errors.into_iter().map(|error| references.redact(error)).collect()))?;
+    warnings.extend(notices::grouped(&notices));
+    warnings.extend(notices::superseded(&settings).into_iter().chain(notices::literal(&settings)));
+    check_directory(&settings, &references)?;
+    // A directory that is formatted keeps its cluster id.
+    if from_env && settings.cluster_id.is_none() && !is_formatted(&settings.log_dirs[0]) {
+        settings.cluster_id = Some(ClusterId(DEFAULT_CLUSTER_ID.into()));
     }
     if settings.shards == 0 {
         settings.shards = std::thread::available_parallelism().map_or(1, |cores| cores.get() as u32);
     }
     advertise(&mut settings);
+    Ok(Loaded { settings, references, warnings })
+}
+
+fn check_directory(settings: &BrokerSettings, references: &References) -> Result<(), Exit> {
     if settings.log_dirs.len() > 1 || settings.metadata_log_dir != settings.log_dirs[0] {
         let why = "log.dirs may name one directory, and metadata.log.dir no other one: several disks have to \
                    be one volume (LVM, RAID), or have a node each";
         return Err(Exit::Usage(why.to_owned()));
     }
-    Ok(settings)
-}
-
-/// A line for each kind of notice: Kafka's own file brings ten of one.
-fn told(notices: &[Notice]) -> Vec<String> {
-    let mut kinds: BTreeMap<&str, Vec<String>> = BTreeMap::new();
-    for notice in notices {
-        kinds.entry(notice.why()).or_default().push(named(notice));
-    }
-    kinds.into_iter().map(|(why, names)| format!("{why}: {}", names.join(", "))).collect()
-}
-
-/// The setting's name, and for one that nobody knows the one that was meant, if that can be guessed.
-fn named(notice: &Notice) -> String {
-    let meant = match notice {
-        Notice::Unknown(name) => meant(Scope::Broker, name),
-        _ => None,
-    };
-    match meant {
-        Some(meant) => format!("{notice} (did you mean {meant}?)"),
-        None => notice.to_string(),
+    // A node that did not resolve the reference has stored its data under the literal name.
+    let name = if settings.given.contains_key("log.dirs") { "log.dirs" } else { "log.dir" };
+    match references.written(name).map(str::trim) {
+        Some(literal) if is_formatted(Path::new(literal)) && !is_formatted(&settings.log_dirs[0]) => {
+            Err(Exit::Usage(format!(
+                "{name}: the node's data is in a directory that is literally named {literal}: move it to the \
+                 path that the reference resolves to"
+            )))
+        }
+        _ => Ok(()),
     }
 }
 
-/// The config whose name differs least from a misspelt one. Of five letters one may be wrong, missing or too many: beyond that it is a
-/// guess, and most often something else was meant.
-pub fn meant(scope: Scope, misspelt: &str) -> Option<&'static str> {
-    let wrong_max = misspelt.len() / 5;
-    let names = table(scope).iter().map(|entry| entry.name);
-    // Nobody compares what is far too long: a file's line may be.
-    let near = names.filter(|name| name.len().abs_diff(misspelt.len()) <= wrong_max);
-    let (wrong, name) = near.map(|name| (strsim::damerau_levenshtein(misspelt, name), name)).min()?;
-    (wrong <= wrong_max).then_some(name)
+fn is_formatted(dir: &Path) -> bool {
+    dir.join("meta.properties").exists()
 }
 
-/// Which version begins, and what was set: whoever reads the log later asks that first. No config that is known is a secret.
-pub fn beginning(settings: &BrokerSettings) -> String {
-    let given: Vec<String> = settings.given.iter().map(|(name, text)| format!("{name}={text}")).collect();
-    let given = if given.is_empty() { "default settings".to_owned() } else { given.join(", ") };
-    format!("tidemark {} starts with {given}", env!("CARGO_PKG_VERSION"))
+impl Loaded {
+    fn logged(mut self) -> Loaded {
+        for warning in self.warnings.drain(..) {
+            warn!("{warning}");
+        }
+        self
+    }
+
+    /// The first line of the log: the version and the settings, with references as they were written.
+    pub fn beginning(&self) -> String {
+        let shown = |(name, text): (&Arc<str>, &Arc<str>)| {
+            format!("{name}={}", self.references.written(name).unwrap_or(text))
+        };
+        let given: Vec<String> = self.settings.given.iter().map(shown).collect();
+        let given = if given.is_empty() { "default settings".to_owned() } else { given.join(", ") };
+        format!("tidemark {} starts with {given}", env!("CARGO_PKG_VERSION"))
+    }
 }
 
-/// What a file says, if there is one.
+/// The pairs of a file, if there is one.
 pub fn pairs(file: Option<&Path>) -> Result<Vec<(String, String)>, Exit> {
     let Some(path) = file else { return Ok(Vec::new()) };
-    let refused =
-        |why: String| Exit::Usage(format!("the settings in {} can't be read: {why}", path.display()));
-    let text = std::fs::read_to_string(path).map_err(|error| refused(error.to_string()))?;
-    properties::parse(&text).map_err(|error| refused(error.to_string()))
+    file::pairs(path)
+        .map_err(|why| Exit::Usage(format!("the settings in {} can't be read: {why}", path.display())))
 }
 
 /// Kafka advertises the machine's name for a listener without a host, and so do we. (An address of every interface

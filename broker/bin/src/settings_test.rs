@@ -1,6 +1,25 @@
 //! What a start says of its settings.
 
 use super::*;
+use model::config::Scope;
+
+const ENV_PROVIDER: &str = "config.providers=env
+config.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider
+";
+
+/// Loads a file with `text`, these variables and these `--set` pairs.
+fn loaded(
+    text: &str,
+    from_env: bool,
+    variables: &[(&str, &str)],
+    set: &[(&str, &str)],
+) -> Result<Loaded, String> {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, text).unwrap();
+    let set: Vec<_> = set.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
+    load(Some(file.path()), from_env, &set, &variables.iter().copied().collect())
+        .map_err(|exit| exit.to_string())
+}
 
 #[test]
 fn settings_that_change_nothing_are_named_together() {
@@ -17,9 +36,9 @@ fn settings_that_change_nothing_are_named_together() {
         "settings of topics, which are ignored (in brackets the node's): retention.ms (log.retention.ms)",
         "settings that Kafka no longer has, and that are ignored: zookeeper.connect",
         "settings that are accepted, and have no effect here: num.io.threads, num.network.threads",
-        "settings that nobody knows: my.own, num.partition (did you mean num.partitions?)",
+        "unknown settings, which are ignored: my.own, num.partition (did you mean num.partitions?)",
     ];
-    assert_eq!(told(&notices), lines);
+    assert_eq!(notices::grouped(&notices), lines);
 }
 
 #[test]
@@ -41,10 +60,7 @@ fn a_misspelt_name_is_told_with_the_one_that_was_meant() {
 
 #[test]
 fn a_start_tells_its_version_and_what_was_set() {
-    let told = |pairs: &[(&str, &str)]| {
-        let (settings, _) = BrokerSettings::from_pairs(pairs.iter().copied()).expect("they are taken");
-        beginning(&settings)
-    };
+    let told = |set: &[(&str, &str)]| loaded("", false, &[], set).unwrap().beginning();
     let version = env!("CARGO_PKG_VERSION");
     assert_eq!(told(&[]), format!("tidemark {version} starts with default settings"));
     let set = [("num.partitions", "4"), ("log.dirs", "data")];
@@ -58,4 +74,65 @@ fn several_disks_are_refused_with_what_to_do() {
         Err(Exit::Usage(why)) => assert!(why.contains("one volume"), "{why}"),
         other => panic!("{other:?}"),
     }
+}
+
+#[test]
+fn the_command_line_overrides_the_environment_which_overrides_the_file() {
+    let file = "node.id=1\nnum.partitions=1\nbroker.rack=file";
+    let variables = [("KAFKA_NODE_ID", "2"), ("KAFKA_NUM_PARTITIONS", "2")];
+    let read = |from_env| {
+        let settings = loaded(file, from_env, &variables, &[("node.id", "3")]).unwrap().settings;
+        (settings.node_id.0, settings.num_partitions, settings.rack.unwrap())
+    };
+    assert_eq!(read(true), (3, 2, "file".to_owned()));
+    assert_eq!(read(false), (3, 1, "file".to_owned()));
+}
+
+#[test]
+fn the_default_cluster_id_of_the_images_applies_to_a_new_directory_only() {
+    let dir = tempfile::tempdir().unwrap();
+    let variables = [("KAFKA_LOG_DIRS", dir.path().to_str().unwrap())];
+    let id = || loaded("", true, &variables, &[]).unwrap().settings.cluster_id;
+    assert_eq!(id(), Some(ClusterId(DEFAULT_CLUSTER_ID.into())));
+    std::fs::write(dir.path().join("meta.properties"), "").unwrap();
+    assert_eq!(id(), None);
+}
+
+#[test]
+fn no_message_shows_a_value_that_a_provider_supplied() {
+    let message = |name: &str| {
+        let text = format!("{ENV_PROVIDER}{name}=${{env:SECRET}}");
+        match loaded(&text, false, &[("SECRET", "hunter2")], &[]) {
+            Ok(loaded) => format!("{} {:?}", loaded.beginning(), loaded.warnings),
+            Err(error) => error,
+        }
+    };
+    let others = ["ssl.key.password", "plugin.password"].into_iter();
+    for name in model::config::table(Scope::Broker).iter().map(|entry| entry.name).chain(others) {
+        let message = message(name);
+        assert!(!message.to_lowercase().contains("hunter2"), "{name}: {message}");
+    }
+    assert!(message("broker.rack").contains("broker.rack=${env:SECRET}"));
+    assert!(message("node.id").starts_with("Invalid value ${env:SECRET} for configuration node.id"));
+}
+
+#[test]
+fn data_under_the_literal_name_of_a_reference_stops_the_start() {
+    let root = tempfile::tempdir().unwrap();
+    let literal = root.path().join("${env:DATA}");
+    std::fs::create_dir(&literal).unwrap();
+    std::fs::write(literal.join("meta.properties"), "").unwrap();
+    let text = format!("{ENV_PROVIDER}log.dirs={}", literal.display());
+    let start = || loaded(&text, false, &[("DATA", "data")], &[]);
+    assert!(start().unwrap_err().contains("literally named"));
+    std::fs::rename(&literal, root.path().join("data")).unwrap();
+    assert_eq!(start().unwrap().settings.log_dirs, [root.path().join("data")]);
+}
+
+#[test]
+fn repeated_superseded_and_literal_values_are_reported() {
+    let text = "node.id=1\nnode.id=2\nlog.retention.hours=1\nlog.retention.ms=5\nlog.dirs=${HOME}/data";
+    let warnings = loaded(text, false, &[], &[]).unwrap().warnings;
+    let names: Vec<&str> = warnings.iter().map(|warning| warning.split_once(": ").unwrap().1).collect();
+    assert_eq!(names, ["node.id", "log.retention.hours (log.retention.ms)", "log.dirs"]);
 }

@@ -6,6 +6,7 @@ use crate::exit::Exit;
 use clap::Args;
 use client::admin::{AdminError, PartitionDescription};
 use client::status::{BrokerStatus, ClusterStatus, GroupStatus};
+use model::text::escape;
 use runtime_tokio::TokioRuntime;
 use std::fmt::Write as _;
 use std::io::{self, ErrorKind, Write as _};
@@ -43,7 +44,7 @@ async fn status(rt: TokioRuntime, how: &Status) -> Result<(), Exit> {
 fn screen(status: &ClusterStatus) -> String {
     let ClusterStatus { cluster_id, controller, behind, brokers, topics, groups, .. } = status;
     let mut told = String::new();
-    let mut line = |line: String| writeln!(told, "{line}").expect("a string takes everything");
+    let mut line = |line: String| writeln!(told, "{}", escape(&line)).expect("a string takes everything");
     let cluster = cluster_id.as_deref().unwrap_or("without an id");
     line(match controller {
         Some(id) => format!("cluster {cluster}, active controller {id}"),
@@ -91,6 +92,8 @@ fn screen(status: &ClusterStatus) -> String {
     let mut groups: Vec<&GroupStatus> = groups.iter().collect();
     groups.sort_by_key(|group| std::cmp::Reverse(group.lag));
     for GroupStatus { name, state, members, lag } in groups.iter().take(LINES_MAX) {
+        // Escaped before it is padded, so that the columns line up.
+        let name = escape(name);
         line(format!("{name:<36}{state:<22}{members:>8}{lag:>12}"));
     }
     rest(groups.len()).into_iter().for_each(&mut line);

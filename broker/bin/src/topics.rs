@@ -3,10 +3,12 @@
 use crate::arguments::Arguments;
 use crate::clients::{self, Bootstrap};
 use crate::exit::Exit;
+use crate::output::eprintln_escaped;
 use crate::settings;
 use clap::{Args, Subcommand};
 use client::admin::{Admin, AdminError, NewTopic, TopicDescription};
-use model::config::{Lookup, Scope, lookup};
+use model::config::{Effect, Lookup, Scope, lookup};
+use model::text::escape;
 use runtime_tokio::TokioRuntime;
 use std::io::{self, ErrorKind, Write};
 
@@ -69,7 +71,7 @@ async fn topics(rt: TokioRuntime, arguments: &Arguments, how: &Topics) -> Result
     let told = match &how.command {
         None | Some(Command::List) => {
             let topics = admin.topics().await.map_err(failed)?;
-            topics.into_iter().map(|topic| topic.name + "\n").collect()
+            topics.into_iter().map(|topic| format!("{}\n", escape(&topic.name))).collect()
         }
         Some(Command::Create { topic, partitions, replication_factor, if_not_exists }) => {
             let new = NewTopic {
@@ -83,7 +85,8 @@ async fn topics(rt: TokioRuntime, arguments: &Arguments, how: &Topics) -> Result
                 Err(error) if *if_not_exists && error.is_existing_topic() => String::new(),
                 created => {
                     created.map_err(|error| not_created(&new, &error))?;
-                    format!("created topic {topic}\n")
+                    warn_of_ignored(&new);
+                    format!("created topic {}\n", escape(topic))
                 }
             }
         }
@@ -106,7 +109,7 @@ async fn topics(rt: TokioRuntime, arguments: &Arguments, how: &Topics) -> Result
                 Err(error) if *if_exists && error.is_unknown_topic() => String::new(),
                 deleted => {
                     deleted.map_err(|error| clients::about_topic(topic, &error))?;
-                    format!("deleted topic {topic}\n")
+                    format!("deleted topic {}\n", escape(topic))
                 }
             }
         }
@@ -119,6 +122,15 @@ async fn topics(rt: TokioRuntime, arguments: &Arguments, how: &Topics) -> Result
     }
 }
 
+/// Names the configs of a new topic that Tidemark stores and does not obey.
+fn warn_of_ignored(new: &NewTopic) {
+    let is_ignored = |name: &&str| matches!(lookup(Scope::Topic, name), Lookup::Known(entry) if entry.effect == Effect::AcceptedWithoutEffect);
+    let ignored: Vec<&str> = new.configs.iter().map(|(name, _)| name.as_str()).filter(is_ignored).collect();
+    if !ignored.is_empty() {
+        eprintln_escaped!("configs that a Tidemark broker stores and ignores: {}", ignored.join(", "));
+    }
+}
+
 /// Why there is no such topic now. A config that the cluster does not know may be misspelt.
 fn not_created(new: &NewTopic, error: &AdminError) -> Exit {
     let why = clients::about_topic(&new.name, error);
@@ -127,7 +139,7 @@ fn not_created(new: &NewTopic, error: &AdminError) -> Exit {
     let names = new.configs.iter().map(|(name, _)| name.as_str());
     let refused = names.filter(is_unknown).find(|name| told.contains(*name));
     match refused.and_then(|name| settings::meant(Scope::Topic, name)) {
-        Some(meant) => Exit::Client(format!("{told}\ndid you mean {meant}?")),
+        Some(meant) => Exit::Client(format!("{told}; did you mean {meant}?")),
         None => why,
     }
 }
@@ -137,11 +149,11 @@ async fn described(admin: &mut Admin<TokioRuntime>, topic: &TopicDescription) ->
     let TopicDescription { name, id, partitions, .. } = topic;
     let configs = admin.topic_configs(name).await?;
     let configs: Vec<String> = configs.iter().map(|(key, value)| format!("{key}={value}")).collect();
+    let (name, configs) = (escape(name), escape(&configs.join(",")).into_owned());
     let replicas = partitions.first().map_or(0, |partition| partition.replicas.len());
     let mut told = format!(
-        "Topic: {name}\tTopicId: {id}\tPartitionCount: {}\tReplicationFactor: {replicas}\tConfigs: {}\n",
+        "Topic: {name}\tTopicId: {id}\tPartitionCount: {}\tReplicationFactor: {replicas}\tConfigs: {configs}\n",
         partitions.len(),
-        configs.join(",")
     );
     for partition in partitions {
         let leader = partition.leader.map_or("none".to_owned(), |leader| leader.to_string());

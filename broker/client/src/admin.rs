@@ -11,7 +11,9 @@ use model::time::{Duration, Instant};
 use model::{TopicId, Uuid};
 use protocol::messages::create_topics::{CreatableTopic, CreatableTopicConfig, CreateTopicsRequest};
 use protocol::messages::delete_topics::{DeleteTopicState, DeleteTopicsRequest};
-use protocol::messages::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
+use protocol::messages::describe_configs::{
+    DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResourceResult,
+};
 use protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic, MetadataResponseTopic};
 use protocol::{ErrorCode, Request};
 use runtime::Runtime;
@@ -171,6 +173,21 @@ impl<R: Runtime> Admin<R> {
 
     /// What was configured for a topic, and for no other.
     pub async fn topic_configs(&mut self, name: &str) -> Result<Vec<(String, String)>, AdminError> {
+        let configs = self.describe_topic_configs(name).await?;
+        let own = configs.into_iter().filter(|config| config.config_source == TOPIC_CONFIG);
+        Ok(own.map(|config| (config.name, config.value.unwrap_or_default())).collect())
+    }
+
+    /// The value of one config that applies to a topic, whether the topic or the broker sets it.
+    pub async fn topic_config(&mut self, name: &str, config: &str) -> Result<Option<String>, AdminError> {
+        let configs = self.describe_topic_configs(name).await?;
+        Ok(configs.into_iter().find(|described| described.name == config).and_then(|found| found.value))
+    }
+
+    async fn describe_topic_configs(
+        &mut self,
+        name: &str,
+    ) -> Result<Vec<DescribeConfigsResourceResult>, AdminError> {
         let resource = DescribeConfigsResource {
             resource_type: TOPIC_RESOURCE,
             resource_name: name.to_string(),
@@ -180,8 +197,7 @@ impl<R: Runtime> Admin<R> {
         let answer = self.call(&request).await?;
         let Some(told) = answer.results.into_iter().next() else { return Ok(Vec::new()) };
         check(told.error_code, told.error_message)?;
-        let own = told.configs.into_iter().filter(|config| config.config_source == TOPIC_CONFIG);
-        Ok(own.map(|config| (config.name, config.value.unwrap_or_default())).collect())
+        Ok(told.configs)
     }
 
     /// Creates a topic. Returns when it is there.

@@ -1,0 +1,122 @@
+//! Settings from the `KAFKA_*` and `CLUSTER_ID` variables, mapped as Apache Kafka's container images map them.
+
+use model::config::properties;
+use std::collections::BTreeMap;
+use std::ffi::OsString;
+
+/// The cluster id that the images use when `CLUSTER_ID` is not set.
+pub const DEFAULT_CLUSTER_ID: &str = "5L6g3nShT-eMCtK--X86sw";
+
+const CLUSTER_ID: &str = "CLUSTER_ID";
+const LISTENERS: &str = "KAFKA_LISTENERS";
+const ADVERTISED_LISTENERS: &str = "KAFKA_ADVERTISED_LISTENERS";
+
+/// Variables that the images do not map to settings. They configure the JVM, its logging or the image.
+const NOT_SETTINGS: &[&str] = &[
+    "KAFKA_GC_LOG_OPTS",
+    "KAFKA_HEAP_OPTS",
+    "KAFKA_JMX_HOSTNAME",
+    "KAFKA_JMX_OPTS",
+    "KAFKA_JVM_PERFORMANCE_OPTS",
+    "KAFKA_LOG4J_LOGGERS",
+    "KAFKA_LOG4J_OPTS",
+    "KAFKA_LOG4J_ROOT_LOGLEVEL",
+    "KAFKA_OPTS",
+    "KAFKA_TOOLS_LOG4J_LOGLEVEL",
+    "KAFKA_VERSION",
+];
+
+/// A copy of the process's environment.
+#[derive(Debug, Default)]
+pub struct Environment(BTreeMap<String, OsString>);
+
+/// What the variables set.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct Mapped {
+    /// The settings.
+    pub pairs: Vec<(String, String)>,
+    /// Warnings for the operator. They name variables and never their values.
+    pub warnings: Vec<String>,
+}
+
+impl<K: Into<OsString>, V: Into<OsString>> FromIterator<(K, V)> for Environment {
+    fn from_iter<I: IntoIterator<Item = (K, V)>>(variables: I) -> Environment {
+        let variable = |(name, value): (K, V)| (name.into().to_string_lossy().into_owned(), value.into());
+        Environment(variables.into_iter().map(variable).collect())
+    }
+}
+
+impl Environment {
+    /// The value of a variable, if it is set. Fails if the value is not UTF-8.
+    pub fn get(&self, name: &str) -> Result<Option<&str>, String> {
+        let not_text = || format!("the environment variable {name} is not valid UTF-8");
+        self.0.get(name).map(|value| value.to_str().ok_or_else(not_text)).transpose()
+    }
+
+    /// The names of the variables that `--settings-from-env` reads.
+    pub fn setting_variables(&self) -> Vec<&str> {
+        let is_setting =
+            |name: &&str| *name == CLUSTER_ID || name.starts_with("KAFKA_") && !NOT_SETTINGS.contains(name);
+        self.0.keys().map(String::as_str).filter(is_setting).collect()
+    }
+
+    /// Maps the variables to settings.
+    pub fn settings(&self) -> Result<Mapped, String> {
+        let mut mapped = Mapped::default();
+        let mut variables = BTreeMap::new();
+        for name in self.setting_variables() {
+            variables.insert(name, self.get(name)?.unwrap_or_default().to_owned());
+        }
+        if let Some(id) = variables.remove(CLUSTER_ID).filter(|id| !id.is_empty()) {
+            mapped.pairs.push(("tidemark.cluster.id".to_owned(), id));
+        }
+        let non_empty = |name: &str| variables.get(name).filter(|value| !value.is_empty()).cloned();
+        let is_controller = non_empty("KAFKA_PROCESS_ROLES").is_some_and(|roles| roles == "controller");
+        match (non_empty(LISTENERS), non_empty(ADVERTISED_LISTENERS)) {
+            (_, None) if is_controller => drop(variables.remove(ADVERTISED_LISTENERS)),
+            (None, Some(advertised)) if !is_controller => {
+                variables.insert(LISTENERS, on_all_interfaces(&advertised));
+                mapped.warnings.push(format!(
+                    "{LISTENERS} is not set: the node listens on all interfaces, on the ports of \
+                     {ADVERTISED_LISTENERS}"
+                ));
+            }
+            _ => {}
+        }
+        for (variable, value) in variables {
+            // The images write the value into server.properties, so that format's escapes apply to it.
+            let lines = properties::parse(&format!("key={value}"));
+            let mut lines = lines.map_err(|error| format!("{variable}: {error}"))?.into_iter();
+            mapped.pairs.extend(lines.next().map(|(_, value)| (setting_name(variable), value)));
+            if lines.next().is_some() {
+                mapped.warnings.push(format!("{variable} has several lines: all but the first are ignored"));
+            }
+        }
+        let is_for_jvm = |name: &&str| *name != "KAFKA_VERSION" && self.0.contains_key(*name);
+        let for_jvm: Vec<&str> = NOT_SETTINGS.iter().copied().filter(is_for_jvm).collect();
+        if !for_jvm.is_empty() {
+            mapped.warnings.push(format!("variables for the JVM, which are ignored: {}", for_jvm.join(", ")));
+        }
+        Ok(mapped)
+    }
+}
+
+/// The setting that a variable names: `_` stands for `.`, `__` for `_` and `___` for `-`.
+fn setting_name(variable: &str) -> String {
+    let name = variable.strip_prefix("KAFKA_").unwrap_or(variable).to_lowercase();
+    name.replace('_', ".").replace("...", "-").replace("..", "_")
+}
+
+/// The same listeners with `0.0.0.0` as their host.
+fn on_all_interfaces(advertised: &str) -> String {
+    let rebound = |listener: &str| {
+        let (name, address) = listener.split_once("://")?;
+        Some(format!("{name}://0.0.0.0:{}", address.rsplit_once(':')?.1))
+    };
+    let listeners = advertised.split(',').map(|listener| rebound(listener).unwrap_or(listener.to_owned()));
+    listeners.collect::<Vec<_>>().join(",")
+}
+
+#[cfg(test)]
+#[path = "environment_test.rs"]
+mod tests;

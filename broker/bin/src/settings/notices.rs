@@ -1,0 +1,69 @@
+//! The warnings of a start about settings that have no effect, or probably not the intended one.
+
+use model::config::{BrokerSettings, Notice, Scope, table};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// One warning for each kind of notice, because Kafka's own file has ten settings of one kind.
+pub fn grouped(notices: &[Notice]) -> Vec<String> {
+    let mut kinds: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+    for notice in notices {
+        kinds.entry(notice.why()).or_default().push(named(notice));
+    }
+    kinds.into_iter().map(|(why, names)| format!("{why}: {}", names.join(", "))).collect()
+}
+
+/// The setting's name, with a suggestion if the name is unknown and close to a known one.
+fn named(notice: &Notice) -> String {
+    let meant = match notice {
+        Notice::Unknown(name) => meant(Scope::Broker, name),
+        _ => None,
+    };
+    match meant {
+        Some(meant) => format!("{notice} (did you mean {meant}?)"),
+        None => notice.to_string(),
+    }
+}
+
+/// The config whose name is closest to a misspelt one, if at most one letter in five differs.
+pub fn meant(scope: Scope, misspelt: &str) -> Option<&'static str> {
+    let wrong_max = misspelt.len() / 5;
+    let names = table(scope).iter().map(|entry| entry.name);
+    // A line of a file may be very long, and the distance takes quadratic time.
+    let near = names.filter(|name| name.len().abs_diff(misspelt.len()) <= wrong_max);
+    let (wrong, name) = near.map(|name| (strsim::damerau_levenshtein(misspelt, name), name)).min()?;
+    (wrong <= wrong_max).then_some(name)
+}
+
+/// Names the settings that a file sets to several different values.
+pub fn repeated(pairs: &[(String, String)]) -> Option<String> {
+    let mut values = BTreeMap::new();
+    let changes = |(name, value): &&(String, String)| {
+        values.insert(name.clone(), value.clone()).is_some_and(|earlier| earlier != *value)
+    };
+    let names: BTreeSet<&str> = pairs.iter().filter(changes).map(|(name, _)| name.as_str()).collect();
+    warning("settings that the file repeats, of which only the last value is used", names)
+}
+
+/// Names the settings whose value contains syntax of a shell or of YAML, which a properties file takes literally.
+pub fn literal(settings: &BrokerSettings) -> Option<String> {
+    let is_suspect =
+        |text: &str| text.starts_with(['"', '\'', '~', '$']) || text.contains("${") || text.contains(" #");
+    let names = settings.given.iter().filter(|(_, text)| is_suspect(text.trim())).map(|(name, _)| &**name);
+    warning("settings in which quotes, ~, $NAME or a # comment are taken as part of the value", names)
+}
+
+/// Names the settings that another setting for the same thing takes precedence over.
+pub fn superseded(settings: &BrokerSettings) -> Option<String> {
+    let synonyms = table(Scope::Topic).iter().map(|entry| entry.synonyms.iter().map(|it| it.name).collect());
+    let mut names = Vec::new();
+    for mut family in synonyms.chain([vec!["log.dirs", "log.dir"]]) {
+        family.retain(|name| settings.given.contains_key(*name));
+        names.extend(family.iter().skip(1).map(|name| format!("{name} ({})", family[0])));
+    }
+    warning("settings that are ignored because the one in brackets is set", names.iter().map(String::as_str))
+}
+
+fn warning<'a>(why: &str, names: impl IntoIterator<Item = &'a str>) -> Option<String> {
+    let names: Vec<&str> = names.into_iter().collect();
+    (!names.is_empty()).then(|| format!("{why}: {}", names.join(", ")))
+}
