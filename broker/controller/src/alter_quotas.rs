@@ -121,6 +121,10 @@ fn check(entity: &QuotaEntity, key: &str, value: f64) -> Result<(), Refusal> {
     if !value.is_finite() || value <= 0.0 {
         return invalid(format!("Quota {key} must be greater than 0"));
     }
+    let max = if key == "connection_creation_rate" { f64::from(i32::MAX) } else { i64::MAX as f64 };
+    if is_whole && value > max {
+        return invalid(format!("Quota {key} must be at most {max}"));
+    }
     if is_whole && ((value + EPSILON).trunc() - value).abs() > EPSILON {
         return invalid(format!("Configuration {key} must be a Long value"));
     }

@@ -85,3 +85,19 @@ fn what_means_nothing_is_refused_and_the_rest_is_done() {
     }
     assert_eq!(told(scene.image()).len(), 1);
 }
+
+#[test]
+fn a_quota_beyond_the_range_of_its_type_is_rejected() {
+    let mut scene = Scene::with_brokers(&[1]);
+    let entries = vec![
+        entry(&[("user", Some("a"))], &[("producer_byte_rate", Some(1e19))]),
+        entry(&[("ip", Some("::1"))], &[("connection_creation_rate", Some(3e9))]),
+        entry(
+            &[("user", Some("b"))],
+            &[("producer_byte_rate", Some(3e9)), ("request_percentage", Some(1e19))],
+        ),
+    ];
+    let rejected: Vec<bool> = alter(&mut scene, entries).iter().map(|why| why.contains("at most")).collect();
+    assert_eq!(rejected, [true, true, false]);
+    assert_eq!(told(scene.image()).len(), 1);
+}

@@ -79,11 +79,15 @@ pub(crate) fn elect_leaders(
     let mut outcomes: Vec<ElectionOutcomes> = Vec::new();
     match &request.partitions {
         Some(topics) => {
+            // A partition that the request names twice gets one election, and its outcome twice.
+            let mut elected = BTreeMap::new();
             for (name, indexes) in topics {
-                // Once each: every election makes an epoch, of which there are only so many.
-                let indexes: BTreeSet<i32> = indexes.iter().copied().collect();
                 let outcome = |index: &i32| match image.topic_named(name) {
-                    Some(topic) => (*index, elect(topic, *index)),
+                    Some(topic) => {
+                        let outcome =
+                            elected.entry((topic.id, *index)).or_insert_with(|| elect(topic, *index));
+                        (*index, outcome.clone())
+                    }
                     None => (*index, Err(unknown(format!("No such topic as {name}")))),
                 };
                 outcomes.push((name.clone(), indexes.iter().map(outcome).collect()));

@@ -83,6 +83,16 @@ fn preferred_leaders_lead_again_when_they_are_in_sync() {
 }
 
 #[test]
+fn a_partition_that_is_named_several_times_gets_one_election_and_an_outcome_each_time() {
+    let mut scene = moved();
+    all_in_sync(&mut scene, "a");
+    let before = scene.end;
+    let outcomes = elect(&mut scene, ElectionKind::Preferred, Some(&[("a", &[0, 0]), ("a", &[0])]));
+    assert_eq!(outcomes, ["a-0 elected"; 3]);
+    assert_eq!(scene.end.0 - before.0, 1, "one record");
+}
+
+#[test]
 fn an_unclean_election_on_request_needs_no_config() {
     let mut scene = Scene::with_brokers(&[1, 2]);
     assign(&mut scene, "a", &[&[1, 2], &[2, 1]]);

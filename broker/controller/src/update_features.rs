@@ -19,7 +19,6 @@ use crate::image::ClusterImage;
 use crate::snapshot::broker_ids;
 use model::{BrokerId, PartitionKey};
 use records::metadata::{ConfigRecord, FeatureLevelRecord, MetadataRecord, PartitionChangeRecord};
-use std::collections::BTreeSet;
 
 /// Features that one request may name: each is compared with every node. Kafka has seven.
 const UPDATES_MAX: usize = 32;
@@ -62,12 +61,12 @@ pub(crate) fn update_features(
     if request.updates.len() > UPDATES_MAX {
         return Err(Refusal::new(Reason::PolicyViolation, "Too many features in one request"));
     }
-    let names: BTreeSet<&str> = request.updates.iter().map(|update| update.name.as_str()).collect();
-    if names.len() < request.updates.len() {
-        return Err(Refusal::new(Reason::InvalidRequest, "Each feature must appear at most once."));
-    }
+    // If the request names a feature twice, the last update counts, as in Kafka.
+    let is_last = |(at, update): &(usize, &FeatureUpdate)| {
+        request.updates[at + 1..].iter().all(|later| later.name != update.name)
+    };
     let mut records = Vec::new();
-    for update in &request.updates {
+    for (_, update) in request.updates.iter().enumerate().filter(is_last) {
         let FeatureUpdate { name, level, .. } = update;
         if let Some(why) = objection(image, update, settings) {
             let message = format!("Invalid update version {level} for feature {name}. {why}");
@@ -118,6 +117,13 @@ fn objection(image: &ClusterImage, update: &FeatureUpdate, settings: &Settings) 
         }
     }
     let before = image.feature_level(name);
+    let is_known = features::supported().contains_key(name)
+        || features::OF_CLIENTS.contains(&name.as_str())
+        || name == features::KRAFT_VERSION;
+    // An unknown feature that a newer controller has finalized can still be disabled.
+    if !is_known && before == 0 {
+        return Some(format!("Feature {name} not found."));
+    }
     let why = match direction {
         Direction::Up if *level < before => {
             "Can't downgrade the version of this feature without setting the upgrade type to either safe or \

@@ -73,6 +73,7 @@ fn a_level_that_cannot_be_is_refused_and_the_others_with_it() {
         (update(ELR, -1, down), "A feature version cannot be less than 0."),
         (update(ELR, 2, up), "Local controller 1 only supports versions 0-1"),
         (update("metadata.version", 29, down), "Local controller 1 only supports versions 30"),
+        (update("no.such.feature", 0, down), "Feature no.such.feature not found."),
         (update("transaction.version", 2, up), "Local controller 1 does not support this feature."),
         (
             update(ELR, 0, up),
@@ -87,7 +88,7 @@ fn a_level_that_cannot_be_is_refused_and_the_others_with_it() {
         assert_eq!(ask(&mut scene, &[other, refused]), format!("InvalidUpdateVersion: {what} {why}"));
     }
     let twice = [update(ELR, 0, down), update(ELR, 1, up)];
-    assert_eq!(ask(&mut scene, &twice), "InvalidRequest: Each feature must appear at most once.");
+    assert_eq!(ask(&mut scene, &twice), ask(&mut scene, &twice[1..]), "the last update counts");
     let many = vec![update(ELR, 0, down); UPDATES_MAX + 1];
     assert_eq!(ask(&mut scene, &many), "PolicyViolation: Too many features in one request");
     assert_eq!(scene.image(), &before);

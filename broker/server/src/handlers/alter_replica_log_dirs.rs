@@ -48,7 +48,7 @@ fn results(
     let mut by_topic: BTreeMap<&str, BTreeMap<i32, ErrorCode>> = BTreeMap::new();
     for dir in &request.dirs {
         let is_own = Path::new(&dir.path) == Path::new(own);
-        for topic in &dir.topics {
+        for topic in dir.topics.iter().filter(|topic| !topic.partitions.is_empty()) {
             let partitions = by_topic.entry(&topic.name).or_default();
             for index in &topic.partitions {
                 partitions.insert(*index, result(image, me, is_own, &topic.name, *index));

@@ -6,6 +6,7 @@
 //!   REQUEST_TIMED_OUT; the records go in any case. However short the client's time is, it is a second at least.
 //! * A topic that is only compacted keeps the last record of every key: POLICY_VIOLATION. Internal topics are their
 //!   coordinators': INVALID_TOPIC_EXCEPTION.
+//! * If a request names a partition twice, the last offset counts, as in Kafka.
 
 use super::{Asked, Outcome, encode};
 use crate::context::Context;
@@ -17,6 +18,7 @@ use protocol::ErrorCode;
 use protocol::messages::delete_records::{
     DeleteRecordsPartitionResult, DeleteRecordsRequest, DeleteRecordsResponse, DeleteRecordsTopicResult,
 };
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::sync::oneshot;
 
@@ -40,17 +42,16 @@ pub(super) async fn apply(
     // Where the answer has each partition that a shard is asked about.
     let mut slots: Vec<(usize, usize)> = Vec::new();
     let mut by_shard: Vec<Vec<DeletePart>> = (0..context.shards.count()).map(|_| Vec::new()).collect();
-    for topic in request.topics {
-        let known = super::topic(&image, &topic.name, Uuid::ZERO);
-        let mut partitions = Vec::with_capacity(topic.partitions.len());
-        for partition in topic.partitions {
-            let index = PartitionIndex(partition.partition_index);
+    for (name, offsets) in last_offsets(request) {
+        let known = super::topic(&image, &name, Uuid::ZERO);
+        let mut partitions = Vec::with_capacity(offsets.len());
+        for (index, offset) in offsets {
             let error = match known.filter(|topic| topic.partitions.contains_key(&index)) {
                 None => ErrorCode::UnknownTopicOrPartition,
-                Some(_) if INTERNAL_TOPICS.contains(&&*topic.name) => ErrorCode::InvalidTopicException,
+                Some(_) if INTERNAL_TOPICS.contains(&&*name) => ErrorCode::InvalidTopicException,
                 Some(topic) => {
                     let key = PartitionKey { topic: topic.id, index };
-                    let to = Some(Offset(partition.offset)).filter(|to| to.0 != HIGH_WATERMARK);
+                    let to = Some(offset).filter(|to| to.0 != HIGH_WATERMARK);
                     by_shard[context.shards.of(key)].push(DeletePart {
                         slot: slots.len(),
                         partition: key,
@@ -67,7 +68,7 @@ pub(super) async fn apply(
                 error_code: error as i16,
             });
         }
-        topics.push(DeleteRecordsTopicResult { name: topic.name, partitions });
+        topics.push(DeleteRecordsTopicResult { name, partitions });
     }
     let mut waiting = Vec::new();
     for (shard, parts) in by_shard.into_iter().enumerate().filter(|(_, parts)| !parts.is_empty()) {
@@ -87,4 +88,15 @@ pub(super) async fn apply(
         }
         encode(&asked, &DeleteRecordsResponse { topics, ..DeleteRecordsResponse::default() }, Vec::new())
     })))
+}
+
+/// The last offset that the request gives for each partition, by topic. Topics without partitions are left out.
+fn last_offsets(request: DeleteRecordsRequest) -> BTreeMap<String, BTreeMap<PartitionIndex, Offset>> {
+    let mut topics: BTreeMap<_, BTreeMap<_, _>> = BTreeMap::new();
+    for topic in request.topics.into_iter().filter(|topic| !topic.partitions.is_empty()) {
+        let offsets =
+            topic.partitions.iter().map(|it| (PartitionIndex(it.partition_index), Offset(it.offset)));
+        topics.entry(topic.name).or_default().extend(offsets);
+    }
+    topics
 }

@@ -24,11 +24,11 @@ pub(super) async fn apply(
     asked: Asked,
     request: DescribeQuorumRequest,
 ) -> Result<Outcome, String> {
-    let known = request.topics.iter().all(|topic| topic.topic_name == METADATA_TOPIC)
-        && request.topics.iter().flat_map(|topic| &topic.partitions).count() == 1;
+    super::check_named(request.topics.iter().map(|topic| topic.partitions.len()))?;
+    let known = matches!(&request.topics[..], [topic] if topic.topic_name == METADATA_TOPIC
+        && matches!(&topic.partitions[..], [partition] if partition.partition_index == 0));
     if !known {
-        let unknown = ErrorCode::UnknownTopicOrPartition as i16;
-        let response = DescribeQuorumResponse { error_code: unknown, ..DescribeQuorumResponse::default() };
+        let response = unknown_partitions(request);
         return Ok(Outcome::Ready(encode_of_controller(&asked, &response, false)));
     }
     let partition = context
@@ -49,6 +49,20 @@ pub(super) async fn apply(
         ..DescribeQuorumResponse::default()
     };
     Ok(Outcome::Ready(encode_of_controller(&asked, &response, elsewhere)))
+}
+
+/// The response to a request for anything but exactly the metadata partition: an error for each partition.
+fn unknown_partitions(request: DescribeQuorumRequest) -> DescribeQuorumResponse {
+    let unknown = |partition_index| AnsweredPartitionData {
+        partition_index,
+        error_code: ErrorCode::UnknownTopicOrPartition as i16,
+        ..AnsweredPartitionData::default()
+    };
+    let topics = request.topics.into_iter().map(|topic| AnsweredTopicData {
+        topic_name: topic.topic_name,
+        partitions: topic.partitions.iter().map(|partition| unknown(partition.partition_index)).collect(),
+    });
+    DescribeQuorumResponse { topics: topics.collect(), ..DescribeQuorumResponse::default() }
 }
 
 /// From this version on replicas are told with their directories.

@@ -36,13 +36,17 @@ pub(super) fn apply(
 
 fn respond(image: &ClusterImage, request: DescribeTopicPartitionsRequest) -> DescribeTopicPartitionsResponse {
     let DescribeTopicPartitionsRequest { topics, response_partition_limit, cursor } = request;
-    let names: BTreeSet<String> = topics.into_iter().map(|topic| topic.name).collect();
+    let names: BTreeSet<String> = topics.iter().map(|topic| topic.name.clone()).collect();
     let begin = match begin(&names, cursor) {
         Ok(begin) => begin,
         Err(code) => {
-            let refused = names.into_iter().map(|name| failed(name, code)).collect();
+            let rejected = |name| DescribeTopicPartitionsResponseTopic {
+                error_code: code as i16,
+                name: Some(name),
+                ..DescribeTopicPartitionsResponseTopic::default()
+            };
             return DescribeTopicPartitionsResponse {
-                topics: refused,
+                topics: topics.into_iter().map(|topic| rejected(topic.name)).collect(),
                 ..DescribeTopicPartitionsResponse::default()
             };
         }

@@ -31,6 +31,8 @@ pub(super) async fn apply(
             let wanted = ElectLeaders { kind, partitions: partitions.clone() };
             metadata.elect_leaders(wanted).await
         }
+        // Kafka does not look at the election type of a request without partitions.
+        None if partitions.as_ref().is_some_and(Vec::is_empty) => Ok(Vec::new()),
         None => {
             let message = format!("Unknown election type {}", request.election_type);
             Err(Refusal { reason: Reason::InvalidRequest, message })

@@ -10,6 +10,7 @@ use protocol::messages::describe_user_scram_credentials::{
     DescribeUserScramCredentialsRequest, DescribeUserScramCredentialsResponse,
     DescribeUserScramCredentialsResult,
 };
+use std::collections::BTreeMap;
 
 const DISABLED: i16 = ErrorCode::SecurityDisabled as i16;
 
@@ -52,16 +53,25 @@ pub(super) fn describe_user_scram_credentials(
 ) -> Result<Outcome, String> {
     let users = request.users.unwrap_or_default();
     super::check_named(users.iter().map(|_| 0))?;
-    let unknown = |user: protocol::messages::describe_user_scram_credentials::UserName| {
-        let why = format!("Attempt to describe a user credential that does not exist: {}", user.name);
+    let mut is_repeated = BTreeMap::new();
+    for user in users {
+        is_repeated.entry(user.name).and_modify(|repeated| *repeated = true).or_insert(false);
+    }
+    let result = |(user, repeated): (String, bool)| {
+        let (error, why) = match repeated {
+            true => (ErrorCode::DuplicateResource, "The request names this user more than once"),
+            false => {
+                (ErrorCode::ResourceNotFound, "Attempt to describe a user credential that does not exist")
+            }
+        };
         DescribeUserScramCredentialsResult {
-            user: user.name,
-            error_code: ErrorCode::ResourceNotFound as i16,
-            error_message: Some(why),
+            error_code: error as i16,
+            error_message: Some(format!("{why}: {user}")),
+            user,
             ..DescribeUserScramCredentialsResult::default()
         }
     };
-    let results = users.into_iter().map(unknown).collect();
+    let results = is_repeated.into_iter().map(result).collect();
     let response =
         DescribeUserScramCredentialsResponse { results, ..DescribeUserScramCredentialsResponse::default() };
     Ok(Outcome::Ready(encode(asked, &response, Vec::new())))
