@@ -22,14 +22,20 @@ impl Peer {
 
     /// The same with features (`name=level`) at other levels than its own.
     pub fn start_with(features: &[&str]) -> Option<Peer> {
+        Peer::start_configured(features, &[])
+    }
+
+    /// The same with additional broker settings (`key=value`).
+    pub fn start_configured(features: &[&str], settings: &[&str]) -> Option<Peer> {
         let (port, quorum, directory) = (free_port(), free_port(), directory());
         let (data, file) = (directory.path().join("data"), directory.path().join("server.properties"));
         let properties = format!(
             "process.roles=broker,controller\nnode.id=1\ncontroller.quorum.voters=1@127.0.0.1:{quorum}\n\
              listeners=PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{quorum}\n\
              controller.listener.names=CONTROLLER\nlog.dirs={}\n\
-             offsets.topic.replication.factor=1\ngroup.initial.rebalance.delay.ms=0\n",
-            data.display()
+             offsets.topic.replication.factor=1\ngroup.initial.rebalance.delay.ms=0\n{}\n",
+            data.display(),
+            settings.join("\n")
         );
         std::fs::write(&file, properties).expect("a file beside its data");
         let mut format = kafka_tools()?;

@@ -11,7 +11,7 @@ mod aside;
 mod tally;
 
 use crate::tidy::layers;
-use crate::{Outcome, cargo, chaos, python, simulate, tidy};
+use crate::{Outcome, cargo, chaos, differential, python, simulate, tidy};
 use aside::Aside;
 use std::io::{BufRead, BufReader};
 use std::path::PathBuf;
@@ -44,6 +44,7 @@ const STAGES: &[Stage] = &[
     Stage { name: "doc", run: doc },
     Stage { name: "clients", run: clients },
     Stage { name: "simulate", run: simulation },
+    Stage { name: "differential", run: |_| differential::call(&built()?, &DIFFERENTIAL) },
     Stage { name: "chaos", run: chaos_round },
 ];
 
@@ -63,6 +64,9 @@ const SIMULATION: [&str; 4] = ["all", "--seeds", SEEDS, "--twice"];
 
 /// A minute, into which this seed puts seven faults of as many kinds. An hour of it is `cargo xtask chaos`'s own.
 const CHAOS: [&str; 6] = ["--minutes", "1", "--seed", "2771", "--clients", "librdkafka"];
+
+/// The same cases in every run, so that the stage fails only after a change in Tidemark or in the generators.
+const DIFFERENTIAL: [&str; 5] = ["--seed", "0", "--cases", "300", "--skip-without-java"];
 
 pub(crate) fn run(args: &[String]) -> Outcome {
     if let Some(unknown) = args.iter().find(|arg| STAGES.iter().all(|stage| stage.name != arg.as_str())) {
@@ -90,10 +94,10 @@ pub(crate) fn run(args: &[String]) -> Outcome {
     }
     println!("\n── times ──");
     for (name, time) in &times {
-        println!("{name:<9} {:>7.1} s", time.as_secs_f64());
+        println!("{name:<12} {:>7.1} s", time.as_secs_f64());
     }
     let total: Duration = times.iter().map(|(_, time)| *time).sum();
-    println!("{:<9} {:>7.1} s\n", "together", total.as_secs_f64());
+    println!("{:<12} {:>7.1} s\n", "together", total.as_secs_f64());
     if let Err(why) = &outcome {
         println!("{why}");
         run.tally.failed = run.tally.failed.max(1);

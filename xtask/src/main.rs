@@ -11,6 +11,7 @@ mod cargo;
 mod chaos;
 mod ci;
 mod conformance;
+mod differential;
 mod mutants;
 mod python;
 mod shrink;
@@ -54,6 +55,11 @@ const COMMANDS: &[Command] = &[
         help: "stock clients in many languages, held to the same claims",
         run: conformance::run,
     },
+    Command {
+        name: "differential",
+        help: "sends the same requests to Apache Kafka and to Tidemark and compares the responses",
+        run: differential::run,
+    },
     Command { name: "bench", help: "throughput and latency of the release binary", run: bench::run },
 ];
 
@@ -82,7 +88,7 @@ fn main() -> ExitCode {
 fn usage() -> String {
     let mut text = String::from("usage: cargo xtask COMMAND [ARGUMENT…]\n\n");
     for Command { name, help, .. } in COMMANDS {
-        text.push_str(&format!("  {name:<11} {help}\n"));
+        text.push_str(&format!("  {name:<12} {help}\n"));
     }
     text
 }

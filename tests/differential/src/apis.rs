@@ -1,0 +1,95 @@
+//! The APIs that the test sends: their schemas, and what each one changes in a broker.
+
+use crate::case::Step;
+use std::collections::BTreeMap;
+use std::sync::LazyLock;
+use tidemark_wire_tests::schema::{self, Schema};
+
+/// What a request changes. It decides what the test waits for afterwards, and whether a case can continue after
+/// the brokers have responded differently.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Effect {
+    /// Nothing that a later request can observe.
+    None,
+    /// A partition's log.
+    Log,
+    /// Cluster metadata, which a Kafka broker applies after the controller has responded.
+    Metadata,
+    /// A group or its offsets.
+    Group,
+    /// A group, and the response may wait for other members.
+    Rebalance,
+}
+
+/// Every API that the generators may use.
+pub const APIS: &[(&str, Effect)] = &[
+    ("AlterClientQuotas", Effect::Metadata),
+    ("AlterConfigs", Effect::Metadata),
+    ("AlterPartitionReassignments", Effect::Metadata),
+    ("AlterReplicaLogDirs", Effect::None),
+    ("ApiVersions", Effect::None),
+    ("CreateAcls", Effect::None),
+    ("CreatePartitions", Effect::Metadata),
+    ("CreateTopics", Effect::Metadata),
+    ("DeleteAcls", Effect::None),
+    ("DeleteGroups", Effect::Group),
+    ("DeleteRecords", Effect::Log),
+    ("DeleteTopics", Effect::Metadata),
+    ("DescribeAcls", Effect::None),
+    ("DescribeClientQuotas", Effect::None),
+    ("DescribeCluster", Effect::None),
+    ("DescribeConfigs", Effect::None),
+    ("DescribeGroups", Effect::None),
+    ("DescribeLogDirs", Effect::None),
+    ("DescribeProducers", Effect::None),
+    ("DescribeQuorum", Effect::None),
+    ("DescribeTopicPartitions", Effect::None),
+    ("DescribeUserScramCredentials", Effect::None),
+    ("ElectLeaders", Effect::None),
+    ("Fetch", Effect::None),
+    ("FindCoordinator", Effect::None),
+    ("Heartbeat", Effect::None),
+    ("IncrementalAlterConfigs", Effect::Metadata),
+    ("InitProducerId", Effect::None),
+    ("JoinGroup", Effect::Rebalance),
+    ("LeaveGroup", Effect::Group),
+    ("ListConfigResources", Effect::None),
+    ("ListGroups", Effect::None),
+    ("ListOffsets", Effect::None),
+    ("ListPartitionReassignments", Effect::None),
+    ("Metadata", Effect::Metadata),
+    ("OffsetCommit", Effect::Group),
+    ("OffsetDelete", Effect::Group),
+    ("OffsetFetch", Effect::None),
+    ("OffsetForLeaderEpoch", Effect::None),
+    ("Produce", Effect::Log),
+    ("SyncGroup", Effect::Rebalance),
+    ("UnregisterBroker", Effect::None),
+    ("UpdateFeatures", Effect::None),
+];
+
+static SCHEMAS: LazyLock<BTreeMap<String, Schema>> = LazyLock::new(|| schema::load("clients"));
+
+/// What this request changes.
+pub fn effect(step: &Step) -> Effect {
+    let body = &step.body;
+    if body["ValidateOnly"] == true || body["validateOnly"] == true {
+        return Effect::None;
+    }
+    // Later requests of a fetch session depend on the earlier ones.
+    if step.api == "Fetch" && !body["SessionEpoch"].is_null() {
+        return Effect::Log;
+    }
+    let row = APIS.iter().find(|(name, _)| *name == step.api);
+    row.unwrap_or_else(|| panic!("{} is missing in apis::APIS", step.api)).1
+}
+
+/// The schema of an API's request.
+pub fn request(api: &str) -> &'static Schema {
+    &SCHEMAS[&format!("{api}Request")]
+}
+
+/// The schema of an API's response.
+pub fn response(api: &str) -> &'static Schema {
+    &SCHEMAS[&format!("{api}Response")]
+}

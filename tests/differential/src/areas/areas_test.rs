@@ -1,0 +1,37 @@
+//! The generators cover every API that Tidemark offers, and a seed determines its case.
+
+use super::*;
+use crate::apis::{self, APIS};
+use std::collections::BTreeSet;
+
+fn catalog() -> Catalog {
+    let versions = |api: &str| apis::request(api).versions.min..=apis::request(api).versions.max;
+    let config = |name: &str| vec![Config { name: name.to_owned(), config_type: 5, read_only: false }];
+    Catalog {
+        versions: APIS.iter().map(|(api, _)| (*api, versions(api))).collect(),
+        topic_configs: config("retention.ms"),
+        broker_configs: config("log.retention.ms"),
+    }
+}
+
+#[test]
+fn every_api_that_tidemark_offers_to_clients_is_generated() {
+    let mut generated = BTreeSet::new();
+    for (_, strategy) in generators(&catalog(), &[]) {
+        generated.extend((0..60).flat_map(|seed| generate(&strategy, seed)).map(|step| step.api));
+    }
+    let offered: BTreeSet<String> =
+        protocol::supported().iter().map(|api| format!("{:?}", api.key)).collect();
+    assert_eq!(generated, offered, "docs/differential-test.md describes how to add an API");
+}
+
+#[test]
+fn a_seed_gives_the_same_case_and_the_case_survives_its_file() {
+    for (area, strategy) in generators(&catalog(), &[]) {
+        let steps = generate(&strategy, 1);
+        assert_eq!(steps, generate(&strategy, 1), "{area}");
+        assert_ne!(steps, generate(&strategy, 2), "{area}");
+        let read: Vec<Step> = steps.iter().map(|step| Step::from_line(&step.to_line()).unwrap()).collect();
+        assert_eq!(read, steps, "{area}");
+    }
+}

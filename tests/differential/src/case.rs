@@ -1,0 +1,56 @@
+//! A test case: a list of requests as JSON, with the field names of Kafka's schemas.
+//!
+//! A case is independent of the broker and of the time of the run. `session/symbols.rs` lists the placeholders
+//! that stand for names, ids and timestamps.
+
+use serde_json::{Value, json};
+
+/// One request.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Step {
+    /// The name of the API, such as `Produce`.
+    pub api: String,
+    /// The API version. `None` is the highest version that both brokers support.
+    pub version: Option<i16>,
+    /// The request. A missing field has its ordinary value (`codec::ordinary`).
+    pub body: Value,
+}
+
+impl Step {
+    /// A request at the highest version.
+    pub fn new(api: &str, body: Value) -> Step {
+        Step { api: api.to_owned(), version: None, body }
+    }
+
+    /// The step as one line of a case file.
+    pub fn to_line(&self) -> String {
+        let version = self.version.map(|version| format!("\"version\":{version},")).unwrap_or_default();
+        format!("{{\"api\":{},{version}\"body\":{}}}", json!(self.api), self.body)
+    }
+
+    /// Parses one line of a case file.
+    pub fn from_line(line: &str) -> Result<Step, String> {
+        let json: Value = serde_json::from_str(line).map_err(|why| format!("{why}: {line}"))?;
+        let api = json["api"].as_str().ok_or_else(|| format!("no \"api\" in {line}"))?;
+        let version = json["version"].as_i64().map(|version| version as i16);
+        Ok(Step { api: api.to_owned(), version, body: json["body"].clone() })
+    }
+}
+
+/// The elements of a JSON array; none for any other value.
+pub fn elements(value: &Value) -> &[Value] {
+    value.as_array().map_or(&[], Vec::as_slice)
+}
+
+/// Every value of the field `name`, at any depth.
+pub fn find_all<'a>(value: &'a Value, name: &str) -> Vec<&'a Value> {
+    match value {
+        Value::Array(items) => items.iter().flat_map(|item| find_all(item, name)).collect(),
+        Value::Object(fields) => fields
+            .get(name)
+            .into_iter()
+            .chain(fields.values().flat_map(|field| find_all(field, name)))
+            .collect(),
+        _ => Vec::new(),
+    }
+}

@@ -1,0 +1,144 @@
+//! Runs a case on one broker and returns the normalised responses.
+
+mod node;
+mod normalize;
+mod symbols;
+
+pub use node::Node;
+
+use crate::apis::{self, Effect};
+use crate::case::Step;
+use crate::connection::{CLOSED, Connection, OUTCOME, outcome};
+use serde_json::{Value, json};
+use std::time::Duration;
+use symbols::Symbols;
+
+/// Every name that the test creates contains this text.
+pub const RESERVED: &str = "difftest-";
+
+/// How long a session waits where no request can show that the broker has finished.
+#[derive(Clone, Copy, Debug)]
+pub struct Pace {
+    /// The pause after a request that changes something. It also gives consecutive appends different timestamps.
+    pause: Duration,
+    /// A JoinGroup or SyncGroup without a response after this time is waiting for another member.
+    rebalance: Duration,
+}
+
+impl Pace {
+    /// For searching and shrinking.
+    pub const FAST: Pace = Pace { pause: Duration::from_millis(2), rebalance: Duration::from_millis(15) };
+    /// For confirming a difference.
+    pub const SLOW: Pace = Pace { pause: Duration::from_millis(40), rebalance: Duration::from_millis(250) };
+}
+
+/// What both brokers have in common in one run of a case.
+pub struct Run<'a> {
+    /// The requests.
+    pub steps: &'a [Step],
+    /// The version of each request.
+    pub versions: Vec<i16>,
+    /// The value of the placeholder `~`.
+    pub prefix: String,
+    /// The value of the placeholder `T`.
+    pub start: i64,
+    /// How long to wait.
+    pub pace: Pace,
+}
+
+struct Session<'a> {
+    node: &'a mut Node,
+    run: &'a Run<'a>,
+    symbols: Symbols,
+    connection: Connection,
+    /// JoinGroup and SyncGroup requests without a response yet, each on its own connection, by step.
+    waiting: Vec<(usize, Connection)>,
+    responses: Vec<Value>,
+}
+
+/// Returns one response for each step. An error means that the broker no longer works.
+pub fn run(node: &mut Node, run: &Run) -> Result<Vec<Value>, String> {
+    let symbols = Symbols::new(&run.prefix, run.start, &node.log_dir);
+    let connection = Connection::open(&node.address)?;
+    let responses = vec![outcome("waiting for other members"); run.steps.len()];
+    let mut session = Session { node, run, symbols, connection, waiting: Vec::new(), responses };
+    for index in 0..run.steps.len() {
+        session.step(index)?;
+    }
+    let Session { node, symbols, responses, .. } = session;
+    node.clean_up(run.steps, &symbols)?;
+    let steps = run.steps.iter().zip(&responses);
+    Ok(steps.map(|(step, response)| normalize::normalize(&step.api, &symbols, response)).collect())
+}
+
+impl Session<'_> {
+    fn step(&mut self, index: usize) -> Result<(), String> {
+        let (step, version) = (&self.run.steps[index], self.run.versions[index]);
+        let body = self.symbols.resolve(&apis::request(&step.api).fields, version, &step.body);
+        let effect = apis::effect(step);
+        if effect == Effect::Rebalance {
+            let mut connection = Connection::open(&self.node.address)?;
+            connection.send(&step.api, version, &body);
+            self.waiting.push((index, connection));
+        } else {
+            let response = self.call(&step.api, version, &body)?;
+            self.record(index, response);
+        }
+        match effect {
+            Effect::None => return Ok(()),
+            Effect::Log => {}
+            Effect::Metadata => {
+                // Both brokers create a topic for a Metadata request in the background.
+                if self.node.applies_metadata_late || step.api == "Metadata" {
+                    self.node.metadata_barrier()?;
+                }
+                self.symbols.learn_topics(&self.node.topics()?);
+                if step.api == "DeleteTopics" {
+                    self.node.group_barrier()?;
+                }
+            }
+            Effect::Group | Effect::Rebalance => self.collect_waiting()?,
+        }
+        std::thread::sleep(self.run.pace.pause);
+        Ok(())
+    }
+
+    fn call(&mut self, api: &str, version: i16, body: &Value) -> Result<Value, String> {
+        let response = if body["Acks"] == 0 {
+            // With acks=0 a broker reports an error by closing the connection. The next request shows that.
+            self.connection.send(api, version, body);
+            let next = self.connection.call("ApiVersions", 0, &json!({}));
+            if next[OUTCOME] == CLOSED { next } else { outcome("no response") }
+        } else {
+            self.connection.call(api, version, body)
+        };
+        if response[OUTCOME].is_string() && response[OUTCOME] != "no response" {
+            self.connection = Connection::open(&self.node.address)?;
+        }
+        Ok(response)
+    }
+
+    fn record(&mut self, index: usize, response: Value) {
+        self.symbols.learn(&self.run.steps[index], &response);
+        self.responses[index] = response;
+    }
+
+    /// Receives the JoinGroup and SyncGroup responses that the last request has released.
+    fn collect_waiting(&mut self) -> Result<(), String> {
+        let mut synced = false;
+        for (index, mut connection) in std::mem::take(&mut self.waiting) {
+            let mut response =
+                connection.receive(if synced { self.run.pace.pause } else { self.run.pace.rebalance });
+            if response.is_none() && !synced {
+                self.node.group_barrier()?;
+                synced = true;
+                response = connection.receive(self.run.pace.pause);
+            }
+            match response {
+                Some(response) => self.record(index, response),
+                None => self.waiting.push((index, connection)),
+            }
+        }
+        Ok(())
+    }
+}

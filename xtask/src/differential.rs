@@ -1,0 +1,35 @@
+//! `cargo xtask differential`: builds the broker and `tests/differential`, and runs the test.
+//!
+//! All arguments go to the test program; `--help` lists them. docs/differential-test.md describes the test.
+
+use crate::{Outcome, cargo};
+use std::path::Path;
+use std::process::Command;
+
+/// Optimised, with all assertions on.
+const PROFILE: &str = "ci";
+
+pub(crate) fn run(args: &[String]) -> Outcome {
+    let mut build = cargo::command(&["build", "--locked", "--quiet", "--profile", PROFILE]);
+    build.args(["--package", "tidemark-differential", "--package", "tidemark"]);
+    match build.status() {
+        Ok(status) if status.success() => {}
+        Ok(status) => return Err(format!("cargo build: {status}")),
+        Err(why) => return Err(format!("cargo build: {why}")),
+    }
+    let args: Vec<&str> = args.iter().map(String::as_str).collect();
+    call(&cargo::target_dir().join(PROFILE), &args)
+}
+
+/// Runs the test with the binaries in the directory `built`. `TIDEMARK_BIN` selects another broker binary.
+pub(crate) fn call(built: &Path, args: &[&str]) -> Outcome {
+    let mut command = Command::new(built.join("tidemark-differential"));
+    if std::env::var_os("TIDEMARK_BIN").is_none() {
+        command.env("TIDEMARK_BIN", built.join("tidemark"));
+    }
+    match command.args(args).status() {
+        Ok(status) if status.success() => Ok(()),
+        Ok(status) => Err(format!("the test failed ({status})")),
+        Err(why) => Err(format!("tidemark-differential: {why}")),
+    }
+}
