@@ -5,6 +5,7 @@ use crate::LeaderRecovery;
 use crate::scene::Scene;
 use crate::topic::Partition;
 use model::PartitionIndex;
+use std::collections::BTreeSet;
 
 const ELR: &str = features::ELIGIBLE_LEADER_REPLICAS;
 

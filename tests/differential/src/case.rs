@@ -4,6 +4,7 @@
 //! that stand for names, ids and timestamps.
 
 use serde_json::{Value, json};
+use std::path::{Path, PathBuf};
 
 /// One request.
 #[derive(Clone, Debug, PartialEq)]
@@ -35,6 +36,25 @@ impl Step {
         let version = json["version"].as_i64().map(|version| version as i16);
         Ok(Step { api: api.to_owned(), version, body: json["body"].clone() })
     }
+}
+
+/// Reads a case file: one request per line. Lines that start with `#` are comments.
+pub fn read(file: &Path) -> Result<Vec<Step>, String> {
+    let text = std::fs::read_to_string(file).map_err(|why| format!("{}: {why}", file.display()))?;
+    text.lines()
+        .filter(|line| !line.trim().is_empty() && !line.starts_with('#'))
+        .map(Step::from_line)
+        .collect()
+}
+
+/// The case files of differences that are fixed.
+pub fn regressions() -> Result<Vec<PathBuf>, String> {
+    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("regressions");
+    let files =
+        std::fs::read_dir(&directory).and_then(|entries| entries.map(|entry| Ok(entry?.path())).collect());
+    let mut files: Vec<PathBuf> = files.map_err(|why| format!("{}: {why}", directory.display()))?;
+    files.sort();
+    Ok(files)
 }
 
 /// The elements of a JSON array; none for any other value.

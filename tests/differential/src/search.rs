@@ -1,6 +1,6 @@
 //! The main loop: generates cases, confirms and shrinks unlisted differences, and prints the report.
 
-use crate::case::Step;
+use crate::case::{self, Step};
 use crate::compare::{Difference, compare};
 use crate::pair::{self, Pair};
 use crate::session::Pace;
@@ -37,7 +37,7 @@ struct Unlisted {
     configs: BTreeSet<String>,
 }
 
-/// Runs generated cases. Returns whether there was no unlisted difference.
+/// Runs the stored regression cases, unless an area is selected, and then generated cases. Returns whether there was no unlisted difference.
 pub fn run(pair: &mut Pair, options: &Options) -> Result<bool, String> {
     let first_seed = options.seed.unwrap_or_else(|| pair::now() as u64);
     let generators = areas::generators(&pair.catalog, &options.area);
@@ -48,6 +48,17 @@ pub fn run(pair: &mut Pair, options: &Options) -> Result<bool, String> {
         Some(cases) => done < cases,
         None => began.elapsed().as_secs_f64() < options.minutes * 60.0,
     };
+    let mut regressions_pass = true;
+    for file in if options.area.is_empty() { case::regressions()? } else { Vec::new() } {
+        let steps = case::read(&file)?;
+        let exchanges = pair.run(&steps, Pace::SLOW)?;
+        let comparison = compare(&steps, &exchanges);
+        if !comparison.unlisted.is_empty() || comparison.compared < steps.len() {
+            println!("\nREGRESSION {}", file.display());
+            replay(pair, &file)?;
+            regressions_pass = false;
+        }
+    }
     let mut result = Ok(());
     while result.is_ok() && more(findings.cases) {
         let seed = first_seed.wrapping_add(findings.cases);
@@ -55,7 +66,10 @@ pub fn run(pair: &mut Pair, options: &Options) -> Result<bool, String> {
         result = findings.run_case(pair, options, area, seed, &areas::generate(strategy, seed));
     }
     findings.print(began);
-    result.map(|()| findings.unlisted.is_empty())
+    if !regressions_pass {
+        println!("A stored regression case failed; see the start of the output.");
+    }
+    result.map(|()| regressions_pass && findings.unlisted.is_empty())
 }
 
 impl Findings {
@@ -169,9 +183,7 @@ fn confirm(pair: &mut Pair, steps: &[Step], kind: &str) -> Result<bool, String> 
 
 /// Runs the case in a file and prints every response. Returns whether there was no unlisted difference.
 pub fn replay(pair: &mut Pair, file: &Path) -> Result<bool, String> {
-    let text = std::fs::read_to_string(file).map_err(|why| format!("{}: {why}", file.display()))?;
-    let lines = text.lines().filter(|line| !line.trim().is_empty());
-    let steps: Vec<Step> = lines.map(Step::from_line).collect::<Result<_, _>>()?;
+    let steps = case::read(file)?;
     if let Some(step) = steps.iter().find(|step| !pair.catalog.versions.contains_key(step.api.as_str())) {
         return Err(format!("{}: the test does not know the API {}", file.display(), step.api));
     }
