@@ -72,11 +72,26 @@ impl<D: Disk> Log<D> {
     /// Appends the batches, which follow each other and the end of the log, in one write to one segment; rolls
     /// before that when the time has come. On success readers may have them; they are not durable. On an error
     /// the log ends where it did. The future must be driven to its end.
+    ///
+    /// Without a clock, a segment does not age where batches have no timestamps: see [`Log::append_at`].
     pub async fn append(&mut self, batches: &[AppendBatch]) -> Result<(), AppendError> {
+        self.append_batches(batches, None).await
+    }
+
+    /// As [`Log::append`]. `now` is the wall clock, by which a segment ages where batches have no timestamps.
+    pub async fn append_at(&mut self, batches: &[AppendBatch], now: Timestamp) -> Result<(), AppendError> {
+        self.append_batches(batches, Some(now)).await
+    }
+
+    async fn append_batches(
+        &mut self,
+        batches: &[AppendBatch],
+        now: Option<Timestamp>,
+    ) -> Result<(), AppendError> {
         if let Some(failure) = self.durability.fence() {
             return Err(AppendError::Fenced(failure.clone()));
         }
-        let Some(call) = Call::of(batches, self.end.0) else { return Ok(()) };
+        let Some(call) = Call::of(batches, self.end.0, now) else { return Ok(()) };
         match self.write(&call, batches).await {
             Ok(()) => {}
             Err(error) if self.survives(&error) => {
@@ -89,6 +104,7 @@ impl<D: Disk> Log<D> {
                 return Err(AppendError::Io(error));
             }
         }
+        self.active.indexes.first_append = self.active.indexes.first_append.or(now);
         let mut position = self.active.size;
         for AppendBatch { header, head, rest } in batches {
             self.account.apply(header, || [head.clone(), rest.clone()].concat().into());
@@ -159,16 +175,19 @@ impl<D: Disk> Log<D> {
         Ok(())
     }
 
-    /// Kafka's `LogSegment.shouldRoll`, except that a segment whose first batch has no timestamp does not age:
-    /// Kafka goes by the time it was opened, which is forgotten at each restart.
+    /// Kafka's `LogSegment.shouldRoll`. A segment ages by the wall clock if its first batch has no timestamp, as in Kafka,
+    /// and also if the new batches have none.
     fn must_roll(&self, call: &Call) -> bool {
         let active = &self.active;
         if active.size == 0 {
             // One that was begun behind a gap, for a batch that found no space then, is no place for what comes before it.
             return call.first < active.base || call.last.0 - active.base.0 > i64::from(i32::MAX);
         }
-        let first = active.indexes.first_timestamp.filter(|first| *first > Timestamp::NONE);
-        let waited_ms = first.map_or(0, |first| call.highest.0.saturating_sub(first.0));
+        let (since, until) = match active.indexes.first_timestamp {
+            Some(first) if first.min(call.highest) > Timestamp::NONE => (Some(first), Some(call.highest)),
+            _ => (active.indexes.first_append, call.now),
+        };
+        let waited_ms = since.zip(until).map_or(0, |(since, until)| until.0.saturating_sub(since.0));
         active.worn
             || active.size + call.bytes > u64::from(self.config.segment_bytes)
             || waited_ms > self.config.segment_ms - self.jitter_ms()
@@ -279,14 +298,16 @@ struct Call {
     bytes: u64,
     /// Highest timestamp.
     highest: Timestamp,
+    /// The wall clock, if the caller has one.
+    now: Option<Timestamp>,
 }
 
 impl Call {
     /// `None` when there are no batches. Panics when they don't follow each other: offsets are the owner's.
-    fn of(batches: &[AppendBatch], end: Offset) -> Option<Call> {
+    fn of(batches: &[AppendBatch], end: Offset, now: Option<Timestamp>) -> Option<Call> {
         let first = batches.first()?.header;
         let mut call =
-            Call { first: first.base_offset, last: end, next: end, bytes: 0, highest: Timestamp::NONE };
+            Call { first: first.base_offset, last: end, next: end, bytes: 0, highest: Timestamp::NONE, now };
         for AppendBatch { header, head, rest } in batches {
             assert!(header.base_offset >= call.next, "batch at {} behind {}", header.base_offset, call.next);
             assert_eq!(header.total_len(), head.len() + rest.len(), "header of another batch");

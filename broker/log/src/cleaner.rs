@@ -20,6 +20,7 @@ mod target;
 
 pub use cleaning::{Cleaned, Cleaning, Host, How};
 pub use dirty::{Dirty, Due, When};
+pub use filter::Skipped;
 
 use crate::read::ReadError;
 use crate::swap::Renewed;

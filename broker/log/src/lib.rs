@@ -4,6 +4,7 @@
 //! contract in `runtime`'s `disk.rs`. Where to begin: [`Log`] is one partition, [`Directory`] the data directory
 //! around all of them.
 
+mod age;
 mod append;
 mod boot;
 mod checkpoint;
@@ -28,6 +29,7 @@ mod recovery;
 mod retention;
 mod rewrite;
 mod round;
+mod scan;
 mod search;
 mod segment;
 pub mod snapshot;

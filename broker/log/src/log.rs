@@ -43,6 +43,8 @@ pub struct Log<D: Disk> {
     pub(crate) epochs: Epochs,
     /// How old its first segment is, if that has been looked up.
     pub(crate) oldest: Option<Oldest>,
+    /// Where the log ended when it was opened. See `age`.
+    pub(crate) opened_end: Offset,
     /// Whether a removal is out.
     pub(crate) removing: bool,
     /// How far it has been cleaned, and what is being done about that.

@@ -12,16 +12,31 @@ use std::future::Future;
 use std::path::{Path, PathBuf};
 use std::pin::pin;
 use std::sync::{Arc, Mutex, MutexGuard};
-use std::task::{Context, Poll, Waker};
+use std::task::{Context, Poll, Wake, Waker};
 
 const SECTOR: usize = 512;
 
 /// Runs a future whose disk is in memory; `None` when it hangs, which is what a crash looks like from inside.
 pub(crate) fn run<T>(future: impl Future<Output = T>) -> Option<T> {
     let mut future = pin!(future);
-    match future.as_mut().poll(&mut Context::from_waker(Waker::noop())) {
-        Poll::Ready(value) => Some(value),
-        Poll::Pending => None,
+    let woken = Arc::new(Woken::default());
+    let waker = Waker::from(woken.clone());
+    loop {
+        match future.as_mut().poll(&mut Context::from_waker(&waker)) {
+            Poll::Ready(value) => return Some(value),
+            // It has only yielded.
+            Poll::Pending if std::mem::take(&mut *woken.0.lock().unwrap()) => {}
+            Poll::Pending => return None,
+        }
+    }
+}
+
+#[derive(Default)]
+struct Woken(Mutex<bool>);
+
+impl Wake for Woken {
+    fn wake(self: Arc<Self>) {
+        *self.0.lock().unwrap() = true;
     }
 }
 

@@ -192,6 +192,7 @@ pub(crate) async fn recover<D: Disk>(
         active,
         epochs,
         oldest: None,
+        opened_end: end,
         removing: false,
         compaction: Compaction::new(how.clean_to(start, end)),
         account: Account::default(),

@@ -3,9 +3,11 @@
 //!
 //! An idle log is judged in memory. Of sealed segments the time index tells the latest timestamp, and is read for that
 //! outside the log's task. An index is a hint, and no record goes on the word of a damaged one: the batch that it names is
-//! looked at. A segment without any timestamp is as old as its file's last write.
+//! looked at. A segment without any timestamp is as old as its file's last write. Before a segment is deleted for its
+//! age, `age` decides whether its batch headers can be trusted.
 
 use crate::Log;
+use crate::age::{latest_record, validated_from};
 use crate::names::{self, segment_file};
 use crate::offset_index::Start;
 use crate::read::{ReadError, View};
@@ -34,7 +36,7 @@ impl Retention {
     }
 }
 
-/// The first of a log's segments, where it is sealed, and its latest timestamp: read once.
+/// A log's first segment and a lower bound of its latest timestamp, cached to avoid reading it again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Oldest {
     base: Offset,
@@ -52,6 +54,7 @@ pub struct Look<D: Disk> {
     end: Offset,
     /// Of the active segment.
     latest: Option<Timestamp>,
+    opened_end: Offset,
 }
 
 /// What a look has found.
@@ -69,12 +72,10 @@ impl<D: Disk> Log<D> {
         let first = self.sealed.partition_point(|segment| segment.base <= self.start).saturating_sub(1);
         let kept = if self.start < self.active.base { &self.sealed[first..] } else { &[] };
         let next_base = kept.get(1).map_or(self.active.base, |second| second.base);
+        let cached = |base| self.oldest.filter(|oldest| oldest.base == base).map(|oldest| oldest.latest);
         let (size, ends, known) = match kept.first() {
-            Some(first) => {
-                let oldest = self.oldest.filter(|oldest| oldest.base == first.base);
-                (first.size, next_base, oldest.map(|oldest| oldest.latest))
-            }
-            None => (self.active.size, self.end.0, latest),
+            Some(first) => (first.size, next_base, cached(first.base)),
+            None => (self.active.size, self.end.0, latest.max(cached(self.active.base))),
         };
         let all = kept.iter().map(|segment| segment.size).sum::<u64>() + self.active.size;
         let too_old = retention.ms.is_some() && known.is_none_or(|latest| retention.is_too_old(latest, now));
@@ -82,7 +83,16 @@ impl<D: Disk> Log<D> {
             return None;
         }
         let (start, end) = (self.start, self.end.0);
-        Some(Look { view: self.view(), retention, now, committed, start, end, latest })
+        Some(Look {
+            view: self.view(),
+            retention,
+            now,
+            committed,
+            start,
+            end,
+            latest,
+            opened_end: self.opened_end,
+        })
     }
 
     /// Takes note of what a look has found, unless the log was cut since it was planned. Where the log is to begin: at its
@@ -96,9 +106,11 @@ impl<D: Disk> Log<D> {
 impl<D: Disk> Look<D> {
     /// Looks. An error is a reader's, and says that nothing is to go.
     pub async fn read(self) -> Result<Looked, ReadError> {
-        let Look { ref view, retention, now, committed, start, end, latest } = self;
+        let Look { ref view, retention, now, committed, start, end, latest, opened_end } = self;
         let kept: Vec<(Sealed, Offset)> = view.sealed_from(start).collect();
         let mut size = kept.iter().map(|(segment, _)| segment.size).sum::<u64>() + view.active_size;
+        let validated =
+            if retention.ms.is_some() { validated_from(view, opened_end, size).await } else { opened_end };
         let mut from = start;
         for (segment, next_base) in kept {
             if next_base > committed {
@@ -109,7 +121,11 @@ impl<D: Disk> Look<D> {
                 if retention.ms.is_none() {
                     return Ok(Looked { from, oldest: None });
                 }
-                let latest = view.latest_of(segment).await?;
+                let mut latest = view.latest_of(segment).await?;
+                if retention.is_too_old(latest, now) {
+                    let file = view.open(segment.base).await?;
+                    latest = latest.max(self.verify(file, segment.size, segment.base >= validated).await?);
+                }
                 if !retention.is_too_old(latest, now) {
                     return Ok(Looked { from, oldest: Some(Oldest { base: segment.base, latest }) });
                 }
@@ -117,15 +133,31 @@ impl<D: Disk> Look<D> {
             from = next_base;
         }
         if view.active_size > 0 && end <= committed {
-            let latest = match latest {
+            let mut latest = match latest {
                 Some(latest) => latest,
                 None => Timestamp(view.active_file.modified().await?),
             };
+            if !retention.is_too_much(0) && retention.is_too_old(latest, now) {
+                let (file, is_validated) = (view.active_file.clone(), view.active_base >= validated);
+                latest = latest.max(self.verify(file, view.active_size, is_validated).await?);
+                if !retention.is_too_old(latest, now) {
+                    return Ok(Looked { from, oldest: Some(Oldest { base: view.active_base, latest }) });
+                }
+            }
             if retention.is_too_much(0) || retention.is_too_old(latest, now) {
                 from = end;
             }
         }
         Ok(Looked { from, oldest: None })
+    }
+
+    /// Checks a segment that has expired according to its headers. Returns the latest timestamp that they may hide.
+    async fn verify(&self, file: D::File, size: u64, is_validated: bool) -> Result<Timestamp, ReadError> {
+        let written = Timestamp(file.modified().await?);
+        if is_validated && self.retention.is_too_old(written, self.now) {
+            return Ok(Timestamp::NONE);
+        }
+        latest_record(file, size, written).await
     }
 }
 

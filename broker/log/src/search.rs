@@ -1,25 +1,22 @@
 //! Finding records by timestamp (ListOffsets), outside the log's task like every other read.
 //!
-//! To find a record within a compressed batch is to decompress it, and a client decides what it decompresses to. So
-//! records are streamed, in fixed memory, and a search decompresses [`DECOMPRESSED_BYTES_MAX`] in all. Where that is
-//! spent, and where a batch's records can't be read at all (nobody opens a compressed batch before it is appended),
-//! its header's word is taken: the batch holds a record late enough, and its first offset is the answer. Whoever reads
-//! from there on misses nothing. An error instead would be one for every earlier time as well, and for good.
+//! A search streams through the records of a batch, within the limits that a leader applies to produced batches. A log of
+//! an earlier release may hold a batch that cannot be read. Its first offset is then the result: a consumer
+//! that starts there misses nothing, whereas an error would fail every search for an earlier time too.
 
 use crate::Log;
 use crate::index;
 use crate::names::{self, segment_file};
 use crate::offset_index::Start;
 use crate::read::{ReadError, View};
+use crate::scan::{self, STORED_LIMITS};
 use crate::time_index::TimeEntry;
 use crate::walk::{Flaw, Step, Walk};
 use model::{LeaderEpoch, Offset, Timestamp};
-use records::batch::{BatchError, BatchHeader, Compression, Glimpse, Timeline};
+use records::batch::{BatchError, BatchHeader, Compression};
+use records::compression::{CompressionError, DecodeLimits};
 use runtime::Disk;
-
-/// Bytes to which one search decompresses batches: many times what a batch of `max.message.bytes` by default really
-/// holds, and a fraction of a second's work.
-pub(crate) const DECOMPRESSED_BYTES_MAX: u64 = 64 << 20;
+use std::ops::ControlFlow;
 
 /// A record found by its timestamp.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -53,20 +50,28 @@ enum ActiveStart {
     AskFiles(u32, u32),
 }
 
+/// What a search may still decompress.
+struct Budget {
+    limits: DecodeLimits,
+    /// Whether the limit on decompressed bytes covers all batches together. Otherwise it applies to each.
+    is_total: bool,
+    is_exceeded: bool,
+}
+
 impl<D: Disk> Log<D> {
     /// Plans a search, without I/O: the first record, from the log's start on, whose timestamp is `target` or
     /// later.
     pub fn offset_for_timestamp(&self, target: Timestamp) -> TimestampSearch<D> {
-        self.search(Some(target))
+        self.plan_search(Some(target))
     }
 
     /// Plans a search, without I/O: the first record that has the highest timestamp of all (KIP-734). Nothing is
     /// found, as in Kafka, when that record lies below the log's start, but in a segment that is still there.
     pub fn max_timestamp(&self) -> TimestampSearch<D> {
-        self.search(None)
+        self.plan_search(None)
     }
 
-    fn search(&self, target: Option<Timestamp>) -> TimestampSearch<D> {
+    fn plan_search(&self, target: Option<Timestamp>) -> TimestampSearch<D> {
         let indexes = &self.active.indexes;
         let highest = indexes.highest;
         let wanted = target.or(highest.map(|highest| highest.timestamp)).unwrap_or(Timestamp::NONE);
@@ -82,6 +87,22 @@ impl<D: Disk> Log<D> {
 impl<D: Disk> TimestampSearch<D> {
     /// Searches. `None` when no record is that late, or none has a timestamp.
     pub async fn read(self) -> Result<Option<TimedOffset>, ReadError> {
+        self.run().await
+    }
+
+    /// As [`TimestampSearch::read`], without consuming the search.
+    pub async fn run(&self) -> Result<Option<TimedOffset>, ReadError> {
+        self.search(&mut Budget { limits: STORED_LIMITS, is_total: false, is_exceeded: false }).await
+    }
+
+    /// As [`TimestampSearch::run`], but returns `None` if the search needs more than `limits` in total.
+    pub async fn run_within(&self, limits: DecodeLimits) -> Option<Result<Option<TimedOffset>, ReadError>> {
+        let mut budget = Budget { limits, is_total: true, is_exceeded: false };
+        let found = self.search(&mut budget).await;
+        (!budget.is_exceeded).then_some(found)
+    }
+
+    async fn search(&self, budget: &mut Budget) -> Result<Option<TimedOffset>, ReadError> {
         let target = match self.target {
             Some(target) => target,
             None => match self.highest().await? {
@@ -89,7 +110,6 @@ impl<D: Disk> TimestampSearch<D> {
                 None => return Ok(None),
             },
         };
-        let mut decompress = DECOMPRESSED_BYTES_MAX;
         for (segment, next_base) in self.view.sealed_from(self.from) {
             let (base, entries) = (segment.base, segment.time_entries);
             let last = self.view.last::<TimeEntry>(base, entries).await?;
@@ -99,7 +119,7 @@ impl<D: Disk> TimestampSearch<D> {
             let file = self.view.open(base).await?;
             let start = self.start_on_files(base, target, entries, segment.offset_entries).await?;
             let walk = Walk::new(file, start, segment.size);
-            if let Some(found) = self.scan(walk, base, next_base, target, &mut decompress).await? {
+            if let Some(found) = self.scan(walk, base, next_base, target, budget).await? {
                 return Ok(Some(found));
             }
         }
@@ -116,7 +136,7 @@ impl<D: Disk> TimestampSearch<D> {
             }
         };
         let walk = Walk::new(self.view.active_file.clone(), start, self.view.active_size);
-        self.scan(walk, base, Offset(i64::MAX), target, &mut decompress).await
+        self.scan(walk, base, Offset(i64::MAX), target, budget).await
     }
 
     async fn highest(&self) -> Result<Option<Timestamp>, ReadError> {
@@ -151,7 +171,7 @@ impl<D: Disk> TimestampSearch<D> {
         base: Offset,
         next_base: Offset,
         target: Timestamp,
-        decompress: &mut u64,
+        budget: &mut Budget,
     ) -> Result<Option<TimedOffset>, ReadError> {
         let mut expected = base;
         let corrupt = |position, flaw| ReadError::Corrupt {
@@ -175,41 +195,43 @@ impl<D: Disk> TimestampSearch<D> {
                 continue;
             }
             let batch = walk.checked(&at).await?.map_err(|error| corrupt(at.position, Flaw::Batch(error)))?;
-            let late = self.late(&at.header, &batch, target, decompress);
-            if let Some(found) = late.map_err(|error| corrupt(at.position, Flaw::Batch(error)))? {
+            if let Some(found) = self.late(&at.header, &batch, target, budget).await {
                 return Ok(Some(found));
             }
         }
         Ok(None)
     }
 
-    /// The first record of a batch that is as late as `target`. What is decompressed is taken off `decompress`.
-    fn late(
+    /// The first record of a batch that is as late as `target`.
+    async fn late(
         &self,
         header: &BatchHeader,
         batch: &[u8],
         target: Timestamp,
-        decompress: &mut u64,
-    ) -> Result<Option<TimedOffset>, BatchError> {
-        let epoch = header.leader_epoch;
-        let mut timeline = match Timeline::new(batch, *decompress) {
-            Ok(timeline) => timeline,
-            Err(_) if header.compression() != Compression::None => return Ok(Some(self.by_header(header))),
-            Err(error) => return Err(error),
-        };
-        let from = self.from;
-        let found = timeline.find(|record| match record {
-            Ok(Glimpse { offset, timestamp, .. }) => *timestamp >= target && *offset >= from,
-            Err(_) => true,
+        budget: &mut Budget,
+    ) -> Option<TimedOffset> {
+        let mut found = None;
+        let scanned = scan::records(header, batch, budget.limits, |record| {
+            // An earlier release may have stored offset deltas that lie outside the batch.
+            let delta = record.offset_delta.clamp(0, header.last_offset_delta);
+            let offset = header.base_offset.plus(i64::from(delta));
+            if record.timestamp < target || offset < self.from {
+                return ControlFlow::Continue(());
+            }
+            found = Some(TimedOffset { timestamp: record.timestamp, offset, epoch: header.leader_epoch });
+            ControlFlow::Break(())
         });
-        if header.compression() != Compression::None {
-            *decompress -= timeline.read_bytes();
-        }
-        match found {
-            None => Ok(None),
-            Some(Ok(Glimpse { offset, timestamp, .. })) => Ok(Some(TimedOffset { timestamp, offset, epoch })),
-            Some(Err(_)) if header.compression() != Compression::None => Ok(Some(self.by_header(header))),
-            Some(Err(error)) => Err(error),
+        match scanned.await {
+            Ok(read) if budget.is_total && header.compression() != Compression::None => {
+                budget.limits.decompressed_bytes -= read;
+                found
+            }
+            Ok(_) => found,
+            Err(error) => {
+                budget.is_exceeded =
+                    matches!(error, BatchError::Compression(CompressionError::TooLarge { .. }));
+                Some(self.by_header(header))
+            }
         }
     }
 

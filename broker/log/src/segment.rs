@@ -36,6 +36,9 @@ pub(crate) struct Indexes {
     pub(crate) highest: Option<TimeEntry>,
     /// The first batch's highest timestamp: the segment's age counts from there.
     pub(crate) first_timestamp: Option<Timestamp>,
+    /// The wall clock at this process's first append to the segment. Its age counts from here where batches have no
+    /// timestamps.
+    pub(crate) first_append: Option<Timestamp>,
 }
 
 impl Indexes {
@@ -47,6 +50,7 @@ impl Indexes {
             since_entry: 0,
             highest: None,
             first_timestamp: None,
+            first_append: None,
         }
     }
 
@@ -163,6 +167,7 @@ impl<D: Disk> Active<D> {
             since_entry: 0,
             highest: last_time,
             first_timestamp: None,
+            first_append: None,
         };
         if size > 0 {
             let bytes = file.read_at(0, HEADER_LEN).await?;

@@ -1,8 +1,8 @@
 //! Record batches, format version 2 (Kafka's `DefaultRecordBatch`): the unit that is produced, stored, synced,
 //! replicated and fetched, always as the same bytes.
 //!
-//! The broker works on the 61-byte header alone; nothing here opens compressed data unless [`records`] is
-//! called. A batch looks like this, all integers big-endian:
+//! A leader validates the records once ([`Validation`]). After that the broker works on the 61-byte header.
+//! A batch looks like this, all integers big-endian:
 //!
 //! ```text
 //!  0 base offset i64 | 8 length i32 | 12 leader epoch i32 | 16 magic i8 = 2 | 17 crc u32
@@ -23,7 +23,9 @@ mod header;
 mod produced;
 mod recompression;
 mod record;
+mod scanner;
 mod timeline;
+mod validation;
 
 pub use attributes::{Attributes, Compression};
 pub use builder::{BatchBuilder, HeaderRef};
@@ -33,10 +35,12 @@ pub use error::{BatchError, RecordProblem};
 pub use framing::{Batches, frame, split};
 pub use header::{BatchHeader, check_crc};
 pub use model::config::TimestampType;
-pub use produced::{ProduceRefusal, ProduceRules, Produced, check_produced, record_faults};
-pub use recompression::Recompression;
+pub use produced::{ProduceRefusal, ProduceRules, Produced, check_envelope};
+pub use recompression::{Recompression, Rewrite};
 pub use record::{DECOMPRESSED_BYTES_MAX, Header, Record, Records, records, records_capped};
+pub use scanner::{Progress, RecordSummary, Scanner};
 pub use timeline::{Glimpse, Timeline};
+pub use validation::{Rejection, Validated, Validation, check_produced, record_faults, validate};
 
 /// Bytes of a batch before its records.
 pub const HEADER_LEN: usize = 61;

@@ -2,6 +2,7 @@
 
 use super::*;
 use proptest::prelude::*;
+use std::io;
 
 const ALL: [Compression; 5] =
     [Compression::None, Compression::Gzip, Compression::Snappy, Compression::Lz4, Compression::Zstd];
@@ -87,7 +88,7 @@ fn gzip_members_in_a_row_are_one_stream() {
 fn what_was_compressed_before_does_not_show() {
     let inputs = [b"tide and time ".repeat(100), vec![7; 300_000], b"high water, low water".repeat(20_000)];
     for input in inputs.iter().chain(inputs.iter().rev()) {
-        let mut zstd = zstd::stream::write::Encoder::new(Vec::new(), 3).unwrap();
+        let mut zstd = ::zstd::stream::write::Encoder::new(Vec::new(), 3).unwrap();
         io::Write::write_all(&mut zstd, input).unwrap();
         assert!(compress(Compression::Zstd, input) == zstd.finish().unwrap());
         let mut gzip = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::default());

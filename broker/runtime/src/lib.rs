@@ -18,7 +18,7 @@ pub use event::{Acks, Answer, Event, Fence, Sign};
 pub use figures::{ANSWERED_WITHIN, Answered, Counted, Figures, Process};
 pub use loggers::{LogLevel, Loggers};
 pub use net::{Listener, Stream};
-pub use task::{Aborted, Task};
+pub use task::{Aborted, Task, YIELD_BYTES, yield_now};
 
 use model::time::Instant;
 use std::future::Future;

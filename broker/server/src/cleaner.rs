@@ -7,14 +7,13 @@
 use crate::context::Shards;
 use crate::damage::{self, Damage};
 use crate::shard::inbox::{DirtyLog, Message};
-use crate::turns::{TURN_BYTES, others_first};
 use controller::ClusterImage;
 use log::ReadError;
 use log::cleaner::{Cleaned, Due, Unclean, When};
 use model::config::{BrokerSettings, CleanerSettings, Overrides};
 use model::time::Duration;
 use model::{BrokerId, Instant, Offset, PartitionKey, Timestamp};
-use runtime::{DiskErrorKind, Runtime};
+use runtime::{DiskErrorKind, Runtime, YIELD_BYTES, yield_now};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use sync::Snapshot;
@@ -194,10 +193,10 @@ impl<R: Runtime> Pace<R> {
     /// So many bytes have been read or written: waits as long as that should have taken.
     pub async fn moved(&mut self, bytes: u64) {
         self.turn += bytes;
-        if self.turn < TURN_BYTES as u64 {
+        if self.turn < YIELD_BYTES as u64 {
             return;
         }
-        others_first().await;
+        yield_now().await;
         self.owed += std::mem::take(&mut self.turn) as f64;
         loop {
             let (now, rate) = (self.rt.now(), (self.rate)());

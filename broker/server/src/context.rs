@@ -3,6 +3,7 @@
 //! Nothing here can be changed by a handler. The image is a snapshot, the rest are senders and bounds.
 
 use crate::connection::Room;
+use crate::decompression::DecompressionPool;
 use crate::doubts::Doubts;
 use crate::ends::Ends;
 use crate::forwarder::Forwarder;
@@ -26,12 +27,6 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, SemaphorePermit, SetOnce, mps
 
 /// Reads of segments at once: a fourth of the descriptors that are kept back.
 const COLD_READS_MAX: usize = 64;
-
-/// Compressed batches that are looked into at once.
-const UNPACKED_AT_ONCE_MAX: usize = 4;
-
-/// Requests whose batches are compressed anew at once. Each may hold some 45 MiB until its batches are in their logs.
-const RECOMPRESSED_AT_ONCE_MAX: usize = 4;
 
 /// So long it may take to find out that this broker knows what was decided by now: its next question to the controllers may have to
 /// wait for the one before, and each waits for news.
@@ -77,10 +72,8 @@ pub struct Context {
     pub answer_memory: AnswerMemory,
     /// Places for reads of segments.
     pub cold_reads: ColdReads,
-    /// Places for compressed batches that are looked into: each takes some 13 MiB at most.
-    pub unpacking: Semaphore,
-    /// Places for requests whose batches are compressed anew.
-    pub recompressing: Semaphore,
+    /// Slots for decompressing large batches, and for recompressing any.
+    pub decompression: DecompressionPool,
     /// Places for fetch sessions.
     fetch_sessions: Arc<Semaphore>,
     /// One turn, to tell of a client that does not speak Kafka's protocol: such clients come back at once.
@@ -144,8 +137,7 @@ impl Context {
             request_memory: RequestMemory::new(bytes),
             answer_memory: AnswerMemory::default(),
             cold_reads: ColdReads::default(),
-            unpacking: Semaphore::new(UNPACKED_AT_ONCE_MAX),
-            recompressing: Semaphore::new(RECOMPRESSED_AT_ONCE_MAX),
+            decompression: DecompressionPool::default(),
             fetch_sessions,
             strangers: Arc::new(Semaphore::new(1)),
             closing: Semaphore::new(0),

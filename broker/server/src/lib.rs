@@ -42,6 +42,7 @@ mod cleaner;
 mod connection;
 mod context;
 mod damage;
+mod decompression;
 mod descriptors;
 mod doors;
 mod doubts;
@@ -70,7 +71,6 @@ mod stall;
 mod tail;
 mod timer;
 mod traffic;
-mod turns;
 mod waiters;
 
 pub use broker::{Broker, StartError, Stopped};

@@ -4,9 +4,10 @@ use crate::shard::inbox::Refused;
 use controller::{Reason, Refusal};
 use log::ReadError;
 use log::producers;
-use model::PartitionKey;
+use model::{Offset, PartitionKey};
 use protocol::ErrorCode;
-use records::batch::{BatchError, ProduceRefusal, RecordProblem};
+use records::batch::{BatchError, ProduceRefusal, RecordProblem, Rejection};
+use records::compression::CompressionError;
 use tracing::{error, warn};
 
 /// A read that failed.
@@ -118,11 +119,14 @@ pub fn produce(why: ProduceRefusal) -> Refused {
             BatchError::Truncated { .. }
             | BatchError::NegativeLastOffsetDelta(_)
             | BatchError::OffsetOverflow
+            | BatchError::Compression(CompressionError::Malformed(_))
             | BatchError::Record { .. }
             | BatchError::BytesAfterRecords { .. },
         ) => ErrorCode::InvalidRecord,
+        // The Java producer splits such a batch and sends the halves.
+        ProduceRefusal::Corrupt(BatchError::Compression(CompressionError::TooLarge { .. }))
+        | ProduceRefusal::TooLarge { .. } => ErrorCode::MessageTooLarge,
         ProduceRefusal::Corrupt(_) => ErrorCode::CorruptMessage,
-        ProduceRefusal::TooLarge { .. } => ErrorCode::MessageTooLarge,
         // The formats before 2 exist, but not in the versions of Produce served here.
         ProduceRefusal::Magic(0 | 1) => ErrorCode::InvalidRecord,
         ProduceRefusal::Magic(_) => ErrorCode::CorruptMessage,
@@ -143,15 +147,36 @@ pub fn produce(why: ProduceRefusal) -> Refused {
         | ProduceRefusal::NoKey { .. } => ErrorCode::InvalidRecord,
     };
     let faults = if record(why).is_some() { vec![why] } else { Vec::new() };
-    Refused { code, why: Some(why), faults, appended: None }
+    Refused { code, why: Some(why), faults, ..code.into() }
 }
 
-/// A batch that a leader does not append because single records are at fault: `first`, and whatever else is in `faults`. One timestamp
-/// that is out of range makes it INVALID_TIMESTAMP, whatever is wrong with others.
-pub fn faulty(first: ProduceRefusal, faults: Vec<ProduceRefusal>) -> Refused {
-    let is_timestamp = |fault: &&ProduceRefusal| matches!(fault, ProduceRefusal::Timestamp { .. });
-    let why = *faults.iter().find(is_timestamp).unwrap_or(&first);
-    Refused { faults, ..produce(why) }
+/// A batch that failed validation, with the records that are at fault.
+pub fn rejected(Rejection { why, faults }: Rejection) -> Refused {
+    if faults.is_empty() { produce(why) } else { Refused { faults, ..produce(why) } }
+}
+
+/// Adds the log start offset to the errors for which Kafka reports it: those of the log's validation and producer state.
+pub fn with_log_start(refused: Refused, log_start: Offset) -> Refused {
+    use ErrorCode::*;
+    let is_reported = match refused.why {
+        // Kafka rejects these before it looks at the partition.
+        Some(
+            ProduceRefusal::NoBatch
+            | ProduceRefusal::MoreThanOneBatch
+            | ProduceRefusal::Magic(_)
+            | ProduceRefusal::Corrupt(BatchError::Truncated { .. }),
+        ) => false,
+        _ => matches!(
+            refused.code,
+            InvalidRecord
+                | InvalidTimestamp
+                | OutOfOrderSequenceNumber
+                | InvalidProducerEpoch
+                | InvalidTxnState
+                | NotEnoughReplicas
+        ),
+    };
+    Refused { log_start: is_reported.then_some(log_start), ..refused }
 }
 
 /// A batch that an idempotent producer may not send now.

@@ -39,15 +39,11 @@ fn timestamps_that_are_not_the_producers_to_set_are_invalid() {
 }
 
 #[test]
-fn one_invalid_timestamp_decides_for_all_records_at_fault() {
-    let no_key = |index| ProduceRefusal::NoKey { index };
-    let keyless = faulty(no_key(1), vec![no_key(1), no_key(4)]);
-    assert_eq!((keyless.code, keyless.why), (ErrorCode::InvalidRecord, Some(no_key(1))));
-    assert_eq!(keyless.faults, [no_key(1), no_key(4)]);
-    let negative = ProduceRefusal::Timestamp { timestamp: -2, index: Some(3) };
-    let both = faulty(no_key(1), vec![no_key(1), negative]);
-    assert_eq!((both.code, both.why), (ErrorCode::InvalidTimestamp, Some(negative)));
-    assert_eq!(both.faults, [no_key(1), negative]);
+fn rejection_keeps_its_reason_and_its_records() {
+    let faults = vec![ProduceRefusal::NoKey { index: 1 }];
+    let why = ProduceRefusal::Timestamp { timestamp: -2, index: Some(3) };
+    let refused = rejected(Rejection { why, faults: faults.clone() });
+    assert_eq!((refused.code, refused.why, refused.faults), (ErrorCode::InvalidTimestamp, Some(why), faults));
 }
 
 #[test]

@@ -8,6 +8,7 @@ use bytes::Bytes;
 use model::Offset;
 use protocol::messages::fetch::PartitionData;
 use records::batch::{self, BatchHeader};
+use records::compression::Framing;
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
@@ -85,8 +86,17 @@ impl Known {
 fn records_from(from: i64, batch: &Bytes) -> Result<Vec<Record>, String> {
     batch::check_crc(batch).map_err(|e| e.to_string())?;
     let mut read = Vec::new();
-    for record in batch::records(batch) {
+    let records = batch::records(batch);
+    if records.framing() > Framing::Padded {
+        return Err(format!(
+            "a stock consumer cannot read the batch: its framing is {:?}",
+            records.framing()
+        ));
+    }
+    let mut latest = None;
+    for record in records {
         let record = record.map_err(|e| e.to_string())?;
+        latest = latest.max(Some(record.timestamp));
         if record.offset.0 < from {
             continue;
         }
@@ -94,7 +104,15 @@ fn records_from(from: i64, batch: &Bytes) -> Result<Vec<Record>, String> {
         let value = value.map_err(|e| format!("offset {}: {e}", record.offset))?;
         read.push((record.offset.0, value));
     }
-    Ok(read)
+    // Retention and searches by time rely on the header.
+    let header = BatchHeader::parse(batch).map_err(|e| e.to_string())?;
+    match latest.filter(|latest| *latest != header.max_timestamp) {
+        Some(latest) => Err(format!(
+            "the batch at offset {} has max timestamp {}, but its latest record has {latest}",
+            header.base_offset, header.max_timestamp
+        )),
+        None => Ok(read),
+    }
 }
 
 #[cfg(test)]

@@ -13,6 +13,7 @@ mod hostile;
 mod lister;
 mod member;
 mod mover;
+mod odd_batches;
 mod operator;
 mod overseer;
 mod producer;

@@ -1,6 +1,6 @@
 //! Producers: batches of every size, codec and acks, one or several under way, some broken on purpose.
 
-use super::{Client, Session, code};
+use super::{Client, Session, code, odd_batches};
 use crate::history::{Call, Reply, Step, Value, definite};
 use crate::runtime::{SimRuntime, SimTask};
 use crate::scenario::{ClientKind, Codec};
@@ -139,6 +139,8 @@ async fn send(
         let broken = client.stream.chance(manner.broken_ppm);
         if broken {
             (batch, place) = spoil(client, batch, place);
+        } else if manner.broken_ppm > 0 {
+            batch = odd_batches::repairable(batch);
         }
         let (topic, partition) = (place.topic.name.clone(), place.partition.0);
         let op = client.invoke(Call::Produce { topic, partition, acks: manner.acks, values });
@@ -243,6 +245,11 @@ fn spoil(client: &mut Client, batch: Bytes, mut place: Place) -> (Bytes, Place) 
     let kinds = [Broken::Checksum, Broken::Magic, Broken::Partition, Broken::Count, Broken::Nothing];
     let mut bytes = batch.to_vec();
     match kinds[client.stream.index(kinds.len())] {
+        Broken::Count | Broken::Partition | Broken::Nothing
+            if let Some(invalid) = odd_batches::invalid(&batch) =>
+        {
+            return (invalid, place);
+        }
         Broken::Checksum => {
             let at = client.stream.between(HEADER_LEN as u64, bytes.len() as u64 - 1) as usize;
             bytes[at] ^= 1 << client.stream.below(8);

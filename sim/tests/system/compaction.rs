@@ -1,12 +1,12 @@
 //! What compaction leaves of a replicated partition: the last record of each key, where it was, on every replica.
 
-use super::retention::{FETCH, PARTITION, PRODUCE, SMALL, Scene, run, topic};
+use super::retention::{FETCH, LATEST, PARTITION, PRODUCE, SMALL, Scene, run, topic};
 use crate::runtime::NodeHandle;
 use ::client::single::{self, FetchLimits};
-use ::runtime::Runtime;
+use ::runtime::{Disk, File, OpenMode, Runtime};
 use bytes::Bytes;
 use model::time::Duration;
-use model::{Offset, Timestamp};
+use model::{LeaderEpoch, Offset, Timestamp};
 use protocol::ErrorCode;
 use records::batch::{BatchBuilder, BatchHeader, Compression, HEADER_LEN, records, split};
 use std::collections::BTreeMap;
@@ -138,9 +138,9 @@ fn a_power_cut_in_the_midst_of_it_loses_nothing() {
     }
 }
 
-/// A batch that claims so many records and has one: nobody looks into a compressed one.
-fn claiming(records: i32) -> Bytes {
-    let mut batch = BatchBuilder::produced().compression(Compression::Gzip);
+/// A batch at `offset` that claims so many records and has one. Release c6f19e4 stored such batches.
+fn claiming(offset: i64, records: i32) -> Bytes {
+    let mut batch = BatchBuilder::new(Offset(offset), LeaderEpoch(0)).compression(Compression::Gzip);
     batch.push(Timestamp(0), Some(b"k"), Some(b"v"));
     let batch = batch.build();
     let (mut header, body) = (BatchHeader::parse(&batch).unwrap(), &batch[HEADER_LEN..]);
@@ -155,14 +155,21 @@ fn a_follower_copies_few_bytes_that_span_more_offsets_than_an_append_may() {
         let away = if scene.leader().await.0 == 2 { 1 } else { 2 };
         scene.nodes[away].kill();
         scene.in_sync(2).await;
-        for _ in 0..70 {
-            let request = single::produce(&topic(), PARTITION, -1, 30_000, claiming(1 << 24));
-            let told = scene.ask(PRODUCE, &request, |answer| single::produced(answer).unwrap().error_code);
-            assert_eq!(told.await.1, ErrorCode::None);
+        for node in (0..3).filter(|node| *node != away) {
+            scene.nodes[node].kill();
+            scene.nodes[node].boot(|runtime| async move {
+                let segment = runtime.disk().open("t-0/00000000000000000000.log".as_ref(), OpenMode::Write);
+                let batches = (0..70).map(|index| claiming(index << 24, 1 << 24)).collect();
+                segment.await.unwrap().write_at(0, batches).await.unwrap();
+            });
+            scene.nodes[node].ended().await;
         }
+        (0..3).filter(|node| *node != away).for_each(|node| scene.boot(node));
+        scene.put_each(1, 1).await;
+        assert_eq!(scene.offset(LATEST).await, (70 << 24) + 1);
         scene.boot(away);
         scene.in_sync(3).await;
-        // And the cleaner, which does look, leaves them as they are.
+        // The cleaner cannot read them, and leaves them as they are.
         scene.put_each(5, 10).await;
         scene.seconds(5).await;
         scene.in_sync(3).await;

@@ -6,6 +6,7 @@
 // The simulator's own machinery lives outside the simulated world: threads, files, the wall clock.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
 
+mod batches;
 mod compaction;
 mod coordinators;
 mod creation;

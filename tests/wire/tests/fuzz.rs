@@ -177,13 +177,13 @@ const COMPRESSIONS: [Compression; 5] =
 /// When the batches arrive.
 const NOW: Timestamp = Timestamp(1_700_000_000_000);
 
-/// What a decoder may take whatever it is fed, besides what a frame pays for: gzip for its window of 32 KiB, its tables
-/// and the extra field of up to 64 KiB that its header may claim, LZ4 for blocks of up to 4 MiB
-/// (`records::batch::Timeline`). Zstd's window is C's, and bounded in a test of its own.
+/// What a decoder may allocate for any input: gzip its window, tables and output chunk, LZ4 one block of up to 4 MiB,
+/// and zstd its output buffer. zstd's window is allocated in C, and has a test of its own.
 fn fixed(how: Option<Compression>) -> usize {
     match how {
-        Some(Compression::Gzip) => 128 << 10,
-        Some(Compression::Lz4) => 13 << 20,
+        Some(Compression::Gzip) => 256 << 10,
+        Some(Compression::Lz4) => 5 << 20,
+        Some(Compression::Zstd) => 2 << 20,
         _ => 0,
     }
 }
@@ -220,7 +220,7 @@ fn no_damaged_batch_panics_or_allocates_beyond_its_bound() {
     }
 }
 
-/// As the leader takes it: nothing is allocated, whatever it holds.
+/// Validates as the leader does. Only a decoder and a rewrite may allocate.
 fn produce(batch: &[u8], draws: &mut Draws, tally: &mut Tally, depths: &mut Depths) {
     let rules = ProduceRules {
         now: NOW,
@@ -236,17 +236,21 @@ fn produce(batch: &[u8], draws: &mut Draws, tally: &mut Tally, depths: &mut Dept
     let second = input.clone();
     let (checked, asked) = counted(|| check_produced(&input, &rules));
     drop(second);
-    assert_eq!(asked, 0, "check_produced: {batch:02x?}");
-    tally.check("check_produced", batch, asked);
+    let how = batch.get(CRC_COVERS_FROM + 1).and_then(|bits| Compression::from_id(bits & 7));
+    match &checked {
+        Ok(produced) if !batch.starts_with(&produced.batch) => {}
+        _ if how == Some(Compression::None) => assert_eq!(asked, 0, "check_produced: {batch:02x?}"),
+        _ => tally.check_beyond("check_produced", batch, asked, fixed(how)),
+    }
     match checked {
         Ok(produced) => {
             depths.accepted += 1;
-            if produced.header.compression() == Compression::None {
-                let newest = Timeline::new(&input, 0)
-                    .expect("it was checked")
-                    .map(|record| record.expect("it was walked").timestamp);
-                assert_eq!(newest.max(), Some(produced.header.max_timestamp), "{batch:02x?}");
-            }
+            let stored = [&produced.header.to_bytes()[..], &produced.batch[HEADER_LEN..]].concat();
+            let timestamps = Timeline::new(&stored, u64::MAX)
+                .expect("it was validated")
+                .map(|record| record.expect("it was validated").timestamp);
+            let latest = timestamps.fold(Timestamp::NONE, Timestamp::max);
+            assert_eq!(latest, produced.header.max_timestamp, "{batch:02x?}");
         }
         Err(ProduceRefusal::Corrupt(BatchError::Record { .. } | BatchError::BytesAfterRecords { .. })) => {
             depths.walked += 1;

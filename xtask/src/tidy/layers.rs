@@ -98,7 +98,7 @@ const HOUSE: &[Floor] = &[
 
 /// Libraries that a core may use: values, bytes and arithmetic.
 const CORE_LIBRARIES: &[&str] =
-    &["bytes", "crc32c", "flate2", "imbl", "lz4_flex", "snap", "thiserror", "zstd"];
+    &["bytes", "crc32c", "flate2", "imbl", "lz4", "lz4_flex", "snap", "thiserror", "twox-hash", "zstd"];
 
 /// What tokio is for above the runtime: channels and traits, not a clock, a scheduler or a socket.
 const TOKIO_FEATURES: &[&str] = &["io-util", "macros", "sync"];

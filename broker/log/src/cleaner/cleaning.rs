@@ -10,7 +10,7 @@
 //! The log goes on meanwhile, and so do those who read it. Whoever runs the cleaning paces it, and has the log put each group in its
 //! place. When the log is cut, or let go of, the cleaning is over; what it has read since counts for nothing.
 
-use super::filter::{Filter, Lasts, Left, emptied};
+use super::filter::{Filter, Lasts, Left, Skipped, emptied};
 use super::groups::{Source, groups};
 use super::offset_map::OffsetMap;
 use super::target::Target;
@@ -35,6 +35,9 @@ pub trait Host<D: Disk>: Send {
     /// Has the log put new segments in the place of old ones: [`crate::Log::begin_swap`] and what follows. [`Unclean::Over`] when it
     /// takes none any more, [`Unclean::Failed`] when it has begun to.
     fn replace(&mut self, replacement: Replacement<D>) -> impl Future<Output = Result<(), Unclean>> + Send;
+
+    /// Reports the first batch that the cleaning could not compact, and after which it kept all tombstones.
+    fn skipped(&mut self, _batch: Skipped) {}
 }
 
 /// How a log is cleaned.
@@ -83,7 +86,8 @@ impl<D: Disk> Cleaning<D> {
         let (map, mapped) = self.map(&how, &mut lasts, host).await?;
         let sources: Vec<Source> =
             self.view.sealed_from(self.start).take_while(|(segment, _)| segment.base < mapped).collect();
-        let mut filter = Filter::new((map, mapped), lasts, how.now, how.delete_retention_ms);
+        let mut filter =
+            Filter::new((map, mapped), lasts, how.now, how.delete_retention_ms).dirty_from(self.from);
         let mut cleaned = Cleaned { to: mapped, ..Cleaned::default() };
         for group in groups(&sources, &self.config) {
             let mut target = Target::new(&self.view, &self.config, group);
@@ -99,6 +103,9 @@ impl<D: Disk> Cleaning<D> {
                 _ => target.discard().await.map_err(Unclean::Failed)?,
             }
             done?;
+        }
+        if let Some(batch) = filter.skipped() {
+            host.skipped(batch);
         }
         Ok(cleaned)
     }

@@ -14,6 +14,9 @@
 //! Recovery may have to tell both from the batches, and what lies beyond the cleaned part may be lost then: so the last batch
 //! within it counts, whatever a producer has sent since. (Kafka looks at the last one of all.)
 //!
+//! A log of an earlier release may hold a batch that cannot be read. It stays whole, and so does every tombstone after it:
+//! the batch may hold a value that one of them deletes.
+//!
 //! Nobody knows yet which transactions were aborted: so their records replace nothing, and their tombstones stay.
 
 use super::offset_map::OffsetMap;
@@ -21,6 +24,7 @@ use crate::producers::{Marker, Producers};
 use bytes::Bytes;
 use model::{LeaderEpoch, Offset, ProducerId, Timestamp};
 use records::batch::{BatchBuilder, BatchError, BatchHeader, Record, records};
+use records::compression::Framing;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// What is left of a batch.
@@ -58,6 +62,19 @@ pub(super) struct Filter {
     in_transaction: BTreeSet<ProducerId>,
     /// Of the batch before.
     epoch: LeaderEpoch,
+    /// Where the dirty part begins.
+    dirty_from: Offset,
+    /// The first batch that could not be compacted.
+    skipped: Option<Skipped>,
+}
+
+/// A batch that compaction leaves as it is. All later tombstones stay too.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Skipped {
+    /// Its base offset.
+    pub offset: Offset,
+    /// Why its records cannot be read. `None` if they can, but an earlier cleaner may have failed to read them.
+    pub error: Option<BatchError>,
 }
 
 impl Filter {
@@ -76,7 +93,24 @@ impl Filter {
             lasts,
             in_transaction: BTreeSet::new(),
             epoch: LeaderEpoch::UNKNOWN,
+            dirty_from: Offset::ZERO,
+            skipped: None,
         }
+    }
+
+    /// Sets the offset from which the map knows the keys.
+    pub(super) fn dirty_from(self, dirty_from: Offset) -> Filter {
+        Filter { dirty_from, ..self }
+    }
+
+    /// The first batch so far that could not be compacted.
+    pub(super) fn skipped(&self) -> Option<Skipped> {
+        self.skipped
+    }
+
+    fn skip(&mut self, header: &BatchHeader, error: Option<BatchError>) -> Left {
+        self.skipped.get_or_insert(Skipped { offset: header.base_offset, error });
+        Left::Whole
     }
 
     /// What is left of the next batch.
@@ -102,10 +136,18 @@ impl Filter {
             self.in_transaction.insert(header.producer_id);
         }
         let all = records(batch);
+        // The cleaner of release c6f19e4 could not read such framing, and kept values that later tombstones delete. This
+        // cleaner gives a dirty batch standard framing, so a clean one that lacks it may hold such a value.
+        let is_irregular = matches!(all.framing(), Framing::Padded | Framing::JavaOnly);
+        if is_irregular && header.base_offset < self.dirty_from {
+            return self.skip(header, None);
+        }
         let (mut kept, mut tombstones) = (0, false);
         for record in all.clone() {
-            // As its producer sent it, compressed: nobody looked then, and nobody can read it now.
-            let Ok(record) = record else { return Left::Whole };
+            let record = match record {
+                Ok(record) => record,
+                Err(error) => return self.skip(header, Some(error)),
+            };
             if self.stays(header, &record) {
                 kept += 1;
                 tombstones |= record.value.is_none() && record.offset < self.mapped;
@@ -115,7 +157,7 @@ impl Filter {
             return Left::Nothing;
         }
         let new_horizon = tombstones && !header.is_transactional() && header.delete_horizon().is_none();
-        if kept == header.record_count && !new_horizon {
+        if kept == header.record_count && !new_horizon && !is_irregular {
             return Left::Whole;
         }
         let all = all.map(|record| record.expect("read before")).filter(|record| self.stays(header, record));
@@ -129,7 +171,7 @@ impl Filter {
         let Some(key) = &record.key else { return false };
         let is_last = self.map.get(key).is_none_or(|last| record.offset >= last);
         let is_due = header.delete_horizon().is_some_and(|horizon| horizon <= self.now);
-        is_last && (record.value.is_some() || !is_due || header.is_transactional())
+        is_last && (record.value.is_some() || !is_due || header.is_transactional() || self.skipped.is_some())
     }
 
     fn marker(&mut self, header: &BatchHeader, batch: &Bytes) -> Result<Left, BatchError> {

@@ -210,3 +210,42 @@ fn what_producers_have_sent_unseen_harms_nobody() {
     let unread = Bytes::from([&header.to_bytes()[..], &garbage].concat());
     assert_eq!(pass(&mut filter, &unread), Left::Whole);
 }
+
+/// A gzip batch at offset 5 that sets the key `a`, with `edit` applied to its payload.
+fn gzip_value(edit: impl Fn(&mut Vec<u8>)) -> Bytes {
+    let whole = batch(at(5).compression(Compression::Gzip), &[("a", Some("secret"))]);
+    let mut payload = whole[HEADER_LEN..].to_vec();
+    edit(&mut payload);
+    crate::scan::tests::with_payload(BatchHeader::parse(&whole).unwrap(), &payload)
+}
+
+fn expired_tombstone(offset: i64) -> Bytes {
+    batch(at(offset).delete_horizon(Timestamp(10)), &[("a", None)])
+}
+
+#[test]
+fn tombstones_after_an_unreadable_batch_stay() {
+    let mut filter = begun(50, &[], &Producers::default());
+    assert_eq!(pass(&mut filter, &expired_tombstone(2)), Left::Nothing);
+    assert_eq!(filter.skipped(), None);
+    assert_eq!(pass(&mut filter, &gzip_value(|payload| payload.truncate(12))), Left::Whole);
+    assert_eq!(pass(&mut filter, &expired_tombstone(10)), Left::Whole);
+    assert!(matches!(filter.skipped(), Some(Skipped { offset: Offset(5), error: Some(_) })));
+}
+
+#[test]
+fn padded_gzip_in_the_dirty_part_is_compacted_or_gets_standard_framing() {
+    let padded = gzip_value(|payload| payload.extend([0; 8]));
+    assert_eq!(pass(&mut begun(50, &[("a", 10)], &Producers::default()), &padded), Left::Nothing);
+    let mut filter = begun(50, &[], &Producers::default());
+    assert_eq!(pass(&mut filter, &padded), Left::Part(gzip_value(|_| {})));
+    assert_eq!(filter.skipped(), None);
+}
+
+#[test]
+fn tombstones_stay_after_padded_gzip_that_an_earlier_cleaner_left() {
+    let mut filter = begun(50, &[], &Producers::default()).dirty_from(Offset(20));
+    assert_eq!(pass(&mut filter, &gzip_value(|payload| payload.extend([0; 8]))), Left::Whole);
+    assert_eq!(pass(&mut filter, &expired_tombstone(10)), Left::Whole);
+    assert_eq!(filter.skipped(), Some(Skipped { offset: Offset(5), error: None }));
+}

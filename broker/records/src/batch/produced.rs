@@ -1,20 +1,15 @@
-//! What a leader demands of a batch that a client sends: Kafka's `ProduceRequest.validateRecords`,
-//! `UnifiedLog.analyzeAndValidateRecords` and `LogValidator`, for format version 2.
+//! The rules for a produced batch, the reasons to reject one, and the checks that need only its header.
 //!
-//! Kafka opens compressed batches here to look at every record. Tidemark does not: the header is believed as far
-//! as it agrees with itself, and the records of a compressed batch are the consumer's to decode. Records that are
-//! not compressed are walked, without allocating.
-//!
-//! Clients that leave the latest timestamp out, as Sarama did before 1.45.1, would have their records taken for old ones, and
-//! deleted. Such a batch counts as one of now: none of its records is younger than the topic allows, and none goes too early.
+//! The reference is Kafka's `ProduceRequest.validateRecords`, `UnifiedLog.analyzeAndValidateRecords` and
+//! `LogValidator.validateBatch`, for format version 2. `validation` checks the records.
 
-use super::record::RawRecord;
-use super::{
-    BatchError, BatchHeader, Compression, HEADER_LEN, RecordProblem, TimestampType, check_crc, frame,
-};
+use super::{BatchError, BatchHeader, Compression, LENGTH_PREFIX_LEN, TimestampType, check_crc, frame};
 use bytes::Bytes;
-use model::{Offset, Timestamp};
+use model::Timestamp;
 use std::fmt;
+
+/// Position of the attribute byte that holds the codec.
+const ATTRIBUTES_LOW_BYTE: usize = 22;
 
 /// Records that one produced batch may claim: what 100 MB of the shortest records hold uncompressed. A claim
 /// costs offsets, of which a log's segment has 2^31.
@@ -35,8 +30,7 @@ pub struct ProduceRules {
     pub after_max_ms: i64,
     /// Whether the request's version may carry zstd: Produce 7 and above.
     pub zstd: bool,
-    /// Whether each record needs a key (`cleanup.policy=compact`). Seen here in uncompressed batches only; a [`super::Timeline`]
-    /// tells of others.
+    /// Whether each record needs a key (`cleanup.policy=compact`).
     pub keys: bool,
 }
 
@@ -46,7 +40,7 @@ pub struct Produced {
     /// Its header: what to write in place of the first 61 bytes of `batch`. It differs from them where the
     /// client told a wrong max timestamp, which Kafka corrects as well.
     pub header: BatchHeader,
-    /// All of its bytes, as they came.
+    /// All of its bytes: the producer's, unless the batch had to be rewritten.
     pub batch: Bytes,
 }
 
@@ -76,7 +70,7 @@ pub enum ProduceRefusal {
     BaseOffset(i64),
     /// No records.
     NoRecords,
-    /// More records than a batch may claim: a compressed one's claim can't be checked without opening it.
+    /// More records than a batch may claim.
     TooManyRecords {
         /// Records claimed.
         count: i32,
@@ -92,7 +86,7 @@ pub enum ProduceRefusal {
     ControlBatch,
     /// The time of the append is the broker's to set.
     LogAppendTime,
-    /// A delete horizon is the log cleaner's to set.
+    /// Never returned: validation clears a delete horizon that a client has set.
     DeleteHorizon,
     /// An idempotent producer's batch without sequence number or epoch.
     Sequence {
@@ -103,11 +97,11 @@ pub enum ProduceRefusal {
     },
     /// A transaction without a producer to own it.
     TransactionWithoutProducer,
-    /// A timestamp below -1, or too far from now.
+    /// A timestamp that is too far from the broker's clock.
     Timestamp {
         /// The timestamp.
         timestamp: i64,
-        /// Its record's index within the batch; none where a compressed batch's header says so.
+        /// Its record's index within the batch.
         index: Option<u32>,
     },
     /// A record without a key where compaction needs one.
@@ -117,55 +111,41 @@ pub enum ProduceRefusal {
     },
 }
 
-/// Checks what one partition of a Produce request carries: exactly one batch, whole and worth appending.
+/// Checks everything of one partition's data in a Produce request except the records: it is exactly one batch, within
+/// the size limit, with the right CRC and a consistent header. The returned header is not corrected yet.
 ///
-/// The order of the checks is Kafka's where it shows: what is too large or corrupt is said to be that first.
-pub fn check_produced(bytes: &Bytes, rules: &ProduceRules) -> Result<Produced, ProduceRefusal> {
+/// The checks run in Kafka's order, which decides the error code for a batch with several faults.
+pub fn check_envelope(bytes: &Bytes, rules: &ProduceRules) -> Result<Produced, ProduceRefusal> {
     if bytes.is_empty() {
         return Err(ProduceRefusal::NoBatch);
     }
-    let total = frame(bytes).map_err(ProduceRefusal::from)?;
-    if total < bytes.len() {
+    let total = frame(bytes)?;
+    if !rules.zstd && bytes[ATTRIBUTES_LOW_BYTE] & 7 == Compression::Zstd as u8 {
+        return Err(ProduceRefusal::ZstdTooEarly);
+    }
+    // Fewer bytes cannot be the start of another batch. Kafka drops them too.
+    if bytes.len() - total >= LENGTH_PREFIX_LEN {
         return Err(match frame(&bytes[total..]) {
             Ok(_) => ProduceRefusal::MoreThanOneBatch,
             Err(_) => ProduceRefusal::Corrupt(BatchError::TrailingBytes { extra: bytes.len() - total }),
         });
     }
+    let base_offset = i64::from_be_bytes(*bytes.first_chunk().expect("a whole header"));
+    if base_offset != 0 {
+        return Err(ProduceRefusal::BaseOffset(base_offset));
+    }
     if total > rules.batch_bytes_max {
         return Err(ProduceRefusal::TooLarge { bytes: total, max: rules.batch_bytes_max });
     }
-    check_crc(bytes).map_err(ProduceRefusal::from)?;
-    let mut header = BatchHeader::parse(bytes).map_err(ProduceRefusal::from)?;
-    check_header(&header, rules)?;
-    let records = &bytes[HEADER_LEN..];
-    let max_timestamp = match header.compression() {
-        Compression::None => walk(&header, records, rules)?,
-        _ => {
-            check_timestamp(header.base_timestamp, None, rules)?;
-            check_timestamp(header.max_timestamp, None, rules)?;
-            if header.max_timestamp < header.base_timestamp {
-                rules.now.max(header.base_timestamp)
-            } else {
-                header.max_timestamp
-            }
-        }
-    };
-    if max_timestamp != header.max_timestamp {
-        header.max_timestamp = max_timestamp;
-        header.crc = header.computed_crc(records);
-    }
-    Ok(Produced { header, batch: bytes.clone() })
+    let batch = bytes.slice(..total);
+    check_crc(&batch)?;
+    let header = BatchHeader::parse(&batch)?;
+    check_header(&header)?;
+    Ok(Produced { header, batch })
 }
 
-/// Checks what the header alone says.
-fn check_header(header: &BatchHeader, rules: &ProduceRules) -> Result<(), ProduceRefusal> {
+fn check_header(header: &BatchHeader) -> Result<(), ProduceRefusal> {
     let (count, last_offset_delta) = (header.record_count, header.last_offset_delta);
-    if header.compression() == Compression::Zstd && !rules.zstd {
-        return Err(ProduceRefusal::ZstdTooEarly);
-    }
-    if header.base_offset != Offset::ZERO {
-        return Err(ProduceRefusal::BaseOffset(header.base_offset.0));
-    }
     if count == 0 {
         return Err(ProduceRefusal::NoRecords);
     }
@@ -177,12 +157,6 @@ fn check_header(header: &BatchHeader, rules: &ProduceRules) -> Result<(), Produc
     }
     if header.is_control() {
         return Err(ProduceRefusal::ControlBatch);
-    }
-    if header.attributes.has_delete_horizon() {
-        return Err(ProduceRefusal::DeleteHorizon);
-    }
-    if header.timestamp_type() == TimestampType::LogAppendTime {
-        return Err(ProduceRefusal::LogAppendTime);
     }
     check_producer(header)
 }
@@ -201,80 +175,6 @@ fn check_producer(header: &BatchHeader) -> Result<(), ProduceRefusal> {
         return Err(ProduceRefusal::Sequence { epoch, base_sequence });
     }
     Ok(())
-}
-
-/// Checks the timestamp of the record at `index`, if that is known.
-fn check_timestamp(
-    timestamp: Timestamp,
-    index: Option<u32>,
-    rules: &ProduceRules,
-) -> Result<(), ProduceRefusal> {
-    if timestamp == Timestamp::NONE || rules.timestamp_type == TimestampType::LogAppendTime {
-        return Ok(());
-    }
-    let ahead_ms = timestamp.0.saturating_sub(rules.now.0);
-    let behind_ms = rules.now.0.saturating_sub(timestamp.0);
-    if timestamp < Timestamp::NONE || ahead_ms > rules.after_max_ms || behind_ms > rules.before_max_ms {
-        return Err(ProduceRefusal::Timestamp { timestamp: timestamp.0, index });
-    }
-    Ok(())
-}
-
-/// Walks over uncompressed records without allocating, and returns their highest timestamp.
-fn walk(header: &BatchHeader, mut rest: &[u8], rules: &ProduceRules) -> Result<Timestamp, ProduceRefusal> {
-    let mut max_timestamp = Timestamp::NONE;
-    for index in 0..header.record_count as u32 {
-        max_timestamp = max_timestamp.max(pass(header, &mut rest, index, rules)?);
-    }
-    if !rest.is_empty() {
-        return Err(ProduceRefusal::Corrupt(BatchError::BytesAfterRecords { extra: rest.len() }));
-    }
-    Ok(max_timestamp)
-}
-
-/// Checks the record at `index`, with which `rest` begins, and passes over it. Its timestamp.
-///
-/// Every record that isn't compressed comes this way, so it stays part of the loop in [`walk`].
-#[inline(always)]
-fn pass(
-    header: &BatchHeader,
-    rest: &mut &[u8],
-    index: u32,
-    rules: &ProduceRules,
-) -> Result<Timestamp, ProduceRefusal> {
-    let malformed = |problem| ProduceRefusal::Corrupt(BatchError::Record { index, problem });
-    let record = RawRecord::read(rest).map_err(malformed)?;
-    record.check_headers().map_err(malformed)?;
-    if record.offset_delta != index as i32 {
-        return Err(malformed(RecordProblem::Offset));
-    }
-    let timestamp = record.timestamp(header).map_err(malformed)?;
-    if rules.keys && record.key.is_none() {
-        return Err(ProduceRefusal::NoKey { index });
-    }
-    check_timestamp(timestamp, Some(index), rules)?;
-    Ok(timestamp)
-}
-
-/// All records for whose sake [`check_produced`] refuses a batch: those without a key, and those whose timestamp is out of range. The
-/// first `max` of them, in order; none of a compressed batch, which is not opened here either.
-pub fn record_faults(batch: &[u8], rules: &ProduceRules, max: usize) -> Vec<ProduceRefusal> {
-    let mut faults = Vec::new();
-    let Ok(header) = BatchHeader::parse(batch) else { return faults };
-    if header.compression() != Compression::None {
-        return faults;
-    }
-    let mut rest = &batch[HEADER_LEN..];
-    for index in 0..header.record_count as u32 {
-        let Err(why) = pass(&header, &mut rest, index, rules) else { continue };
-        let is_fault = matches!(why, ProduceRefusal::NoKey { .. } | ProduceRefusal::Timestamp { .. });
-        // Behind a malformed record nothing can be told apart.
-        if !is_fault || faults.len() == max {
-            break;
-        }
-        faults.push(why);
-    }
-    faults
 }
 
 impl From<BatchError> for ProduceRefusal {

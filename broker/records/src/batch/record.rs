@@ -1,5 +1,5 @@
-//! The records inside a batch. On its hot path the broker only walks over those that are not compressed (`produced`):
-//! clients, tools, compaction and the metadata log read them.
+//! Decodes the records of a batch, for clients, tools, compaction and the metadata log. Produce validation,
+//! retention and timestamp lookups need no keys or values, and use `scanner`.
 //!
 //! ```text
 //! length varint | attributes i8 | timestamp delta varlong | offset delta varint | key | value
@@ -10,12 +10,12 @@
 //! batch (or of its decompressed form): nothing is copied.
 
 use super::{BatchError, BatchHeader, HEADER_LEN, RecordProblem, TimestampType};
-use crate::compression;
+use crate::compression::{self, Framing};
 use crate::varint::{self, VarintError};
 use bytes::Bytes;
 use model::{Offset, Timestamp};
 
-/// Most bytes that [`records`] decompresses a batch to.
+/// The most bytes that a batch may have after decompression. A leader rejects a larger batch.
 pub const DECOMPRESSED_BYTES_MAX: usize = 256 * 1024 * 1024;
 
 /// One record.
@@ -55,8 +55,8 @@ pub fn records(batch: &Bytes) -> Records {
 /// As [`records`], decompressing to at most `cap_bytes`.
 pub fn records_capped(batch: &Bytes, cap_bytes: usize) -> Records {
     match open(batch, cap_bytes) {
-        Ok((header, body)) => Records { state: State::Reading(Reading::new(header, body)) },
-        Err(error) => Records { state: State::Failed(error) },
+        Ok((header, body, framing)) => Records { state: State::Reading(Reading::new(header, body)), framing },
+        Err(error) => Records { state: State::Failed(error), framing: Framing::Standard },
     }
 }
 
@@ -64,6 +64,14 @@ pub fn records_capped(batch: &Bytes, cap_bytes: usize) -> Records {
 #[derive(Clone, Debug)]
 pub struct Records {
     state: State,
+    framing: Framing,
+}
+
+impl Records {
+    /// The framing of the compressed payload, if it could be decompressed.
+    pub fn framing(&self) -> Framing {
+        self.framing
+    }
 }
 
 #[derive(Clone, Debug)]
@@ -105,7 +113,7 @@ impl Iterator for Records {
 
 impl std::iter::FusedIterator for Records {}
 
-fn open(batch: &Bytes, cap_bytes: usize) -> Result<(BatchHeader, Bytes), BatchError> {
+fn open(batch: &Bytes, cap_bytes: usize) -> Result<(BatchHeader, Bytes, Framing), BatchError> {
     let header = BatchHeader::parse(batch)?;
     let (needed, have) = (header.total_len(), batch.len());
     if have < needed {
@@ -116,11 +124,12 @@ fn open(batch: &Bytes, cap_bytes: usize) -> Result<(BatchHeader, Bytes), BatchEr
     }
     if header.record_count == 0 && have == HEADER_LEN {
         // Compaction leaves such headers behind, with the compression of the records that are gone.
-        return Ok((header, Bytes::new()));
+        return Ok((header, Bytes::new(), Framing::Standard));
     }
-    let body = compression::decompress(header.compression(), &batch.slice(HEADER_LEN..), cap_bytes)
-        .map_err(BatchError::Compression)?;
-    Ok((header, body))
+    let (body, framing) =
+        compression::decompress_framed(header.compression(), &batch.slice(HEADER_LEN..), cap_bytes)
+            .map_err(BatchError::Compression)?;
+    Ok((header, body, framing))
 }
 
 impl Reading {
@@ -143,7 +152,7 @@ impl Reading {
 
     fn read(&mut self) -> Result<Record, RecordProblem> {
         let mut rest = &self.body[self.at..];
-        let raw = RawRecord::read(&mut rest)?;
+        let raw = RawRecord::read::<LENIENT>(&mut rest)?;
         let delta = raw.offset_delta;
         if delta <= self.last_delta || delta > self.header.last_offset_delta {
             return Err(RecordProblem::Offset);
@@ -168,8 +177,8 @@ impl Reading {
         let mut headers = Vec::with_capacity(raw.header_count);
         let mut rest = raw.headers;
         for _ in 0..raw.header_count {
-            let key = bytes_field(&mut rest)?.ok_or(RecordProblem::Headers)?;
-            let value = bytes_field(&mut rest)?;
+            let key = bytes_field::<LENIENT>(&mut rest)?.ok_or(RecordProblem::Headers)?;
+            let value = bytes_field::<LENIENT>(&mut rest)?;
             headers.push(Header {
                 key: self.body.slice_ref(key),
                 value: value.map(|value| self.body.slice_ref(value)),
@@ -194,7 +203,7 @@ pub(super) struct RawRecord<'a> {
 impl<'a> RawRecord<'a> {
     /// Reads one record and advances `input` past it. The headers are left for later.
     #[inline]
-    pub(super) fn read(input: &mut &'a [u8]) -> Result<RawRecord<'a>, RecordProblem> {
+    pub(super) fn read<const NULL_MIN: i32>(input: &mut &'a [u8]) -> Result<RawRecord<'a>, RecordProblem> {
         let length = varint::read_i32(input).map_err(|error| match error {
             VarintError::Truncated => RecordProblem::Truncated,
             VarintError::Overflow => RecordProblem::Varint,
@@ -205,8 +214,8 @@ impl<'a> RawRecord<'a> {
         record = rest;
         let timestamp_delta = varint::read_i64(&mut record).map_err(within)?;
         let offset_delta = varint::read_i32(&mut record).map_err(within)?;
-        let key = bytes_field(&mut record)?;
-        let value = bytes_field(&mut record)?;
+        let key = bytes_field::<NULL_MIN>(&mut record)?;
+        let value = bytes_field::<NULL_MIN>(&mut record)?;
         let header_count = varint::read_i32(&mut record).map_err(within)?;
         let header_count = usize::try_from(header_count).map_err(|_| RecordProblem::Headers)?;
         if header_count > record.len() / 2 {
@@ -238,19 +247,24 @@ impl<'a> RawRecord<'a> {
     pub(super) fn check_headers(&self) -> Result<(), RecordProblem> {
         let mut rest = self.headers;
         for _ in 0..self.header_count {
-            bytes_field(&mut rest)?.ok_or(RecordProblem::Headers)?;
-            bytes_field(&mut rest)?;
+            bytes_field::<LENIENT>(&mut rest)?.ok_or(RecordProblem::Headers)?;
+            bytes_field::<STRICT>(&mut rest)?;
         }
         if rest.is_empty() { Ok(()) } else { Err(RecordProblem::Length) }
     }
 }
 
-/// A varint length and that many bytes; any negative length is null, as Kafka reads it.
+/// Any negative length means null, as in the Java client. For reading stored records.
+const LENIENT: i32 = i32::MIN;
+/// Only the length -1 means null: librdkafka cannot read past a lower one. For validation.
+pub(super) const STRICT: i32 = -1;
+
+/// A varint length and that many bytes. A length from `NULL_MIN` to -1 means null.
 #[inline]
-fn bytes_field<'a>(input: &mut &'a [u8]) -> Result<Option<&'a [u8]>, RecordProblem> {
+fn bytes_field<'a, const NULL_MIN: i32>(input: &mut &'a [u8]) -> Result<Option<&'a [u8]>, RecordProblem> {
     let length = varint::read_i32(input).map_err(within)?;
     let Ok(length) = usize::try_from(length) else {
-        return Ok(None);
+        return if length < NULL_MIN { Err(RecordProblem::Length) } else { Ok(None) };
     };
     let (bytes, rest) = input.split_at_checked(length).ok_or(RecordProblem::Length)?;
     *input = rest;

@@ -1,23 +1,16 @@
-//! When each record of a batch is from, and whether it has a key, read in fixed memory: for finding offsets by time, and for
-//! topics that are compacted.
+//! An iterator over the offset, timestamp and key presence of each record, in fixed memory.
 //!
-//! A batch of a megabyte may decompress to gigabytes, and whoever sends it or asks for offsets pays nothing for it. So nothing is
-//! kept here: the records stream through a buffer, of each only its first bytes are looked at, and how much may be
-//! decompressed is the caller's to say.
+//! It reads only the first fields of a record and skips the rest. [`super::Scanner`] checks whole records and takes
+//! its memory limit from the caller.
 
 use super::record::{RawRecord, within};
 use super::{BatchError, BatchHeader, Compression, HEADER_LEN, RecordProblem};
-use crate::compression;
+use crate::compression::{CompressionError, DecodeLimits, Decoder};
 use crate::varint::{self, VARINT_BYTES_MAX, VARLONG_BYTES_MAX};
 use model::{Offset, Timestamp};
-use std::io::{BufRead, BufReader, Read, Take};
 
-/// Most memory for a block of snappy, or for zstd's window: what its levels up to 19 use. LZ4 and gzip need at most
-/// 13 MiB, whatever they are fed. A batch that needs more is an error.
-pub(super) const WORKING_BYTES_MAX: usize = 8 << 20;
-
-/// Memory for what was decompressed and not looked at yet.
-const BUFFER_LEN: usize = 8 << 10;
+/// Decoder memory for a snappy block or a zstd window: enough for zstd's levels up to 19.
+const MEMORY_BYTES_MAX: usize = 9 << 20;
 
 /// What is seen of a record in passing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -34,7 +27,7 @@ pub struct Glimpse {
 /// looked at.
 pub struct Timeline<'a> {
     header: BatchHeader,
-    source: BufReader<Take<Box<dyn Read + Send + 'a>>>,
+    source: Result<Decoder<'a>, CompressionError>,
     /// Bytes that may be decompressed.
     limit: u64,
     /// Bytes of the record before that have not been passed over.
@@ -59,15 +52,14 @@ impl<'a> Timeline<'a> {
             Compression::None => records.len() as u64,
             _ => limit_bytes,
         };
-        let source = compression::stream(header.compression(), records, WORKING_BYTES_MAX)
-            .map_err(BatchError::Compression)?;
-        let source = BufReader::with_capacity(BUFFER_LEN, source.take(limit));
+        let limits = DecodeLimits { memory_bytes: MEMORY_BYTES_MAX, decompressed_bytes: usize::MAX };
+        let source = Decoder::new(header.compression(), records, limits);
         Ok(Timeline { header, source, limit, behind: 0, index: 0, last_delta: -1, failed: false })
     }
 
     /// Bytes of records that were read so far, decompressed.
     pub fn read_bytes(&self) -> u64 {
-        self.limit - self.source.get_ref().limit()
+        self.source.as_ref().map_or(0, |source| source.consumed() as u64)
     }
 
     fn record(&mut self) -> Result<Glimpse, BatchError> {
@@ -97,24 +89,23 @@ impl<'a> Timeline<'a> {
 
     /// What is in the buffer, filled when it is empty: never nothing.
     fn buffered(&mut self) -> Result<&[u8], BatchError> {
-        let (how, cap_bytes) = (self.header.compression(), self.limit as usize);
-        if let Err(error) = self.source.fill_buf() {
-            return Err(BatchError::Compression(compression::failed(how, &error, cap_bytes)));
+        let left = usize::try_from(self.limit - self.read_bytes()).unwrap_or(usize::MAX);
+        let (truncated, cap_bytes) = (self.malformed(RecordProblem::Truncated), self.limit as usize);
+        let source = self.source.as_mut().map_err(|error| BatchError::Compression(*error))?;
+        match source.fill().map_err(BatchError::Compression)? {
+            [] => Err(truncated),
+            _ if left == 0 => Err(BatchError::Compression(CompressionError::TooLarge { cap_bytes })),
+            chunk => Ok(&chunk[..chunk.len().min(left)]),
         }
-        if self.source.buffer().is_empty() {
-            let spent = how != Compression::None && self.source.get_ref().limit() == 0;
-            return Err(if spent {
-                BatchError::Compression(compression::CompressionError::TooLarge { cap_bytes })
-            } else {
-                self.malformed(RecordProblem::Truncated)
-            });
-        }
-        Ok(self.source.buffer())
+    }
+
+    fn consume(&mut self, len: usize) {
+        self.source.as_mut().expect("the decoder returned these bytes").consume(len);
     }
 
     fn byte(&mut self, taken: &mut usize) -> Result<u8, BatchError> {
         let byte = self.buffered()?[0];
-        self.source.consume(1);
+        self.consume(1);
         *taken += 1;
         Ok(byte)
     }
@@ -124,7 +115,7 @@ impl<'a> Timeline<'a> {
     pub fn pass_over(&mut self, mut bytes_max: usize) -> Result<bool, BatchError> {
         while self.behind > 0 && bytes_max > 0 {
             let here = self.buffered()?.len().min(self.behind).min(bytes_max);
-            self.source.consume(here);
+            self.consume(here);
             self.behind -= here;
             bytes_max -= here;
         }

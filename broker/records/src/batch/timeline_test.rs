@@ -2,7 +2,6 @@
 
 use super::super::{BatchBuilder, Record, records};
 use super::*;
-use crate::compression::CompressionError;
 use bytes::Bytes;
 use model::LeaderEpoch;
 use proptest::prelude::*;
@@ -62,25 +61,4 @@ fn no_more_is_decompressed_than_allowed() {
         assert_eq!(timeline.next(), Some(Err(refused)), "{}", how.name());
         assert_eq!((timeline.next(), timeline.read_bytes()), (None, 50_000), "{}", how.name());
     }
-}
-
-#[test]
-fn a_block_of_snappy_beyond_the_working_memory_is_refused() {
-    let input = vec![0; WORKING_BYTES_MAX + 1];
-    let bare = snap::raw::Encoder::new().compress_vec(&input).unwrap();
-    let mut stream = compression::stream(Compression::Snappy, &bare, WORKING_BYTES_MAX).unwrap();
-    let error = stream.read(&mut [0; 16]).unwrap_err();
-    let refused = CompressionError::TooLarge { cap_bytes: 9 };
-    assert_eq!(compression::failed(Compression::Snappy, &error, 9), refused);
-}
-
-#[test]
-fn a_window_of_zstd_beyond_the_working_memory_is_refused() {
-    // A frame's header: magic, no checksum, no content size, a window of 2^27 bytes; then an empty last block.
-    let huge = [0x28, 0xb5, 0x2f, 0xfd, 0, (27 - 10) << 3, 1, 0, 0];
-    let allowed = [0x28, 0xb5, 0x2f, 0xfd, 0, (23 - 10) << 3, 1, 0, 0];
-    let read = |frame: &[u8]| {
-        compression::stream(Compression::Zstd, frame, WORKING_BYTES_MAX).unwrap().read(&mut [0; 16]).ok()
-    };
-    assert_eq!((read(&huge), read(&allowed)), (None, Some(0)));
 }

@@ -1,48 +1,31 @@
-//! Compresses into memory what comes piece by piece, at the levels that Kafka's producer uses by default.
+//! Streaming compression into memory, at a given level or at the default of Kafka's producer.
 
-use super::{gzip, snappy};
+use super::{gzip, lz4, snappy, zstd};
 use crate::batch::Compression;
-use lz4_flex::frame::{BlockMode, BlockSize, FrameEncoder, FrameInfo};
-use std::cell::Cell;
 use std::io::Write;
-use zstd::stream::{raw, zio};
-
-/// Kafka's default for `compression.zstd.level`.
-const ZSTD_LEVEL: i32 = 3;
 
 const INFALLIBLE: &str = "compression into memory does no I/O";
 
-thread_local! {
-    /// What the last compression with zstd on this thread worked with: a megabyte or more, which takes longer to clear than a small batch
-    /// to compress. Nothing of it shows in what is written next.
-    static ZSTD_SPARE: Cell<Option<raw::Encoder<'static>>> = const { Cell::new(None) };
-}
-
-/// A compression that is under way. The largest of them are boxed: whoever holds one need not make room for all.
+/// A compression in progress. The large variants are boxed to keep the enum small.
 pub(crate) enum Encoder {
     None(Vec<u8>),
     Gzip(gzip::Writer),
     Snappy(Box<snappy::Writer>),
-    Lz4(Box<FrameEncoder<Vec<u8>>>),
-    Zstd(zio::Writer<Vec<u8>, raw::Encoder<'static>>),
+    Lz4(Box<lz4::Writer>),
+    Zstd(zstd::Writer),
 }
 
 impl Encoder {
-    /// Writes behind what is in `output`.
-    pub(crate) fn new(how: Compression, output: Vec<u8>) -> Encoder {
+    /// Appends to `output`. `level` is the value of `compression.<codec>.level`. `input_len` is the approximate
+    /// length of the input, which sizes zstd's tables.
+    pub(crate) fn new(how: Compression, level: Option<i32>, input_len: usize, output: Vec<u8>) -> Encoder {
         match how {
             Compression::None => Encoder::None(output),
-            Compression::Gzip => Encoder::Gzip(gzip::Writer::new(output)),
+            Compression::Gzip => Encoder::Gzip(gzip::Writer::new(output, level)),
             Compression::Snappy => Encoder::Snappy(Box::new(snappy::Writer::new(output))),
-            Compression::Lz4 => {
-                // Kafka's own clients write independent blocks of 64 KiB, and can read nothing else.
-                let info = FrameInfo::new().block_size(BlockSize::Max64KB);
-                let info = info.block_mode(BlockMode::Independent);
-                Encoder::Lz4(Box::new(FrameEncoder::with_frame_info(info, output)))
-            }
+            Compression::Lz4 => Encoder::Lz4(Box::new(lz4::Writer::new(output, level).expect(INFALLIBLE))),
             Compression::Zstd => {
-                let new = || raw::Encoder::new(ZSTD_LEVEL).expect("a level that there is");
-                Encoder::Zstd(zio::Writer::new(output, ZSTD_SPARE.take().unwrap_or_else(new)))
+                Encoder::Zstd(zstd::Writer::new(output, level, input_len).expect(INFALLIBLE))
             }
         }
     }
@@ -53,8 +36,8 @@ impl Encoder {
             Encoder::None(output) => output.write_all(input),
             Encoder::Gzip(encoder) => encoder.write_all(input),
             Encoder::Snappy(encoder) => encoder.write_all(input),
-            Encoder::Lz4(encoder) => encoder.write_all(input),
-            Encoder::Zstd(encoder) => encoder.write_all(input),
+            Encoder::Lz4(encoder) => encoder.write(input),
+            Encoder::Zstd(encoder) => encoder.write(input),
         };
         written.expect(INFALLIBLE);
     }
@@ -66,7 +49,7 @@ impl Encoder {
             Encoder::Gzip(encoder) => encoder.get_ref(),
             Encoder::Snappy(encoder) => encoder.get_ref(),
             Encoder::Lz4(encoder) => encoder.get_ref(),
-            Encoder::Zstd(encoder) => encoder.writer(),
+            Encoder::Zstd(encoder) => encoder.get_ref(),
         };
         output.len()
     }
@@ -78,12 +61,7 @@ impl Encoder {
             Encoder::Gzip(encoder) => encoder.finish().expect(INFALLIBLE),
             Encoder::Snappy(encoder) => encoder.finish(),
             Encoder::Lz4(encoder) => encoder.finish().expect(INFALLIBLE),
-            Encoder::Zstd(mut encoder) => {
-                encoder.finish().expect(INFALLIBLE);
-                let (output, spare) = encoder.into_inner();
-                ZSTD_SPARE.set(Some(spare));
-                output
-            }
+            Encoder::Zstd(encoder) => encoder.finish().expect(INFALLIBLE),
         }
     }
 }

@@ -1,33 +1,92 @@
-//! gzip as flate2 writes it, but that a thread keeps what it has deflated with: a small batch takes less time than to allocate and clear
-//! the 300 KB anew.
+//! gzip (RFC 1952), read member by member and written as one member.
+//!
+//! Each thread reuses its deflate state: allocating and clearing those 300 KB takes longer than compressing a
+//! small batch.
 
+use super::Framing;
+use super::decoder::{CHUNK_LEN, Malformed, reserve};
 use flate2::write::DeflateEncoder;
-use flate2::{Compression, Crc};
+use flate2::{Compression, Crc, Decompress, FlushDecompress, Status};
 use std::cell::Cell;
 use std::io::{self, Write};
 
 /// Deflated, at no known time, by no known system.
 const HEADER: [u8; 10] = [0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 255];
 
+const WINDOW_LOG: u8 = 15;
+
 thread_local! {
     /// What the last compression on this thread worked with. Nothing of it shows in what is written next.
     static SPARE: Cell<Option<DeflateEncoder<Vec<u8>>>> = const { Cell::new(None) };
+}
+
+/// Memory that a [`Reader`] needs: its output chunk, the window of 32 KiB and zlib's tables.
+pub(super) const MEMORY_BYTES: usize = 2 * CHUNK_LEN;
+
+/// Decompresses one chunk at a time.
+pub(super) struct Reader<'a> {
+    rest: &'a [u8],
+    /// The current member; `None` after the last one.
+    member: Option<Decompress>,
+    framing: Framing,
+}
+
+impl<'a> Reader<'a> {
+    pub(super) fn new(input: &'a [u8]) -> Reader<'a> {
+        Reader { rest: input, member: Some(Decompress::new_gzip(WINDOW_LOG)), framing: Framing::Standard }
+    }
+
+    pub(super) fn framing(&self) -> Framing {
+        self.framing
+    }
+
+    /// Decompresses the next chunk to the start of `buffer` and returns its length, or `None` at the end.
+    pub(super) fn read(&mut self, buffer: &mut Vec<u8>) -> Result<Option<usize>, Malformed> {
+        let Some(member) = &mut self.member else { return Ok(None) };
+        let before = (member.total_in(), member.total_out());
+        let status = member.decompress(self.rest, reserve(buffer, CHUNK_LEN), FlushDecompress::None);
+        let (read, written) = (member.total_in() - before.0, member.total_out() - before.1);
+        self.rest = &self.rest[read as usize..];
+        match status.map_err(|_| Malformed)? {
+            Status::StreamEnd => self.next_member(),
+            // The input ends inside the member.
+            _ if read == 0 && written == 0 => return Err(Malformed),
+            _ => {}
+        }
+        Ok(Some(written as usize))
+    }
+
+    /// Java reads further members and ignores trailing bytes that are not one. librdkafka stops after the first.
+    fn next_member(&mut self) {
+        self.member = None;
+        if self.rest.len() >= HEADER.len() && self.rest.starts_with(&HEADER[..3]) {
+            self.member = Some(Decompress::new_gzip(WINDOW_LOG));
+            self.framing = Framing::JavaOnly;
+        } else if !self.rest.is_empty() {
+            self.framing = self.framing.max(Framing::Padded);
+        }
+    }
 }
 
 /// Compresses bytes as they come.
 pub(crate) struct Writer {
     deflate: DeflateEncoder<Vec<u8>>,
     crc: Crc,
+    /// Only the state of the default level is reused.
+    is_default: bool,
 }
 
 impl Writer {
-    /// Writes behind what is in `output`.
-    pub(super) fn new(mut output: Vec<u8>) -> Writer {
+    /// Appends to `output`. A `level` outside 1 to 9 selects the default.
+    pub(super) fn new(mut output: Vec<u8>, level: Option<i32>) -> Writer {
         output.extend_from_slice(&HEADER);
-        let new = || DeflateEncoder::new(Vec::new(), Compression::default());
-        let mut deflate = SPARE.take().unwrap_or_else(new);
+        let level = level.filter(|level| (1..=9).contains(level));
+        let level = level.map_or_else(Compression::default, |level| Compression::new(level as u32));
+        let is_default = level == Compression::default();
+        let spare = if is_default { SPARE.take() } else { None };
+        let mut deflate = spare.unwrap_or_else(|| DeflateEncoder::new(Vec::new(), level));
         *deflate.get_mut() = output;
-        Writer { deflate, crc: Crc::new() }
+        Writer { deflate, crc: Crc::new(), is_default }
     }
 
     /// What has been written.
@@ -39,7 +98,9 @@ impl Writer {
         let mut output = self.deflate.reset(Vec::new())?;
         output.extend_from_slice(&self.crc.sum().to_le_bytes());
         output.extend_from_slice(&self.crc.amount().to_le_bytes());
-        SPARE.set(Some(self.deflate));
+        if self.is_default {
+            SPARE.set(Some(self.deflate));
+        }
         Ok(output)
     }
 }

@@ -5,7 +5,9 @@
 //! 0x82 "SNAPPY" 0x00 | version i32 | oldest compatible version i32 | { length i32 | snappy block }*
 //! ```
 
-use std::io::{self, Read, Write};
+use super::Framing;
+use super::decoder::{Malformed, reserve};
+use std::io::{self, Write};
 
 const MAGIC: [u8; 8] = [0x82, b'S', b'N', b'A', b'P', b'P', b'Y', 0];
 /// Magic and the two versions.
@@ -18,84 +20,85 @@ const RATIO_MAX: usize = 22;
 /// Slack of that rule for the shortest inputs.
 const RATIO_SLACK: usize = 64;
 
-/// Decompresses one block after the other, and holds one at a time.
-pub(super) struct Blocks<'a> {
-    rest: &'a [u8],
-    framing: Framing,
-    /// The block that is being read, and how much of it has been.
-    block: Vec<u8>,
-    read: usize,
-    /// Most bytes of a block.
-    block_bytes_max: usize,
+/// Decompresses one block at a time.
+pub(super) struct Reader<'a> {
+    blocks: Blocks<'a>,
 }
 
-enum Framing {
-    /// Nothing has been read.
-    Unknown,
-    /// Blocks behind their lengths.
-    Xerial,
-    /// One block, which has been read.
-    Bare,
+/// The compressed blocks of a payload.
+#[derive(Clone)]
+struct Blocks<'a> {
+    rest: &'a [u8],
+    is_xerial: bool,
+    framing: Framing,
+}
+
+impl<'a> Reader<'a> {
+    pub(super) fn new(input: &'a [u8]) -> Result<Reader<'a>, Malformed> {
+        let mut blocks =
+            Blocks { rest: input, is_xerial: input.starts_with(&MAGIC), framing: Framing::Standard };
+        if blocks.is_xerial {
+            blocks.skip_preamble()?;
+        } else if input.is_empty() {
+            return Err(Malformed);
+        }
+        Ok(Reader { blocks })
+    }
+
+    /// Bytes of the longest decompressed block. Reading stops at a malformed block, so later ones do not count.
+    pub(super) fn memory_bytes(&self) -> usize {
+        let mut blocks = self.blocks.clone();
+        std::iter::from_fn(|| decompressed_len(blocks.next().ok()??).ok()).max().unwrap_or(0)
+    }
+
+    pub(super) fn framing(&self) -> Framing {
+        self.blocks.framing
+    }
+
+    /// Decompresses the next block to the start of `buffer` and returns its length, or `None` at the end.
+    pub(super) fn read(&mut self, buffer: &mut Vec<u8>) -> Result<Option<usize>, Malformed> {
+        let Some(block) = self.blocks.next()? else { return Ok(None) };
+        let output = reserve(buffer, decompressed_len(block)?);
+        snap::raw::Decoder::new().decompress(block, output).map(Some).map_err(|_| Malformed)
+    }
 }
 
 impl<'a> Blocks<'a> {
-    /// Reads `input`, none of whose blocks may be longer than `block_bytes_max`.
-    pub(super) fn new(input: &'a [u8], block_bytes_max: usize) -> Blocks<'a> {
-        Blocks { rest: input, framing: Framing::Unknown, block: Vec::new(), read: 0, block_bytes_max }
-    }
-
-    /// The next compressed block. `None` at the end.
-    fn next(&mut self) -> io::Result<Option<&'a [u8]>> {
-        if let Framing::Unknown = self.framing {
-            if !self.rest.starts_with(&MAGIC) {
-                self.framing = Framing::Bare;
-                return Ok(Some(std::mem::take(&mut self.rest)));
+    fn next(&mut self) -> Result<Option<&'a [u8]>, Malformed> {
+        if !self.is_xerial {
+            return Ok(Some(std::mem::take(&mut self.rest)).filter(|block| !block.is_empty()));
+        }
+        // snappy-java reads concatenated streams, and ignores up to three trailing bytes. librdkafka does neither.
+        while self.rest.starts_with(&MAGIC) {
+            self.framing = self.framing.max(Framing::JavaOnly);
+            self.skip_preamble()?;
+        }
+        let Some((length, behind)) = self.rest.split_first_chunk::<4>() else {
+            if !self.rest.is_empty() {
+                self.framing = self.framing.max(Framing::JavaOnly);
             }
-            self.framing = Framing::Xerial;
-            self.rest = self.rest.get(PREAMBLE_LEN..).ok_or(io::ErrorKind::InvalidData)?;
-        }
-        if self.rest.is_empty() {
             return Ok(None);
-        }
-        let (length, behind) = self.rest.split_first_chunk::<4>().ok_or(io::ErrorKind::InvalidData)?;
-        let length = usize::try_from(i32::from_be_bytes(*length)).map_err(|_| io::ErrorKind::InvalidData)?;
-        let (compressed, behind) = behind.split_at_checked(length).ok_or(io::ErrorKind::InvalidData)?;
+        };
+        let length = usize::try_from(i32::from_be_bytes(*length)).map_err(|_| Malformed)?;
+        let (block, behind) = behind.split_at_checked(length).ok_or(Malformed)?;
         self.rest = behind;
-        Ok(Some(compressed))
+        Ok(Some(block))
     }
 
-    fn decompress(&mut self, compressed: &[u8]) -> io::Result<()> {
-        let length = snap::raw::decompress_len(compressed).map_err(|_| io::ErrorKind::InvalidData)?;
-        if length > compressed.len() * RATIO_MAX + RATIO_SLACK {
-            return Err(io::ErrorKind::InvalidData.into());
+    fn skip_preamble(&mut self) -> Result<(), Malformed> {
+        let (preamble, behind) = self.rest.split_first_chunk::<PREAMBLE_LEN>().ok_or(Malformed)?;
+        let version = i32::from_be_bytes([preamble[8], preamble[9], preamble[10], preamble[11]]);
+        if version < 1 {
+            self.framing = Framing::NotJava;
         }
-        if length > self.block_bytes_max {
-            return Err(io::ErrorKind::FileTooLarge.into());
-        }
-        self.read = 0;
-        self.block.resize(length, 0);
-        let written = snap::raw::Decoder::new().decompress(compressed, &mut self.block);
-        if written.is_ok_and(|written| written == length) {
-            Ok(())
-        } else {
-            Err(io::ErrorKind::InvalidData.into())
-        }
+        self.rest = behind;
+        Ok(())
     }
 }
 
-impl Read for Blocks<'_> {
-    fn read(&mut self, output: &mut [u8]) -> io::Result<usize> {
-        while self.read == self.block.len() {
-            match self.next()? {
-                Some(compressed) => self.decompress(compressed)?,
-                None => return Ok(0),
-            }
-        }
-        let given = (self.block.len() - self.read).min(output.len());
-        output[..given].copy_from_slice(&self.block[self.read..self.read + given]);
-        self.read += given;
-        Ok(given)
-    }
+fn decompressed_len(block: &[u8]) -> Result<usize, Malformed> {
+    let length = snap::raw::decompress_len(block).map_err(|_| Malformed)?;
+    if length > block.len() * RATIO_MAX + RATIO_SLACK { Err(Malformed) } else { Ok(length) }
 }
 
 /// Compresses one block after the other, as their bytes come.

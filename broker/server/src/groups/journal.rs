@@ -120,7 +120,7 @@ impl Journal {
             batch,
             keeps_alive,
             zstd: true,
-            keyless: Vec::new(),
+            validated: None,
             faults_max: 1,
             led_in: Some(self.epoch),
         };

@@ -6,8 +6,7 @@
 //! * A partition that is named twice is answered once, with INVALID_REQUEST; that comes before a timestamp that the
 //!   version does not know (UNSUPPORTED_VERSION), and that before a partition that does not exist.
 //! * Without tiered storage the earliest local offset is the earliest, and the tiered ones do not exist.
-//! * A compressed batch that says that it holds a record late enough, but would be too much to decompress or can't be,
-//!   is answered by its first offset and its highest timestamp: who reads from there misses nothing.
+//! * A batch that cannot be read (an earlier release may have stored one) yields its first offset and its max timestamp.
 //! * Nothing at or above the high watermark is told to a client. A new leader that may not know yet how much earlier ones have
 //!   committed says OFFSET_NOT_AVAILABLE, LEADER_NOT_AVAILABLE below version 5 (KIP-207). Replicas are told of the whole log; and
 //!   whoever asks as replica -2 (`DEBUGGING_REPLICA_ID`) of that of any replica.
@@ -15,7 +14,8 @@
 use super::offset_queries::OffsetQueries;
 use super::{Asked, Outcome, encode};
 use crate::context::Context;
-use crate::shard::inbox::{Asker, Listing, Target};
+use crate::decompression::SizeClass;
+use crate::shard::inbox::{Asker, FoundOffset, Listing, OffsetSearch, Target};
 use model::{LeaderEpoch, PartitionIndex, PartitionKey, Timestamp};
 use protocol::ErrorCode;
 use protocol::messages::list_offsets::{
@@ -68,10 +68,7 @@ pub(super) async fn apply(
         response.error_code = ErrorCode::None as i16;
         let result = match result {
             Ok(Listing::Known(known)) => Ok(known),
-            Ok(Listing::Search(search)) => {
-                let _open = context.cold_reads.place().await;
-                search.await
-            }
+            Ok(Listing::Search(search)) => run(context, &search).await,
             Err(code) => Err(code),
         };
         match result {
@@ -94,6 +91,19 @@ pub(super) async fn apply(
     }
     let response = ListOffsetsResponse { topics, ..ListOffsetsResponse::default() };
     Ok(Outcome::Ready(encode(&asked, &response, Vec::new())))
+}
+
+/// Runs a search in the smallest size class that is large enough for it.
+async fn run(context: &Context, search: &OffsetSearch) -> Result<Option<FoundOffset>, ErrorCode> {
+    for class in SizeClass::ALL {
+        let _slot =
+            if class == SizeClass::Small { None } else { Some(context.decompression.slot(class).await) };
+        let _open = context.cold_reads.place().await;
+        if let Some(found) = search((class != SizeClass::Large).then(|| class.limits())).await {
+            return found;
+        }
+    }
+    unreachable!("a search without limits has a result")
 }
 
 /// How a partition is named that is named more than once.

@@ -16,7 +16,6 @@ mod api_versions;
 mod assign_replicas_to_dirs;
 mod broker_heartbeat;
 mod broker_registration;
-mod codecs;
 mod controller_registration;
 mod coordinated;
 mod create_partitions;
@@ -41,7 +40,6 @@ mod heartbeat;
 mod incremental_alter_configs;
 mod init_producer_id;
 mod join_group;
-mod keyless;
 mod leader_hints;
 mod leave_group;
 mod list_config_resources;
@@ -177,6 +175,8 @@ impl Parsed {
 pub struct Conversation {
     /// Its fetch session.
     pub fetches: fetch::Fetches,
+    /// What its produce requests have left.
+    produces: produce::Session,
     /// Where the client is.
     peer: IpAddr,
     /// By which listener it came.
@@ -197,6 +197,7 @@ impl Conversation {
         let fetches = fetch::Fetches::new(drawn);
         Conversation {
             fetches,
+            produces: produce::Session::default(),
             peer,
             listener,
             heartbeats: None,
@@ -353,6 +354,9 @@ async fn broker(
         };
         return of_groups(context, api, asked, body, client).await;
     }
+    if matches!(api, ApiKey::Fetch | ApiKey::ListOffsets | ApiKey::DeleteRecords) {
+        conversation.produces.own_writes.wait(context).await;
+    }
     match api {
         ApiKey::Produce => {
             let client = parsed.header.client_id.as_deref();
@@ -363,7 +367,15 @@ async fn broker(
             conversation.mute(context.now(), throttle);
             let throttle = throttle.max(asked.throttle);
             let appending = conversation.meter.as_mut().map(|meter| &mut meter.appending);
-            produce::apply(context, asked, throttle, appending, decode(body, version)?).await
+            produce::apply(
+                context,
+                &mut conversation.produces,
+                asked,
+                throttle,
+                appending,
+                decode(body, version)?,
+            )
+            .await
         }
         ApiKey::Fetch => {
             let request = decode(body, version)?;

@@ -15,15 +15,16 @@
 //! * There are no transactions yet: a transactional id is INVALID_TXN_STATE. A batch of a transaction without one is
 //!   TRANSACTIONAL_ID_AUTHORIZATION_FAILED, as in Kafka.
 //! * A batch of formats 0 or 1, one cut short and one that breaks a rule are INVALID_RECORD; from version 8 on the
-//!   answer points at the records at fault, if it was theirs alone (KIP-467). Of timestamps out of range it can't where the batch is
-//!   compressed, which is not opened for that.
+//!   response points at the records at fault (KIP-467). `validation` checks compressed batches, and the shard the others.
+//! * `timeout_ms` limits the wait for followers, not the leader's own fsync.
 //! * From version 13 on topics are named by id (KIP-516).
 //! * A topic that this broker has heard of, and is still opening, is waited for: another one may have told the client of it already, and not
 //!   all clients come again. Apache Kafka refuses it.
 //! * `throttle`: how long its client has to wait for having sent it. `appending`: where it is to be added how long shards were busy with it.
 
-use super::codecs::Codecs;
-use super::keyless::Looks;
+mod own_writes;
+mod validation;
+
 use super::leader_hints::{LeaderHints, Node};
 use super::{Asked, Outcome, encode};
 use crate::context::Context;
@@ -32,7 +33,8 @@ use crate::refusal;
 use crate::shard::inbox::{Message, Placed, Produce, ProducePart, Produced, Refused};
 use controller::{ClusterImage, INTERNAL_TOPICS};
 use model::time::Duration;
-use model::{PartitionIndex, PartitionKey};
+use model::{Instant, PartitionIndex, PartitionKey};
+use own_writes::OwnWrites;
 use protocol::ErrorCode;
 use protocol::messages::produce::{
     BatchIndexAndErrorMessage, LeaderIdAndEpoch, NodeEndpoint, PartitionProduceResponse, ProduceRequest,
@@ -42,13 +44,10 @@ use records::batch::ProduceRefusal;
 use runtime::{Acks, Event};
 use std::sync::Arc;
 use tokio::sync::oneshot;
+use validation::{RulesCache, Validator};
 
 /// From this version on an answer tells who leads instead (KIP-951).
 const HINTS_FROM: i16 = 10;
-
-/// How long at least a leader has for its own part. Kafka's does not wait for a disk, and so never says that it took too long:
-/// whoever sends that again has it twice.
-const LEADER_MIN: Duration = Duration::from_secs(30);
 
 /// Records at fault that one answer points at, besides the first one of each partition. Few bytes can stand for millions of them, and an
 /// answer may wait for other partitions.
@@ -64,11 +63,57 @@ struct Slot {
     result: Result<Placed, Refused>,
 }
 
+/// What the produce requests of one connection leave for its later requests.
+#[derive(Default)]
+pub struct Session {
+    rules: RulesCache,
+    /// What it wrote with acks=0.
+    pub(super) own_writes: OwnWrites,
+}
+
+/// Hands the parts of one request to their shards.
+struct Appends<'a> {
+    context: &'a Context,
+    acks: Acks,
+    deadline: Instant,
+    /// Where to add the time that shards spend on the request.
+    appending: Option<&'a mut Duration>,
+    by_shard: Vec<Vec<ProducePart>>,
+    /// The results of the parts that were sent.
+    results: Vec<oneshot::Receiver<Vec<Produced>>>,
+}
+
+impl Appends<'_> {
+    /// Sends the parts collected so far, and waits until each is appended or rejected.
+    async fn flush(&mut self) {
+        let mut applied = Vec::new();
+        for (shard, parts) in self.by_shard.iter_mut().enumerate().filter(|(_, parts)| !parts.is_empty()) {
+            let (applied_tx, applied_rx) = oneshot::channel();
+            let (done, result) = oneshot::channel();
+            let (parts, acks, deadline) = (std::mem::take(parts), self.acks, self.deadline);
+            // An acks=0 request is not charged: its batches are appended together with other clients'.
+            let timed = self.appending.is_some() && acks != Acks::None;
+            let produce = Produce { parts, acks, timed, deadline, applied: applied_tx, done };
+            self.context.shards.send(shard, Message::Produce(produce)).await;
+            applied.push(applied_rx);
+            self.results.push(result);
+        }
+        for applied in applied {
+            // A shard that has stopped does not respond, and its slots keep their error.
+            let took = applied.await.unwrap_or_default();
+            if let Some(appending) = &mut self.appending {
+                **appending += took;
+            }
+        }
+    }
+}
+
 pub(super) async fn apply(
     context: &Arc<Context>,
+    session: &mut Session,
     asked: Asked,
     throttle: Duration,
-    mut appending: Option<&mut Duration>,
+    appending: Option<&mut Duration>,
     request: ProduceRequest,
 ) -> Result<Outcome, String> {
     super::check_named(request.topic_data.iter().map(|topic| topic.partition_data.len()))?;
@@ -84,9 +129,16 @@ pub(super) async fn apply(
     let timeout = Duration::from_millis(u64::try_from(request.timeout_ms).unwrap_or(0));
     let mut answer = Vec::with_capacity(request.topic_data.len());
     let mut slots = Vec::new();
-    let mut by_shard: Vec<Vec<ProducePart>> = (0..context.shards.count()).map(|_| Vec::new()).collect();
+    let mut appends = Appends {
+        context,
+        acks: acks.unwrap_or(Acks::Leader),
+        deadline: asked.arrived + timeout,
+        appending,
+        by_shard: (0..context.shards.count()).map(|_| Vec::new()).collect(),
+        results: Vec::new(),
+    };
     let image = cluster(context, &request).await;
-    let (mut looks, mut codecs) = (Looks::new(context), Codecs::new(context, &image));
+    let mut validator = Validator::new(context, &image, &mut session.rules, asked.frame_len);
     for (at, topic) in request.topic_data.into_iter().enumerate() {
         let known = super::topic(&image, &topic.name, topic.topic_id);
         let reserved = known.is_some_and(|topic| INTERNAL_TOPICS.contains(&&*topic.name));
@@ -100,7 +152,7 @@ pub(super) async fn apply(
             } else {
                 ErrorCode::UnknownTopicOrPartition
             };
-            let mut part: Result<ProducePart, Refused> = match (partition, acks) {
+            let part: Result<ProducePart, Refused> = match (partition, acks) {
                 (None, _) if known.is_some() => Err(ErrorCode::UnknownTopicOrPartition.into()),
                 (None, _) => Err(unknown.into()),
                 (Some(_), Err(code)) => Err(code.into()),
@@ -112,22 +164,22 @@ pub(super) async fn apply(
                     batch: data.records.unwrap_or_default(),
                     keeps_alive: asked.frame_len,
                     zstd: asked.version >= 7,
-                    keyless: Vec::new(),
+                    validated: None,
                     faults_max,
                     led_in: None,
                 }),
             };
-            let mut unfit = None;
-            if let (Ok(part), Some(topic)) = (&mut part, known) {
-                let keyless = looks.first_keyless(topic, &part.batch, faults_max).await;
-                part.keyless = keyless.unwrap_or_default();
-                unfit = codecs.apply(topic, part).await.err();
-            }
             // Overwritten by the shard's answer; stands if there is none.
             let mut result = Err(ErrorCode::KafkaStorageError.into());
-            match (part, unfit) {
-                (Ok(part), None) => by_shard[context.shards.of(part.partition)].push(part),
-                (Err(refused), _) | (Ok(_), Some(refused)) => result = Err(refused),
+            match part {
+                Ok(mut part) => {
+                    let held = validator.validate(known.expect("the partition's topic"), &mut part).await;
+                    appends.by_shard[context.shards.of(part.partition)].push(part);
+                    if held.is_some() {
+                        appends.flush().await;
+                    }
+                }
+                Err(refused) => result = Err(refused),
             }
             slots.push(Slot { topic: at, index: data.index, partition, result });
         }
@@ -137,32 +189,10 @@ pub(super) async fn apply(
             ..TopicProduceResponse::default()
         });
     }
-    let acks = acks.unwrap_or(Acks::Leader);
-    let mut applied = Vec::new();
-    let mut waiting = Vec::new();
-    for (shard, parts) in by_shard.into_iter().enumerate().filter(|(_, parts)| !parts.is_empty()) {
-        let (applied_tx, applied_rx) = oneshot::channel();
-        let (done_tx, done_rx) = oneshot::channel();
-        let deadline = asked.arrived + if acks == Acks::All { timeout } else { timeout.max(LEADER_MIN) };
-        // Whoever wants no answer pays nothing: its batches are appended together with others'.
-        let timed = appending.is_some() && acks != Acks::None;
-        let produce = Produce { parts, acks, timed, deadline, applied: applied_tx, done: done_tx };
-        context.shards.send(shard, Message::Produce(produce)).await;
-        applied.push(applied_rx);
-        waiting.push(done_rx);
-    }
-    // The request has taken effect when every shard has appended or refused its part.
-    for applied in applied {
-        // A shard that is gone answers nothing: its slots keep their error.
-        let took = applied.await.unwrap_or_default();
-        if let Some(appending) = &mut appending {
-            **appending += took;
-        }
-    }
-    // What was compressed anew is in the logs now, or nowhere.
-    drop(codecs);
+    appends.flush().await;
+    let Appends { acks, results, .. } = appends;
     let complete = async move {
-        for done in waiting {
+        for done in results {
             for Produced { slot, result } in done.await.unwrap_or_default() {
                 slots[slot].result = result;
             }
@@ -171,6 +201,8 @@ pub(super) async fn apply(
     };
     if acks == Acks::None {
         let slots = complete.await;
+        let ends = slots.iter().filter_map(|slot| Some((slot.partition?, slot.result.as_ref().ok()?.end)));
+        session.own_writes.add(ends, context.now());
         return match slots.iter().find_map(|slot| slot.result.as_ref().err()) {
             Some(refused) => Err(format!("acks=0 produce failed: {:?}", refused.code)),
             None => Ok(Outcome::Silent(Box::pin(async {}))),
@@ -228,6 +260,7 @@ fn respond(
                 response.error_message = refused.why.map(|why| why.to_string());
                 response.record_errors = refused.faults.into_iter().filter_map(record_error).collect();
                 response.base_offset = -1;
+                response.log_start_offset = refused.log_start.map_or(-1, |start| start.0);
                 if refused.code == ErrorCode::NotLeaderOrFollower
                     && asked.version >= HINTS_FROM
                     && let Some((leader, epoch)) = partition.and_then(|partition| hints.leader(partition))

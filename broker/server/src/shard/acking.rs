@@ -1,22 +1,58 @@
-//! A produce request between being appended and being answered.
+//! A produce request between its append and its response.
+//!
+//! As in Kafka, the request's timeout limits the wait for followers only. A request does not time out while the leader's
+//! own fsync is outstanding: the records are stored by then, and a producer that retries would write them twice.
 
 use super::inbox::{Placed, Produced, Refused};
-use crate::waiters::{Line, Wait};
-use model::PartitionKey;
+use super::{Parked, Shard};
+use crate::waiters::{Line, Until, Wait};
+use model::time::Duration;
+use model::{Instant, PartitionKey};
 use protocol::ErrorCode;
-use runtime::Acks;
+use runtime::{Acks, Runtime};
 use tokio::sync::oneshot;
+
+/// How long a request waits for the leader's fsync, however short its timeout. A disk that takes longer is stalled.
+const FSYNC_WAIT: Duration = Duration::from_secs(30);
+/// The shortest extension of a deadline.
+const EXTENSION_MIN: Duration = Duration::from_millis(10);
 
 /// What became of each part so far, and whom to tell.
 pub struct Acking {
     parts: Vec<(PartitionKey, Produced)>,
     done: oneshot::Sender<Vec<Produced>>,
+    /// When the shard began to append.
+    began: Instant,
+}
+
+impl<R: Runtime> Shard<R> {
+    /// Delays the response until `waits` are satisfied, or until `deadline`.
+    pub(super) fn delay_produce(&mut self, acking: Acking, waits: Vec<Wait>, deadline: Instant) {
+        self.make_room();
+        let open = waits.clone();
+        if let Err(Parked::Produce(acking)) =
+            self.waiters.park(Parked::Produce(acking), Until::All, waits, deadline)
+        {
+            acking.failed(&open, ErrorCode::RequestTimedOut);
+        }
+    }
+
+    /// Handles a request whose deadline has passed while the `open` waits are unsatisfied.
+    pub(super) fn produce_expired(&mut self, acking: Acking, open: Vec<Wait>, now: Instant) {
+        let waited = now.since(acking.began);
+        let awaits_fsync = open.iter().any(|wait| self.line(wait.partition, Line::Local) < wait.at);
+        if !awaits_fsync || waited >= FSYNC_WAIT {
+            return acking.failed(&open, ErrorCode::RequestTimedOut);
+        }
+        // Doubles the wait, so that a stalled disk causes few checks.
+        self.delay_produce(acking, open, now + waited.max(EXTENSION_MIN).min(FSYNC_WAIT - waited));
+    }
 }
 
 impl Acking {
     /// With no part known yet.
-    pub fn new(done: oneshot::Sender<Vec<Produced>>, parts: usize) -> Acking {
-        Acking { parts: Vec::with_capacity(parts), done }
+    pub fn new(done: oneshot::Sender<Vec<Produced>>, parts: usize, began: Instant) -> Acking {
+        Acking { parts: Vec::with_capacity(parts), done, began }
     }
 
     /// One part's fate.

@@ -14,14 +14,14 @@ use super::Shard;
 use super::inbox::{CleaningWork, DirtyLog};
 use crate::cleaner::{Pace, Rate};
 use crate::fence::Fences;
-use log::cleaner::{Cleaned, Host, How, Memory, Unclean, When};
+use log::cleaner::{Cleaned, Host, How, Memory, Skipped, Unclean, When};
 use log::{Replacement, Swap, Swapped};
 use model::config::{CleanerSettings, TopicConfig};
 use model::{Offset, PartitionKey, Timestamp};
 use runtime::{Disk, Event, Fence, Runtime};
 use std::sync::Arc;
 use tokio::sync::{SetOnce, mpsc, oneshot};
-use tracing::error;
+use tracing::{error, warn};
 
 /// What a cleaning asks for.
 pub(super) enum Asked<D: Disk> {
@@ -125,7 +125,7 @@ impl<R: Runtime> Shard<R> {
         let left = Arc::new(SetOnce::new());
         let pace = Pace::new(self.rt.clone(), rate, left.clone());
         let (fences, shard) = (self.fences.clone(), self.cleaning.asking.clone());
-        let mut hands = Hands { pace, fences, shard };
+        let mut hands = Hands { partition: key, pace, fences, shard };
         self.cleaning.of = Some(Of { partition: key, swapping: false, left });
         Some(Box::pin(async move {
             let cleaned = cleaning.run(how, &mut hands).await;
@@ -212,6 +212,7 @@ fn signed(ms: u64) -> i64 {
 
 /// What a cleaning has of its broker.
 struct Hands<R: Runtime> {
+    partition: PartitionKey,
     pace: Pace<R>,
     fences: Fences,
     shard: mpsc::Sender<Asked<R::Disk>>,
@@ -228,6 +229,12 @@ impl<R: Runtime> Host<R::Disk> for Hands<R> {
     async fn moved(&mut self, bytes: u64) -> bool {
         self.pace.moved(bytes).await;
         !self.pace.left.initialized() && !self.fences.is_fenced()
+    }
+
+    fn skipped(&mut self, Skipped { offset, error }: Skipped) {
+        let reason =
+            error.map_or("an earlier release could not read its framing".into(), |error| error.to_string());
+        warn!(partition = %self.partition, %offset, reason, "cannot compact a batch; keeping all later tombstones");
     }
 
     async fn replace(&mut self, replacement: Replacement<R::Disk>) -> Result<(), Unclean> {

@@ -14,7 +14,7 @@ use super::Shard;
 use super::inbox::{Copied, CopiedPart, Copy, Next, Position, Want};
 use bytes::Bytes;
 use log::{AppendBatch, AppendError, SPAN_MAX, TruncateError};
-use model::{Offset, PartitionKey};
+use model::{Offset, PartitionKey, Timestamp};
 use records::batch::{BatchHeader, Place, check_copied};
 use replica::{Answer, Found, Step, Todo};
 use runtime::{DiskError, DiskErrorKind, Event, Fence, Runtime};
@@ -104,7 +104,7 @@ impl<R: Runtime> Shard<R> {
         let Some(AppendBatch { header: last, .. }) = batches.last() else { return Ok(true) };
         let (epoch, crc) = (last.leader_epoch, last.crc);
         let segment = partition.log.active_base();
-        match partition.log.append(&batches).await {
+        match partition.log.append_at(&batches, Timestamp(self.rt.wall_ms())).await {
             Ok(()) => {}
             Err(AppendError::NoSpace(error)) => {
                 self.no_space(key, &error);

@@ -3,6 +3,10 @@
 //! Messages carry values of `model`, decoded batches and reply channels; no RPC type comes this far. A message
 //! about several partitions answers for all of them at once, each under the `slot` that the asker chose.
 
+mod produce;
+
+pub use produce::{Placed, Produce, ProducePart, Produced, Refused};
+
 use super::producers::DescribeProducers;
 use crate::cleaner::Rate;
 use crate::traffic::Traffic;
@@ -11,15 +15,13 @@ use bytes::Bytes;
 use log::ReadError;
 use log::cleaner::{Cleaned, Due, Unclean, When};
 use model::config::{CleanerSettings, TopicConfig};
-use model::time::Duration;
 use model::{
     BrokerEpoch, BrokerId, EpochEnd, Instant, LeaderEpoch, LogEnd, Offset, PartitionEpoch, PartitionKey,
     Timestamp,
 };
 use protocol::ErrorCode;
-use records::batch::ProduceRefusal;
+use records::compression::DecodeLimits;
 use replica::{Leadership, Verdict};
-use runtime::Acks;
 use std::collections::BTreeMap;
 use std::future::Future;
 use std::pin::Pin;
@@ -82,84 +84,6 @@ pub enum Message {
     ForgetAfter(u64),
     /// Sync and close everything. The answer: whether the clean-shutdown file may vouch for all of it.
     Stop(oneshot::Sender<bool>),
-}
-
-/// Append at most one batch to each of several partitions.
-pub struct Produce {
-    /// What goes where.
-    pub parts: Vec<ProducePart>,
-    /// What the answer waits for.
-    pub acks: Acks,
-    /// Whether it is to be said how long that keeps the shard busy.
-    pub timed: bool,
-    /// When it stops waiting.
-    pub deadline: Instant,
-    /// Sent when every part has been appended or refused: the next request of the connection may start. With it goes how long that took, or
-    /// nothing.
-    pub applied: oneshot::Sender<Duration>,
-    /// Sent when every part has reached what `acks` asks for.
-    pub done: oneshot::Sender<Vec<Produced>>,
-}
-
-/// The records for one partition, as they came.
-pub struct ProducePart {
-    /// The asker's number for it.
-    pub slot: usize,
-    /// Where to.
-    pub partition: PartitionKey,
-    /// What the client says is one batch.
-    pub batch: Bytes,
-    /// Memory that `batch` keeps allocated.
-    pub keeps_alive: usize,
-    /// Whether the request's version may carry zstd.
-    pub zstd: bool,
-    /// The records without a key, if `batch` is compressed and was looked into: the first `faults_max` of them.
-    pub keyless: Vec<u32>,
-    /// How many records that are at fault are named at most, if `batch` is refused for them.
-    pub faults_max: usize,
-    /// Of a coordinator of this broker: the only epoch in which it may write. What it has decided counts already, so that it is
-    /// appended whatever its size, and though fewer are in sync than are to be: then it waits to be committed.
-    pub led_in: Option<LeaderEpoch>,
-}
-
-/// What became of a `ProducePart`.
-pub struct Produced {
-    /// The asker's number.
-    pub slot: usize,
-    /// Where it went, or why not.
-    pub result: Result<Placed, Refused>,
-}
-
-/// Why a batch was not appended, or not acknowledged.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Refused {
-    /// For the client's program.
-    pub code: ErrorCode,
-    /// For its people, if the batch itself was at fault.
-    pub why: Option<ProduceRefusal>,
-    /// What is wrong with single records, in their order, if that is why.
-    pub faults: Vec<ProduceRefusal>,
-    /// One past its last record, if it was appended all the same: it may be committed yet.
-    pub appended: Option<Offset>,
-}
-
-impl From<ErrorCode> for Refused {
-    fn from(code: ErrorCode) -> Refused {
-        Refused { code, why: None, faults: Vec::new(), appended: None }
-    }
-}
-
-/// Where a batch was placed.
-#[derive(Clone, Copy, Debug)]
-pub struct Placed {
-    /// Offset of its first record; `None` for one that came before, so long ago that nobody remembers where it is.
-    pub base: Option<Offset>,
-    /// One past its last record, or any offset beyond that.
-    pub end: Offset,
-    /// The broker's time, for topics with LogAppendTime; `Timestamp::NONE` otherwise.
-    pub log_append_time: Timestamp,
-    /// The partition's first offset.
-    pub log_start: Offset,
 }
 
 /// Find records in several partitions.
@@ -460,8 +384,12 @@ pub enum Listing {
     Search(OffsetSearch),
 }
 
-/// A search through segments. `None`: there is no such record below the high watermark.
-pub type OffsetSearch = Pin<Box<dyn Future<Output = Result<Option<FoundOffset>, ErrorCode>> + Send>>;
+/// Starts a search through segments, within the given limits or without any.
+pub type OffsetSearch =
+    Box<dyn Fn(Option<DecodeLimits>) -> Pin<Box<dyn Future<Output = Searched> + Send>> + Send + Sync>;
+
+/// The outer `None`: the search exceeded its limits. The inner one: there is no such record below the high watermark.
+pub type Searched = Option<Result<Option<FoundOffset>, ErrorCode>>;
 
 /// An offset with what the answer says about it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

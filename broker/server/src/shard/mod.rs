@@ -51,7 +51,7 @@ use crate::space::Space;
 use crate::stall::Stall;
 use crate::tail::TailCache;
 use crate::timer::Timer;
-use crate::waiters::{Line, Until, Waiters};
+use crate::waiters::{Line, Waiters};
 use acking::Acking;
 use cleaning::Cleaning;
 use deletions::Deleting;
@@ -316,18 +316,18 @@ impl<R: Runtime> Shard<R> {
         if run.is_empty() {
             return;
         }
-        let began = run[0].timed.then(|| self.rt.now());
+        let (began, timed) = (self.rt.now(), run[0].timed);
         let mut ackings = Vec::with_capacity(run.len());
         let mut askers = Vec::with_capacity(run.len());
         let mut by_partition: BTreeMap<PartitionKey, Grouped> = BTreeMap::new();
         for (request, produce) in run.into_iter().enumerate() {
-            ackings.push(Acking::new(produce.done, produce.parts.len()));
+            ackings.push(Acking::new(produce.done, produce.parts.len(), began));
             askers.push((produce.acks, produce.deadline, produce.applied));
             for part in produce.parts {
                 if part.led_in.is_none()
-                    && let Err(code) = self.admit(&part, produce.acks)
+                    && let Err(refused) = self.admit(&part, produce.acks)
                 {
-                    ackings[request].add(part.partition, part.slot, Err(code.into()));
+                    ackings[request].add(part.partition, part.slot, Err(refused));
                     continue;
                 }
                 let grouped = by_partition.entry(part.partition).or_default();
@@ -341,7 +341,7 @@ impl<R: Runtime> Shard<R> {
                 ackings[request].add(key, slot, result);
             }
         }
-        let took = began.map_or(Duration::ZERO, |began| self.rt.now().since(began));
+        let took = if timed { self.rt.now().since(began) } else { Duration::ZERO };
         for (acking, (acks, deadline, applied)) in ackings.into_iter().zip(askers) {
             let _ = applied.send(took);
             let mut waits = acking.waits(acks);
@@ -350,18 +350,12 @@ impl<R: Runtime> Shard<R> {
                 acking.done();
                 continue;
             }
-            self.make_room();
-            let open = waits.clone();
-            if let Err(Parked::Produce(acking)) =
-                self.waiters.park(Parked::Produce(acking), Until::All, waits, deadline)
-            {
-                acking.failed(&open, ErrorCode::RequestTimedOut);
-            }
+            self.delay_produce(acking, waits, deadline);
         }
     }
 
     /// Whether a batch may be appended that is to be acknowledged so. Who leads is asked later.
-    fn admit(&mut self, part: &ProducePart, acks: Acks) -> Result<(), ErrorCode> {
+    fn admit(&mut self, part: &ProducePart, acks: Acks) -> Result<(), Refused> {
         match self.partitions.get_mut(&part.partition) {
             Some(partition) if acks == Acks::All => {
                 partition.admit(&part.batch, replica::Acks::All, self.rt.now())
@@ -518,7 +512,7 @@ impl<R: Runtime> Shard<R> {
         self.tail.expire(now);
         for (parked, open) in self.waiters.expire(now) {
             match parked {
-                Parked::Produce(acking) => acking.failed(&open, ErrorCode::RequestTimedOut),
+                Parked::Produce(acking) => self.produce_expired(acking, open, now),
                 Parked::Fetch(wake) => wake_fetch(&wake),
                 Parked::Delete(deleting) => deleting.failed(&open, ErrorCode::RequestTimedOut),
             }

@@ -16,7 +16,7 @@ use model::config::{TimestampType, TopicConfig};
 use model::time::Duration;
 use model::{BrokerId, DurableEnd, Instant, LeaderEpoch, Offset, PartitionEpoch, PartitionKey, Timestamp};
 use protocol::ErrorCode;
-use records::batch::{BatchHeader, HEADER_LEN, ProduceRefusal, ProduceRules, check_produced, record_faults};
+use records::batch::{BatchHeader, HEADER_LEN, ProduceRules, Produced, validate};
 use replica::{Acks, Advance, Ends, Follower, Leader, Rules, Step};
 use runtime::{Disk, Event};
 use std::sync::Arc;
@@ -314,14 +314,14 @@ impl<D: Disk> Partition<D> {
     }
 
     /// Whether a batch may be appended that is to be acknowledged so. Who leads is asked later.
-    pub fn admit(&mut self, batch: &[u8], acks: Acks, now: Instant) -> Result<(), ErrorCode> {
+    pub fn admit(&mut self, batch: &[u8], acks: Acks, now: Instant) -> Result<(), Refused> {
         let Tenure::Leader(leader) = &self.tenure else { return Ok(()) };
         leader.admit(acks).map_err(|refusal| {
             let code = refusal::admission(refusal);
             if let Ok(header) = BatchHeader::parse(batch) {
                 self.early.refused(&header, code, now);
             }
-            code
+            refusal::with_log_start(code.into(), self.log.start())
         })
     }
 
@@ -354,7 +354,7 @@ impl<D: Disk> Partition<D> {
                     results.push(Ok(placed));
                 }
                 Ok(Placing::Known(placed)) => results.push(Ok(placed)),
-                Err(refused) => results.push(Err(refused)),
+                Err(refused) => results.push(Err(refusal::with_log_start(refused, self.log.start()))),
             }
         }
         self.early = early;
@@ -362,7 +362,7 @@ impl<D: Disk> Partition<D> {
             return Ok(Appended { results, new: None, step: Step::default() });
         };
         let crc = last.header.crc;
-        if let Err(error) = self.log.append(&appends).await {
+        if let Err(error) = self.log.append_at(&appends, wall).await {
             for batch in &appends {
                 self.early.refused(&batch.header, ErrorCode::KafkaStorageError, now);
             }
@@ -410,7 +410,7 @@ impl<D: Disk> Partition<D> {
         producers: &mut Draft<'_>,
         early: &mut Early,
     ) -> Result<Placing, Refused> {
-        let ProducePart { batch, keeps_alive, keyless, faults_max, led_in, .. } = part;
+        let ProducePart { batch, keeps_alive, validated, faults_max, led_in, .. } = part;
         if led_in.is_some_and(|epoch| epoch != self.epoch()) {
             return Err(ErrorCode::NotLeaderOrFollower.into());
         }
@@ -418,21 +418,14 @@ impl<D: Disk> Partition<D> {
         if led_in.is_some() {
             rules.batch_bytes_max = usize::MAX;
         }
-        let produced = check_produced(&batch, &rules).map_err(|why| match why {
-            ProduceRefusal::NoKey { .. } | ProduceRefusal::Timestamp { index: Some(_), .. } => {
-                refusal::faulty(why, record_faults(&batch, &rules, faults_max))
-            }
-            _ => refusal::produce(why),
-        })?;
+        let Produced { mut header, batch } = match validated {
+            Some(validated) => Produced { header: validated?, batch },
+            None => validate(&batch, &rules, faults_max).map_err(refusal::rejected)?,
+        };
         // Shorter segments are those of tests (`internal.segment.bytes`), which may have one for each batch.
         if led_in.is_none() && batch.len() > self.config.segment_bytes.max(SEGMENT_BYTES_MIN) as usize {
             return Err(ErrorCode::RecordListTooLarge.into());
         }
-        if rules.keys && !keyless.is_empty() {
-            let faults: Vec<_> = keyless.into_iter().map(|index| ProduceRefusal::NoKey { index }).collect();
-            return Err(refusal::faulty(faults[0], faults));
-        }
-        let mut header = produced.header;
         if header.is_transactional() {
             // The request names no transaction: that it might be somebody else's is what Kafka says.
             return Err(ErrorCode::TransactionalIdAuthorizationFailed.into());

@@ -9,7 +9,7 @@ use crate::damage::{self, Damage};
 use crate::refusal;
 use crate::tail::TailCache;
 use bytes::Bytes;
-use log::ReadError;
+use log::{ReadError, TimedOffset};
 use model::{Instant, LeaderEpoch, Offset, PartitionKey, Timestamp};
 use protocol::ErrorCode;
 use records::batch::{BatchHeader, check_crc};
@@ -230,18 +230,23 @@ impl<D: Disk> Partition<D> {
             Target::MaxTimestamp => self.log.max_timestamp(),
             Target::At(timestamp) => self.log.offset_for_timestamp(timestamp),
         };
-        let judge = self.judge();
-        Ok(Listing::Search(Box::pin(async move {
-            let found = judge.read(search.read().await)?;
-            if !knows_all && found.is_some_and(|found| found.offset >= below) {
-                return Err(ErrorCode::OffsetNotAvailable);
-            }
-            let found = found.filter(|found| found.offset < below);
-            Ok(found.map(|found| FoundOffset {
-                offset: found.offset,
-                timestamp: found.timestamp,
-                epoch: found.epoch,
-            }))
+        let planned = Arc::new((search, self.judge()));
+        Ok(Listing::Search(Box::new(move |limits| {
+            let planned = planned.clone();
+            Box::pin(async move {
+                let (search, judge) = &*planned;
+                let found = match limits {
+                    Some(limits) => search.run_within(limits).await?,
+                    None => search.run().await,
+                };
+                Some(judge.read(found).and_then(|found| match found {
+                    Some(TimedOffset { offset, timestamp, epoch }) if offset < below => {
+                        Ok(Some(FoundOffset { offset, timestamp, epoch }))
+                    }
+                    Some(_) if !knows_all => Err(ErrorCode::OffsetNotAvailable),
+                    _ => Ok(None),
+                }))
+            })
         })))
     }
 }

@@ -1,0 +1,207 @@
+//! Validates and recompresses batches in the connection's task, so that decompression never delays a shard.
+//!
+//! `records::batch::Validation` has the rules. An uncompressed batch that stays uncompressed is left to the shard. A
+//! rejection also travels to the shard, which first checks that it is the leader, as Kafka does.
+
+use crate::context::Context;
+use crate::decompression::SizeClass;
+use crate::refusal;
+use crate::shard::inbox::ProducePart;
+use crate::shard::produce_rules;
+use controller::{ClusterImage, Topic};
+use model::config::{BrokerSettings, CompressionType};
+use model::{Offset, Timestamp, TopicId};
+use records::batch::{
+    BatchError, BatchHeader, Compression, ProduceRefusal, ProduceRules, Produced, Recompression, Rejection,
+    Rewrite, Validated, Validation, check_envelope,
+};
+use records::compression::CompressionError;
+use runtime::{YIELD_BYTES, yield_now};
+use std::collections::BTreeMap;
+use tokio::sync::SemaphorePermit;
+
+/// Once a request has made the broker decompress this much, its remaining compressed batches are rejected.
+const REQUEST_BYTES_MAX: usize = 2 << 30;
+
+/// Bytes to recompress between two yields: about a millisecond of gzip.
+const REWRITE_YIELD_BYTES: usize = 32 * 1024;
+
+/// Topics whose rules one connection caches.
+const CACHED_TOPICS_MAX: usize = 64;
+
+/// The rules of the topics that a connection produces to. Resolving them costs as much as a small request.
+#[derive(Default)]
+pub(super) struct RulesCache {
+    /// The end offset of the image that they come from.
+    image: Offset,
+    rules: BTreeMap<TopicId, ProduceRules>,
+}
+
+/// Validates the batches of one request.
+pub(super) struct Validator<'a> {
+    context: &'a Context,
+    image: &'a ClusterImage,
+    cache: &'a mut RulesCache,
+    /// Bytes decompressed for this request, in total and at the last yield.
+    decompressed: usize,
+    yielded_at: usize,
+    /// Bytes of rewritten batches that the request may still keep without a slot: at first, its own size.
+    allowance: usize,
+}
+
+impl<'a> Validator<'a> {
+    pub(super) fn new(
+        context: &'a Context,
+        image: &'a ClusterImage,
+        cache: &'a mut RulesCache,
+        request_bytes: usize,
+    ) -> Validator<'a> {
+        Validator { context, image, cache, decompressed: 0, yielded_at: 0, allowance: request_bytes }
+    }
+
+    /// Sets `part.validated`, and replaces `part.batch` if it has to be rewritten.
+    ///
+    /// A returned slot pays for the memory of the rewritten batch. The caller must have the batch appended and drop the
+    /// slot before it validates another part.
+    pub(super) async fn validate(
+        &mut self,
+        topic: &Topic,
+        part: &mut ProducePart,
+    ) -> Option<SemaphorePermit<'a>> {
+        // The shard rejects a malformed header.
+        let sent = BatchHeader::parse(&part.batch).ok()?.compression();
+        let (settings, overrides) = (self.context.request_settings(), self.image.overrides_of(topic));
+        let wanted = settings.compression(overrides);
+        let to = codec(wanted).unwrap_or(sent);
+        if sent == Compression::None && to == Compression::None {
+            return None;
+        }
+        let level = settings.compression_level(overrides, wanted);
+        let rules = ProduceRules { now: self.context.wall(), zstd: part.zstd, ..self.rules(topic) };
+        // Boxed, to keep the future of an uncompressed request small.
+        let checked = Box::pin(self.check(part, &rules, to, level)).await;
+        let (header, slot) = match checked {
+            Ok((header, slot)) => (Ok(header), slot),
+            Err(rejection) => (Err(refusal::rejected(rejection)), None),
+        };
+        part.validated = Some(header);
+        slot
+    }
+
+    fn rules(&mut self, topic: &Topic) -> ProduceRules {
+        let cache = &mut *self.cache;
+        if cache.image != self.image.end() || cache.rules.len() > CACHED_TOPICS_MAX {
+            *cache = RulesCache { image: self.image.end(), rules: BTreeMap::new() };
+        }
+        *cache.rules.entry(topic.id).or_insert_with(|| {
+            let BrokerSettings { node_id, given, .. } = &self.context.settings;
+            produce_rules(&self.image.topic_config(&topic.name, *node_id, given), true, Timestamp::NONE)
+        })
+    }
+
+    async fn check(
+        &mut self,
+        part: &mut ProducePart,
+        rules: &ProduceRules,
+        to: Compression,
+        level: Option<i32>,
+    ) -> Result<(BatchHeader, Option<SemaphorePermit<'a>>), Rejection> {
+        if self.decompressed >= REQUEST_BYTES_MAX {
+            return Err(
+                BatchError::Compression(CompressionError::TooLarge { cap_bytes: REQUEST_BYTES_MAX }).into()
+            );
+        }
+        if self.decompressed - self.yielded_at >= YIELD_BYTES {
+            self.yielded_at = self.decompressed;
+            yield_now().await;
+        }
+        let produced = check_envelope(&part.batch, rules)?;
+        let (validated, class) = self.scan(&produced, rules, part.faults_max).await?;
+        let Some(rewrite) = validated.rewrite(to, level)? else {
+            part.batch = produced.batch;
+            return Ok((validated.header, None));
+        };
+        let slot = self.context.decompression.slot(class).await;
+        let source = Produced { header: validated.header, batch: produced.batch };
+        let Produced { header, batch } = recompress(&source, rewrite, class, rules.batch_bytes_max).await?;
+        let allowance = self.allowance.checked_sub(batch.len());
+        self.allowance = allowance.unwrap_or(self.allowance);
+        (part.keeps_alive, part.batch) = (batch.len(), batch);
+        Ok((header, allowance.is_none().then_some(slot)))
+    }
+
+    /// Validates the records in the smallest size class that is large enough for them.
+    async fn scan(
+        &mut self,
+        produced: &Produced,
+        rules: &ProduceRules,
+        faults_max: usize,
+    ) -> Result<(Validated, SizeClass), Rejection> {
+        for class in SizeClass::ALL {
+            match self.scan_in(class, produced, rules, faults_max).await {
+                Err(rejection) if class != SizeClass::Large && is_too_large(&rejection) => {}
+                result => return result.map(|validated| (validated, class)),
+            }
+        }
+        unreachable!("the largest class gives a result")
+    }
+
+    async fn scan_in(
+        &mut self,
+        class: SizeClass,
+        produced: &Produced,
+        rules: &ProduceRules,
+        faults_max: usize,
+    ) -> Result<Validated, Rejection> {
+        let (_slot, step_bytes) = match class {
+            SizeClass::Small => (None, usize::MAX),
+            _ => (Some(self.context.decompression.slot(class).await), YIELD_BYTES),
+        };
+        let mut validation = Validation::new(produced, rules, class.limits(), faults_max)?;
+        let result = loop {
+            match validation.step(step_bytes).transpose() {
+                Some(result) => break result,
+                None => yield_now().await,
+            }
+        };
+        // A failed decoder may have decompressed more than the validation has read.
+        self.decompressed +=
+            if result.is_ok() { validation.read_bytes() } else { validation.read_bytes().max(YIELD_BYTES) };
+        result
+    }
+}
+
+async fn recompress(
+    source: &Produced,
+    rewrite: Rewrite,
+    class: SizeClass,
+    max: usize,
+) -> Result<Produced, Rejection> {
+    let mut recompression = Recompression::with(source.header, &source.batch, rewrite, class.limits())?;
+    while !recompression.take_over(REWRITE_YIELD_BYTES)? {
+        if recompression.batch_len() > max {
+            return Err(ProduceRefusal::TooLarge { bytes: recompression.batch_len(), max }.into());
+        }
+        yield_now().await;
+    }
+    Ok(recompression.finish_within(max)?)
+}
+
+fn is_too_large(rejection: &Rejection) -> bool {
+    matches!(
+        rejection.why,
+        ProduceRefusal::Corrupt(BatchError::Compression(CompressionError::TooLarge { .. }))
+    )
+}
+
+/// The codec that `compression.type` demands, or `None` for `producer`.
+fn codec(wanted: CompressionType) -> Option<Compression> {
+    match wanted {
+        CompressionType::Producer => None,
+        CompressionType::Uncompressed => Some(Compression::None),
+        CompressionType::Gzip => Some(Compression::Gzip),
+        CompressionType::Snappy => Some(Compression::Snappy),
+        CompressionType::Lz4 => Some(Compression::Lz4),
+        CompressionType::Zstd => Some(Compression::Zstd),
+    }
+}
