@@ -30,6 +30,7 @@ mod cluster;
 mod connections;
 mod consume;
 mod deliveries;
+mod events;
 mod latency;
 mod lost;
 mod nodes;

@@ -3,6 +3,7 @@
 use crate::arguments::Arguments;
 use crate::cluster;
 use crate::deliveries::{Counting, Deliveries};
+use crate::events;
 use crate::nodes::{addresses, nodes};
 use crate::topic::{self, Admin};
 use crate::usage::Meter;
@@ -17,7 +18,9 @@ use std::time::Duration;
 const PATIENCE: Duration = Duration::from_secs(120);
 
 /// `--brokers A --topic T [--broker-pid P] [--partitions 1] [--size 1024] [--count N] [--warmup N] [--acks -1]
-/// [--idempotence false] [--linger-ms 5]`
+/// [--idempotence false] [--linger-ms 5] [--codec none]`
+///
+/// With a codec the messages are JSON log events, and `--size` does not apply.
 pub(crate) fn run(arguments: &Arguments) -> Result<Value, String> {
     let (brokers, name) = (arguments.text("brokers")?, arguments.text("topic")?);
     topic::create(brokers, name, arguments.or("partitions", 1)?)?;
@@ -51,6 +54,7 @@ fn measure(
     let count: u64 = arguments.or("count", 1_000_000)?;
     let warmup: u64 = arguments.or("warmup", 0)?;
     let partitions: i32 = arguments.or("partitions", 1)?;
+    let codec: Option<String> = arguments.maybe("codec")?;
     let mut config = ClientConfig::new();
     config
         .set("bootstrap.servers", brokers)
@@ -59,19 +63,20 @@ fn measure(
         .set("linger.ms", arguments.or("linger-ms", "5".to_string())?)
         .set("batch.size", "1000000")
         .set("batch.num.messages", "10000")
-        .set("compression.type", "none")
+        .set("compression.type", codec.as_deref().unwrap_or("none"))
         .set("queue.buffering.max.messages", "500000")
         .set("message.timeout.ms", "120000");
     let deliveries = Deliveries::default();
     let producer: Counting = ThreadedProducer::from_config_and_context(&config, deliveries.clone())
         .map_err(|error| error.to_string())?;
-    let payload = vec![b'x'; size];
-    send_all(&producer, topic, partitions, &payload, warmup)?;
+    let payloads = if codec.is_some() { events::generate() } else { vec![vec![b'x'; size]] };
+    send_all(&producer, topic, partitions, &payloads, warmup)?;
     deliveries.wait(warmup, PATIENCE)?;
+    let bytes = payloads.iter().cycle().take(count as usize).map(|payload| payload.len() as u64).sum();
     let meter = meter()?;
-    send_all(&producer, topic, partitions, &payload, count)?;
+    send_all(&producer, topic, partitions, &payloads, count)?;
     deliveries.wait(warmup + count, PATIENCE)?;
-    meter.stop(count, count * size as u64)
+    meter.stop(count, bytes)
 }
 
 /// Hands `count` messages to the client, as fast as it takes them.
@@ -79,13 +84,13 @@ fn send_all(
     producer: &Counting,
     topic: &str,
     partitions: i32,
-    payload: &[u8],
+    payloads: &[Vec<u8>],
     count: u64,
 ) -> Result<(), String> {
-    for n in 0..count {
+    for (n, payload) in (0..count).zip(payloads.iter().cycle()) {
         let partition = (n % partitions as u64) as i32;
         let mut record: BaseRecord<'_, (), [u8]> =
-            BaseRecord::to(topic).payload(payload).partition(partition);
+            BaseRecord::to(topic).payload(&payload[..]).partition(partition);
         while let Err((error, back)) = producer.send(record) {
             if !matches!(error, KafkaError::MessageProduction(RDKafkaErrorCode::QueueFull)) {
                 return Err(error.to_string());

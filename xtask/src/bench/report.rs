@@ -47,7 +47,7 @@ pub(super) fn lines(row: &Row, measured: &Measured, commit: &str) -> Vec<Line> {
 fn figures(load: Load) -> &'static [Figure] {
     use Figure::*;
     match load {
-        Load::Produce { .. } | Load::Consume { .. } => {
+        Load::Produce { .. } | Load::Compressed { .. } | Load::Consume { .. } => {
             &[Megabytes, Thousands, BrokerCost, ClientCost, ResidentPeak]
         }
         Load::WrittenAndRead { .. } => &[ResidentPeak],

@@ -21,12 +21,14 @@ pub(super) enum Mode {
     PageCache,
 }
 
-/// What is done to the broker. Messages go to one topic of one partition, uncompressed, with acks=all.
+/// What is done to the broker. Messages go to one topic of one partition, with acks=all.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Load {
     /// `count` messages of `size` bytes, as fast as they are acknowledged.
     Produce { size: u64, count: u64 },
-    /// The same messages read back.
+    /// `count` JSON log events, which the producer compresses with `codec`. Bytes are counted before compression.
+    Compressed { codec: &'static str, count: u64 },
+    /// The messages of `Produce` read back.
     Consume { size: u64, count: u64 },
     /// `count` messages of `size` bytes to a new broker, and then read back.
     WrittenAndRead { size: u64, count: u64 },
@@ -86,7 +88,7 @@ impl Load {
             Produce { .. } | Consume { .. } | Latency { .. } | Start | Restart { .. } => false,
             ControllerFailover | LeadersMoved { .. } | IdleCluster { .. } => true,
             Replicated { .. } | LeaderLost(_) | Rejoin { .. } => true,
-            WrittenAndRead { .. } | Connections { .. } | Recovery { .. } => false,
+            WrittenAndRead { .. } | Connections { .. } | Recovery { .. } | Compressed { .. } => false,
         }
     }
 
@@ -138,6 +140,16 @@ pub(super) const ROWS: &[Row] = &[
         load: Load::Produce { size: 1024, count: 1_000_000 },
     },
     Row { name: "produce-100b", mode: Mode::PageCache, load: Load::Produce { size: 100, count: 5_000_000 } },
+    Row {
+        name: "produce-lz4",
+        mode: Mode::PageCache,
+        load: Load::Compressed { codec: "lz4", count: 3_000_000 },
+    },
+    Row {
+        name: "produce-zstd",
+        mode: Mode::PageCache,
+        load: Load::Compressed { codec: "zstd", count: 3_000_000 },
+    },
     Row { name: "consume-1k", mode: Mode::PageCache, load: Load::Consume { size: 1024, count: 2_000_000 } },
     Row {
         name: "memory-10gb",

@@ -146,6 +146,7 @@ fn warm(broker: &Broker, load: Load, mode: Mode, programs: &Programs, quick: u64
     let produce = match load {
         // What is consumed later has to be there.
         Load::Consume { size, count } => Load::Produce { size, count },
+        Load::Compressed { .. } => load,
         Load::Produce { size, .. } if mode == Mode::PageCache => {
             Load::Produce { size, count: WARMUP / quick }
         }
@@ -182,6 +183,7 @@ fn make_ready(programs: &Programs) {
 fn words(addr: SocketAddr, pid: u32, load: Load) -> Vec<String> {
     let (what, options) = match load {
         Load::Produce { size, count } => ("produce", vec![("size", size), ("count", count)]),
+        Load::Compressed { count, .. } => ("produce", vec![("count", count)]),
         Load::Consume { count, .. } => ("consume", vec![("count", count)]),
         Load::Latency { rate, count } => ("latency", vec![("rate", rate), ("count", count)]),
         Load::Connections { count } => ("connections", vec![("count", count)]),
@@ -192,6 +194,9 @@ fn words(addr: SocketAddr, pid: u32, load: Load) -> Vec<String> {
         [("brokers", addr.to_string()), ("topic", "bench".to_string()), ("broker-pid", pid.to_string())]
     {
         words.extend([format!("--{name}"), value]);
+    }
+    if let Load::Compressed { codec, .. } = load {
+        words.extend(["--codec".to_string(), codec.to_string()]);
     }
     for (name, value) in options {
         words.extend([format!("--{name}"), value.to_string()]);
@@ -230,6 +235,7 @@ fn shortened(load: Load, quick: u64) -> Load {
     match load {
         Load::Connections { count } => Load::Connections { count: count / quick },
         Load::Produce { size, count } => Load::Produce { size, count: count / quick },
+        Load::Compressed { codec, count } => Load::Compressed { codec, count: count / quick },
         Load::Consume { size, count } => Load::Consume { size, count: count / quick },
         Load::WrittenAndRead { size, count } => Load::WrittenAndRead { size, count: count / quick },
         Load::Latency { rate, count } => Load::Latency { rate, count: count / quick },
