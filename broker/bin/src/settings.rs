@@ -66,7 +66,9 @@ fn load(
     let (mut settings, notices) = BrokerSettings::from_map(given)
         .map_err(|errors| refused(errors.into_iter().map(|error| references.redact(error)).collect()))?;
     warnings.extend(notices::grouped(&notices));
-    warnings.extend(notices::superseded(&settings).into_iter().chain(notices::literal(&settings)));
+    for check in [notices::superseded, notices::of_other_role, notices::literal] {
+        warnings.extend(check(&settings));
+    }
     check_directory(&settings, &references)?;
     // A directory that is formatted keeps its cluster id.
     if from_env && settings.cluster_id.is_none() && !is_formatted(&settings.log_dirs[0]) {

@@ -136,3 +136,12 @@ fn repeated_superseded_and_literal_values_are_reported() {
     let names: Vec<&str> = warnings.iter().map(|warning| warning.split_once(": ").unwrap().1).collect();
     assert_eq!(names, ["node.id", "log.retention.hours (log.retention.ms)", "log.dirs"]);
 }
+
+#[test]
+fn settings_for_a_role_that_the_node_lacks_are_reported() {
+    let text = "delete.topic.enable=false\ngroup.max.size=5";
+    let warnings = |roles| loaded(text, false, &[], &[("process.roles", roles)]).unwrap().warnings.join("\n");
+    assert!(warnings("broker").ends_with("is not a controller: delete.topic.enable"));
+    assert!(warnings("controller").ends_with("is not a broker: group.max.size"));
+    assert_eq!(warnings("broker,controller"), "");
+}

@@ -167,6 +167,9 @@ fn apply(config: &AlteredConfig, scope: Scope, configs: &mut Overrides) -> Resul
             return Ok(());
         }
         AlteredConfig::APPEND | AlteredConfig::SUBTRACT => {
+            if matches!(lookup(scope, name), Lookup::KafkaOnly) {
+                return invalid(format!("Configuration {name} is not supported"));
+            }
             let Some(default) = list_default(scope, name) else {
                 let verb = if *operation == AlteredConfig::APPEND { "APPEND" } else { "SUBTRACT" };
                 let message = format!("Can't {verb} to key {name} because its type is not LIST.");

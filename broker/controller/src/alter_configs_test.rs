@@ -284,3 +284,10 @@ fn zero_connections_per_ip_is_rejected_without_overrides() {
     assert!(error.contains("can be 0 only if max.connections.per.ip.overrides is set"), "{error}");
     assert_eq!(one(&mut scene, BROKER, "", &[zero, set("max.connections.per.ip.overrides", "app:5")]), "");
 }
+
+#[test]
+fn append_to_a_list_that_only_kafka_has_is_rejected_as_unsupported() {
+    let append = config("metric.reporters", AlteredConfig::APPEND, Some("com.example.Reporter"));
+    let error = one(&mut Scene::with_brokers(&[1]), BROKER, "", &[append]);
+    assert!(error.contains("Configuration metric.reporters is not supported"), "{error}");
+}

@@ -1,10 +1,10 @@
-//! The broker's warning about dynamic configs that are stored in the metadata log and have no effect.
+//! The broker's warnings about dynamic configs that have no effect, and about static settings that they override.
 //!
 //! The broker checks the metadata image and not the requests. So it reports a config when a client sets it, at
 //! every start, and also when an Apache Kafka controller has accepted it.
 
 use controller::{ClusterImage, ConfigResource, ResourceKind};
-use model::config::{BrokerSettings, Lookup, Scope, is_ignored, lookup};
+use model::config::{BrokerSettings, Layers, Lookup, Overrides, Scope, is_ignored, lookup};
 use tracing::warn;
 
 /// The most configs that one warning names. It counts the rest.
@@ -22,6 +22,25 @@ pub(crate) fn report(
         let named = ignored[..ignored.len().min(NAMED_MAX)].join(", ");
         warn!(count = ignored.len(), "dynamic configs that are stored and ignored: {named}");
     }
+    if changed.iter().any(|resource| resource.kind == ResourceKind::Broker) {
+        let known = overridden(settings, before);
+        let mut names = overridden(settings, image);
+        names.retain(|name| !known.contains(name));
+        if !names.is_empty() {
+            warn!("static settings that a dynamic broker config overrides: {}", names.join(", "));
+        }
+    }
+}
+
+/// The node's static settings for which a dynamic config gives another value. The first controller stores
+/// `min.insync.replicas` as one, so a later edit of the file changes nothing.
+fn overridden<'a>(settings: &'a BrokerSettings, image: &ClusterImage) -> Vec<&'a str> {
+    let none = Overrides::new();
+    let (fixed, all) =
+        (Layers::fixed(&settings.given, &none), image.layers_below(settings.node_id, &settings.given));
+    let names = settings.given.keys().map(|name| &**name);
+    let is_known = |name: &&str| matches!(lookup(Scope::Broker, name), Lookup::Known(_));
+    names.filter(is_known).filter(|name| fixed.broker_value(name) != all.broker_value(name)).collect()
 }
 
 fn newly_ignored(

@@ -4,6 +4,12 @@ use super::*;
 use model::ClusterId;
 use records::metadata::{ConfigRecord, MetadataRecord};
 
+fn set(image: &mut ClusterImage, resource_type: i8, resource_name: &str, name: &str, value: &str) {
+    let (resource_name, name, value) = (resource_name.to_owned(), name.to_owned(), Some(value.to_owned()));
+    let record = ConfigRecord { resource_type, resource_name, name, value };
+    image.replay(image.end(), &MetadataRecord::Config(record)).unwrap();
+}
+
 #[test]
 fn configs_without_effect_unknown_names_and_invalid_values_are_reported_once() {
     let (settings, _) = BrokerSettings::from_pairs([("max.connections", "10")]).unwrap();
@@ -18,13 +24,7 @@ fn configs_without_effect_unknown_names_and_invalid_values_are_reported_once() {
         (4, "2", "num.io.threads", "4"),
         (32, "readers", "consumer.session.timeout.ms", "50000"),
     ] {
-        let record = ConfigRecord {
-            resource_type,
-            resource_name: resource_name.to_owned(),
-            name: name.to_owned(),
-            value: Some(value.to_owned()),
-        };
-        image.replay(image.end(), &MetadataRecord::Config(record)).unwrap();
+        set(&mut image, resource_type, resource_name, name, value);
     }
     let changed = image.changes_since(&empty).configs;
     let expected = [
@@ -36,4 +36,14 @@ fn configs_without_effect_unknown_names_and_invalid_values_are_reported_once() {
     ];
     assert_eq!(newly_ignored(&settings, &empty, &image, &changed), expected);
     assert_eq!(newly_ignored(&settings, &image, &image, &changed), [""; 0]);
+}
+
+#[test]
+fn a_static_setting_is_overridden_only_by_a_different_value() {
+    let pairs = [("min.insync.replicas", "2"), ("log.retention.ms", "5"), ("num.partitions", "3")];
+    let (settings, _) = BrokerSettings::from_pairs(pairs).unwrap();
+    let mut image = ClusterImage::new(ClusterId("cluster".into()));
+    set(&mut image, 4, "", "min.insync.replicas", "1");
+    set(&mut image, 4, "1", "log.retention.ms", "05");
+    assert_eq!(overridden(&settings, &image), ["min.insync.replicas"]);
 }

@@ -1,7 +1,20 @@
 //! The warnings of a start about settings that have no effect, or probably not the intended one.
 
-use model::config::{BrokerSettings, Notice, Scope, table};
+use model::config::{BrokerSettings, Notice, Roles, Scope, table};
 use std::collections::{BTreeMap, BTreeSet};
+
+/// Prefixes of the settings that only a controller reads.
+const OF_CONTROLLERS: &[&str] = &[
+    "auto.leader.rebalance.enable",
+    "broker.session.timeout.ms",
+    "controller.quota.",
+    "delete.topic.enable",
+    "leader.imbalance.",
+];
+
+/// Prefixes of the settings that only a broker reads. A controller reads the defaults of topics too.
+const OF_BROKERS: &[&str] =
+    &["auto.create.topics.enable", "broker.rack", "group.", "offset.metadata.", "offsets.", "replica."];
 
 /// One warning for each kind of notice, because Kafka's own file has ten settings of one kind.
 pub fn grouped(notices: &[Notice]) -> Vec<String> {
@@ -61,6 +74,18 @@ pub fn superseded(settings: &BrokerSettings) -> Option<String> {
         names.extend(family.iter().skip(1).map(|name| format!("{name} ({})", family[0])));
     }
     warning("settings that are ignored because the one in brackets is set", names.iter().map(String::as_str))
+}
+
+/// Names the settings for a role that the node does not have.
+pub fn of_other_role(settings: &BrokerSettings) -> Option<String> {
+    let (role, prefixes) = match settings.roles {
+        Roles { controller: false, .. } => ("controller", OF_CONTROLLERS),
+        Roles { broker: false, .. } => ("broker", OF_BROKERS),
+        Roles { .. } => return None,
+    };
+    let names = settings.given.keys().map(|name| &**name);
+    let names = names.filter(|name| prefixes.iter().any(|prefix| name.starts_with(prefix)));
+    warning(&format!("settings that are ignored because this node is not a {role}"), names)
 }
 
 fn warning<'a>(why: &str, names: impl IntoIterator<Item = &'a str>) -> Option<String> {

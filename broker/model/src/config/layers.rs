@@ -173,7 +173,8 @@ impl<'a> Layers<'a> {
 
     /// Every config of the broker by name, as DescribeConfigs lists them.
     pub fn broker_entries(&self) -> Vec<ConfigEntry> {
-        let listed = |entry: &&'static Entry| !entry.internal || !self.synonyms(entry).is_empty();
+        let is_set = |name: &str| self.broker_layers().iter().any(|(layer, _)| layer.contains_key(name));
+        let listed = |entry: &&'static Entry| !entry.internal || is_set(entry.name);
         let describe = |entry: &'static Entry| {
             let first = self.synonyms(entry).into_iter().next();
             let (value, source) = first.map_or((None, Source::Default), |it| (Some(it.value), it.source));

@@ -90,3 +90,11 @@ fn only_what_all_brokers_were_told_is_the_clusters() {
     let told = (entries[0].name, entries[0].value.as_deref(), entries[0].source, entries[0].read_only);
     assert_eq!(told, ("message.max.bytes", Some("6000"), Source::Cluster, false));
 }
+
+#[test]
+fn an_internal_broker_config_is_listed_only_when_it_is_set() {
+    let name = "producer.id.expiration.check.interval.ms";
+    let (none, fixed) = (Overrides::new(), overrides(&[(name, "5")]));
+    let listed = |fixed| Layers::fixed(fixed, &none).broker_entries().iter().any(|entry| entry.name == name);
+    assert_eq!((listed(&none), listed(&fixed)), (false, true));
+}
