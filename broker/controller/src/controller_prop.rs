@@ -379,8 +379,12 @@ fn configure(scene: &mut Scene, name: Option<usize>, min_isr: u8, unclean: bool)
     for PartitionChange { topic, before, after, .. } in scene.image().changes_since(&before).partitions {
         let (before, after) = (before.unwrap(), after.unwrap());
         assert!(after.elr.iter().all(|id| before.elr.contains(id)), "{topic}: {after:?}");
+        // A failover in the middle of a registration can leave the only replica available and without leadership.
+        let is_last_leader = before.elr.is_empty() && after.replicas == before.last_known_elr;
+        let was_eligible = after.isr.iter().all(|id| before.elr.contains(id));
         assert!(
-            unclean || after.leader == before.leader || after.isr.iter().all(|id| before.elr.contains(id))
+            unclean || after.leader == before.leader || was_eligible || is_last_leader,
+            "{before:?}, {after:?}"
         );
     }
 }
