@@ -90,3 +90,31 @@ fn whoever_is_behind_a_refused_batch_comes_again_with_it() {
         }
     });
 }
+
+#[test]
+fn a_producer_that_a_new_leader_may_have_forgotten_continues_after_one_retry() {
+    let mut tried = 0;
+    for seed in 20..26 {
+        let (done, finished) = std::sync::mpsc::channel();
+        run(seed, &[], move |scene| async move {
+            scene.in_sync(3).await;
+            scene.produce(2, 1).await;
+            let (old, _) = scene.leader().await;
+            // The controller has to stay.
+            if old == 0 {
+                return;
+            }
+            assert_eq!(scene.delete(old, 1).await, Ok(1));
+            scene.nodes[old].kill();
+            scene.in_sync(2).await;
+            scene.produce(1, 1).await;
+            let (new, _) = scene.leader().await;
+            for expected in [ErrorCode::NotLeaderOrFollower, ErrorCode::None] {
+                assert_eq!([scene.number(new, 7, 40).await, scene.number(new, 7, 41).await], [expected; 2]);
+            }
+            done.send(()).unwrap();
+        });
+        tried += finished.try_iter().count();
+    }
+    assert!(tried > 0, "the controller has led each time");
+}

@@ -5,6 +5,12 @@
 //! numbers everything anew, on all partitions, what another leader has taken and not answered yet included: that is there twice. Or,
 //! as the first one that is seen of its producer, it is taken, and stands for what was refused before it, which is nowhere.
 //! Whoever is early is asked to come again instead, with what belongs before it.
+//!
+//! A new leader may get a batch of an unknown producer whose sequence is not 0. Either the producer's first batches are still in
+//! flight to the old leader, or this replica no longer has the producer's state. Where [`History`] rules out the second case, the
+//! leader rejects the batch until the earlier ones arrive. Otherwise it rejects the batch once. A client retries its oldest
+//! unacknowledged batch first, and only when no earlier one is in flight, so the leader accepts the lowest rejected batch when
+//! it comes again. That costs the producer one retry.
 
 use log::producers::Producer;
 use model::time::{Duration, Instant};
@@ -23,6 +29,15 @@ const PRODUCERS_MAX: usize = 1000;
 
 /// As many batches an idempotent producer has on their way to a partition, at most.
 const IN_FLIGHT_MAX: usize = 5;
+
+/// Whether a replica's producer state covers the partition's whole history.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum History {
+    /// It has every producer with a batch in the partition.
+    Complete,
+    /// Producers may have expired, or their batches were deleted before this replica copied the log.
+    Partial,
+}
 
 /// What a leader has refused of each producer, and may come again.
 #[derive(Debug, Default)]
@@ -94,6 +109,7 @@ impl Early {
         &mut self,
         batch: &BatchHeader,
         producer: Option<&Producer>,
+        history: History,
         now: Instant,
     ) -> Result<(), ErrorCode> {
         let is_owed = now < self.owed_until;
@@ -120,6 +136,14 @@ impl Early {
             }
             run.last = latest(run.last, batch.last_sequence());
             return Err(run.code);
+        }
+        let is_oldest_retried =
+            |run: &Run| run.epoch == batch.producer_epoch && now < run.until && run.first == first;
+        if producer.is_none()
+            && history == History::Partial
+            && self.refused.get(&batch.producer_id).is_some_and(is_oldest_retried)
+        {
+            return Ok(());
         }
         // Of what came since this broker leads nothing was taken: what is missing may be on its way from the leader before.
         let is_unheard = producer.is_none_or(|known| known.last_offset() < self.led_from);

@@ -16,8 +16,18 @@ fn batch(sequence: i32) -> BatchHeader {
     BatchHeader::parse(&batch.build()).unwrap()
 }
 
-/// What a leader does with a batch: its code, or that the log says no.
+/// What a leader with a complete history does with a batch: its code, or that the log says no.
 fn place(
+    early: &mut Early,
+    log: &mut Draft<'_>,
+    batch: (i32, Offset),
+    now: Instant,
+) -> Result<Result<Verdict, ErrorCode>, Refusal> {
+    place_with(History::Complete, early, log, batch, now)
+}
+
+fn place_with(
+    history: History,
     early: &mut Early,
     log: &mut Draft<'_>,
     (sequence, end): (i32, Offset),
@@ -25,7 +35,7 @@ fn place(
 ) -> Result<Result<Verdict, ErrorCode>, Refusal> {
     let mut header = batch(sequence);
     header.place(end, LeaderEpoch(0));
-    if let Err(code) = early.judge(&header, log.get(ID), now) {
+    if let Err(code) = early.judge(&header, log.get(ID), history, now) {
         return Ok(Err(code));
     }
     let verdict = log.admit(&header)?;
@@ -97,6 +107,25 @@ fn a_new_leader_takes_no_batch_for_the_first_one_while_those_before_it_may_be_on
 }
 
 #[test]
+fn a_producer_that_may_have_been_forgotten_continues_with_the_retry_of_its_oldest_batch() {
+    let (table, now) = (Producers::default(), Instant(5));
+    let (retry, appended) = (Ok(Err(ErrorCode::NotLeaderOrFollower)), Ok(Ok(Verdict::Append)));
+    let cases: [&[(i32, _)]; 3] = [
+        &[(7, retry), (8, retry), (7, appended), (8, appended)],
+        // The old leader still had batch 6: batch 7 must not pass for the first one.
+        &[(7, retry), (6, retry), (7, retry), (7, retry), (6, appended), (7, appended)],
+        &[(1, retry), (0, appended), (1, appended)],
+    ];
+    for case in cases {
+        let (mut early, mut log) = (Early::new(LeaderEpoch(1), Offset(9), now), table.draft());
+        for (sequence, expected) in case {
+            let placed = place_with(History::Partial, &mut early, &mut log, (*sequence, Offset(9)), now);
+            assert_eq!(placed, *expected, "{sequence} of {case:?}");
+        }
+    }
+}
+
+#[test]
 fn no_more_producers_are_remembered_than_there_is_room_for() {
     let mut early = Early::default();
     let of = |id| BatchHeader { producer_id: ProducerId(id), ..batch(0) };
@@ -115,11 +144,16 @@ proptest! {
     #[test]
     fn whoever_sends_all_that_is_refused_again_is_never_out_of_order(
         from in prop_oneof![Just(0), Just(i32::MAX - 7), 1..1000],
+        is_new_leader in any::<bool>(),
         refusals in proptest::collection::vec(any::<bool>(), 0..60),
         delays in proptest::collection::vec(0..IN_FLIGHT_MAX, 0..60),
     ) {
         const BATCHES: i32 = 20;
-        let (table, mut early, now) = (Producers::default(), Early::default(), Instant(0));
+        let (table, now) = (Producers::default(), Instant(0));
+        let (mut early, history) = match is_new_leader {
+            true => (Early::new(LeaderEpoch(1), Offset(0), now), History::Partial),
+            false => (Early::default(), History::Complete),
+        };
         let (mut log, mut end) = (table.draft(), Offset(0));
         let (mut refusals, mut delays) = (refusals.into_iter(), delays.into_iter());
         let mut unsent: BTreeSet<i32> = (0..BATCHES).collect();
@@ -134,7 +168,7 @@ proptest! {
                     early.refused(&header, ErrorCode::NotEnoughReplicas, now);
                     Err(ErrorCode::NotEnoughReplicas)
                 } else {
-                    place(&mut early, &mut log, (header.base_sequence, end), now).unwrap()
+                    place_with(history, &mut early, &mut log, (header.base_sequence, end), now).unwrap()
                 };
                 if answer == Ok(Verdict::Append) {
                     prop_assert_eq!(end, Offset(at.into()), "it stands for another one");

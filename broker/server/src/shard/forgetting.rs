@@ -40,8 +40,12 @@ impl<R: Runtime> Shard<R> {
         }
         self.forgetting.next = now + self.forgetting.every;
         let (wall, after_ms) = (Timestamp(self.rt.wall_ms()), self.forgetting.after_ms);
-        let logs = self.partitions.values_mut().map(|partition| &mut partition.log);
-        let forgotten: usize = logs.map(|log| log.forget_producers(wall, after_ms)).sum();
+        let mut forgotten = 0;
+        for partition in self.partitions.values_mut() {
+            let expired = partition.log.forget_producers(wall, after_ms);
+            partition.forgot_producers |= expired > 0;
+            forgotten += expired;
+        }
         if forgotten > 0 {
             debug!(forgotten, "producers that have been silent for long are not known any more");
         }

@@ -1,6 +1,6 @@
 //! One partition as its shard owns it: the log, the replica core, and the rules by which a batch is placed.
 
-use super::early::Early;
+use super::early::{Early, History};
 use super::inbox::{Placed, Position, ProducePart, Refused, Role};
 use super::lost_start::LostStart;
 use super::open::{Opened, log_config};
@@ -41,6 +41,8 @@ pub struct Partition<D: Disk> {
     tenure: Tenure,
     /// Batches that it has refused as its leader, and that may come again.
     early: Early,
+    /// Whether the log may have forgotten a producer: before it was opened, or by expiry since.
+    pub(super) forgot_producers: bool,
     /// As of which epoch of the partition it was last told who is in sync. Each change has another one.
     in_sync_told: Option<PartitionEpoch>,
     /// How far it was committed when that was written down last.
@@ -126,6 +128,7 @@ impl<D: Disk> Partition<D> {
             host,
             key,
             name: PartitionName::new(&**topic, key.index),
+            forgot_producers: log.end().0 > Offset::ZERO,
             log,
             tenure,
             early,
@@ -382,6 +385,14 @@ impl<D: Disk> Partition<D> {
         Ok(Appended { results, new: Some(new), step })
     }
 
+    /// Whether the log knows every producer that has written to the partition.
+    fn producer_history(&self) -> History {
+        // A replica that copies a trimmed or compacted log misses producers, and a full table drops a tenth of them.
+        let is_whole = self.log.start() == Offset::ZERO && !self.config.cleanup.compact;
+        let was_full = self.log.producers().len() > log::producers::PRODUCERS_MAX / 2;
+        if is_whole && !was_full && !self.forgot_producers { History::Complete } else { History::Partial }
+    }
+
     /// Everything below may be acknowledged to a producer that waits for the leader alone.
     pub fn local_line(&self) -> Offset {
         self.leader().map_or(Offset::ZERO, |leader| leader.acknowledged_below(Acks::Leader))
@@ -437,7 +448,7 @@ impl<D: Disk> Partition<D> {
         }
         header.place(base, self.epoch());
         let log_start = self.log.start();
-        early.judge(&header, producers.get(header.producer_id), now)?;
+        early.judge(&header, producers.get(header.producer_id), self.producer_history(), now)?;
         let known = match producers.admit(&header).map_err(refusal::producer)? {
             Verdict::Append => None,
             Verdict::Duplicate(kept) => Some(Placed {
