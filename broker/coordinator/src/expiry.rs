@@ -52,6 +52,7 @@ impl Sweep {
             if group.expire(wall, turn) {
                 gone.push(id.clone());
             }
+            turn.memory.recount(group);
             self.after = Some(id.clone());
             seen += 1;
         }
@@ -61,7 +62,7 @@ impl Sweep {
         let pause = if self.after.is_some() { PAUSE } else { turn.settings.expiry_check_every };
         self.next = Some(turn.now + pause);
         for id in gone {
-            groups.remove(&id);
+            turn.memory.forget(groups.remove(&id).expect("seen above"));
         }
     }
 }

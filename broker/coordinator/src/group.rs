@@ -90,6 +90,10 @@ pub(crate) struct Group {
     pub(crate) unsynced: BTreeSet<String>,
     /// Until when members may join, or ask for what they get.
     pub(crate) deadline: Alarm,
+    /// The client whose JoinGroup created it; empty if a commit or the log did. Its metadata counts for that client.
+    pub(crate) creator: Client,
+    /// Its bytes in [`Memory`](crate::memory::Memory).
+    pub(crate) counted: usize,
 }
 
 impl Group {
@@ -107,6 +111,8 @@ impl Group {
             pending: BTreeMap::new(),
             unsynced: BTreeSet::new(),
             deadline: Alarm::default(),
+            creator: Client::default(),
+            counted: 0,
         }
     }
 
@@ -158,19 +164,24 @@ impl Group {
         turn.effects.records.push(record);
     }
 
-    /// Writes this generation down with what everybody gets. False if no record can hold it.
+    /// Writes this generation down with what everybody gets. Fails if a record or the broker's memory cannot hold it.
     pub(crate) fn write(
         &mut self,
         since: Timestamp,
         assignment: impl Fn(&str) -> Bytes,
         turn: &mut Turn,
-    ) -> bool {
+    ) -> Result<(), Refusal> {
         let value = self.value(since, assignment);
-        let fits = bytes_of(&value) <= turn.settings.record_bytes_max;
-        if fits {
-            self.decide(GroupRecord::Group(self.key(), Some(value)), turn);
+        let bytes = bytes_of(&value);
+        if bytes > turn.settings.record_bytes_max {
+            return Err(Refusal::RecordTooLarge);
         }
-        fits
+        let added = bytes.saturating_sub(self.recorded.generation_bytes());
+        if !turn.memory.admits(&self.creator, added, self.members.len()) {
+            return Err(Refusal::MetadataLimitReached);
+        }
+        self.decide(GroupRecord::Group(self.key(), Some(value)), turn);
+        Ok(())
     }
 
     /// A member is alive: its session begins anew.
@@ -419,7 +430,7 @@ impl Group {
 }
 
 /// An upper bound of the bytes that a generation takes in a record.
-fn bytes_of(value: &GroupMetadataValue) -> usize {
+pub(crate) fn bytes_of(value: &GroupMetadataValue) -> usize {
     let text = |text: &Option<String>| text.as_ref().map_or(0, String::len);
     let members = value.members.iter().map(|member| {
         let texts = member.member_id.len() + member.client_id.len() + member.client_host.len();

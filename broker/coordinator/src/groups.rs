@@ -2,6 +2,7 @@
 
 use crate::expiry::Sweep;
 use crate::group::Group;
+use crate::memory::Memory;
 use crate::recorded::Recorded;
 use crate::settings::Settings;
 use crate::timers::Timers;
@@ -20,6 +21,7 @@ pub struct Groups {
     timers: Timers,
     sweep: Sweep,
     uncommitted: Uncommitted,
+    memory: Memory,
 }
 
 /// Groups by their ids.
@@ -34,6 +36,7 @@ impl Groups {
             timers: Timers::default(),
             sweep: Sweep::default(),
             uncommitted: Uncommitted::default(),
+            memory: Memory::default(),
         }
     }
 
@@ -58,11 +61,12 @@ impl Groups {
 
     /// Everything that is in the log was replayed. Members that it knows have a session that begins now.
     pub fn loaded(&mut self, now: Instant, wall: Timestamp) -> Effects {
-        let Groups { settings, by_id, timers, sweep, uncommitted } = self;
-        let mut turn = Turn { settings, timers, uncommitted, now, wall, effects: Effects::default() };
+        let Groups { settings, by_id, timers, sweep, uncommitted, memory } = self;
+        let mut turn = Turn { settings, timers, uncommitted, memory, now, wall, effects: Effects::default() };
         sweep.begin(&turn);
         for group in by_id.values_mut() {
             group.resume(&mut turn);
+            turn.memory.recount(group);
             group.assert_invariants();
         }
         turn.effects
@@ -77,20 +81,30 @@ impl Groups {
         wall: Timestamp,
         drawn: Uuid,
     ) -> Effects {
-        let Groups { settings, by_id, timers, sweep, uncommitted } = self;
+        let Groups { settings, by_id, timers, sweep, uncommitted, memory } = self;
         assert!(sweep.next.is_some(), "nobody asks before the groups are loaded");
-        let mut turn = Turn { settings, timers, uncommitted, now, wall, effects: Effects::default() };
+        let mut turn = Turn { settings, timers, uncommitted, memory, now, wall, effects: Effects::default() };
+        let changed = match &question {
+            Question::Join(join) => Some(join.group.clone()),
+            Question::Sync(sync) => Some(sync.who.group.clone()),
+            Question::Leave(leave) => Some(leave.group.clone()),
+            _ => None,
+        };
         answer(by_id, token, question, drawn, &mut turn);
+        if let Some(group) = changed.and_then(|id| by_id.get_mut(&id)) {
+            turn.memory.recount(group);
+        }
         turn.effects
     }
 
     /// Deals with whatever time has brought. To be called at [`Groups::next_deadline`], after the questions that have arrived.
     pub fn tick(&mut self, now: Instant, wall: Timestamp) -> Effects {
-        let Groups { settings, by_id, timers, sweep, uncommitted } = self;
-        let mut turn = Turn { settings, timers, uncommitted, now, wall, effects: Effects::default() };
+        let Groups { settings, by_id, timers, sweep, uncommitted, memory } = self;
+        let mut turn = Turn { settings, timers, uncommitted, memory, now, wall, effects: Effects::default() };
         while let Some(whose) = turn.timers.take(now) {
             let group = by_id.get_mut(&whose.group).expect("a group that is gone has no alarms");
             group.ring(whose, &mut turn);
+            turn.memory.recount(group);
             group.assert_invariants();
         }
         sweep.go_on(by_id, &mut turn);
@@ -101,6 +115,17 @@ impl Groups {
     /// before anybody is told.
     pub fn committed(&mut self, records: usize) {
         self.uncommitted.commit(records);
+    }
+
+    /// Estimated bytes of members, their metadata and their assignments.
+    pub fn metadata_bytes(&self) -> usize {
+        self.memory.used()
+    }
+
+    /// Sets the broker's `limit` on [`Groups::metadata_bytes`], of which other coordinators use `elsewhere`. There is no
+    /// limit until this is called.
+    pub fn limit_metadata(&mut self, limit: usize, elsewhere: usize) {
+        (self.memory.limit, self.memory.elsewhere) = (limit, elsewhere);
     }
 
     /// The topics for which groups have committed something. Those that are gone are to be told of, whenever they went.
@@ -198,7 +223,7 @@ fn answer(by_id: &mut ById, token: Token, question: Question, drawn: Uuid, turn:
             let deleted = by_id.get_mut(&id).ok_or(Refusal::GroupIdNotFound);
             let deleted = deleted.and_then(|group| group.delete(turn));
             if deleted.is_ok() {
-                by_id.remove(&id);
+                turn.memory.forget(by_id.remove(&id).expect("found above"));
             }
             turn.answer_committed(token, Answer::Deleted(deleted));
         }
@@ -217,13 +242,18 @@ fn join_group(by_id: &mut ById, token: Token, join: &Join, drawn: Uuid, turn: &m
     if !join.group.is_empty() && !timeouts.contains(&join.session_timeout_ms) {
         return turn.refuse_join(token, Refusal::InvalidSessionTimeout, join.member.clone());
     }
-    if !join.group.is_empty() && join.member.is_empty() && !by_id.contains_key(&join.group) {
-        by_id.insert(join.group.clone(), Group::new(&join.group));
+    let is_new = !join.group.is_empty() && join.member.is_empty() && !by_id.contains_key(&join.group);
+    if is_new {
+        by_id.insert(join.group.clone(), Group { creator: join.client.clone(), ..Group::new(&join.group) });
     }
     let joined =
         with(by_id, &join.group, Refusal::UnknownMemberId, |group| group.join(token, join, drawn, turn));
     if let Err(refusal) = joined {
         turn.refuse_join(token, refusal, join.member.clone());
+    }
+    // A rejected join leaves no group behind: that would use memory without a limit.
+    if is_new && by_id[&join.group].members.is_empty() && by_id[&join.group].pending.is_empty() {
+        by_id.remove(&join.group);
     }
 }
 

@@ -132,12 +132,14 @@ pub enum Refusal {
     OffsetMetadataTooLarge,
     /// INVALID_COMMIT_OFFSET_SIZE: the records of a commit are too long together.
     InvalidCommitOffsetSize,
-    /// UNKNOWN_SERVER_ERROR, as Kafka says it: members have so much to tell each other that no record can hold it.
+    /// MESSAGE_TOO_LARGE: a member's metadata, or a generation with its assignments, does not fit into a record.
     RecordTooLarge,
     /// UNSTABLE_OFFSET_COMMIT: a transaction's offsets are pending (KIP-447).
     UnstableOffsetCommit,
     /// UNKNOWN_TOPIC_OR_PARTITION: of a partition for which nothing is committed.
     UnknownTopicOrPartition,
+    /// GROUP_MAX_SIZE_REACHED: the broker's limit on group metadata does not admit the request.
+    MetadataLimitReached,
 }
 
 /// JoinGroup.

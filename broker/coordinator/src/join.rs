@@ -2,11 +2,12 @@
 //!
 //! A new dynamic member is only given an id, and is a member when it comes again with that (KIP-394): clients that give up and
 //! try again would fill the group with members that nobody is. A static member that comes back without its id takes the place of
-//! the one that it was (KIP-345), and if the group is stable and it reads the same topics, nobody else hears of it.
+//! the one that it was (KIP-345), and a stable group does not rebalance for it, even if it
+//! subscribes to other topics. Kafka's classic protocol does the same.
 
 use crate::group::{Group, State};
 use crate::members::{Member, Terms, millis};
-use crate::subscription;
+use crate::memory::{GROUP_BYTES, MEMBER_BYTES};
 use crate::turn::Turn;
 use crate::{Answer, Join, Joined, Refusal, Token};
 use bytes::Bytes;
@@ -58,11 +59,25 @@ impl Group {
         if terms.bytes() > turn.settings.record_bytes_max {
             return turn.refuse_join(token, Refusal::RecordTooLarge, join.member.clone());
         }
+        if !turn.memory.admits(&join.client, self.added_bytes(&place, join, &terms), 1) {
+            return turn.refuse_join(token, Refusal::MetadataLimitReached, join.member.clone());
+        }
         if join.member.is_empty() {
             self.join_new(token, join, terms, drawn, turn);
         } else {
             self.join_again(token, join, terms, turn);
         }
+    }
+
+    /// Estimated bytes that a join adds, where it takes the `place` of a member if the group has that one.
+    fn added_bytes(&self, place: &str, join: &Join, terms: &Terms) -> usize {
+        if let Some(member) = self.members.get(place) {
+            return terms.bytes().saturating_sub(member.terms.bytes());
+        }
+        let ids = join.client.id.len() + join.instance.as_ref().map_or(0, String::len);
+        let group =
+            if self.counted == 0 { GROUP_BYTES + 2 * self.id.len() + join.protocol_type.len() } else { 0 };
+        group + MEMBER_BYTES + self.id.len() + 6 * ids + terms.bytes()
     }
 
     /// Whether the group is small enough. While members join, those that have joined count, so that the last ones are left out
@@ -152,7 +167,6 @@ impl Group {
     fn replace(&mut self, token: Token, join: &Join, terms: Terms, old: &str, id: String, turn: &mut Turn) {
         let led_by = self.leader.clone();
         let waited_for = self.unsynced.contains(old);
-        let reads_the_same = self.reads_the_same(old, &terms);
         self.dismiss(old, Refusal::FencedInstanceId, turn);
         self.members.insert(id.clone(), Member::new(join.instance.clone(), join.client.clone(), terms));
         self.hear_of(&id, turn);
@@ -163,9 +177,8 @@ impl Group {
             self.unsynced.insert(id.clone());
         }
         // Whoever assigns may know the old id only, unless that is done.
-        let stays = matches!(self.state, State::Stable)
-            && self.protocol.as_ref() == Some(&self.members.vote())
-            && reads_the_same;
+        let stays =
+            matches!(self.state, State::Stable) && self.protocol.as_ref() == Some(&self.members.vote());
         if !(stays && self.rewrite(old, &id, turn)) {
             self.park(token, &id, turn);
             return self.rebalance(turn);
@@ -180,20 +193,6 @@ impl Group {
         turn.answer_committed(token, Answer::Joined(Ok(joined)));
     }
 
-    /// Whether a member that is back reads the topics that it has read; if not, what it had does not suit it (KAFKA-12759). Bytes
-    /// tell nothing, as they also say what it owns. What can't be understood counts as the same.
-    fn reads_the_same(&self, old: &str, terms: &Terms) -> bool {
-        let Some(protocol) = self.protocol.as_ref().filter(|_| self.is_of_consumers()) else { return true };
-        let topics = |terms: &Terms| -> Option<BTreeSet<String>> {
-            Some(subscription::topics(terms.metadata(protocol)?)?.into_iter().collect())
-        };
-        let before = self.members.get(old).and_then(|member| topics(&member.terms));
-        match (before, topics(terms)) {
-            (Some(before), Some(now)) => before == now,
-            _ => true,
-        }
-    }
-
     /// Writes a stable generation down anew, in which a member has another id.
     fn rewrite(&mut self, old: &str, id: &str, turn: &mut Turn) -> bool {
         let written = self.recorded.generation().expect("a stable generation is written down");
@@ -202,7 +201,7 @@ impl Group {
         let assignments: BTreeMap<String, Bytes> =
             members.map(|member| (renamed(&member.member_id), member.assignment.clone())).collect();
         let since = Timestamp(written.current_state_timestamp);
-        self.write(since, |id| assignments.get(id).cloned().unwrap_or_default(), turn)
+        self.write(since, |id| assignments.get(id).cloned().unwrap_or_default(), turn).is_ok()
     }
 
     /// The answer waits. An earlier one of the same member won't be read, or tells it to try again.

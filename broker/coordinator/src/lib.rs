@@ -23,6 +23,7 @@ mod interface;
 mod join;
 mod leave;
 mod members;
+mod memory;
 mod offsets;
 mod recorded;
 mod settings;

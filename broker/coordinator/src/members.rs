@@ -1,5 +1,6 @@
 //! The members of a group, and what they have in common.
 
+use crate::memory::MEMBER_BYTES;
 use crate::timers::Alarm;
 use crate::{Client, Refusal, Token};
 use bytes::Bytes;
@@ -60,6 +61,12 @@ impl Member {
         }
     }
 
+    /// Estimated bytes in memory, with its `id`. Ids are stored several times: as keys and in timers.
+    pub(crate) fn bytes(&self, id: &str) -> usize {
+        let ids = id.len() + self.instance.as_ref().map_or(0, String::len);
+        MEMBER_BYTES + 3 * ids + self.client.id.len() + self.client.host.len() + self.terms.bytes()
+    }
+
     /// Whether it is known to be alive without a heartbeat: it waits for others.
     pub(crate) fn waits(&self) -> bool {
         !self.new && (self.joining.is_some() || self.syncing.is_some())
@@ -80,11 +87,18 @@ pub(crate) struct Members {
     known: BTreeMap<String, usize>,
     /// How many members' JoinGroup waits.
     joining: usize,
+    /// The sum of [`Member::bytes`].
+    bytes: usize,
 }
 
 impl Members {
     pub(crate) fn len(&self) -> usize {
         self.by_id.len()
+    }
+
+    /// Estimated bytes in memory.
+    pub(crate) fn bytes(&self) -> usize {
+        self.bytes
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -131,6 +145,7 @@ impl Members {
             assert_eq!(before, None, "an instance has one member");
         }
         self.count(&member.terms);
+        self.bytes += member.bytes(&id);
         let before = self.by_id.insert(id, member);
         assert!(before.is_none(), "ids are unique");
     }
@@ -142,6 +157,7 @@ impl Members {
             self.instances.remove(instance);
         }
         self.discount(&member.terms);
+        self.bytes -= member.bytes(id);
         let joining = member.joining.take();
         self.joining -= usize::from(joining.is_some());
         Some((member, joining))
@@ -151,6 +167,7 @@ impl Members {
     pub(crate) fn renew(&mut self, id: &str, terms: Terms) {
         let member = self.by_id.get_mut(id).expect("a member renews its terms");
         let old = std::mem::replace(&mut member.terms, terms.clone());
+        self.bytes = self.bytes + terms.bytes() - old.bytes();
         self.discount(&old);
         self.count(&terms);
     }

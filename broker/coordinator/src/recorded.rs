@@ -3,6 +3,7 @@
 //! [`Recorded::replay`] is all that changes it, with records that are in the log or about to be. Whatever else is known of a group
 //! is lost with its coordinator.
 
+use crate::group::bytes_of;
 use model::Uuid;
 use records::group::{GroupMetadataValue, GroupRecord, MemberMetadata, OffsetCommitValue};
 use std::collections::BTreeMap;
@@ -15,6 +16,8 @@ pub(crate) type Partitions = BTreeMap<i32, OffsetCommitValue>;
 pub(crate) struct Recorded {
     /// None of a group that only commits offsets. Invariant: members ascend by their ids.
     generation: Option<GroupMetadataValue>,
+    /// The size of `generation` as a record.
+    generation_bytes: usize,
     /// By topic. Invariant: none of them is empty.
     offsets: BTreeMap<String, Partitions>,
 }
@@ -25,6 +28,7 @@ impl Recorded {
         match record {
             GroupRecord::Group(_, value) => {
                 self.generation = value.clone();
+                self.generation_bytes = value.as_ref().map_or(0, bytes_of);
                 if let Some(value) = &mut self.generation {
                     value.members.sort_by(|a, b| a.member_id.cmp(&b.member_id));
                 }
@@ -70,6 +74,11 @@ impl Recorded {
     /// The last generation that was written.
     pub(crate) fn generation(&self) -> Option<&GroupMetadataValue> {
         self.generation.as_ref()
+    }
+
+    /// Its size as a record.
+    pub(crate) fn generation_bytes(&self) -> usize {
+        self.generation_bytes
     }
 
     /// A member of it.

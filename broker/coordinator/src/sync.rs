@@ -60,8 +60,8 @@ impl Group {
         // Copied: they must not hold on to the request's memory.
         let assigned =
             |id: &str| assignments.get(id).map_or_else(Bytes::new, |bytes| Bytes::copy_from_slice(bytes));
-        if !self.write(turn.wall, assigned, turn) {
-            self.refuse_syncs(Refusal::RecordTooLarge, turn);
+        if let Err(refusal) = self.write(turn.wall, assigned, turn) {
+            self.refuse_syncs(refusal, turn);
             return self.rebalance(turn);
         }
         self.state = State::Stable;

@@ -1,5 +1,6 @@
 //! One question, or one alarm, being dealt with: what it may look at, and what follows from it.
 
+use crate::memory::Memory;
 use crate::settings::Settings;
 use crate::timers::Timers;
 use crate::uncommitted::Uncommitted;
@@ -10,6 +11,7 @@ pub(crate) struct Turn<'a> {
     pub(crate) settings: &'a Settings,
     pub(crate) timers: &'a mut Timers,
     pub(crate) uncommitted: &'a mut Uncommitted,
+    pub(crate) memory: &'a mut Memory,
     pub(crate) now: Instant,
     /// For records only.
     pub(crate) wall: Timestamp,

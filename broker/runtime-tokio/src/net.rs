@@ -7,7 +7,17 @@ use std::pin::Pin;
 use std::task::{Context, Poll};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::{TcpListener, TcpSocket, TcpStream};
+
+/// Connections that the kernel queues until they are accepted, if `net.core.somaxconn` allows as many. Beyond that it
+/// drops the SYN, and the client waits a second to retransmit.
+const BACKLOG: u32 = 4096;
+
+/// Unsent bytes that the kernel buffers for an accepted connection (`TCP_NOTSENT_LOWAT`). Without this limit, a client that
+/// does not read pins up to 4 MiB, and a few hundred of them exhaust `net.ipv4.tcp_mem` for all connections. Bytes in
+/// flight do not count, so it does not limit the throughput of a long link.
+#[cfg(target_os = "linux")]
+const UNSENT_BYTES_MAX: u32 = 256 * 1024;
 
 /// A connected TCP socket.
 #[derive(Debug)]
@@ -42,7 +52,10 @@ impl Stream for TokioStream {
 impl TokioListener {
     /// Binds with SO_REUSEADDR, so that a restart need not wait for old connections to time out.
     pub(crate) async fn bind(addr: SocketAddr) -> io::Result<TokioListener> {
-        TcpListener::bind(addr).await.map(TokioListener)
+        let socket = if addr.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
+        socket.set_reuseaddr(true)?;
+        socket.bind(addr)?;
+        socket.listen(BACKLOG).map(TokioListener)
     }
 }
 
@@ -52,6 +65,9 @@ impl Listener for TokioListener {
     async fn accept(&mut self) -> io::Result<(TokioStream, SocketAddr)> {
         let (stream, peer) = self.0.accept().await?;
         stream.set_nodelay(true)?;
+        // Some sandboxed kernels lack the option. The connection works without it.
+        #[cfg(target_os = "linux")]
+        let _ = socket2::SockRef::from(&stream).set_tcp_notsent_lowat(UNSENT_BYTES_MAX);
         Ok((TokioStream(stream), peer))
     }
 

@@ -2,15 +2,17 @@
 //!
 //! Nothing here can be changed by a handler. The image is a snapshot, the rest are senders and bounds.
 
-use crate::connection::Room;
+use crate::connection::FrameMemory;
 use crate::decompression::DecompressionPool;
 use crate::doubts::Doubts;
 use crate::ends::Ends;
 use crate::forwarder::Forwarder;
 use crate::groups::Coordinators;
 use crate::handlers::Asked;
-use crate::memory::{AnswerMemory, REQUEST_BYTES_MAX, RequestMemory};
+use crate::isolation::Incidents;
+use crate::memory::{REQUEST_BYTES_MAX, RequestMemory};
 use crate::metadata::{self, Replicas};
+use crate::pools::Pools;
 use crate::producer_ids::ProducerIds;
 use crate::quotas::Quotas;
 use crate::shard::inbox::{Measured, Message};
@@ -45,8 +47,8 @@ pub struct Context {
     pub shards: Shards,
     /// Where metadata changes are asked for.
     pub metadata: metadata::Handle,
-    /// Memory for frames that are still arriving: as much as requests may take that have arrived.
-    pub room: Room,
+    /// Memory for frames that are still arriving.
+    pub frames: FrameMemory,
     /// This replica of the metadata, and the voters.
     pub replicas: Replicas,
     /// The way to the active controller where that is another node.
@@ -68,8 +70,10 @@ pub struct Context {
     opened: SetOnce<Instant>,
     /// What requests hold until they have taken effect.
     pub request_memory: RequestMemory,
-    /// What answers hold until they have left.
-    pub answer_memory: AnswerMemory,
+    /// Memory whose release depends on clients.
+    pub pools: Pools,
+    /// Stalled and evicted connections.
+    pub incidents: Incidents,
     /// Places for reads of segments.
     pub cold_reads: ColdReads,
     /// Slots for decompressing large batches, and for recompressing any.
@@ -115,14 +119,15 @@ impl Context {
     ) -> Context {
         let Ways { shards, metadata, forwarder, producer_ids, coordinators, doubts, quotas, ends } = ways;
         let bytes = settings.requests_bytes_max.unwrap_or(REQUEST_BYTES_MAX);
-        let room = Room::new(bytes as usize, settings.request_bytes_max as usize);
+        let pools = Pools::new(&settings, bytes as usize);
+        let frames = FrameMemory::new(pools.arriving.clone(), pools.arriving_large.clone());
         let world = Box::new(world);
         let fetch_sessions = Arc::new(Semaphore::new(settings.fetch_sessions_max as usize));
         Context {
             settings,
             shards,
             metadata,
-            room,
+            frames,
             replicas,
             forwarder,
             producer_ids,
@@ -135,7 +140,8 @@ impl Context {
             opened: SetOnce::new(),
             world,
             request_memory: RequestMemory::new(bytes),
-            answer_memory: AnswerMemory::default(),
+            pools,
+            incidents: Incidents::default(),
             cold_reads: ColdReads::default(),
             decompression: DecompressionPool::default(),
             fetch_sessions,

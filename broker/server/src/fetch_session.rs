@@ -202,12 +202,21 @@ pub fn ask(
     Ok(Ask { partitions, keep: Keep::Continue(session) })
 }
 
-/// The partitions that a request names.
+/// The partitions that a request names. As in Kafka, the last entry of a repeated partition takes the place of the first.
 fn named(request: &mut FetchRequest) -> Vec<(TopicName, FetchPartition)> {
     let mut named = Vec::new();
+    let mut positions = BTreeMap::new();
     for topic in std::mem::take(&mut request.topics) {
         let name = TopicName { name: topic.topic.into(), id: topic.topic_id };
-        named.extend(topic.partitions.into_iter().map(|partition| (name.clone(), partition)));
+        // Names are compared once for each topic entry: they may be long.
+        let positions: &mut BTreeMap<i32, usize> = positions.entry(name.clone()).or_default();
+        for partition in topic.partitions {
+            let position = *positions.entry(partition.partition).or_insert(named.len());
+            match named.get_mut(position) {
+                Some(first) => *first = (name.clone(), partition),
+                None => named.push((name.clone(), partition)),
+            }
+        }
     }
     named
 }

@@ -172,3 +172,10 @@ fn a_name_is_kept_once_for_all_its_partitions() {
     let named = named(&mut request);
     assert!(named.iter().all(|(topic, _)| Arc::ptr_eq(&topic.name, &named[0].0.name)));
 }
+
+#[test]
+fn the_last_entry_of_a_repeated_partition_takes_the_place_of_the_first() {
+    let named = named(&mut request(0, -1, &[("a", 0, 5), ("b", 0, 6), ("a", 0, 7)]));
+    let offsets: Vec<_> = named.iter().map(|(topic, wanted)| (&*topic.name, wanted.fetch_offset)).collect();
+    assert_eq!(offsets, [("a", 7), ("b", 6)]);
+}

@@ -5,6 +5,8 @@
 //! connection/     one client: frames in, answers out, in order
 //! handlers/       one file per API; error codes are decided here and in the shards
 //! context.rs      what every connection shares
+//! pools.rs        memory that connections lease, and that stalled ones lose
+//! isolation.rs    counters and log limits for clients that use up shared memory
 //! shard/          the tasks that own partitions: append, sync, fetch, wait
 //! waiters.rs      the only purgatory
 //! tail.rs         the newest batches in memory, under one budget
@@ -58,9 +60,11 @@ mod groups;
 mod guests;
 mod handlers;
 mod ignored_configs;
+mod isolation;
 mod memory;
 mod metadata;
 mod metrics;
+mod pools;
 mod producer_ids;
 mod quotas;
 mod refusal;

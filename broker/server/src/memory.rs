@@ -1,5 +1,5 @@
-//! Memory that requests and answers hold, over all connections. Whoever waits for it waits in the order in which it was asked for, among its like:
-//! what others wait for too is never behind them.
+//! Memory for requests while they are decoded and take effect, over all connections. Requests of one kind get it in the
+//! order of their arrival. No client can delay its release; memory that a client can hold is in `pools.rs`.
 //!
 //! It is counted in KiB, because a semaphore counts in 32 bits.
 
@@ -8,9 +8,6 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 /// What requests may hold together when `queued.max.request.bytes` sets no limit.
 pub const REQUEST_BYTES_MAX: u64 = 128 * 1024 * 1024;
-
-/// 256 MiB: thirty-two consumers that read as much as they can at a time, and many more that don't.
-const ANSWER_KIB_MAX: u32 = 256 * 1024;
 
 /// Who waits for whom: requests of each kind have memory of their own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -48,35 +45,6 @@ impl RequestMemory {
         let permit = pool.kib.clone().acquire_many_owned(pool.share(bytes)).await;
         permit.expect("nobody closes this semaphore")
     }
-}
-
-/// Memory for records that were found, until their clients have taken them: also what the tail cache has let go meanwhile.
-pub struct AnswerMemory {
-    consumers: Pool,
-    /// Slow consumers must not hold replication up.
-    followers: Pool,
-}
-
-impl Default for AnswerMemory {
-    fn default() -> AnswerMemory {
-        AnswerMemory { consumers: Pool::new(ANSWER_KIB_MAX), followers: Pool::new(ANSWER_KIB_MAX) }
-    }
-}
-
-impl AnswerMemory {
-    /// What one answer can hold: a longer one is alone.
-    pub const BYTES_MAX: usize = ANSWER_KIB_MAX as usize * 1024;
-
-    /// Memory for so many bytes, if there is some now.
-    pub fn take(&self, is_follower: bool, bytes: usize) -> Option<OwnedSemaphorePermit> {
-        let pool = if is_follower { &self.followers } else { &self.consumers };
-        pool.kib.clone().try_acquire_many_owned(pool.share(bytes)).ok()
-    }
-}
-
-/// Whether the memory that this is a part of is nearly all taken: then whoever takes no answers has to give way.
-pub fn is_short(part: &OwnedSemaphorePermit) -> bool {
-    part.semaphore().available_permits() < ANSWER_KIB_MAX as usize / 8
 }
 
 struct Pool {

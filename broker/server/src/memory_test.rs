@@ -26,12 +26,3 @@ fn a_change_that_waits_for_the_quorum_keeps_nobody_else_from_being_worked_on() {
     drop(change);
     assert!(now(memory.take(Kind::Changes, 1)).is_some());
 }
-
-#[test]
-fn consumers_that_take_no_answers_hold_no_follower_up() {
-    let memory = AnswerMemory::default();
-    let held: Vec<_> = std::iter::from_fn(|| memory.take(false, 8 * MIB)).collect();
-    assert_eq!(held.len(), 32);
-    assert!(memory.take(false, 1).is_none() && memory.take(false, 0).is_some());
-    assert!(memory.take(true, 8 * MIB).is_some());
-}

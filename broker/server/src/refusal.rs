@@ -83,8 +83,9 @@ pub fn group(refused: coordinator::Refusal) -> ErrorCode {
         Refusal::InvalidCommitOffsetSize => ErrorCode::InvalidCommitOffsetSize,
         Refusal::UnstableOffsetCommit => ErrorCode::UnstableOffsetCommit,
         Refusal::UnknownTopicOrPartition => ErrorCode::UnknownTopicOrPartition,
-        // As Kafka says it: nothing that the member could do about it.
-        Refusal::RecordTooLarge => ErrorCode::UnknownServerError,
+        // Kafka returns UNKNOWN_SERVER_ERROR, which does not name the cause.
+        Refusal::RecordTooLarge => ErrorCode::MessageTooLarge,
+        Refusal::MetadataLimitReached => ErrorCode::GroupMaxSizeReached,
     }
 }
 

@@ -1,19 +1,17 @@
-//! What a broker bounds: connections, fetch sessions, the memory of answers, batches, and what a start has to recover.
+//! What a broker bounds: connections, fetch sessions, batches, and what a start has to recover.
 
 use super::retention::{FETCH, PARTITION, PRODUCE, Scene, run, topic};
 use crate::runtime::SimRuntime;
 use ::client::Connection;
 use ::client::single::{self, FetchLimits};
-use ::runtime::{Runtime, Stream};
+use ::runtime::Runtime;
 use model::time::Duration;
 use model::{Offset, Timestamp};
+use protocol::ErrorCode;
 use protocol::messages::create_topics::{CreatableTopic, CreateTopicsRequest};
 use protocol::messages::fetch::FetchRequest;
 use protocol::messages::produce::PartitionProduceResponse;
-use protocol::{ErrorCode, Frame};
 use records::batch::{BatchBuilder, BatchHeader, Compression};
-use std::net::SocketAddr;
-use tokio::io::AsyncWriteExt;
 
 const METADATA: i16 = 9;
 /// The first batch and nothing else, at once.
@@ -123,36 +121,6 @@ fn a_fetch_session_that_nobody_uses_makes_room_for_another() {
         }
         assert_ne!(fetch(&mut late, 0, 0).await.0, 0);
         assert_eq!(fetch(&mut idle, of_idle, 1).await.1, ErrorCode::FetchSessionIdNotFound);
-    });
-}
-
-/// Each of them had a batch in memory that nothing counted, for as long as it might be idle.
-#[test]
-fn consumers_that_take_no_answers_hold_no_more_than_there_is_and_give_way() {
-    run(124, &[], |scene| async move {
-        scene.in_sync(3).await;
-        assert_eq!(scene.produce_one(PRODUCE, 1_000_000, Compression::None).await.error_code, 0);
-        let leader = scene.leader().await.0;
-        let mut deaf = Vec::new();
-        for _ in 0..280 {
-            let stream = scene.client.connect(SocketAddr::new(scene.nodes[leader].ip(), 9092)).await.unwrap();
-            let (reader, mut writer) = stream.into_split();
-            for part in Frame::request(1, None, FETCH, &first_batch()).unwrap() {
-                writer.write_all(&part).await.unwrap();
-            }
-            deaf.push((reader, writer));
-        }
-        let mut reader = scene.connect(leader).await;
-        let mut read = async || {
-            let answer = reader.call(FETCH, &first_batch(), scene.soon()).await.unwrap();
-            let told = single::fetched(&answer).unwrap();
-            assert_eq!(told.error_code, 0);
-            told.records.len()
-        };
-        scene.seconds(1).await;
-        assert_eq!(read().await, 0, "256 MiB are taken");
-        scene.seconds(25).await;
-        assert!(read().await > 1_000_000);
     });
 }
 

@@ -18,6 +18,7 @@ mod epochs;
 mod failovers;
 mod following;
 mod group_versions;
+mod isolation;
 mod leaderless;
 mod limits;
 mod metrics;

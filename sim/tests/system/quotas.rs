@@ -25,7 +25,7 @@ fn soon(scene: &Scene) -> Instant {
 }
 
 /// Limits the scene's client, or how often each address may connect. The node that is asked knows it then.
-async fn limit(scene: &Scene, node: usize, quota: &str, per_second: f64) {
+pub(super) async fn limit(scene: &Scene, node: usize, quota: &str, per_second: f64) {
     let (kind, name) = match quota {
         "connection_creation_rate" => ("ip", None),
         _ => ("client-id", Some("test".to_owned())),

@@ -195,6 +195,10 @@ pub struct BrokerSettings {
     pub tail_cache_bytes: u64,
     /// `tidemark.recovery.point.bytes`: what a shard syncs until its recovery points are written out of turn.
     pub recovery_point_bytes: u64,
+    /// `tidemark.response.memory.bytes`: memory for responses that clients have not read yet.
+    pub response_memory_bytes: u64,
+    /// `tidemark.group.metadata.max.bytes`: member metadata and assignments of all groups together.
+    pub group_metadata_bytes_max: u64,
     /// Every pair of a known config that was set, by name: the `Static` layer of topics' configs.
     pub given: Overrides,
 }
@@ -342,6 +346,8 @@ impl BrokerSettings {
             retention_check_ms: given.number("log.retention.check.interval.ms") as u64,
             shards: given.number("tidemark.shards") as u32,
             tail_cache_bytes: given.number("tidemark.tail.cache.bytes") as u64,
+            response_memory_bytes: given.number("tidemark.response.memory.bytes") as u64,
+            group_metadata_bytes_max: given.number("tidemark.group.metadata.max.bytes") as u64,
             recovery_point_bytes: given.number("tidemark.recovery.point.bytes") as u64,
             given: given.0,
         };

@@ -219,10 +219,12 @@ const BROKER: &[(&str, &str)] = &[
     ("socket.request.max.bytes", "The longest request: a longer one ends its connection."),
     ("socket.send.buffer.bytes", "A socket's buffer for what goes; -1 for the system's default."),
     ("tidemark.cluster.id", "The id that a new data directory is formatted with; drawn when it is not set."),
+    ("tidemark.group.metadata.max.bytes", "The most bytes of member metadata and assignments, over all groups of a broker."),
     (
         "tidemark.recovery.point.bytes",
         "Recovery points are written out of turn when a shard has synced so many bytes: about what a start recovers of it.",
     ),
+    ("tidemark.response.memory.bytes", "Memory for responses that clients have not read yet. Followers have the same amount again."),
     ("tidemark.shards", "Tasks that own partitions; 0 for as many as the machine has cores."),
     ("tidemark.tail.cache.bytes", "How many bytes of the newest records are kept in memory for consumers."),
     ("transaction.state.log.min.isr", "How many replicas of the transactions' topic must be in sync for a write to be taken."),

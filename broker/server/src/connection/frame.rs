@@ -1,18 +1,18 @@
 //! Reading request frames: a 4-byte length, then that many bytes, into one buffer per frame.
 //!
-//! A length prefix is a claim. Memory is given for what has arrived, not for what was claimed: a connection's
-//! first large frame grows by doubling, and a later frame is given at once what earlier frames really brought, up to
-//! [`CREDIT_MAX`]: one frame of a hundred megabytes is no credit for four bytes that claim the next.
-//!
-//! Frames that are still arriving share a bound: each holds [`FREE_BYTES`] for nothing, and takes the rest from
-//! [`Room`] before it is allocated. While there is none it is not read on. Whoever holds room and does not get on gives
-//! it back by losing its connection (`connection` watches), so that half-dead clients keep nobody from sending.
+//! The length prefix alone allocates at most [`UNPOOLED_BYTES`]. When those have arrived, a longer frame leases its whole
+//! length from a pool, and the connection is not read while it waits. A frame never waits while it holds a lease, so
+//! frames cannot deadlock. A connection that has sent such a frame promptly gets the next lease right after the prefix, if
+//! the memory is free: that saves a copy.
 //!
 //! Large frames have their buffers from each other. Their batches stay in the tail cache, and go as others come; but a frame is read by
 //! whichever thread has time, and the C library's allocator has memory of its own for each, which it keeps. 64 MB that two threads
 //! allocated in turns held 90 to 136, and of eight threads up to 400.
 
+use crate::pools::{Class, ORDINARY_BYTES_MAX, UNPOOLED_BYTES};
 use bytes::{BufMut, Bytes, BytesMut};
+use model::Instant;
+use model::time::Duration;
 use protocol::{Frame, FrameLengthError};
 use std::fmt;
 use std::io;
@@ -20,52 +20,39 @@ use std::mem::MaybeUninit;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::Poll;
-use sync::Spares;
+use sync::{Lease, Pool, Spares};
 use tokio::io::{AsyncRead, AsyncReadExt, ReadBuf};
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-/// Memory given to a frame before any of it has arrived.
-const CREDIT_MIN: usize = 16 * 1024;
+/// Bytes that are read together with a length prefix, at most.
+const READ_AHEAD_BYTES: usize = 16 * 1024;
 
-/// Most memory that earlier frames may earn the next one in advance: what an ordinary producer's largest request needs,
-/// whose bound is a megabyte with every client's defaults. What is longer doubles from there.
-const CREDIT_MAX: usize = (1 << 20) + FREE_BYTES;
+/// How much later a frame queues for each MiB beyond [`ORDINARY_BYTES_MAX`]: short frames overtake huge ones.
+const DELAY_PER_MIB: Duration = Duration::from_secs(1);
 
-/// What a frame may hold without taking room.
-pub const FREE_BYTES: usize = 64 * 1024;
-
-/// Frames from this length on have their buffers from each other. Those are multiples of [`FREE_BYTES`], so that one frame's is the next
+/// Frames from this length on have their buffers from each other. Those are multiples of [`UNPOOLED_BYTES`], so that one frame's is the next
 /// one's: a quarter longer than the frame at most.
-const SHARED_FROM: usize = 4 * FREE_BYTES;
+const SHARED_FROM: usize = 4 * UNPOOLED_BYTES;
 
 /// Buffers that are kept while no frame needs them.
 const SPARES_MAX: usize = 4;
 
-/// Memory for the frames that are still arriving, of all connections together, beyond [`FREE_BYTES`] of each. It is
-/// counted in KiB, because a semaphore counts in 32 bits, and handed out in the order in which it was asked for.
+/// Memory for the frames that are still arriving, of all connections together.
 #[derive(Clone)]
-pub struct Room {
-    kib: Arc<Semaphore>,
-    kib_max: usize,
+pub struct FrameMemory {
+    ordinary: Pool,
+    large: Pool,
     /// Empty buffers of large frames.
     spares: Arc<Spares<Vec<u8>>>,
 }
 
-impl Room {
-    /// Room of so many bytes, but for one frame of `frame_max` at least: that one has to arrive some time.
-    pub fn new(bytes: usize, frame_max: usize) -> Room {
-        let kib_max = bytes.max(frame_max).div_ceil(1024).min(u32::MAX as usize >> 1);
-        Room { kib: Arc::new(Semaphore::new(kib_max)), kib_max, spares: Arc::new(Spares::new(SPARES_MAX)) }
+impl FrameMemory {
+    /// Frames of up to [`ORDINARY_BYTES_MAX`] lease from `ordinary`, and longer ones from `large`.
+    pub fn new(ordinary: Pool, large: Pool) -> FrameMemory {
+        FrameMemory { ordinary, large, spares: Arc::new(Spares::new(SPARES_MAX)) }
     }
 
-    /// Whether more than half of it is taken: then whoever holds some must get on.
-    pub fn is_short(&self) -> bool {
-        self.kib.available_permits() < self.kib_max / 2
-    }
-
-    async fn take(&self, kib: usize) -> OwnedSemaphorePermit {
-        let kib = u32::try_from(kib).expect("a frame's length is a positive i32");
-        self.kib.clone().acquire_many_owned(kib).await.expect("nobody closes this semaphore")
+    fn pool(&self, length: usize) -> &Pool {
+        if length <= ORDINARY_BYTES_MAX { &self.ordinary } else { &self.large }
     }
 
     /// An empty buffer of so many bytes.
@@ -80,7 +67,7 @@ impl Room {
     /// A whole frame. Its buffer is left to others when nobody needs it any more, if it is one that they could use.
     fn share(&self, frame: Vec<u8>) -> Bytes {
         let bytes = frame.capacity();
-        if !(SHARED_FROM..=CREDIT_MAX).contains(&bytes) || rounded(bytes) != bytes {
+        if !(SHARED_FROM..=ORDINARY_BYTES_MAX).contains(&bytes) || rounded(bytes) != bytes {
             return Bytes::from(frame);
         }
         Bytes::from_owner(Shared { frame, spares: self.spares.clone() })
@@ -89,7 +76,7 @@ impl Room {
 
 /// How long the buffer of a frame is.
 fn rounded(bytes: usize) -> usize {
-    if bytes < SHARED_FROM { bytes } else { bytes.next_multiple_of(FREE_BYTES) }
+    if bytes < SHARED_FROM { bytes } else { bytes.next_multiple_of(UNPOOLED_BYTES) }
 }
 
 /// A frame whose buffer goes to others with the last that needs it.
@@ -117,13 +104,9 @@ pub struct FrameReader<S> {
     stream: S,
     /// Bytes that arrived with the frame before; always shorter than what was asked for.
     ahead: BytesMut,
-    /// What one frame may hold in advance: the largest frame that this connection has completed, at most [`CREDIT_MAX`].
-    credit: usize,
     frame_max: usize,
-    room: Room,
-    /// What was taken of it for the frame that is arriving, or that has and was not let go.
-    held: Option<OwnedSemaphorePermit>,
-    /// The frame that is arriving. A vector, because it grows by exactly what there is room for.
+    memory: FrameMemory,
+    /// The frame that is arriving. A vector, because it grows by exact amounts.
     frame: Vec<u8>,
 }
 
@@ -150,19 +133,8 @@ impl fmt::Display for FrameError {
 
 impl<S: AsyncRead + Unpin> FrameReader<S> {
     /// Reads frames of at most `frame_max` bytes from `stream`.
-    pub fn new(stream: S, frame_max: usize, room: Room) -> FrameReader<S> {
-        let (ahead, frame) = (BytesMut::new(), Vec::new());
-        FrameReader { stream, ahead, credit: CREDIT_MIN, frame_max, room, held: None, frame }
-    }
-
-    /// Whether the frame holds room, and how much of it has arrived.
-    pub fn progress(&self) -> (bool, usize) {
-        (self.held.is_some(), self.frame.len())
-    }
-
-    /// Gives back the room of the frame that `step` returned: something else is charged for it now.
-    pub fn let_go(&mut self) {
-        self.held = None;
+    pub fn new(stream: S, frame_max: usize, memory: FrameMemory) -> FrameReader<S> {
+        FrameReader { stream, ahead: BytesMut::new(), frame_max, memory, frame: Vec::new() }
     }
 
     /// The length of the next frame, once its prefix has arrived.
@@ -183,10 +155,10 @@ impl<S: AsyncRead + Unpin> FrameReader<S> {
         Frame::length(prefix, self.frame_max).map_err(FrameError::Length)
     }
 
-    /// Reads what has come, at most [`CREDIT_MIN`] bytes of it.
+    /// Reads what has come, at most [`READ_AHEAD_BYTES`] bytes of it.
     async fn read_ahead(&mut self) -> io::Result<usize> {
         std::future::poll_fn(|cx| {
-            let mut scratch = [MaybeUninit::<u8>::uninit(); CREDIT_MIN];
+            let mut scratch = [MaybeUninit::<u8>::uninit(); READ_AHEAD_BYTES];
             let mut came = ReadBuf::uninit(&mut scratch);
             std::task::ready!(Pin::new(&mut self.stream).poll_read(cx, &mut came))?;
             self.ahead.extend_from_slice(came.filled());
@@ -219,51 +191,51 @@ impl<S: AsyncRead + Unpin> FrameReader<S> {
         (self.ahead.len() >= prefixed).then(|| self.ahead.split_to(prefixed).freeze().slice(4..))
     }
 
-    /// Waits for room, or for bytes, of the frame whose length `length()` gave and that is not `whole`; its body when that
-    /// is all of it. May be dropped and called again.
-    pub async fn step(&mut self, length: usize) -> Result<Option<Bytes>, FrameError> {
-        // Twice at first, when just as much has arrived with the frame before as it may hold.
-        while self.frame.len() == self.frame.capacity() {
-            self.grow(length).await;
-        }
-        let room = (self.frame.capacity() - self.frame.len()).min(length - self.frame.len());
-        match self.stream.read_buf(&mut (&mut self.frame).limit(room)).await {
-            Ok(0) => return Err(FrameError::Broken(io::ErrorKind::UnexpectedEof.into())),
-            Ok(_) => {}
-            Err(error) => return Err(FrameError::Broken(error)),
-        }
-        if self.frame.len() < length {
-            return Ok(None);
-        }
-        self.credit = self.credit.max(length.min(CREDIT_MAX));
-        Ok(Some(self.room.share(std::mem::take(&mut self.frame))))
+    /// Starts a frame whose length `length()` gave and that is not `whole`. Returns its lease if it gets one in advance.
+    pub fn begin(&mut self, length: usize, class: Class) -> Option<Lease> {
+        let in_advance = class == Class::Proven && length > UNPOOLED_BYTES && length <= ORDINARY_BYTES_MAX;
+        let lease = in_advance.then(|| self.memory.ordinary.try_take(rounded(length))).flatten();
+        // The frame gets a buffer of its own, so that it does not keep its successors allocated.
+        let bytes = if lease.is_some() { rounded(length) } else { length.min(UNPOOLED_BYTES) };
+        self.frame = self.memory.buffer(bytes);
+        self.frame.put_slice(&self.ahead[4..]);
+        self.ahead = BytesMut::new();
+        lease
     }
 
-    /// Makes place for more of the frame, once there is room. The frame gets a buffer of its own, so that what it keeps
-    /// alive is itself and not its successors.
-    async fn grow(&mut self, length: usize) {
+    /// Whether the frame has used up what it may hold without a lease.
+    pub fn needs_lease(&self) -> bool {
+        self.frame.len() >= UNPOOLED_BYTES
+    }
+
+    /// Waits for the frame's lease.
+    pub async fn lease(&mut self, length: usize, class: Class, now: Instant) -> Lease {
+        let mut ticket = class.ticket(now);
+        ticket.delay += DELAY_PER_MIB * (length.saturating_sub(ORDINARY_BYTES_MAX) >> 20) as u32;
+        let lease = self.memory.pool(length).take(rounded(length), ticket).await;
+        let mut frame = self.memory.buffer(rounded(length.min(ORDINARY_BYTES_MAX)));
+        frame.put_slice(&self.frame);
+        self.frame = frame;
+        lease
+    }
+
+    /// Reads more of the frame, and returns the number of bytes. The caller has the lease, if the frame `needs_lease`.
+    /// Safe to drop and call again.
+    pub async fn read(&mut self, length: usize) -> Result<usize, FrameError> {
         let have = self.frame.len();
-        let wanted = if self.frame.capacity() == 0 {
-            rounded(length.min(self.credit.max(self.ahead.len() - 4)))
-        } else {
-            have + (length - have).min(have.max(CREDIT_MIN))
-        };
-        let kib = wanted.saturating_sub(FREE_BYTES).div_ceil(1024);
-        let held = self.held.as_ref().map_or(0, OwnedSemaphorePermit::num_permits);
-        if kib > held {
-            let more = self.room.take(kib - held).await;
-            match &mut self.held {
-                Some(held) => held.merge(more),
-                none => *none = Some(more),
-            }
+        if have == self.frame.capacity() {
+            self.frame.reserve_exact(have.min(length - have));
         }
-        if self.frame.capacity() == 0 {
-            self.frame = self.room.buffer(wanted);
-            self.frame.put_slice(&self.ahead[4..]);
-            self.ahead.clear();
-        } else {
-            self.frame.reserve_exact(wanted - have);
+        match self.stream.read_buf(&mut (&mut self.frame).limit(length - have)).await {
+            Ok(0) => Err(FrameError::Broken(io::ErrorKind::UnexpectedEof.into())),
+            Ok(bytes) => Ok(bytes),
+            Err(error) => Err(FrameError::Broken(error)),
         }
+    }
+
+    /// The frame's body, once all of it has arrived.
+    pub fn finish(&mut self, length: usize) -> Option<Bytes> {
+        (self.frame.len() == length).then(|| self.memory.share(std::mem::take(&mut self.frame)))
     }
 }
 

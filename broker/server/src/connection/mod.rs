@@ -9,28 +9,34 @@
 //! requests. A request that can't be parsed ends the connection, because nothing after it can be trusted either.
 //! Whoever speaks HTTP instead is answered by `http`, also before the broker has its place in the cluster: clients' requests wait for
 //! that.
+//!
+//! Memory that the client can hold is leased from `pools.rs`, and `progress.rs` reports when the client stalls.
 
 mod frame;
 mod http;
+mod progress;
+mod responses;
 mod vectored;
 
-pub use frame::{FrameError, FrameReader, Room};
-pub use vectored::write_all;
+pub use frame::{FrameError, FrameMemory, FrameReader};
 
 use crate::context::Context;
-use crate::handlers::{self, Answer, Conversation, Outcome, Side, measured};
-use crate::memory;
+use crate::handlers::{self, Answer, Conversation, Outcome, Side};
+use crate::pools::{Class, UNPOOLED_BYTES, pool_time};
 use crate::timer::Timer;
 use bytes::Bytes;
 use model::Instant;
 use model::time::Duration;
+use progress::{Peer, Progress};
+use responses::{Applied, InFlight, Responder};
 use runtime::{Event, Runtime, Stream, Task};
 use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::Arc;
+use sync::{Holder, Lease};
 use tokio::io::AsyncRead;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
-use tracing::{debug, info, warn};
+use tokio::sync::{Semaphore, mpsc};
+use tracing::{debug, info};
 
 /// Requests of one connection that may be applied but not answered; then it is no longer read from.
 const IN_FLIGHT_MAX: usize = 256;
@@ -39,10 +45,12 @@ const IN_FLIGHT_MAX: usize = 256;
 /// before it are.
 const KEPT_KIB_MAX: u32 = 1024;
 
-/// When room for arriving frames is short, a connection that holds some must bring so many bytes of its frame in each
-/// so long, or it is ended: that is the line of a bad modem. So it is with memory for answers, and taking them.
-const PROGRESS_BYTES_MIN: usize = 32 * 1024;
-const PROGRESS_WITHIN: Duration = Duration::from_secs(10);
+/// The least that a request counts towards [`KEPT_KIB_MAX`] if its response is prepared in advance: a connection has at most
+/// four of them pending.
+const PREPARED_KIB_MIN: u32 = KEPT_KIB_MAX / 4;
+
+/// How long an HTTP request may take to arrive and be answered.
+const HTTP_WITHIN: Duration = Duration::from_secs(10);
 
 /// How long answers may take to leave once a client has stopped sending.
 const LAST_ANSWERS_MAX: Duration = Duration::from_secs(60);
@@ -57,19 +65,6 @@ const TELL_EVERY: Duration = Duration::from_secs(60);
 /// An idle limit that is none.
 const FOREVER: Duration = Duration::from_secs(10 * 365 * 24 * 3600);
 
-/// A request on its way to being answered. In a box: a queue holds places for dozens of what it carries, also while it is empty.
-type InFlight = Box<Applied>;
-
-/// A request that has taken effect.
-struct Applied {
-    api: i16,
-    version: i16,
-    arrived: Instant,
-    outcome: Outcome,
-    /// Its part of [`KEPT_KIB_MAX`].
-    kept: Option<OwnedSemaphorePermit>,
-}
-
 /// Serves one connection until it ends. `listener`: which one of its side has accepted it.
 pub async fn serve<R: Runtime>(
     rt: R,
@@ -81,11 +76,23 @@ pub async fn serve<R: Runtime>(
     rt.observe(Event::Connected);
     let (reader, writer) = stream.into_split();
     let (queue, answers) = mpsc::channel(IN_FLIGHT_MAX);
-    let reader = FrameReader::new(reader, context.settings.request_bytes_max as usize, context.room.clone());
+    let reader =
+        FrameReader::new(reader, context.settings.request_bytes_max as usize, context.frames.clone());
     let idle_max = context.settings.connections_idle_ms_max.map_or(FOREVER, Duration::from_millis);
-    let mut answering = rt.spawn("answers", answer(rt.clone(), writer, answers, idle_max));
     let mut conversation = Conversation::new(rt.draw(), peer.ip().to_canonical(), listener);
-    let end = request(&rt, reader, &context, side, queue, idle_max, &mut conversation).await;
+    let client = Peer { addr: peer, holder: Holder::default() };
+    let history = conversation.fetches.history();
+    let responder = Responder {
+        rt: rt.clone(),
+        writer,
+        context: context.clone(),
+        peer: client.clone(),
+        side,
+        history,
+        idle_max,
+    };
+    let mut answering = rt.spawn("answers", responder.run(answers));
+    let end = request(&rt, reader, &context, (side, &client), queue, idle_max, &mut conversation).await;
     debug!(%peer, %end, "connection ends");
     if let End::Frame(FrameError::Length(_)) | End::Malformed(_) = &end {
         tell_of_stranger(&rt, &context, peer, &end);
@@ -129,7 +136,7 @@ enum End {
     Frame(FrameError),
     /// A frame that is no request.
     Malformed(String),
-    /// Its frame held room that others need, and did not get on.
+    /// An HTTP request did not arrive in time.
     Stalled,
     /// Nothing came for `connections.max.idle.ms`.
     Idle,
@@ -139,7 +146,7 @@ enum End {
     Closing,
     /// It was HTTP, and is answered.
     Http,
-    /// Answers can't be written any more.
+    /// A response could not be written, or a pool evicted the connection.
     Unwritable,
 }
 
@@ -148,12 +155,12 @@ impl std::fmt::Display for End {
         match self {
             End::Frame(error) => write!(f, "{error}"),
             End::Malformed(why) => write!(f, "malformed request: {why}"),
-            End::Stalled => f.write_str("a large request does not get on, and its memory is needed"),
+            End::Stalled => f.write_str("the HTTP request timed out"),
             End::Idle => f.write_str("idle for too long"),
             End::Early => f.write_str("the broker has no place in the cluster yet"),
             End::Closing => f.write_str("the broker stops"),
             End::Http => f.write_str("it was HTTP"),
-            End::Unwritable => f.write_str("the client takes no answers"),
+            End::Unwritable => f.write_str("the client stalled or does not take responses"),
         }
     }
 }
@@ -163,7 +170,7 @@ async fn request<R: Runtime>(
     rt: &R,
     mut reader: FrameReader<<R::Stream as Stream>::Reader>,
     context: &Arc<Context>,
-    side: Side,
+    (side, peer): (Side, &Peer),
     queue: mpsc::Sender<InFlight>,
     idle_max: Duration,
     conversation: &mut Conversation,
@@ -172,6 +179,7 @@ async fn request<R: Runtime>(
     // Both are waited for with each request, and hardly ever come: to begin anew each time would cost more.
     let mut closing = pin!(context.closing());
     let mut idle = Timer::new(rt);
+    let mut class = Class::New;
     loop {
         if let Some(until) = conversation.muted_until.take() {
             tokio::select! { biased;
@@ -181,9 +189,9 @@ async fn request<R: Runtime>(
             }
         }
         let idle_until = rt.now() + idle_max;
-        let frame = tokio::select! { biased;
+        let (frame, mut lease) = tokio::select! { biased;
             () = &mut closing => return End::Closing,
-            frame = next_frame(rt, &mut reader, &context.room) => match frame {
+            frame = next_frame(rt, &mut reader, context, peer, &mut class) => match frame {
                 Ok(frame) => frame,
                 Err(End::Frame(FrameError::Length(error))) if http::is_request(&error) => {
                     return Box::pin(talk_http(rt, reader, context, queue)).await;
@@ -193,32 +201,35 @@ async fn request<R: Runtime>(
             () = queue.closed() => return End::Unwritable,
             () = rest(&mut idle, idle_until, context, conversation) => return End::Idle,
         };
-        if side == Side::Broker
-            && !context.is_open()
-            && let Some(end) = kept_out(rt, reader.progress().0, context, &queue).await
-        {
-            return end;
+        if side == Side::Broker && !context.is_open() {
+            lease.iter_mut().for_each(|lease| lease.stall(&peer.holder, pool_time(rt.now())));
+            if let Some(end) = kept_out(rt, context, &queue).await {
+                return end;
+            }
         }
         let arrived = rt.now();
         let parsed = match handlers::parse(frame) {
             Ok(parsed) => parsed,
             Err(why) => return End::Malformed(why),
         };
-        let kept = u32::try_from(parsed.kept().div_ceil(1024)).unwrap_or(u32::MAX).min(KEPT_KIB_MAX);
+        let least = if parsed.prepares_response() { PREPARED_KIB_MIN } else { 0 };
+        let mut pending_bytes = parsed.kept();
+        let kib = kept_kib(pending_bytes).max(least);
         // What is free is taken before anything else is asked: whoever waits enters lists that all connections share.
-        let kept = tokio::select! { biased;
-            kept = waiting.clone().acquire_many_owned(kept) => kept.ok(),
+        let mut kept = tokio::select! { biased;
+            kept = waiting.clone().acquire_many_owned(kib) => kept.expect("the semaphore is never closed"),
             () = context.closing() => return End::Closing,
             () = queue.closed() => return End::Unwritable,
-            () = others_wait(rt, reader.progress().0, &context.room) => return End::Stalled,
+            never = behind_responses(rt, context, peer, class, lease.as_mut()) => match never {},
         };
+        lease.iter_mut().for_each(Lease::resume);
         // Before the body is decoded, which may take many times its length, and held until the request has taken
         // effect: by then its bytes are in a log, or nowhere.
         let memory = tokio::select! { biased;
             memory = context.request_memory.take(parsed.kind(side), parsed.memory()) => memory,
             () = context.closing() => return End::Closing,
         };
-        reader.let_go();
+        drop(lease);
         let (api, version) = (parsed.api, parsed.version);
         conversation.heartbeats = handlers::heartbeat_of(side, &parsed).or(conversation.heartbeats);
         let outcome = match handlers::apply(context, conversation, side, parsed, arrived).await {
@@ -226,12 +237,33 @@ async fn request<R: Runtime>(
             Err(why) => return End::Malformed(why),
         };
         drop(memory);
-        // While the queue is full the answering task is at work, and its patience with the client is limited.
-        let in_flight = Box::new(Applied { api, version, arrived, outcome, kept });
+        if let Outcome::Ready(Ok(answer)) = &outcome {
+            pending_bytes = answer.parts.iter().map(Bytes::len).sum();
+        }
+        // The client decides how long a request stays pending, by its timeouts or by not reading. So the pool may evict it.
+        let all_kept = (KEPT_KIB_MAX as usize - waiting.available_permits()) * 1024;
+        let is_pooled = pending_bytes > 0 && all_kept.max(pending_bytes) > UNPOOLED_BYTES;
+        let mut pending = is_pooled.then(|| context.pools.pending.charge(pending_bytes));
+        pending.iter_mut().for_each(|lease| lease.stall(&peer.holder, pool_time(rt.now())));
+        // A response that is longer than its request takes the difference, so that the connection is not read meanwhile.
+        let more = kept_kib(pending_bytes).saturating_sub(kib);
+        if more > 0 {
+            // If the responder ends, it drops the queue and with it all other permits.
+            kept.merge(
+                waiting.clone().acquire_many_owned(more).await.expect("the semaphore is never closed"),
+            );
+        }
+        // While the queue is full the responder is at work, and it waits for the client for a limited time.
+        let in_flight = Box::new(Applied { api, version, arrived, outcome, kept: Some(kept), pending });
         if queue.send(in_flight).await.is_err() {
             return End::Unwritable;
         }
     }
+}
+
+/// What `bytes` count towards [`KEPT_KIB_MAX`].
+fn kept_kib(bytes: usize) -> u32 {
+    u32::try_from(bytes.div_ceil(1024)).unwrap_or(u32::MAX).min(KEPT_KIB_MAX)
 }
 
 /// Completes when a connection has been idle for too long. Meanwhile its fetch session may be evicted.
@@ -249,18 +281,12 @@ async fn rest<R: Runtime>(
 }
 
 /// Waits until the broker has its place in the cluster. Why the connection ends before that, if it does.
-async fn kept_out<R: Runtime>(
-    rt: &R,
-    holds: bool,
-    context: &Context,
-    queue: &mpsc::Sender<InFlight>,
-) -> Option<End> {
+async fn kept_out<R: Runtime>(rt: &R, context: &Context, queue: &mpsc::Sender<InFlight>) -> Option<End> {
     let patience = rt.sleep_until(rt.now() + KEPT_OUT_MAX);
     tokio::select! { biased;
         () = context.opened() => None,
         () = context.closing() => Some(End::Closing),
         () = queue.closed() => Some(End::Unwritable),
-        () = others_wait(rt, holds, &context.room) => Some(End::Stalled),
         () = patience => Some(End::Early),
     }
 }
@@ -279,127 +305,64 @@ async fn talk_http<R: Runtime>(
             Ok(parts) => parts,
             Err(error) => return End::Frame(error),
         },
-        () = rt.sleep_until(arrived + PROGRESS_WITHIN) => return End::Stalled,
+        () = rt.sleep_until(arrived + HTTP_WITHIN) => return End::Stalled,
     };
     let answer = Answer { parts, events: Vec::new(), not_controller: false, holds: None, bill: None };
     let outcome = Outcome::Ready(Ok(answer));
-    let applied = Applied { api: http::NO_API, version: 0, arrived, outcome, kept: None };
+    let applied = Applied { api: http::NO_API, version: 0, arrived, outcome, kept: None, pending: None };
     match queue.send(Box::new(applied)).await {
         Ok(()) => End::Http,
         Err(_) => End::Unwritable,
     }
 }
 
-/// Completes when a frame that has arrived, and waits until earlier requests of its connection are answered, holds room that others need.
-async fn others_wait<R: Runtime>(rt: &R, holds: bool, room: &Room) {
-    if !holds {
+/// Watches the lease of a frame that has arrived and waits for the responses to earlier requests. Never completes.
+async fn behind_responses<R: Runtime>(
+    rt: &R,
+    context: &Context,
+    peer: &Peer,
+    class: Class,
+    lease: Option<&mut Lease>,
+) -> std::convert::Infallible {
+    if lease.is_none() {
         return std::future::pending().await;
     }
-    loop {
-        rt.sleep_until(rt.now() + PROGRESS_WITHIN).await;
-        if room.is_short() {
-            return;
-        }
-    }
+    let problem = "a request waits for the responses to earlier ones";
+    Progress::new(rt, peer, &context.incidents, class, problem).watch(lease).await
 }
 
-/// The next frame, whatever it holds. Memory for those that are still arriving is for those that get on.
+/// The next frame and its lease, if it needs one. Updates the connection's `class` for request memory.
 async fn next_frame<R: Runtime, S: AsyncRead + Unpin>(
     rt: &R,
     reader: &mut FrameReader<S>,
-    room: &Room,
-) -> Result<Bytes, End> {
+    context: &Context,
+    peer: &Peer,
+    class: &mut Class,
+) -> Result<(Bytes, Option<Lease>), End> {
     let length = reader.length().await.map_err(End::Frame)?;
     if let Some(frame) = reader.whole(length) {
-        return Ok(frame);
+        *class = Class::Known.min(*class);
+        return Ok((frame, None));
     }
-    let mut arrived = 0;
+    let mut lease = reader.begin(length, *class);
+    let problem = "the client has sent only part of a request";
+    let mut progress = Progress::new(rt, peer, &context.incidents, *class, problem);
     loop {
-        let judged = rt.now() + PROGRESS_WITHIN;
-        let arriving = async {
-            loop {
-                if let Some(frame) = reader.step(length).await? {
-                    return Ok(frame);
-                }
-            }
-        };
+        if lease.is_none() && reader.needs_lease() {
+            lease = Some(reader.lease(length, *class, rt.now()).await);
+            progress.restart();
+        }
         tokio::select! { biased;
-            frame = arriving => return frame.map_err(End::Frame),
-            () = rt.sleep_until(judged) => {}
+            read = reader.read(length) => progress.moved(read.map_err(End::Frame)?, lease.as_mut()),
+            never = progress.watch(lease.as_mut()) => match never {},
         }
-        // Whoever waits for room in vain while holding some does not get on either: so not everybody waits for everybody.
-        let (holds, now) = reader.progress();
-        if holds && room.is_short() && now - arrived < PROGRESS_BYTES_MIN {
-            return Err(End::Stalled);
-        }
-        arrived = now;
-    }
-}
-
-async fn answer<R: Runtime>(
-    rt: R,
-    mut writer: <R::Stream as Stream>::Writer,
-    mut queue: mpsc::Receiver<InFlight>,
-    idle_max: Duration,
-) {
-    while let Some(applied) = queue.recv().await.map(|in_flight| *in_flight) {
-        let Applied { api, version, arrived, outcome, kept } = applied;
-        let answer = match outcome {
-            Outcome::Ready(answered) => Some(answered),
-            Outcome::Later(answered) => Some(answered.await),
-            Outcome::Silent(done) => {
-                done.await;
-                None
-            }
-        };
-        drop(kept);
-        if let Some(answered) = answer {
-            let Answer { mut parts, events, holds, mut bill, .. } = match answered {
-                Ok(answer) => answer,
-                Err(why) => {
-                    warn!(api, version, why, "a request can't be answered");
-                    return;
-                }
+        if let Some(frame) = reader.finish(length) {
+            *class = match (progress.has_stalled(), &lease) {
+                (true, _) => Class::Known,
+                (false, Some(_)) => Class::Proven,
+                (false, None) => Class::Known.min(*class),
             };
-            for event in events {
-                rt.observe(event);
-            }
-            let writing = write(&rt, &mut writer, &mut parts, holds.as_ref(), idle_max);
-            let taken = bill.as_mut().map(|bill| &mut bill.taken);
-            let written = measured(pin!(writing), taken, || rt.now()).await;
-            drop(holds);
-            if !written {
-                return;
-            }
-            if let Some(bill) = bill {
-                // On the heap: hardly anybody has one, and each connection's task would have room for it.
-                Box::pin(bill.pay()).await;
-            }
-        }
-        let nanos = u64::try_from(rt.now().since(arrived).as_nanos()).unwrap_or(u64::MAX);
-        rt.observe(Event::Answered(runtime::Answer { api, version, nanos }));
-    }
-}
-
-/// Writes an answer that `holds` memory. Whether its client has taken it: memory that is short is for those that get on.
-async fn write<R: Runtime>(
-    rt: &R,
-    writer: &mut <R::Stream as Stream>::Writer,
-    parts: &mut [Bytes],
-    holds: Option<&OwnedSemaphorePermit>,
-    idle_max: Duration,
-) -> bool {
-    let left = |parts: &[Bytes]| parts.iter().map(Bytes::len).sum::<usize>();
-    let idle_until = rt.now() + idle_max;
-    loop {
-        let before = left(parts);
-        tokio::select! { biased;
-            written = write_all(writer, parts) => return written.is_ok(),
-            () = rt.sleep_until(idle_until.min(rt.now() + PROGRESS_WITHIN)) => {}
-        }
-        let is_stalled = before - left(parts) < PROGRESS_BYTES_MIN;
-        if rt.now() >= idle_until || is_stalled && holds.is_some_and(memory::is_short) {
-            return false;
+            return Ok((frame, lease));
         }
     }
 }

@@ -18,6 +18,7 @@
 
 use super::deletions;
 use super::journal::{Appending, Journal, Lost};
+use super::memory::{GroupMemory, Sender, Share};
 use super::pause::Pause;
 use crate::context::Shards;
 use ::coordinator::{Answer, Effects, Groups, Question, Settings, Token, Topics, When};
@@ -103,6 +104,7 @@ struct Later {
 /// What is served from.
 struct Serving {
     groups: Groups,
+    memory: Share,
     /// Who waits for whom, by the tokens that the core knows. Bound: [`WAITING_MAX`].
     waiting: BTreeMap<Token, Reply>,
     next: u64,
@@ -136,11 +138,11 @@ impl<R: Runtime> Coordinator<R> {
     }
 
     /// Serves until nobody can ask any more.
-    pub(super) async fn run(mut self, mut asked: mpsc::Receiver<Asked>) {
+    pub(super) async fn run(mut self, mut asked: mpsc::Receiver<Asked>, memory: Arc<GroupMemory>) {
         loop {
             let Ok(loaded) = self.load(&mut asked).await else { return };
             debug!(partition = %self.key, "groups are coordinated here");
-            if let Err(Over) = self.serve(loaded, &mut asked).await {
+            if let Err(Over) = self.serve(loaded, Share::new(memory.clone()), &mut asked).await {
                 return;
             }
             debug!(partition = %self.key, "what was decided may not be in the log: it is read anew");
@@ -178,9 +180,14 @@ impl<R: Runtime> Coordinator<R> {
     }
 
     /// Serves until what was decided may not be in the log.
-    async fn serve(&mut self, loaded: Loaded, asked: &mut mpsc::Receiver<Asked>) -> Result<(), Over> {
+    async fn serve(
+        &mut self,
+        loaded: Loaded,
+        memory: Share,
+        asked: &mut mpsc::Receiver<Asked>,
+    ) -> Result<(), Over> {
         let held = loaded.uncommitted.map(Held::new).into_iter().collect();
-        let mut serving = Serving { groups: loaded.groups, waiting: BTreeMap::new(), next: 0, held };
+        let mut serving = Serving { groups: loaded.groups, memory, waiting: BTreeMap::new(), next: 0, held };
         let (now, wall) = self.time();
         self.look(&serving.groups, now);
         let loaded = serving.groups.loaded(now, wall);
@@ -256,6 +263,7 @@ impl<R: Runtime> Coordinator<R> {
 
     /// Appends what was decided, and hands out what may be told.
     async fn take_effect(&self, serving: &mut Serving, effects: Vec<Effects>) -> Result<(), Over> {
+        serving.memory.update(&mut serving.groups);
         if effects.iter().any(tells_offsets) && !self.journal.leads().await {
             // Another coordinator may have acknowledged later ones, though the image that ends this one is still to be published.
             return Err(Over);
@@ -313,7 +321,14 @@ impl Serving {
             }
             self.waiting.insert(token, reply);
         }
-        self.groups.ask(token, question, now, wall, drawn)
+        let Some(sender) = Sender::of(&question) else {
+            return self.groups.ask(token, question, now, wall, drawn);
+        };
+        self.memory.update(&mut self.groups);
+        let effects = self.groups.ask(token, question, now, wall, drawn);
+        self.memory.update(&mut self.groups);
+        self.memory.report(&sender, &effects, now);
+        effects
     }
 
     /// When the next answer has waited for too long. Whoever waits for what was appended last has come last.

@@ -13,6 +13,7 @@
 mod coordinator;
 mod deletions;
 mod journal;
+mod memory;
 mod pause;
 mod roster;
 mod transactions;

@@ -5,6 +5,7 @@
 
 use super::coordinator::{Asked, Coordinator, INBOX_MAX};
 use super::deletions::deleted;
+use super::memory::GroupMemory;
 use super::{OFFSETS_TOPIC, partition_of};
 use crate::context::Shards;
 use ::coordinator::{Answer, Question, Topics};
@@ -19,8 +20,9 @@ use sync::Snapshot;
 use tokio::sync::{Notify, mpsc, oneshot};
 
 /// The way to the coordinators of this broker. Cheap to clone.
-#[derive(Clone, Default)]
+#[derive(Clone)]
 pub struct Coordinators {
+    memory: Arc<GroupMemory>,
     roster: Arc<Snapshot<Roster>>,
 }
 
@@ -52,6 +54,11 @@ impl Asking {
 }
 
 impl Coordinators {
+    /// The metadata that they hold together.
+    pub fn memory(&self) -> &GroupMemory {
+        &self.memory
+    }
+
     /// Puts a question to the coordinator of `group`.
     pub async fn ask(&self, group: &str, question: Question) -> Asking {
         let roster = self.roster.load();
@@ -106,7 +113,8 @@ pub fn start<R: Runtime>(
     image: Arc<Snapshot<ClusterImage>>,
     news: Arc<Notify>,
 ) -> Coordinators {
-    let coordinators = Coordinators::default();
+    let memory = Arc::new(GroupMemory::new(settings.group_metadata_bytes_max as usize));
+    let coordinators = Coordinators { memory, roster: Arc::default() };
     let mut follow = Follow {
         rt: rt.clone(),
         settings: settings.clone(),
@@ -155,7 +163,7 @@ impl<R: Runtime> Follow<R> {
         let (rt, shards) = (self.rt.clone(), self.shards.clone());
         let (image, settings) = (self.image.clone(), &self.settings);
         let coordinator = Coordinator::new(rt, shards, image, settings, self.calendar, key, epoch);
-        self.rt.spawn_detached("coordinator", coordinator.run(asked));
+        self.rt.spawn_detached("coordinator", coordinator.run(asked, self.coordinators.memory.clone()));
         Led { key, epoch, inbox }
     }
 }

@@ -2,7 +2,9 @@
 //!
 //! * Versions 4 and up (KIP-896). From version 13 on topics are named by id (KIP-516).
 //! * Consumers see whole batches below the high watermark; the first batch of an answer comes whole even if it
-//!   is longer than any limit, so that a consumer always gets on (KIP-74); while the memory for answers is taken, a long one waits.
+//!   is longer than any limit, so that a consumer always gets on (KIP-74).
+//! * A response is shorter while response memory is in heavy use (`pools.rs`), and never longer than a quota allows in its window.
+//! * A partition that has more records than fit counts towards `min_bytes` with its whole limit, as in Kafka.
 //! * An answer leaves when there are `min_bytes`, when a known partition has an error, or after `max_wait_ms`;
 //!   unknown partitions are answered along, but hold up nothing. Nobody waits at the end of an old segment: what is behind it
 //!   is there, and comes with the next fetch. A parked fetch holds no data: woken by a
@@ -25,30 +27,30 @@
 //! * There are no transactions yet: the last stable offset is the high watermark.
 
 mod answer;
+mod memory;
 
 use super::nearest::{is_left_behind, nearest};
 use super::{Answered, Asked, Later, Outcome, encode};
 use crate::context::{ColdReads, Context};
 use crate::fetch_session::{self, Keep, Session, TopicName};
-use crate::memory::AnswerMemory;
+use crate::pools::ReadHistory;
 use crate::quotas::{self, Account, Throttle};
 use crate::shard::inbox::{
     Fetch, FetchPart, Fetched, Found, FromWhom, Message, Park, Records, ReplicaFetch, Wake,
 };
 use crate::waiters::Line;
-use answer::{Terms, respond};
+use answer::{Terms, load, respond};
+use memory::{Reserved, Sizing};
 use model::time::Duration;
 use model::{BrokerEpoch, BrokerId, Instant, LeaderEpoch, Offset, PartitionIndex, PartitionKey};
 use protocol::ErrorCode;
 use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchResponse};
 use std::sync::Arc;
-use tokio::sync::{OwnedSemaphorePermit, mpsc, oneshot};
+use sync::Snapshot;
+use tokio::sync::{mpsc, oneshot};
 
 /// Bytes of one answer, whatever client and `fetch.max.bytes` allow: what a connection may hold in memory for it.
 const ANSWER_BYTES_MAX: usize = 8 * 1024 * 1024;
-
-/// Bytes of one answer while the memory for answers is taken.
-const SPARING_BYTES_MAX: usize = 64 * 1024;
 
 /// From this version on a consumer can be sent to a follower (KIP-392).
 const FOLLOWERS_FROM: i16 = 11;
@@ -68,33 +70,6 @@ struct Slot {
     part: Result<FetchPart, ErrorCode>,
     /// Whether its bytes count for a throttle.
     throttled: bool,
-}
-
-/// What an answer may carry.
-struct Allowance {
-    /// Bytes of records at most, unless the first batch is longer.
-    bytes_max: usize,
-    /// The memory that they take; none if there was none.
-    holds: Option<OwnedSemaphorePermit>,
-    /// Whose memory that is.
-    is_follower: bool,
-}
-
-impl Allowance {
-    /// Sees to memory for so many bytes in all: how long a first batch is may be known only when it has been read. Whether there is some.
-    fn stretch(&mut self, memory: &AnswerMemory, bytes: usize) -> bool {
-        let bytes = bytes.min(AnswerMemory::BYTES_MAX);
-        let held = self.holds.as_ref().map_or(0, |holds| holds.num_permits() * 1024);
-        if bytes <= held.max(SPARING_BYTES_MAX) {
-            return true;
-        }
-        let Some(more) = memory.take(self.is_follower, bytes - held) else { return false };
-        match &mut self.holds {
-            Some(holds) => holds.merge(more),
-            None => self.holds = Some(more),
-        }
-        true
-    }
 }
 
 /// What a fetch has read from disk of one partition, counted and let go.
@@ -123,18 +98,33 @@ pub struct Fetches {
     hurry: Option<oneshot::Sender<()>>,
     /// When the session may be evicted; none where no consumer has fetched since that was done.
     stale_at: Option<Instant>,
+    /// How the client has read its responses. The connection publishes it.
+    history: Arc<Snapshot<ReadHistory>>,
 }
 
-/// A session, and its place among those that there may be at once; followers need none.
+/// A session and what it has reserved.
 struct Held {
     session: Session,
-    place: Option<OwnedSemaphorePermit>,
+    reserved: Reserved,
+}
+
+/// The client of a fetch.
+struct Requester {
+    /// Its quota, if it has one.
+    account: Option<Account>,
+    history: ReadHistory,
 }
 
 impl Fetches {
     /// Of a connection that has just been accepted. `drawn`: where its sessions' ids begin.
     pub fn new(drawn: u64) -> Fetches {
-        Fetches { id: (drawn as i32 & i32::MAX).max(1), session: None, hurry: None, stale_at: None }
+        let id = (drawn as i32 & i32::MAX).max(1);
+        Fetches { id, session: None, hurry: None, stale_at: None, history: Arc::default() }
+    }
+
+    /// Where the connection publishes how its client reads responses.
+    pub fn history(&self) -> Arc<Snapshot<ReadHistory>> {
+        self.history.clone()
     }
 
     /// When [`Fetches::evict`] is due, unless a fetch comes before.
@@ -171,18 +161,19 @@ pub(super) async fn apply(
     fetches.stale_at = follower(&request).is_none().then(|| asked.arrived + SESSION_KEPT);
     let id = fetches.id;
     fetches.id = id.checked_add(1).unwrap_or(1);
-    let context = context.clone();
+    let (context, history) = (context.clone(), fetches.history());
     let answer: Later<Answered> = Box::pin(async move {
         // Fetches of a connection are answered one after the other: the one before is done.
         let held = match before {
             Some(before) => before.await.unwrap_or_default(),
             None => None,
         };
-        let (session, place) = held.map(|held| (held.session, held.place)).unzip();
+        let (session, reserved) = held.map(|held| (held.session, held.reserved)).unzip();
+        let mut reserved = reserved.unwrap_or_default();
         let ask = match fetch_session::ask(session, &mut request, asked.version, id) {
             Ok(ask) => ask,
             Err((code, session)) => {
-                let held = session.map(|session| Held { session, place: place.flatten() });
+                let held = session.map(|session| Held { session, reserved });
                 let _ = give.send(held);
                 let response = FetchResponse { error_code: code as i16, ..FetchResponse::default() };
                 return encode(&asked, &response, Vec::new());
@@ -195,23 +186,31 @@ pub(super) async fn apply(
                 Keep::Begin(_) | Keep::Nothing => None,
             };
             let session_id = session.as_ref().map_or(0, Session::id);
-            let _ = give.send(session.map(|session| Held { session, place: place.flatten() }));
+            let _ = give.send(session.map(|session| Held { session, reserved }));
             let throttle_time_ms = quotas::throttle_ms(owed);
             let response = FetchResponse { throttle_time_ms, session_id, ..FetchResponse::default() };
             return encode(&asked, &response, Vec::new());
         }
-        let (keep, place) = match ask.keep {
-            Keep::Begin(session) if follower(&request).is_some() => (Keep::Begin(session), None),
-            Keep::Begin(session) => match context.fetch_session() {
-                Some(place) => (Keep::Begin(session), Some(place)),
-                None => (Keep::Nothing, None),
-            },
-            keep => (keep, place.flatten()),
+        let is_follower = follower(&request).is_some();
+        if matches!(ask.keep, Keep::Begin(_)) {
+            // The session that this one replaces releases its slot first.
+            reserved = Reserved::default();
+            reserved.slot = if is_follower { None } else { context.fetch_session() };
+        }
+        let keep = match ask.keep {
+            Keep::Nothing => Keep::Nothing,
+            Keep::Begin(_) if !is_follower && reserved.slot.is_none() => Keep::Nothing,
+            keep if reserved.fit(&context.pools.of_fetch(is_follower).sessions, &ask.partitions) => keep,
+            _ => Keep::Nothing,
         };
+        if matches!(keep, Keep::Nothing) {
+            reserved = Reserved::default();
+        }
+        let requester = Requester { account, history: *history.load() };
         let (answered, session) =
-            serve(&context, asked, request, ask.partitions, keep, hurried, account).await;
+            serve(&context, asked, request, ask.partitions, keep, hurried, requester).await;
         // The connection may have ended.
-        let _ = give.send(session.map(|session| Held { session, place }));
+        let _ = give.send(session.map(|session| Held { session, reserved }));
         answered
     });
     Ok(Outcome::Later(answer))
@@ -224,13 +223,13 @@ async fn serve(
     wanted: Vec<(TopicName, FetchPartition)>,
     keep: Keep,
     hurried: oneshot::Receiver<()>,
-    account: Option<Account>,
+    Requester { account, history }: Requester,
 ) -> (Answered, Option<Session>) {
     let wait = Duration::from_millis(u64::try_from(request.max_wait_ms).unwrap_or(0));
     let allowed = (context.settings.fetch_bytes_max as usize).min(ANSWER_BYTES_MAX);
-    let bytes_max = usize::try_from(request.max_bytes).unwrap_or(0).min(allowed);
-    // More than it may carry can't be worth answering for.
-    let bytes_min = usize::try_from(request.min_bytes).unwrap_or(0).min(bytes_max);
+    let quota = account.as_ref().map_or(usize::MAX, |account| account.window_amount(context));
+    let bytes_max = usize::try_from(request.max_bytes).unwrap_or(0).min(allowed).min(quota);
+    let bytes_min = usize::try_from(request.min_bytes).unwrap_or(0);
     let from_whom = from_whom(context, &asked, &request);
     let mut slots = slots(context, &asked, follower(&request), from_whom, wanted);
     let throttle = hold_back(context, follower(&request), &mut slots).await;
@@ -241,11 +240,13 @@ async fn serve(
     let mut counted = vec![Counted::default(); slots.len()];
     let mut hurried = Some(hurried);
     let is_follower = follower(&request).is_some();
-    let (found, elsewhere, allowance) = loop {
+    let pool = &context.pools.of_fetch(is_follower).responses;
+    let mut sizing = Sizing { pool, history, bytes_max, first_batch: 0 };
+    let (mut found, mut allowance, mut elsewhere) = loop {
         let partial = counted.iter().any(|counted| counted.to.is_some());
-        let (mut found, allowance) = look_within(context, &slots, &counted, bytes_max, is_follower).await;
-        // Whole batches hardly ever fill what little there may be.
-        let bytes_min = if allowance.holds.is_some() { bytes_min } else { bytes_min.min(1) };
+        let (mut found, allowance) = sizing.look(context, &slots, &counted).await;
+        // A fetch does not wait for more than its response may carry.
+        let bytes_min = bytes_min.min(allowance.bytes_max);
         let elsewhere = elsewhere(context, &request.rack_id, &mut found);
         let is_sent = elsewhere.iter().any(Option::is_some);
         if !may_wait
@@ -253,12 +254,12 @@ async fn serve(
             || is_worth_answering(&context.cold_reads, &slots, &mut found, &mut counted, bytes_min).await
         {
             if !partial {
-                break (found, elsewhere, allowance);
+                break (found, allowance, elsewhere);
             }
             drop((found, allowance));
-            let (mut found, allowance) = look_within(context, &slots, &[], bytes_max, is_follower).await;
+            let (mut found, allowance) = sizing.look(context, &slots, &[]).await;
             let elsewhere = self::elsewhere(context, &request.rack_id, &mut found);
-            break (found, elsewhere, allowance);
+            break (found, allowance, elsewhere);
         }
         let watched = watched(&slots, found);
         drop(allowance);
@@ -269,24 +270,30 @@ async fn serve(
         };
         may_wait = woken == Wake::Look && context.now() < deadline;
     };
-    let (mut found, elsewhere, allowance) = match is_follower || !found.iter().any(parts) {
-        true => (found, elsewhere, allowance),
-        false => {
+    // Whether this broker is sure to lead still. Asked once, and only for a consumer that is ahead of its log.
+    let mut leads = None;
+    let loaded = loop {
+        if !is_follower && leads.is_none() && found.iter().any(parts) {
             drop((found, allowance));
-            let is_current = context.is_current(asked.arrived).await;
-            let (mut found, allowance) = look_within(context, &slots, &[], bytes_max, is_follower).await;
+            leads = Some(context.is_current(asked.arrived).await);
+        } else {
+            let is_current = leads.unwrap_or(true);
             for found in found.iter_mut().filter(|found| !is_current && parts(found)) {
                 *found = Err(ErrorCode::NotLeaderOrFollower);
             }
-            let elsewhere = self::elsewhere(context, &request.rack_id, &mut found);
-            (found, elsewhere, allowance)
+            send_back(context, &slots, &mut found);
+            // Boxed, like `respond`, to keep the future of a parked fetch small.
+            match Box::pin(load(context, pool, found, allowance)).await {
+                Ok(loaded) => break loaded,
+                Err(first_batch) => sizing.first_batch = first_batch,
+            }
         }
+        (found, allowance) = sizing.look(context, &slots, &[]).await;
+        elsewhere = self::elsewhere(context, &request.rack_id, &mut found);
     };
-    send_back(context, &slots, &mut found);
     let slots = slots.into_iter().zip(elsewhere).collect();
-    let terms = Terms { read_committed: request.isolation_level == 1, allowance, account, throttle };
-    // On the heap, so that a parked fetch has no room for it yet.
-    Box::pin(respond(context, asked, terms, slots, found, keep)).await
+    let terms = Terms { read_committed: request.isolation_level == 1, account, throttle };
+    Box::pin(respond(context, asked, terms, slots, loaded, keep)).await
 }
 
 /// Whether the asker has what this log has not.
@@ -365,6 +372,8 @@ fn slots(
     wanted: Vec<(TopicName, FetchPartition)>,
 ) -> Vec<Slot> {
     let image = context.image();
+    // As in Kafka, every negative epoch means none.
+    let epoch = |epoch| LeaderEpoch(epoch).max(LeaderEpoch::UNKNOWN);
     let mut slots = Vec::with_capacity(wanted.len());
     for (topic, partition) in wanted {
         let known = super::topic(&image, &topic.name, topic.id);
@@ -373,9 +382,9 @@ fn slots(
             Some(topic) if topic.partitions.contains_key(&index) => Ok(FetchPart {
                 slot: slots.len(),
                 partition: PartitionKey { topic: topic.id, index },
-                epoch: LeaderEpoch(partition.current_leader_epoch),
+                epoch: epoch(partition.current_leader_epoch),
                 from: Offset(partition.fetch_offset),
-                last: LeaderEpoch(partition.last_fetched_epoch),
+                last: epoch(partition.last_fetched_epoch),
                 bytes_max: usize::try_from(partition.partition_max_bytes).unwrap_or(0),
                 replica: follower.map(|(id, broker)| ReplicaFetch {
                     id,
@@ -413,35 +422,6 @@ async fn hold_back(
         replica.expect("a follower asks").held_back = true;
     }
     Some(throttle)
-}
-
-/// Looks, and takes memory for what there is, before any of it is read from disk. Without any the answer gets a little.
-async fn look_within(
-    context: &Context,
-    slots: &[Slot],
-    counted: &[Counted],
-    bytes_max: usize,
-    is_follower: bool,
-) -> (Vec<Result<Found, ErrorCode>>, Allowance) {
-    let found = look(context, slots, counted, bytes_max).await;
-    let bytes = |found: &Found| match found.records {
-        Records::Memory { bytes, .. } => bytes,
-        Records::Disk { bytes_max, .. } => bytes_max,
-        Records::None => 0,
-    };
-    let (sum, longest) = found
-        .iter()
-        .flatten()
-        .map(bytes)
-        .fold((0, 0), |(sum, longest), bytes| (bytes.saturating_add(sum), bytes.max(longest)));
-    // Each shard keeps to the limit by itself; the answer does too, but for its first batch.
-    let holds = context.answer_memory.take(is_follower, sum.min(bytes_max.max(longest)));
-    if holds.is_some() {
-        return (found, Allowance { bytes_max, holds, is_follower });
-    }
-    drop(found);
-    let bytes_max = bytes_max.min(SPARING_BYTES_MAX);
-    (look(context, slots, counted, bytes_max).await, Allowance { bytes_max, holds, is_follower })
 }
 
 /// Asks the shards what there is, behind what is `counted` (by slot). One answer for each slot.
@@ -499,6 +479,13 @@ async fn is_worth_answering(
     };
     let mut bytes: usize = found.iter().flatten().map(in_memory).sum();
     bytes += counted.iter().map(|counted| counted.bytes).sum::<usize>();
+    if bytes > 0 {
+        let all = slots.iter().zip(found.iter()).zip(counted.iter());
+        let unused = all.filter_map(|((slot, found), counted)| {
+            Some(unused_limit(&counted.behind(slot.part.ok()?), found.as_ref().ok()?))
+        });
+        bytes = unused.fold(bytes, usize::saturating_add);
+    }
     let is_follower = slots.iter().any(|slot| slot.part.is_ok_and(|part| part.replica.is_some()));
     for (slot, counted) in found.iter_mut().zip(counted) {
         if bytes >= bytes_min {
@@ -528,6 +515,17 @@ async fn is_worth_answering(
         }
     }
     bytes >= bytes_min
+}
+
+/// The rest of a partition's limit, if a limit has cut its records short. Whole batches rarely fill a limit exactly, and
+/// waiting does not add to them.
+fn unused_limit(part: &FetchPart, found: &Found) -> usize {
+    let (bytes, to) = match found.records {
+        Records::Memory { bytes, to, .. } => (bytes, to),
+        Records::None if !part.replica.is_some_and(|replica| replica.held_back) => (0, part.from),
+        Records::None | Records::Disk { .. } => return 0,
+    };
+    if to < found.line { part.bytes_max.saturating_sub(bytes) } else { 0 }
 }
 
 /// The lines that a look saw. What it found is let go: whoever waits holds no data.

@@ -1,10 +1,13 @@
 //! When an answer is worth leaving, and what old clients are told.
 
 use super::answer::suited;
+use super::memory::{Allowance, SESSION_PARTITION_BYTES};
 use super::*;
+use crate::pools::UNPOOLED_BYTES;
 use bytes::Bytes;
 use model::{TopicId, Uuid};
 use std::task::{Context, Poll, Waker};
+use sync::Pool;
 
 fn ready<F: Future>(future: F) -> F::Output {
     match std::pin::pin!(future).poll(&mut Context::from_waker(Waker::noop())) {
@@ -165,13 +168,35 @@ fn old_clients_are_not_told_of_storage_errors() {
 }
 
 #[test]
-fn an_answer_takes_memory_for_what_turns_out_longer_and_all_of_it_for_the_longest() {
-    let memory = AnswerMemory::default();
-    let allowance = || Allowance { bytes_max: 1, holds: memory.take(false, 1), is_follower: false };
+fn a_partition_with_more_records_than_fit_counts_with_its_whole_limit() {
+    let backlog = |found: Result<Found, ErrorCode>| found.map(|found| Found { line: Offset(2), ..found });
+    let slots = [known(0), known(1)];
+    assert_eq!(worth(&slots[..1], vec![backlog(memory(900))], 1000), (true, 900));
+    assert_eq!(worth(&slots[..1], vec![backlog(memory(900))], 1001), (false, 900));
+    assert_eq!(worth(&slots[..1], vec![memory(900)], 1000), (false, 900), "there is no more");
+    assert_eq!(worth(&slots, vec![backlog(memory(600)), backlog(memory(600))], 2000), (true, 1200));
+    assert_eq!(worth(&slots, vec![memory(10), backlog(found(Records::None))], 1010), (true, 10));
+}
+
+#[test]
+fn a_response_extends_its_lease_for_a_long_first_batch_if_the_pool_has_the_memory() {
+    let pool = Pool::new("responses", 256 << 20);
+    let allowance = || Allowance { bytes_max: 1, lease: pool.try_take(1) };
     let (mut first, mut second) = (allowance(), allowance());
-    assert!(first.stretch(&memory, 200 << 20));
-    assert!(!second.stretch(&memory, 100 << 20));
-    assert!(second.stretch(&memory, SPARING_BYTES_MAX), "so much is there for everybody");
+    assert!(first.stretch(&pool, 200 << 20));
+    assert!(!second.stretch(&pool, 100 << 20));
+    assert!(second.stretch(&pool, UNPOOLED_BYTES));
     drop(second);
-    assert!(first.stretch(&memory, 300 << 20), "more than there is, it is alone");
+    assert!(first.stretch(&pool, 300 << 20), "a batch that is longer than the pool takes all of it");
+}
+
+#[test]
+fn a_large_session_needs_memory_and_a_small_one_does_not() {
+    let pool = Pool::new("sessions", 1000 * SESSION_PARTITION_BYTES);
+    let partitions = vec![(no_name(), FetchPartition::default()); 600];
+    let (mut first, mut second) = (Reserved::default(), Reserved::default());
+    assert!(first.fit(&pool, &partitions));
+    assert!(!second.fit(&pool, &partitions));
+    assert!(second.fit(&pool, &partitions[..256]));
+    assert!(first.fit(&pool, &partitions[..400]) && second.fit(&pool, &partitions));
 }

@@ -81,8 +81,8 @@ use std::future::Future;
 use std::net::IpAddr;
 use std::pin::Pin;
 use std::sync::Arc;
+use sync::Lease;
 use thread_time::Meter;
-use tokio::sync::OwnedSemaphorePermit;
 
 /// Bytes of a frame's length.
 const LENGTH_LEN: usize = 4;
@@ -169,6 +169,12 @@ impl Parsed {
     pub fn kept(&self) -> usize {
         if self.api == ApiKey::Produce as i16 { 0 } else { self.frame.len() }
     }
+
+    /// Whether a coordinator prepares a response, of any size, before the connection is ready to write it.
+    pub fn prepares_response(&self) -> bool {
+        let api = ApiKey::from_key(self.api);
+        matches!(api, Some(ApiKey::DescribeGroups | ApiKey::ListGroups | ApiKey::OffsetFetch))
+    }
 }
 
 /// What the requests of one connection leave for those that come after them.
@@ -245,7 +251,7 @@ pub struct Answer {
     /// It only says that another node has to be asked: whoever passed the request on asks there.
     pub not_controller: bool,
     /// Memory that it takes until it has left.
-    pub holds: Option<OwnedSemaphorePermit>,
+    pub holds: Option<Lease>,
     /// What it has taken of threads, where its client's use of them is limited.
     pub bill: Option<Box<Bill>>,
 }

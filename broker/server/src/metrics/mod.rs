@@ -5,6 +5,7 @@
 //! leader, a group by its coordinator. All that is the node's own begins with `tidemark_`, or `process_` as everywhere.
 
 mod groups;
+mod memory;
 mod node;
 mod partitions;
 mod text;
@@ -53,7 +54,9 @@ pub async fn page(context: &Context, figures: &Figures) -> String {
     let image = context.image();
     let ends = context.ends.of(groups::elsewhere(&image, &logs, &groups)).await;
     let given = &context.settings.given;
-    write(&Seen { me, controller, image, given, logs, groups, ends, figures })
+    let mut memory = Text::default();
+    memory::write(&mut memory, context);
+    write(&Seen { me, controller, image, given, logs, groups, ends, figures }) + &memory.done()
 }
 
 fn write(seen: &Seen<'_>) -> String {

@@ -91,6 +91,7 @@ pub struct Windows {
 #[derive(Clone)]
 pub struct Quotas {
     charges: mpsc::Sender<Charge>,
+    windows: Windows,
 }
 
 struct Charge {
@@ -106,7 +107,7 @@ impl Quotas {
     pub fn start<R: Runtime>(rt: &R, windows: Windows) -> Quotas {
         let (charges, inbox) = mpsc::channel(WAITING_MAX);
         rt.spawn_detached("quotas", keep(inbox, windows));
-        Quotas { charges }
+        Quotas { charges, windows }
     }
 
     /// Charges so much. How long until nothing is owed.
@@ -147,6 +148,12 @@ impl Account {
             allowance.per_second *= PERCENT_NS;
         }
         Some(Account { limited, allowance })
+    }
+
+    /// What the quota allows in one window. Kafka caps a fetch response at this, so that one response does not throttle
+    /// its client for longer than a window.
+    pub fn window_amount(&self, context: &Context) -> usize {
+        (self.allowance.per_second * context.quotas.windows.clients.as_secs_f64()).max(1.0) as usize
     }
 
     /// Charges so much. How long the client has to wait before it goes on.

@@ -1,13 +1,16 @@
 //! The answer to a fetch: what was found, read into memory and told partition by partition.
 
-use super::{Allowance, Slot};
+use super::Slot;
+use super::memory::Allowance;
 use crate::context::Context;
 use crate::fetch_session::{Keep, Session};
 use crate::handlers::leader_hints::{LeaderHints, Node};
 use crate::handlers::{Answer, Answered, Asked, encode};
+use crate::pools::UNPOOLED_BYTES;
 use crate::quotas::{self, Account, Throttle};
 use crate::shard::inbox::{Found, Parting, Records};
 use crate::traffic::Traffic;
+use bytes::Bytes;
 use model::time::Duration;
 use model::{BrokerId, EpochEnd, Offset};
 use protocol::ErrorCode;
@@ -17,22 +20,27 @@ use protocol::messages::fetch::{
 use records::RecordBytes;
 use runtime::Event;
 use std::sync::Arc;
+use sync::{Lease, Pool};
 
 /// From this version on an answer tells who leads instead (KIP-951).
 const HINTS_FROM: i16 = 16;
 
-/// How long an answer waits that is empty for want of memory: its client asks again at once.
-const STARVED_WAIT: Duration = Duration::from_millis(200);
-
-/// What an answer can still take.
-struct Room {
-    /// Bytes of records.
-    left: usize,
-    /// Those that it has.
+/// What a response can still take.
+struct Room<'a> {
+    /// Bytes of records that it has.
     taken: usize,
-    /// Whether a batch was left out for want of memory.
-    starved: bool,
+    /// The length of a first batch that was left out because the pool had no memory for it.
+    missing: Option<usize>,
     allowance: Allowance,
+    pool: &'a Pool,
+}
+
+/// The records of a response, in memory.
+pub(super) struct Loaded {
+    partitions: Vec<Result<Filled, ErrorCode>>,
+    bytes: usize,
+    lease: Option<Lease>,
+    pool: Pool,
 }
 
 /// A partition's answer, its records in memory.
@@ -51,37 +59,51 @@ struct Filled {
 pub(super) struct Terms {
     /// Whether its consumer asks which transactions were aborted.
     pub(super) read_committed: bool,
-    /// What it may carry.
-    pub(super) allowance: Allowance,
     /// Who pays for it, if anybody does.
     pub(super) account: Option<Account>,
     /// Where a follower's records are charged.
     pub(super) throttle: Option<Throttle>,
 }
 
-/// Reads what was found, tells it, and charges whoever pays.
+/// Reads what was found. Fails with the length of the first batch if the pool has no memory for it now.
+pub(super) async fn load(
+    context: &Context,
+    pool: &Pool,
+    found: Vec<Result<Found, ErrorCode>>,
+    allowance: Allowance,
+) -> Result<Loaded, usize> {
+    let mut room = Room { taken: 0, missing: None, allowance, pool };
+    let mut partitions = Vec::with_capacity(found.len());
+    for found in found {
+        partitions.push(fill(context, found, &mut room).await);
+        if let Some(first_batch) = room.missing {
+            return Err(first_batch);
+        }
+    }
+    Ok(Loaded { partitions, bytes: room.taken, lease: room.allowance.lease, pool: pool.clone() })
+}
+
+/// Builds the response and charges the quotas.
 pub(super) async fn respond(
     context: &Context,
     asked: Asked,
     terms: Terms,
     slots: Vec<(Slot, Option<BrokerId>)>,
-    found: Vec<Result<Found, ErrorCode>>,
+    Loaded { partitions, bytes, lease: holds, pool }: Loaded,
     mut keep: Keep,
 ) -> (Answered, Option<Session>) {
-    let Terms { read_committed, allowance, account, throttle } = terms;
-    let bytes_max = allowance.bytes_max;
+    let Terms { read_committed, account, throttle } = terms;
     let mut topics: Vec<FetchableTopicResponse> = Vec::new();
     let image = context.image();
     let mut hints = LeaderHints::new(&image, context.listener(&asked));
     let mut last = None;
     let mut events = Vec::new();
-    let mut room = Room { left: bytes_max, taken: 0, starved: false, allowance };
     let mut charged = 0;
-    for ((Slot { topic, index, part, throttled }, elsewhere), found) in slots.into_iter().zip(found) {
+    for ((Slot { topic, index, part, throttled }, elsewhere), filled) in slots.into_iter().zip(partitions) {
         let mut data = PartitionData { partition_index: index, ..PartitionData::default() };
         data.preferred_read_replica = elsewhere.map_or(-1, |replica| replica.0);
         let mut served = None;
-        match fill(context, found, &mut room).await {
+        match filled {
             Ok(filled) => {
                 charged += if throttled { filled.records.len() } else { 0 };
                 if let (Ok(part), Some(traffic)) = (&part, &filled.traffic) {
@@ -110,6 +132,8 @@ pub(super) async fn respond(
             Err(code) => {
                 data.error_code = suited(code, asked.version) as i16;
                 data.high_watermark = -1;
+                // Kafka returns an empty list only for a partition that it does not know.
+                data.aborted_transactions = part.is_err().then(Vec::new);
                 let elsewhere = matches!(code, ErrorCode::NotLeaderOrFollower | ErrorCode::FencedLeaderEpoch);
                 if elsewhere
                     && asked.version >= HINTS_FROM
@@ -157,13 +181,8 @@ pub(super) async fn respond(
         // The follower is not told: its next fetch gets nothing of these partitions.
         throttle.charge(&context.quotas, charged, context.now()).await;
     }
-    let Room { left, taken, starved, allowance: Allowance { mut holds, .. } } = room;
-    if starved && taken == 0 {
-        holds = None;
-        context.sleep_until(context.now() + STARVED_WAIT).await;
-    }
     let throttle = match account {
-        Some(account) => account.charge(context, bytes_max - left).await,
+        Some(account) => account.charge(context, bytes).await,
         None => Duration::ZERO,
     };
     let throttle_time_ms = quotas::throttle_ms(throttle);
@@ -174,7 +193,12 @@ pub(super) async fn respond(
         node_endpoints,
         ..FetchResponse::default()
     };
-    (encode(&asked, &response, events).map(|answer| Answer { holds, ..answer }), session)
+    let answered = encode(&asked, &response, events).map(|answer| {
+        // A response for many partitions is long even without records.
+        let length = answer.parts.iter().map(Bytes::len).sum();
+        Answer { holds: holds.or_else(|| (length > UNPOOLED_BYTES).then(|| pool.charge(length))), ..answer }
+    });
+    (answered, session)
 }
 
 /// The code by which a client of this version knows what to do: before version 6 it may not know
@@ -190,7 +214,7 @@ pub(super) fn suited(code: ErrorCode, version: i16) -> ErrorCode {
 async fn fill(
     context: &Context,
     found: Result<Found, ErrorCode>,
-    room: &mut Room,
+    room: &mut Room<'_>,
 ) -> Result<Filled, ErrorCode> {
     let Found { high_watermark, log_start, parting, is_alone, traffic, records, .. } = found?;
     let diverging = match parting {
@@ -199,7 +223,8 @@ async fn fill(
         None if is_alone => return Err(ErrorCode::NotLeaderOrFollower),
         None => None,
     };
-    let fits = |bytes: usize| room.taken == 0 || bytes <= room.left;
+    let (taken, left) = (room.taken, room.allowance.bytes_max.saturating_sub(room.taken));
+    let fits = |bytes: usize| taken == 0 || bytes <= left;
     let (mut records, mut to) = match records {
         Records::Memory { pieces, to, bytes } if fits(bytes) => (RecordBytes::from(pieces), to),
         Records::Disk { bytes_max, read } if fits(bytes_max) => {
@@ -213,10 +238,10 @@ async fn fill(
     // Each shard gives a first batch whole.
     if !fits(records.len()) {
         (records, to) = (RecordBytes::new(), Offset::ZERO);
-    } else if !room.allowance.stretch(&context.answer_memory, room.taken + records.len()) {
-        (records, to, room.starved) = (RecordBytes::new(), Offset::ZERO, true);
+    } else if !room.allowance.stretch(room.pool, taken + records.len()) {
+        room.missing = (taken == 0).then(|| records.len());
+        (records, to) = (RecordBytes::new(), Offset::ZERO);
     }
-    room.left = room.left.saturating_sub(records.len());
     room.taken += records.len();
     Ok(Filled { high_watermark, log_start, diverging, traffic, records, to })
 }

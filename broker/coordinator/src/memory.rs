@@ -1,0 +1,107 @@
+//! The limit on group metadata: members with their subscriptions, assignments, and ids that wait for their members.
+//!
+//! ```text
+//! in use, over the broker   a request that adds bytes is accepted if
+//! up to half the limit      they fit
+//! more than half            each member adds at most 1/1024 of what is free
+//! more than seven eighths   also, the groups that its client created here hold at most 1/1024 of the limit
+//! ```
+//!
+//! So large members are rejected long before ordinary ones, and a client with very many small members is rejected before
+//! other clients. A request that adds nothing is always accepted: existing groups can always rebalance.
+
+use crate::Client;
+use crate::group::Group;
+use std::collections::BTreeMap;
+
+/// The fraction in the table above.
+const SHARES: usize = 1024;
+
+/// Estimated bytes of a group's structures, beside its texts.
+pub(crate) const GROUP_BYTES: usize = 2048;
+
+/// Estimated bytes of a member's or a pending id's structures, beside its texts.
+pub(crate) const MEMBER_BYTES: usize = 512;
+
+/// See the module.
+#[derive(Clone, Debug)]
+pub(crate) struct Memory {
+    pub(crate) limit: usize,
+    /// Bytes that other coordinators hold.
+    pub(crate) elsewhere: usize,
+    /// Invariant: the sum of [`Group::counted`], and of `by_creator`.
+    used: usize,
+    /// By host and client id. Invariant: no entry is zero.
+    by_creator: BTreeMap<(String, String), usize>,
+}
+
+impl Default for Memory {
+    fn default() -> Memory {
+        Memory { limit: usize::MAX, elsewhere: 0, used: 0, by_creator: BTreeMap::new() }
+    }
+}
+
+impl Memory {
+    pub(crate) fn used(&self) -> usize {
+        self.used
+    }
+
+    /// Whether `client` may add `bytes` for this number of `members` together.
+    pub(crate) fn admits(&self, client: &Client, bytes: usize, members: usize) -> bool {
+        let Some(free) = self.limit.checked_sub(self.used + self.elsewhere + bytes) else {
+            return bytes == 0;
+        };
+        if bytes == 0 || free >= self.limit / 2 {
+            return true;
+        }
+        let created = self.by_creator.get(&key(client)).copied().unwrap_or(0);
+        bytes / members.max(1) <= free / SHARES && (free >= self.limit / 8 || created <= self.limit / SHARES)
+    }
+
+    /// Counts what a group holds now.
+    pub(crate) fn recount(&mut self, group: &mut Group) {
+        let bytes = group.metadata_bytes();
+        self.count(group, bytes);
+    }
+
+    /// Stops counting a group that is removed.
+    pub(crate) fn forget(&mut self, mut group: Group) {
+        self.count(&mut group, 0);
+    }
+
+    fn count(&mut self, group: &mut Group, bytes: usize) {
+        let before = std::mem::replace(&mut group.counted, bytes);
+        if before == bytes {
+            return;
+        }
+        self.used = self.used + bytes - before;
+        let key = key(&group.creator);
+        let created = self.by_creator.remove(&key).unwrap_or(0) + bytes - before;
+        if created > 0 {
+            self.by_creator.insert(key, created);
+        }
+    }
+}
+
+fn key(client: &Client) -> (String, String) {
+    (client.host.clone(), client.id.clone())
+}
+
+impl Group {
+    /// Estimated bytes of its metadata. Committed offsets do not count, nor does a group that has nothing else.
+    fn metadata_bytes(&self) -> usize {
+        let pending: usize = self.pending.keys().map(|id| id.len()).sum();
+        // Each member and each pending id has a timer, which repeats the group's id.
+        let timers = (self.members.len() + self.pending.len()) * self.id.len();
+        let members = self.members.bytes() + 2 * pending + self.pending.len() * MEMBER_BYTES + timers;
+        if members == 0 && !self.recorded.offsets().is_empty() {
+            return 0;
+        }
+        let texts = 2 * (self.id.len() + self.creator.id.len()) + self.protocol_type.len();
+        GROUP_BYTES + texts + members + self.recorded.generation_bytes()
+    }
+}
+
+#[cfg(test)]
+#[path = "memory_test.rs"]
+mod tests;
