@@ -19,6 +19,7 @@ mod exposure;
 mod image;
 mod in_range;
 mod in_sync;
+mod isolation;
 mod log_matching;
 mod log_starts;
 mod metadata;
@@ -52,6 +53,7 @@ mod forge;
 
 pub use bounded::Usage;
 pub use committed::Batch;
+pub use isolation::Probed;
 pub use metadata::{Metadata, Snapshot};
 pub use recovered::{Replayed, Rubbish};
 pub use sequences::Sequenced;
@@ -146,6 +148,8 @@ pub enum Seen<'a> {
         /// How much.
         usage: &'a Usage,
     },
+    /// A probe's request has ended.
+    Probed(&'a Probed<'a>),
 }
 
 /// How an operation ended.
@@ -441,6 +445,7 @@ impl Checkers {
             alert(only_the_dead::OnlyTheDead::new(calm)),
             alert(recovered::Recovered::default()),
             deaf(quiet::Quiet),
+            deaf(isolation::Isolation),
             alert(settled::Settled::default()),
             alert(sound_disks::SoundDisks::new(sound)),
             alert(stable_leadership::StableLeadership::default()),

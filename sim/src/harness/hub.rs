@@ -5,7 +5,7 @@
 
 use super::faults::Triggers;
 use super::replay::Replay;
-use crate::checkers::{Checkers, Metadata, Rubbish, Seen, Stored, Usage, Violation};
+use crate::checkers::{Checkers, Metadata, Probed, Rubbish, Seen, Stored, Usage, Violation};
 use crate::history::{Call, Entry, Note, Step};
 use crate::runtime::{NodeId, World};
 use crate::scenario::{EventKind, Fault};
@@ -224,6 +224,11 @@ impl Hub {
     /// A phase did not reach its end in time, or could not.
     pub fn stuck(&self, what: &str) {
         self.observe(&Seen::Stuck { what });
+    }
+
+    /// A probe's request has ended.
+    pub fn probed(&self, probed: &Probed<'_>) {
+        self.observe(&Seen::Probed(probed));
     }
 
     /// Violations found so far.

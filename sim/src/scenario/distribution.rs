@@ -6,12 +6,12 @@
 //! draws from a stream of its own name.
 
 use super::fault_draw::{FaultDraw, Whom};
+use super::rough::Rough;
+use super::stalls::Stalls;
 use super::workload::{ClientKind, ClientSpec, Codec, Hostility, StartAt};
 use super::{Knobs, Scenario, TopicSpec, Topology};
 use crate::checkers::Usage;
-use crate::disk::DiskKnobs;
 use crate::history::COMPACTED;
-use crate::net::{Latency, LinkKnobs, NetKnobs};
 use crate::random::Stream;
 use serde::Deserialize;
 use std::collections::BTreeMap;
@@ -39,6 +39,7 @@ pub struct Distribution {
     brokers: Brokers,
     #[serde(default)]
     load: Load,
+    stalls: Option<Stalls>,
     #[serde(default)]
     rough: Rough,
     #[serde(default)]
@@ -244,26 +245,6 @@ impl Default for Load {
     }
 }
 
-/// How often, of a hundred seeds, the healthy world is rougher than usual.
-#[derive(Clone, Debug, Deserialize)]
-#[serde(deny_unknown_fields, default)]
-struct Rough {
-    /// The network loses segments all the time.
-    lossy_percent: u32,
-    /// Syncs are slow all the time: what is appended waits long to be durable.
-    slow_sync_percent: u32,
-    /// Files are large beside what the kernel keeps dirty: it writes back on its own.
-    writeback_percent: u32,
-    /// The machines are far apart.
-    far_percent: u32,
-}
-
-impl Default for Rough {
-    fn default() -> Rough {
-        Rough { lossy_percent: 20, slow_sync_percent: 30, writeback_percent: 30, far_percent: 0 }
-    }
-}
-
 fn quiesce_s() -> u64 {
     30
 }
@@ -297,6 +278,7 @@ impl Distribution {
         let mut stream_of_shards = stream("shards");
         let formatted = brokers.len() > 1 && stream("formatted").chance(50 * PERCENT);
         let unreachable = self.brokers.unreachable(&brokers, &mut stream("unreachable"));
+        let stalls = self.stalls.iter().flat_map(|stalls| stalls.draw(&stream));
         let scenario = Scenario {
             name: self.name.clone(),
             seed,
@@ -314,7 +296,7 @@ impl Distribution {
             },
             net: self.rough.net(&mut stream("net")),
             disk: self.rough.disk(&mut stream("disk")),
-            clients: self.load.draw(&stream),
+            clients: self.load.draw(&stream).into_iter().chain(stalls).collect(),
             faults,
             duration_ms,
             quiesce_ms: 1000 * self.quiesce_s,
@@ -398,32 +380,6 @@ impl Topics {
                 }
             })
             .collect()
-    }
-}
-
-impl Rough {
-    fn net(&self, stream: &mut Stream) -> NetKnobs {
-        let usual = NetKnobs::default();
-        let lossy = stream.chance(self.lossy_percent * PERCENT);
-        let loss_ppm = if lossy { stream.between(1, 5 * u64::from(PERCENT)) as u32 } else { 0 };
-        let mut latency = usual.link.latency;
-        if stream.chance(self.far_percent * PERCENT) {
-            let least_us = stream.between(2_000, 60_000);
-            latency = Latency::uniform(least_us, least_us + least_us / 10);
-        }
-        NetKnobs { link: LinkKnobs { latency, loss_ppm, ..usual.link }, ..usual }
-    }
-
-    fn disk(&self, stream: &mut Stream) -> DiskKnobs {
-        let mut disk = DiskKnobs::default();
-        if stream.chance(self.slow_sync_percent * PERCENT) {
-            disk.sync.max_us = stream.between(5_000, 40_000);
-            disk.sync.tail_us = 2 * disk.sync.max_us;
-        }
-        if stream.chance(self.writeback_percent * PERCENT) {
-            disk.dirty_bytes = Range(4096, 1 << 20).draw_log(stream);
-        }
-        disk
     }
 }
 

@@ -9,10 +9,12 @@
 pub mod distribution;
 pub mod fault;
 mod fault_draw;
+mod rough;
+mod stalls;
 pub mod workload;
 
 pub use fault::{Action, ClockFault, DiskFault, EventKind, Fault, LinkFault, Trigger};
-pub use workload::{ClientKind, ClientSpec, Codec, Hostility, StartAt};
+pub use workload::{ClientKind, ClientSpec, Codec, Hostility, Stall, StartAt};
 
 use crate::checkers::Usage;
 use crate::disk::DiskKnobs;

@@ -189,6 +189,40 @@ pub enum ClientKind {
         /// Which of it.
         tricks: Vec<Hostility>,
     },
+    /// Opens connections that stall, each at a random time within the client's `gap_us`.
+    Staller {
+        /// How they stall.
+        stall: Stall,
+        /// How many.
+        connections: u32,
+        /// The length that a partial request announces.
+        request_bytes: u32,
+        /// Whether it opens a connection again that the broker has closed.
+        reconnects: bool,
+    },
+    /// Produces and fetches large records, and reports how long each request takes.
+    Probe {
+        /// The number in its values.
+        number: u32,
+        /// Bytes of a record's value.
+        value_bytes: u32,
+        /// How long a request may take, in milliseconds.
+        limit_ms: u64,
+    },
+}
+
+/// How a connection stalls.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Stall {
+    /// It sends most of a request and stops.
+    PartialRequest,
+    /// It sends most of a request, and the rest a few bytes at a time.
+    TricklingRequest,
+    /// It sends fetches and reads nothing.
+    UnreadResponses,
+    /// It sends fetches and reads a few bytes at a time.
+    TricklingResponses,
 }
 
 /// How a batch is compressed.

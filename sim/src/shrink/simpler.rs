@@ -160,7 +160,12 @@ impl Edits<'_> {
                 self.replace("commit_polls", of!(Member, commit_polls), [1]);
             }
             ClientKind::Mover { .. } => self.lower("cancels_percent", of!(Mover, cancels_percent), 0),
+            ClientKind::Staller { .. } => {
+                self.lower("connections", of!(Staller, connections), 1);
+                self.replace("reconnects", of!(Staller, reconnects), [false]);
+            }
             ClientKind::Overseer { .. }
+            | ClientKind::Probe { .. }
             | ClientKind::Straggler
             | ClientKind::Renewer
             | ClientKind::Setter { .. }

@@ -16,11 +16,13 @@ mod mover;
 mod odd_batches;
 mod operator;
 mod overseer;
+mod probe;
 mod producer;
 mod reader;
 mod renewer;
 mod repeater;
 mod session;
+mod staller;
 mod straggler;
 mod tuner;
 mod witness;
@@ -116,6 +118,12 @@ pub async fn run(spec: ClientSpec, around: Surroundings, runtime: SimRuntime) {
             creator::run(client, creator::Manner { topics, deletes_percent, grows_percent }).await;
         }
         ClientKind::Hostile { tricks } => hostile::run(client, &tricks).await,
+        ClientKind::Staller { stall, connections, request_bytes, reconnects } => {
+            staller::run(client, stall, connections, request_bytes, reconnects).await;
+        }
+        ClientKind::Probe { number, value_bytes, limit_ms } => {
+            probe::run(client, number, value_bytes, limit_ms).await
+        }
     }
 }
 
