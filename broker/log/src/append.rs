@@ -255,7 +255,13 @@ impl<D: Disk> Log<D> {
             files.push(self.active.file.clone());
         }
         let mut stored = None;
-        if let Some(at) = producers.filter(|_| self.config.producers)
+        // A start replays no marker below a producer snapshot, so the aborted transactions are stored first.
+        let is_indexed = match self.save_aborted().await {
+            Ok(()) => true,
+            Err(error) if error.kind == DiskErrorKind::NoSpace => false,
+            Err(error) => return Err(error),
+        };
+        if let Some(at) = producers.filter(|_| self.config.producers && is_indexed)
             && let Some(file) = self.account.write(&self.disk, &self.dir, at).await?
         {
             files.push(file);

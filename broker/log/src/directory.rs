@@ -108,7 +108,7 @@ pub struct Directory<D: Disk> {
 }
 
 impl<D: Disk> Directory<D> {
-    /// Locks the directory and reads how it was left. Nothing in it is touched.
+    /// Locks the directory and reads how it was left. Only the lock file may be created.
     pub async fn open(disk: D) -> Result<Directory<D>, DirectoryError> {
         let lock = disk.lock(Path::new(LOCK)).await?;
         let meta = MetaProperties::read(&disk).await?;
@@ -334,6 +334,14 @@ impl<D: Disk> Directory<D> {
         let found = self.clean.and_then(|clean| clean.broker_epoch);
         let epoch = found.filter(|_| epoch.0 < 0).unwrap_or(epoch);
         clean_shutdown::write(&self.disk, epoch).await
+    }
+}
+
+/// Locks the data directory if it has a lock file. Without one no process uses it, and none is created.
+pub async fn lock_existing<D: Disk>(disk: &D) -> Result<Option<D::Lock>, DirectoryError> {
+    match disk.list(Path::new("")).await?.iter().any(|entry| entry.name == LOCK) {
+        true => Ok(Some(disk.lock(Path::new(LOCK)).await?)),
+        false => Ok(None),
     }
 }
 

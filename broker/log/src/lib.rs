@@ -4,6 +4,7 @@
 //! contract in `runtime`'s `disk.rs`. Where to begin: [`Log`] is one partition, [`Directory`] the data directory
 //! around all of them.
 
+mod aborted;
 mod age;
 mod append;
 mod boot;
@@ -15,6 +16,7 @@ mod damage;
 mod directory;
 mod epochs;
 mod index;
+mod inspect;
 mod last_time;
 mod log;
 mod meta_properties;
@@ -43,12 +45,14 @@ mod truncate;
 mod unfinished;
 mod walk;
 
+pub use aborted::{AbortedTransaction, AbortedTransactions};
 pub use append::{AppendBatch, AppendError, SPAN_MAX};
 pub use checkpoint::{CheckpointError, OffsetCheckpoint, read_text, replace};
 pub use clean_shutdown::CleanShutdown;
 pub use config::{LogConfig, Recovery};
-pub use directory::{Directory, DirectoryError, Predecessor};
+pub use directory::{Directory, DirectoryError, Predecessor, lock_existing};
 
+pub use inspect::inspect;
 pub use log::Log;
 pub use meta_properties::MetaProperties;
 pub use names::{Aside, PartitionName, is_deleted_dir, kept_of};

@@ -10,6 +10,8 @@ pub(crate) const LOG: &str = ".log";
 pub(crate) const OFFSET_INDEX: &str = ".index";
 /// A segment's sparse map from timestamp to offset.
 pub(crate) const TIME_INDEX: &str = ".timeindex";
+/// A segment's aborted transactions.
+pub(crate) const TRANSACTION_INDEX: &str = ".txnindex";
 /// The producers of all that lies below an offset.
 pub(crate) const PRODUCERS: &str = ".snapshot";
 /// A segment being written by recovery, or by a cleaning. Kafka, too, deletes such a file when it starts.

@@ -147,7 +147,7 @@ impl<D: Disk> Log<D> {
             // Also when it was there: its name may live in memory only, since before a kill.
             disk.sync_dir(dir.parent().unwrap_or(Path::new(""))).await?;
         }
-        let Survey { mut segments, mut snapshots, marks, has_epochs, is_damaged } =
+        let Survey { mut segments, mut snapshots, transaction_indexes, marks, has_epochs, is_damaged } =
             survey(&disk, &dir, entries).await?;
         let dir: Arc<Path> = dir.into();
         // Whatever has happened since that was found: nothing is cut off.
@@ -162,6 +162,9 @@ impl<D: Disk> Log<D> {
         if segments.is_empty() {
             for snapshot in snapshots {
                 files::remove(&disk, &dir, snapshot).await?;
+            }
+            for base in transaction_indexes {
+                disk.remove_file(&segment_file(&dir, base, names::TRANSACTION_INDEX)).await?;
             }
             if is_damaged {
                 damage::forget(&disk, &dir).await?;
@@ -185,7 +188,7 @@ impl<D: Disk> Log<D> {
             && let Some(epochs) = epochs.clone()
             && let Some(mut log) = believe(&disk, &dir, &config, &how, &segments, epochs).await?
         {
-            log.load_producers(snapshots).await?;
+            log.load_producers(snapshots, &transaction_indexes).await?;
             let found = log.found(true, 0, 0);
             return Ok((log, found));
         }
@@ -202,7 +205,7 @@ impl<D: Disk> Log<D> {
             _ => {}
         }
         let (mut log, found) = recovered?;
-        log.load_producers(snapshots).await?;
+        log.load_producers(snapshots, &transaction_indexes).await?;
         Ok((log, found))
     }
 
@@ -225,6 +228,8 @@ struct Survey {
     segments: Vec<Listed>,
     /// Of producers.
     snapshots: BTreeSet<Offset>,
+    /// Base offsets of the transaction index files.
+    transaction_indexes: Vec<Offset>,
     /// Where the log is to begin anew, before anything else: none, or one.
     marks: Vec<Offset>,
     /// Whether there is a checkpoint of its epochs.
@@ -238,7 +243,7 @@ async fn survey<D: Disk>(disk: &D, dir: &Path, mut entries: Vec<Entry>) -> Resul
     let (mut marks, mut has_epochs, mut is_damaged) = (Vec::new(), false, false);
     let mut logs = BTreeMap::new();
     let (mut offset_indexes, mut time_indexes) = (BTreeMap::new(), BTreeMap::new());
-    let mut snapshots = BTreeSet::new();
+    let (mut snapshots, mut transaction_indexes) = (BTreeSet::new(), Vec::new());
     if swap::recover(disk, dir, &entries).await? {
         entries = disk.list(dir).await?;
     }
@@ -252,6 +257,9 @@ async fn survey<D: Disk>(disk: &D, dir: &Path, mut entries: Vec<Entry>) -> Resul
             FileName::StartOver(at) => marks.push(at),
             FileName::Leftover => disk.remove_file(&dir.join(entry.name)).await?,
             FileName::Other => {
+                if entry.name.ends_with(names::TRANSACTION_INDEX) {
+                    transaction_indexes.extend(names::first_offset(&entry.name));
+                }
                 has_epochs |= entry.name == epochs::FILE;
                 is_damaged |= entry.name == damage::FILE;
             }
@@ -268,7 +276,7 @@ async fn survey<D: Disk>(disk: &D, dir: &Path, mut entries: Vec<Entry>) -> Resul
         offset_index: offset_indexes.remove(&base),
         time_index: time_indexes.remove(&base),
     });
-    Ok(Survey { segments: listed.collect(), snapshots, marks, has_epochs, is_damaged })
+    Ok(Survey { segments: listed.collect(), snapshots, transaction_indexes, marks, has_epochs, is_damaged })
 }
 
 /// Removes what a recovery has written that came to nothing. While all logs of a full disk hold on to what they could get, none of them is

@@ -95,6 +95,11 @@ impl<D: Disk> Snapshots<D> {
         Ok((snapshots, found))
     }
 
+    /// The snapshots in `dir`, for reading. Unlike [`Snapshots::open`] it changes nothing.
+    pub fn existing(disk: D, dir: PathBuf) -> Snapshots<D> {
+        Snapshots { disk, dir: dir.into() }
+    }
+
     /// The whole snapshots there are, oldest first.
     pub async fn list(&self) -> Result<Vec<SnapshotId>, DiskError> {
         let entries = self.disk.list(&self.dir).await?;

@@ -55,12 +55,15 @@ impl<D: Disk> Log<D> {
             }
         }
         self.sealed = Arc::default();
-        self.account = Account::default();
+        let transactions = std::mem::take(&mut self.account.transactions);
+        self.account = Account { transactions, ..Account::default() };
         self.oldest = None;
         self.start = at;
         self.end = LogEnd(at);
         self.epochs = Epochs::default();
         self.durability.started_over(self.end);
+        let removed = self.save_aborted().await.map_err(past_retrying);
+        removed.inspect_err(|error| self.durability.set_fence(error))?;
         self.assert_invariants();
         Ok(())
     }

@@ -17,6 +17,7 @@ use crate::forwarder::Forwarder;
 use crate::groups;
 use crate::handlers::Side;
 use crate::metadata::{self, Booted, Identity, Leave, Lifecycle, Membership, Way};
+use crate::preflight;
 use crate::producer_ids::{self, ProducerIds};
 use crate::quotas::{Quotas, Windows};
 use crate::shard::inbox::Message;
@@ -102,8 +103,13 @@ impl<R: Runtime> Broker<R> {
         settings: BrokerSettings,
         descriptors_max: u64,
     ) -> Result<Broker<R>, StartError> {
-        check(&settings)?;
-        let Listeners { clients, controllers } = Listeners::bind(&rt, &settings).await?;
+        let refused = preflight::refused_settings(&settings);
+        let listeners = match refused.is_empty() {
+            true => Listeners::bind(&rt, &settings).await?,
+            false => Listeners::none(),
+        };
+        let inspection = preflight::check(&rt, &settings, refused).await?;
+        let Listeners { clients, controllers } = listeners;
         let mut directory = Directory::open(rt.disk().clone()).await.map_err(StartError::Directory)?;
         let meta = identify(&rt, &mut directory, &settings).await?;
         let (incarnation, boot) = (Uuid::from_draws(rt.draw(), rt.draw()), rt.boot());
@@ -121,7 +127,8 @@ impl<R: Runtime> Broker<R> {
         let others =
             Others { wants, proposals, space: space.clone(), stall: stall.clone(), damage: damage.clone() };
         let shards = start_shards(&rt, &settings, &checkpoints, &fences, &others);
-        let booted = metadata::boot(&rt, &settings, &meta, &shards, &checkpoints, &fences, descriptors).await;
+        let found = (&meta, &inspection);
+        let booted = metadata::boot(&rt, &settings, found, &shards, &checkpoints, &fences, descriptors).await;
         let Booted { handle, published, request_settings, news, replicas } =
             booted.map_err(|error| StartError::Metadata(error.0))?;
         if !settings.roles.broker
@@ -335,11 +342,20 @@ struct Listeners<L> {
 }
 
 impl<L: Listener> Listeners<L> {
+    fn none() -> Listeners<L> {
+        Listeners { clients: Vec::new(), controllers: Vec::new() }
+    }
+
     async fn bind<R: Runtime<Listener = L>>(
         rt: &R,
         settings: &BrokerSettings,
     ) -> Result<Listeners<L>, StartError> {
-        let mut bound = Listeners { clients: Vec::new(), controllers: Vec::new() };
+        if let Some(listener) = settings.roles.broker.then(|| endpoints::hidden(settings)).flatten() {
+            warn!(
+                "other machines can't connect to {listener}: set advertised.listeners if there are brokers on any"
+            );
+        }
+        let mut bound = Listeners::none();
         for listener in settings.listeners.iter().filter(|_| settings.roles.broker) {
             bound.clients.push(bind(rt, &listener.endpoint).await?);
         }
@@ -373,48 +389,6 @@ fn share_out(settings: &BrokerSettings, descriptors_max: u64) -> Descriptors {
         warn!("{warning}");
     }
     descriptors
-}
-
-fn check(settings: &BrokerSettings) -> Result<(), StartError> {
-    let refuse = |why: &str| Err(StartError::Settings(why.to_owned()));
-    if settings.shards == 0 {
-        return refuse("tidemark.shards must be at least 1");
-    }
-    let several = settings.quorum_voters.len() > 1;
-    if settings.quorum_voters.is_empty() && !settings.roles.controller {
-        return refuse("controller.quorum.voters must name the controllers of a node that is none itself");
-    }
-    if settings.roles.controller
-        && settings.controller_listeners.is_empty()
-        && (several || !settings.roles.broker)
-    {
-        return refuse("controller.listener.names must name a listener for the other nodes");
-    }
-    if settings.quorum_voters.is_empty() && settings.quorum_bootstrap_servers.len() > 1 {
-        return refuse(
-            "controller.quorum.bootstrap.servers names several controllers: controller.quorum.voters has to say which node each of them is",
-        );
-    }
-    // Kafka's own server.properties names the node's controller listener here: that is a quorum of one too.
-    let known = |server: &Endpoint| {
-        let own = settings.controller_listeners.iter().map(|listener| &listener.endpoint);
-        own.chain(settings.quorum_voters.iter().map(|voter| &voter.endpoint)).any(|at| at.port == server.port)
-    };
-    if !settings.quorum_bootstrap_servers.iter().all(known) {
-        return refuse(
-            "controller.quorum.bootstrap.servers must be among controller.quorum.voters: the voters are configured",
-        );
-    }
-    if !settings.roles.broker {
-        return Ok(());
-    }
-    endpoints::check(settings).map_err(StartError::Settings)?;
-    if let Some(listener) = endpoints::hidden(settings) {
-        warn!(
-            "other machines can't connect to {listener}: set advertised.listeners if there are brokers on any"
-        );
-    }
-    Ok(())
 }
 
 fn start_shards<R: Runtime>(

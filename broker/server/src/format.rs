@@ -15,7 +15,7 @@ use log::{Directory, MetaProperties, PartitionName};
 use model::config::BrokerSettings;
 use model::{ClusterId, DirectoryId, PartitionIndex, Uuid};
 use raft::{ELECTION_FILE_NAME, ElectionState};
-use runtime::{Disk, DiskErrorKind, Runtime};
+use runtime::{Disk, DiskErrorKind, EntryKind, Runtime};
 use std::path::Path;
 use tracing::info;
 
@@ -65,7 +65,7 @@ pub async fn format<R: Runtime>(
         check(&meta, settings)?;
         return Ok(Formatted::Before(meta));
     }
-    refuse_foreign(rt.disk(), &directory).await?;
+    refuse_foreign(rt.disk()).await?;
     let votes = settings.quorum_voters.len() > 1
         && settings.quorum_voters.iter().any(|voter| voter.id == settings.node_id);
     let written = match votes && !formatting.replacement {
@@ -93,18 +93,32 @@ pub(crate) async fn identify<R: Runtime>(
         check(meta, settings)?;
         return Ok(meta.clone());
     }
-    refuse_foreign(rt.disk(), directory).await?;
+    check_unformatted(rt.disk(), settings).await?;
+    let meta = meta_properties(rt, settings);
+    let formatted = directory.format(meta.clone()).await;
+    formatted.map_err(|error| StartError::Directory(error.into()))?;
+    info!(cluster = %meta.cluster, node = %meta.node, "formatted a new data directory");
+    Ok(meta)
+}
+
+/// Fails where [`identify`] would refuse the directory. Writes nothing.
+pub(crate) async fn check_identity<D: Disk>(disk: &D, settings: &BrokerSettings) -> Result<(), StartError> {
+    match MetaProperties::read(disk).await.map_err(|error| StartError::Directory(error.into()))? {
+        Some(meta) => check(&meta, settings),
+        None => check_unformatted(disk, settings).await,
+    }
+}
+
+/// Checks that a start may format the directory.
+async fn check_unformatted<D: Disk>(disk: &D, settings: &BrokerSettings) -> Result<(), StartError> {
+    refuse_foreign(disk).await?;
     if is_one_of_several(settings) && settings.cluster_id.is_none() {
         // Each node would found a cluster of its own.
         let why = "it is not formatted, and this node is one of several: run `tidemark format`, or set \
                    tidemark.cluster.id to the same on all of them";
         return Err(StartError::Identity(why.to_owned()));
     }
-    let meta = meta_properties(rt, settings);
-    let formatted = directory.format(meta.clone()).await;
-    formatted.map_err(|error| StartError::Directory(error.into()))?;
-    info!(cluster = %meta.cluster, node = %meta.node, "formatted a new data directory");
-    Ok(meta)
+    Ok(())
 }
 
 /// Whether others have to agree with this node on the cluster's id before any has started.
@@ -115,7 +129,11 @@ fn is_one_of_several(settings: &BrokerSettings) -> bool {
 fn check(meta: &MetaProperties, settings: &BrokerSettings) -> Result<(), StartError> {
     let other_cluster = settings.cluster_id.as_ref().filter(|cluster| **cluster != meta.cluster);
     let (other, remedy) = match other_cluster {
-        Some(cluster) => (format!("cluster {cluster}"), "log.dirs has to name another directory".to_owned()),
+        Some(cluster) => {
+            let node = (meta.node != settings.node_id).then(|| format!("node {} of ", settings.node_id));
+            let other = format!("{}cluster {cluster}", node.unwrap_or_default());
+            (other, "log.dirs has to name another directory".to_owned())
+        }
         None if meta.node != settings.node_id => (
             format!("node {}", settings.node_id),
             format!("log.dirs has to name this node's own, or node.id to be {}", meta.node),
@@ -129,9 +147,13 @@ fn check(meta: &MetaProperties, settings: &BrokerSettings) -> Result<(), StartEr
 }
 
 /// Another node's data would be taken over under a new identity, or left to rot beside ours.
-async fn refuse_foreign<D: Disk>(disk: &D, directory: &Directory<D>) -> Result<(), StartError> {
+async fn refuse_foreign<D: Disk>(disk: &D) -> Result<(), StartError> {
     let failed = |error: runtime::DiskError| StartError::Directory(error.into());
-    for partition in directory.partitions().await.map_err(failed)? {
+    let entries = disk.list(Path::new("")).await.map_err(failed)?;
+    let dirs = entries.iter().filter(|entry| entry.kind == EntryKind::Dir);
+    let partitions: Vec<PartitionName> =
+        dirs.filter_map(|entry| PartitionName::from_dir(&entry.name)).collect();
+    for partition in partitions {
         let dir = partition.dir();
         // A formatting that was cut short leaves this behind.
         let entries = disk.list(&dir).await.map_err(failed)?;

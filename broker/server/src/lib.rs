@@ -65,6 +65,7 @@ mod memory;
 mod metadata;
 mod metrics;
 mod pools;
+mod preflight;
 mod producer_ids;
 mod quotas;
 mod refusal;
@@ -75,6 +76,7 @@ mod stall;
 mod tail;
 mod timer;
 mod traffic;
+mod transactions;
 mod waiters;
 
 pub use broker::{Broker, StartError, Stopped};

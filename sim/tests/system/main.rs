@@ -19,6 +19,8 @@ mod failovers;
 mod following;
 mod group_versions;
 mod isolation;
+mod kafka_files;
+mod kafka_peers;
 mod leaderless;
 mod limits;
 mod metrics;

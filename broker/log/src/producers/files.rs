@@ -17,6 +17,7 @@
 
 use super::encoding::{decode, encode};
 use super::{Marker, Producers};
+use crate::aborted::TransactionIndex;
 use crate::names::{self, TEMPORARY, segment_file};
 use crate::walk::{Step, Walk};
 use crate::{CheckpointError, Log};
@@ -32,13 +33,17 @@ pub(crate) struct Account {
     pub(crate) table: Producers,
     /// Where the log ended when they were written.
     pub(crate) snapshots: BTreeSet<Offset>,
+    pub(crate) transactions: TransactionIndex,
 }
 
 impl Account {
     /// Takes note of a batch that is in the log now, all of whose bytes `bytes` gives.
     pub(crate) fn apply(&mut self, header: &BatchHeader, bytes: impl FnOnce() -> bytes::Bytes) {
-        let marker = Marker::is_in(header).then(|| Marker::read(&bytes())).flatten();
-        self.table.apply(header, marker);
+        let control = Marker::is_in(header).then(bytes);
+        if let Some(control) = &control {
+            self.transactions.apply(header, control, &self.table);
+        }
+        self.table.apply(header, control.as_ref().and_then(Marker::read));
     }
 
     /// Writes a snapshot of the table under another name, to be synced and then put in its place. None if it is there, or if
@@ -123,11 +128,17 @@ impl Account {
 
 impl<D: Disk> Log<D> {
     /// Tells the producers of a log that has just been opened, from the snapshots that were `found` in its directory.
-    pub(crate) async fn load_producers(&mut self, found: BTreeSet<Offset>) -> Result<(), DiskError> {
+    pub(crate) async fn load_producers(
+        &mut self,
+        found: BTreeSet<Offset>,
+        transaction_indexes: &[Offset],
+    ) -> Result<(), DiskError> {
         if !self.config.producers {
             return Ok(());
         }
-        self.account = Account { table: Producers::default(), snapshots: found };
+        let transactions = TransactionIndex::load(&self.disk, &self.dir, transaction_indexes).await?;
+        self.account = Account { table: Producers::default(), snapshots: found, transactions };
+        self.truncate_aborted().await?;
         if self.account.remove_beyond(&self.disk, &self.dir, self.end.0).await? {
             self.disk.sync_dir(&self.dir).await?;
         }
@@ -145,6 +156,7 @@ impl<D: Disk> Log<D> {
         if self.account.remove_beyond(&self.disk, &self.dir, self.end.0).await? {
             self.disk.sync_dir(&self.dir).await?;
         }
+        self.truncate_aborted().await?;
         if self.account.table.is_of_log_to(self.end.0) {
             return Ok(());
         }

@@ -3,6 +3,10 @@
 //! A fetch waits at the leader until there are records. A second one, sent meanwhile, ends that wait: so what has been synced
 //! here is told at once. More than two are never under way.
 //!
+//! A Kafka leader serves the requests of a connection one after the other, so a second fetch would wait behind the first.
+//! It gets one fetch at a time, and none that it may delay while an fsync is under way here: the fetcher waits for the
+//! fsync, and polls for the other partitions every [`FSYNC_WAIT_MAX`] meanwhile.
+//!
 //! A connection that was cut off for long stays silent for as long again, since the kernel retransmits ever more rarely. So what is
 //! wanted while an answer is overdue is asked for on a new one.
 
@@ -38,6 +42,8 @@ const FETCH: RangeInclusive<i16> = 15..=17;
 const LIST_OFFSETS: RangeInclusive<i16> = 4..=9;
 /// Fetches under way at once.
 const UNDER_WAY_MAX: usize = 2;
+/// How long the next fetch from a Kafka leader waits for the fsync of what the last one brought.
+const FSYNC_WAIT_MAX: Duration = Duration::from_millis(10);
 /// How long a leader may take, beyond what the fetch lets it wait.
 const ANSWER_MAX: Duration = Duration::from_secs(30);
 /// After so long of that an answer is overdue.
@@ -87,6 +93,8 @@ pub(super) struct Line<R: Runtime> {
     has_redialled: bool,
     /// Not before then.
     paused: Instant,
+    /// When the last response was handed to the shards.
+    handed_over: Instant,
     throttling: Throttling,
 }
 
@@ -111,6 +119,7 @@ impl<R: Runtime> Line<R> {
             failures: 0,
             has_redialled: false,
             paused: Instant::default(),
+            handed_over: Instant::default(),
             throttling: Throttling::new(quotas),
         }
     }
@@ -123,10 +132,10 @@ impl<R: Runtime> Line<R> {
             let now = self.rt.now();
             self.plan.wake(now);
             self.forget_the_dead();
-            if now >= self.paused && self.may_ask() {
+            if now >= self.not_before() && self.may_ask() {
                 self.ask().await;
             }
-            let paused = (!self.plan.is_empty() && self.under_way.is_empty()).then_some(self.paused);
+            let paused = (!self.plan.is_empty() && self.under_way.is_empty()).then(|| self.not_before());
             let deadline = self.plan.next_deadline().into_iter().chain(paused.filter(|at| *at > now)).min();
             let is_held_up = std::mem::take(&mut is_wanted_anew)
                 && !self.has_redialled
@@ -195,10 +204,23 @@ impl<R: Runtime> Line<R> {
         self.plan.lost();
     }
 
+    /// Whether the leader is connected, and is one that a second fetch does not interrupt.
+    fn is_sequential(&self) -> bool {
+        self.link.as_ref().is_some_and(|(_, link)| !link.is_to_tidemark())
+    }
+
+    /// The earliest time for the next fetch.
+    fn not_before(&self) -> Instant {
+        match self.is_sequential() && self.plan.has_in_hand() {
+            true => self.paused.max(self.handed_over + FSYNC_WAIT_MAX),
+            false => self.paused,
+        }
+    }
+
     fn may_ask(&self) -> bool {
         match self.under_way.len() {
             0 => !self.plan.is_empty(),
-            under_way => under_way < UNDER_WAY_MAX && self.plan.has_news(),
+            under_way => under_way < UNDER_WAY_MAX && !self.is_sequential() && self.plan.has_news(),
         }
     }
 
@@ -214,8 +236,13 @@ impl<R: Runtime> Line<R> {
         self.throttling.hold_back(&self.cluster, &mut self.plan, self.rt.now()).await;
         let Some(ask) = self.plan.ask() else { return };
         let (number, begins) = (ask.number, ask.epoch == 0);
-        let request = request(&self.cluster, ask);
-        let wait = Duration::from_millis(self.cluster.settings.replication.fetch_wait_ms.into());
+        let mut wait = Duration::from_millis(self.cluster.settings.replication.fetch_wait_ms.into());
+        if !link.is_to_tidemark() {
+            // The fetch has to be back when a partition is wanted again.
+            let wanted_again = if self.plan.has_in_hand() { Some(asked) } else { self.plan.next_deadline() };
+            wait = wanted_again.map_or(wait, |at| wait.min(at.max(asked).since(asked)));
+        }
+        let request = request(&self.cluster, ask, wait);
         match link.send(FETCH, |_| Some(request)).await {
             Ok((_, pending)) => {
                 let answer = Box::pin(pending.answer(asked + wait + ANSWER_MAX));
@@ -268,6 +295,7 @@ impl<R: Runtime> Line<R> {
             }
         }
         self.hand_over(parts).await;
+        self.handed_over = self.rt.now();
     }
 
     /// What a shard is to be told of an answer about a partition; none when the leader is to be asked again.
@@ -396,7 +424,7 @@ fn pause(failures: u32) -> Duration {
     (PAUSE_MIN * (1 << failures.min(16))).min(PAUSE_MAX)
 }
 
-fn request(cluster: &Cluster, ask: Ask) -> FetchRequest {
+fn request(cluster: &Cluster, ask: Ask, wait: Duration) -> FetchRequest {
     let Ask { session, epoch, wanted, forgotten, .. } = ask;
     let settings = &cluster.settings.replication;
     let mut topics: Vec<FetchTopic> = Vec::new();
@@ -427,7 +455,7 @@ fn request(cluster: &Cluster, ask: Ask) -> FetchRequest {
             replica_id: cluster.settings.node_id.0,
             replica_epoch: cluster.epoch.load().0,
         },
-        max_wait_ms: settings.fetch_wait_ms as i32,
+        max_wait_ms: wait.as_millis() as i32,
         min_bytes: settings.fetch_bytes_min as i32,
         max_bytes: settings.fetch_response_bytes_max as i32,
         session_id: session,

@@ -37,6 +37,8 @@ pub struct Plan {
     /// What may be wanted otherwise than the session has it. Of all others, which are most, there is nothing to say. Bound: partitions that
     /// have been followed.
     changed: BTreeSet<PartitionKey>,
+    /// What a shard has been handed and has not wanted again, usually because its fsync is under way. Bound: partitions that are followed.
+    in_hand: BTreeSet<PartitionKey>,
     /// What waits for its pause to be over.
     resting: BTreeMap<PartitionKey, (Instant, Position)>,
     /// What could not be taken though it came, from there, and how often: each time it rests for twice as long.
@@ -164,6 +166,12 @@ impl Plan {
     /// The leader has answered about a partition something that is to be taken: it is in hand from now on.
     pub fn in_hand(&mut self, key: PartitionKey) {
         self.set(key, None);
+        self.in_hand.insert(key);
+    }
+
+    /// Whether a partition is in hand: it will be wanted again soon.
+    pub fn has_in_hand(&self) -> bool {
+        !self.in_hand.is_empty()
     }
 
     /// The leader has to be told everything again.
@@ -173,6 +181,7 @@ impl Plan {
     }
 
     fn set(&mut self, key: PartitionKey, position: Option<Position>) {
+        self.in_hand.remove(&key);
         let before = match position {
             Some(position) => self.wanted.insert(key, position),
             None => self.wanted.remove(&key),

@@ -49,6 +49,7 @@ fn found(records: Records) -> Result<Found, ErrorCode> {
         is_alone: false,
         followers: Vec::new(),
         traffic: None,
+        aborted: Default::default(),
         records,
     })
 }

@@ -213,7 +213,7 @@ fn respond(
         None => image.topics().map(|topic| describe(&image, topic, include)).collect(),
         Some(wanted) => {
             let topic = |wanted| match created.contains(wanted) {
-                true => unknown(wanted),
+                true => unknown(wanted, include),
                 false => look_up(&image, wanted, include),
             };
             wanted.iter().map(topic).collect()
@@ -244,10 +244,10 @@ fn find<'a>(image: &'a ClusterImage, wanted: &Wanted) -> Option<&'a Arc<Topic>> 
 }
 
 fn look_up(image: &ClusterImage, wanted: &Wanted, include: Include) -> MetadataResponseTopic {
-    find(image, wanted).map_or_else(|| unknown(wanted), |topic| describe(image, topic, include))
+    find(image, wanted).map_or_else(|| unknown(wanted, include), |topic| describe(image, topic, include))
 }
 
-fn unknown(wanted: &Wanted) -> MetadataResponseTopic {
+fn unknown(wanted: &Wanted, include: Include) -> MetadataResponseTopic {
     let (name, id, unknown) = match wanted {
         Wanted::Named(name) => {
             let unknown = match check_topic_name(name) {
@@ -261,6 +261,11 @@ fn unknown(wanted: &Wanted) -> MetadataResponseTopic {
     MetadataResponseTopic {
         error_code: unknown as i16,
         is_internal: name.as_deref().is_some_and(|name| INTERNAL_TOPICS.contains(&name)),
+        topic_authorized_operations: if include.topic && name.is_some() {
+            TOPIC_OPERATIONS
+        } else {
+            i32::MIN
+        },
         name,
         topic_id: id,
         ..MetadataResponseTopic::default()

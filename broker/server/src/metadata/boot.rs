@@ -8,12 +8,14 @@ use super::applier::Applier;
 use super::decisions::Pending;
 use super::handle::{Handle, INBOX_MAX};
 use super::holdings::Holdings;
+use super::inspection::Inspection;
 use super::node::{HEARD_MAX, Leadership, METADATA, Node};
 use super::peers::{Peers, Replicas};
 use super::probes::{ALARMS_MAX, Probes};
 use super::recoveries::{REQUESTED_MAX, Recoveries};
 use super::restore::{Restored, restore};
 use super::shelf::Shelf;
+use super::timestamps::Purge;
 use super::vacancy::Vacancy;
 use super::wire::{Local, Portions};
 use crate::checkpoints::Checkpoints;
@@ -69,7 +71,7 @@ pub struct Booted {
 pub async fn boot<R: Runtime>(
     rt: &R,
     settings: &BrokerSettings,
-    meta: &MetaProperties,
+    (meta, inspection): (&MetaProperties, &Inspection),
     shards: &Shards,
     checkpoints: &Checkpoints,
     fences: &Fences,
@@ -136,6 +138,7 @@ pub async fn boot<R: Runtime>(
         shelf: Shelf::new(settings.snapshots, kept),
         taking: None,
         incoming: None,
+        purge: inspection.timestamp_deltas_end.map(Purge::below),
         applied: applied.clone(),
         checkpoints: checkpoints.clone(),
         fences: fences.clone(),
@@ -217,7 +220,7 @@ fn timeouts(quorum: &QuorumSettings) -> Timeouts {
 
 /// What the node remembers of elections. Without that a voter could vote twice: it does not start where that can't be read.
 /// Of one that does not vote nothing depends on it.
-async fn election_state<D: Disk>(
+pub(super) async fn election_state<D: Disk>(
     disk: &D,
     dir: &Path,
     votes: bool,

@@ -5,6 +5,7 @@
 
 use super::node::{Asked, METADATA, Node, NodeError, Told};
 use super::replay::{self, ReplayError};
+use super::timestamps;
 use crate::checkpoints::Points;
 use bytes::Bytes;
 use log::{AppendBatch, AppendError};
@@ -54,7 +55,7 @@ impl<R: Runtime> Node<R> {
                     effects.extend(self.step(input));
                 }
                 Effect::Append(batches) => {
-                    let input = self.append_or_give_up(batches.bytes).await?;
+                    let input = self.append_or_give_up(timestamps::uniform(batches.bytes)).await?;
                     effects.extend(self.step(input));
                 }
                 Effect::Truncate(to) => self.truncate(to).await?,
@@ -200,7 +201,8 @@ impl<R: Runtime> Node<R> {
         let bytes = match &mut response.body {
             Ok(Answer::Records(records)) if records.from < self.log.end().0 && !reply.is_closed() => {
                 let slice = self.log.slice(records.from, self.log.end().0, bytes_max, true);
-                slice.read().await.map_err(|error| NodeError::Replay(ReplayError::Read(error)))?
+                let read = slice.read().await;
+                timestamps::uniform(read.map_err(|error| NodeError::Replay(ReplayError::Read(error)))?)
             }
             Ok(Answer::SnapshotPiece(piece)) => match self.piece(piece, bytes_max).await? {
                 Ok((bytes, size)) => {

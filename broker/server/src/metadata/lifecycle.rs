@@ -12,9 +12,11 @@
 //!
 //! A broker that starts again is registered at once, whether or not its last incarnation's session is over: it brings the
 //! same directory. So does a request of that incarnation which arrives late, and then the dead one is registered. Whoever
-//! lives notices, because its epoch is refused, and registers again.
+//! lives notices, because its epoch is refused, and registers again. A Kafka controller accepts a new incarnation only
+//! when the session of the last one has expired.
 
 use super::boot::{Booted, Identity};
+use super::predecessor;
 use super::{Controller, Handle, LinkError, Way};
 use crate::checkpoints::Checkpoints;
 use crate::fence::Fences;
@@ -443,6 +445,18 @@ impl<R: Runtime> Lifecycle<R> {
             Controller::There(link) => link,
         };
         let deadline = self.rt.now() + self.patience;
+        link.ready(deadline).await.map_err(|failure| lost(failure.into()))?;
+        if !link.is_to_tidemark()
+            && let Some(Predecessor::Killed { incarnation, .. }) = self.predecessor
+        {
+            let killed = predecessor::epoch(&self.metadata, request.id, incarnation).await;
+            let killed = killed.map_err(|why| Failed::ForNow(why.to_owned()))?;
+            if request.endpoints.is_empty() {
+                return killed.ok_or_else(|| Failed::Stale("that incarnation is not registered".to_owned()));
+            }
+            // On every attempt: its registration may have been committed since the first one.
+            request.previous_epoch = killed.or(request.previous_epoch);
+        }
         let make = |_| Some(registration(&request));
         let (_, answer) = link.call(REGISTRATION, deadline, make).await.map_err(lost)?;
         check(answer.error_code)?;

@@ -1,10 +1,10 @@
 //! A connection to another node, opened when there is something to say, and what that node speaks.
 
 use client::{CallError, ConnectError, Connection, Ending, Pending};
-use controller::NodeEndpoint;
+use controller::{NodeEndpoint, features};
 use model::Instant;
 use model::time::Duration;
-use protocol::messages::api_versions::{ApiVersion, ApiVersionsRequest};
+use protocol::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
 use protocol::{ApiKey, ErrorCode, Request};
 use raft::Failure;
 use runtime::Runtime;
@@ -25,7 +25,7 @@ pub struct Link<R: Runtime> {
 
 struct Open<R: Runtime> {
     connection: Connection<R>,
-    spoken: Vec<ApiVersion>,
+    spoken: ApiVersionsResponse,
 }
 
 /// Why a call has no answer, or none that helps.
@@ -94,6 +94,17 @@ impl<R: Runtime> Link<R> {
         Ok((version, sent.map_err(|error| failure(&error))?))
     }
 
+    /// Whether the link is connected to a Tidemark node. Any other node is treated as Apache Kafka.
+    pub fn is_to_tidemark(&self) -> bool {
+        self.open.as_ref().is_some_and(|open| is_tidemark(&open.spoken))
+    }
+
+    /// The finalized features and their levels, as the node reported them when the link connected.
+    pub fn finalized_features(&self) -> impl Iterator<Item = (&str, i16)> {
+        let finalized = self.open.iter().flat_map(|open| &open.spoken.finalized_features);
+        finalized.map(|feature| (feature.name.as_str(), feature.max_version_level))
+    }
+
     /// Where it leads.
     pub fn to(&self) -> &NodeEndpoint {
         &self.to
@@ -141,7 +152,7 @@ impl<R: Runtime> Link<R> {
         if answer.error_code != ErrorCode::None as i16 {
             return Err(Failure::Lost);
         }
-        Ok(Open { connection, spoken: answer.api_keys })
+        Ok(Open { connection, spoken: answer })
     }
 
     /// So long may a call take that the node answers at once.
@@ -152,10 +163,19 @@ impl<R: Runtime> Link<R> {
 
 impl<R: Runtime> Open<R> {
     fn version(&self, api: ApiKey, ours: RangeInclusive<i16>) -> Option<i16> {
-        let spoken = self.spoken.iter().find(|spoken| spoken.api_key == api as i16)?;
+        let spoken = self.spoken.api_keys.iter().find(|spoken| spoken.api_key == api as i16)?;
         let version = spoken.max_version.min(*ours.end());
         (version >= spoken.min_version.max(*ours.start())).then_some(version)
     }
+}
+
+/// ApiVersions does not name the software. But Kafka supports every `metadata.version` back to 3.3, and
+/// Tidemark none before 4.3.
+fn is_tidemark(response: &ApiVersionsResponse) -> bool {
+    let mut supported = response.supported_features.iter();
+    supported.any(|feature| {
+        feature.name == features::METADATA_VERSION && feature.min_version >= features::METADATA_VERSION_4_3
+    })
 }
 
 fn failure(error: &CallError) -> Failure {
@@ -170,3 +190,7 @@ fn failure(error: &CallError) -> Failure {
         | CallError::Answer(_) => Failure::Lost,
     }
 }
+
+#[cfg(test)]
+#[path = "link_test.rs"]
+mod tests;

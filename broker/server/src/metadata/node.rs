@@ -12,6 +12,7 @@ use super::probes::Alarm;
 use super::replay::ReplayError;
 use super::shelf::Shelf;
 use super::snapshots::Taking;
+use super::timestamps::Purge;
 use super::vacancy::Vacancy;
 use crate::checkpoints::{Checkpoints, Points};
 use crate::descriptors::Descriptors;
@@ -67,6 +68,8 @@ pub struct Node<R: Runtime> {
     pub(super) taking: Option<Taking>,
     /// The one that comes from the leader.
     pub(super) incoming: Option<Writer<R::Disk>>,
+    /// Batches in the log's files that Kafka cannot read, until they are deleted.
+    pub(super) purge: Option<Purge>,
     /// Whom to tell what is committed.
     pub(super) applied: Applied,
     pub(super) checkpoints: Checkpoints,
@@ -195,9 +198,12 @@ impl<R: Runtime> Node<R> {
     async fn serve(&mut self) -> Result<Option<oneshot::Sender<()>>, NodeError> {
         // Opening the log has synced what it kept.
         self.take(Input::Synced { end: self.log.durable_end() }).await?;
+        // Before a new epoch appends, so that the first commit covers everything before the roll.
+        self.purge_timestamp_deltas().await?;
         self.take(Input::Start).await?;
         self.settle().await?;
         self.trim().await?;
+        self.purge_timestamp_deltas().await?;
         let mut drained = Vec::with_capacity(INBOX_MAX);
         let mut heard = Vec::with_capacity(HEARD_MAX);
         let mut woken = self.rt.now();
@@ -247,6 +253,12 @@ impl<R: Runtime> Node<R> {
                         look(&Seen { quorum, controller, now: self.rt.now(), wall: self.wall() });
                     }
                     Request::Stop(stopped) => {
+                        if self.purge.is_some() {
+                            // Kafka may be the next to open this directory.
+                            taken(&mut self.taking).await;
+                            self.settle().await?;
+                            self.see_to_snapshots().await?;
+                        }
                         self.resign().await?;
                         return Ok(Some(stopped));
                     }

@@ -62,10 +62,10 @@ impl<R: Runtime> Node<R> {
         if self.taking.is_none() && self.incoming.is_none() && self.shelf.is_due(self.rt.now()) {
             self.begin_snapshot().await?;
         }
-        Ok(())
+        self.purge_timestamp_deltas().await
     }
 
-    async fn begin_snapshot(&mut self) -> Result<(), NodeError> {
+    pub(super) async fn begin_snapshot(&mut self) -> Result<(), NodeError> {
         self.unfenced()?;
         let image = self.controller.committed();
         if image.transaction().is_some() {
@@ -106,6 +106,7 @@ impl<R: Runtime> Node<R> {
             Err(error) => {
                 // Later there may be space, or another image.
                 self.shelf.postpone(self.rt.now());
+                self.postpone_purge();
                 return self.give_up(id, error).await;
             }
         };
@@ -126,33 +127,41 @@ impl<R: Runtime> Node<R> {
     /// Removes snapshots that are too old or too many, and the log below the oldest that is left.
     pub(super) async fn trim(&mut self) -> Result<(), NodeError> {
         while let Some(to) = self.shelf.surplus(self.log.size_bytes(), self.wall()) {
-            self.unfenced()?;
-            if self.log.active_base() < to.end {
-                // So that the next time the file goes, and not only the right to read it.
-                match self.log.roll().await {
-                    Ok(()) | Err(AppendError::NoSpace(_)) => {}
-                    Err(error) => return Err(NodeError::Append(error)),
-                }
+            if !self.trim_to(to).await? {
+                break;
             }
-            let Points { name, recovery_point, .. } = self.points();
-            let points = Points { name, recovery_point, log_start: to.end };
-            match self.checkpoints.note_durably(points).await {
-                Ok(()) => {}
-                Err(error) if error.kind == DiskErrorKind::NoSpace => {
-                    warn!(%error, "the disk is full: the metadata log can't be trimmed");
-                    return Ok(());
-                }
-                Err(error) => return Err(NodeError::Disk(error)),
-            }
-            self.unfenced()?;
-            self.log.trim_to(to.end).await.map_err(NodeError::Disk)?;
-            self.snapshots.remove_before(to).await.map_err(NodeError::Disk)?;
-            self.shelf.removed_before(to);
-            info!(snapshot = %to, "trimmed the metadata log");
-            self.rt.observe(Event::Trimmed { partition: METADATA, start: to.end });
-            self.take(Input::Trimmed(to)).await?;
         }
         Ok(())
+    }
+
+    /// Moves the log start to the snapshot `to`, and removes older segments and snapshots. False on a full disk.
+    pub(super) async fn trim_to(&mut self, to: SnapshotId) -> Result<bool, NodeError> {
+        self.unfenced()?;
+        if self.log.active_base() < to.end {
+            // So that the next time the file goes, and not only the right to read it.
+            match self.log.roll().await {
+                Ok(()) | Err(AppendError::NoSpace(_)) => {}
+                Err(error) => return Err(NodeError::Append(error)),
+            }
+        }
+        let Points { name, recovery_point, .. } = self.points();
+        let points = Points { name, recovery_point, log_start: to.end };
+        match self.checkpoints.note_durably(points).await {
+            Ok(()) => {}
+            Err(error) if error.kind == DiskErrorKind::NoSpace => {
+                warn!(%error, "the disk is full: the metadata log can't be trimmed");
+                return Ok(false);
+            }
+            Err(error) => return Err(NodeError::Disk(error)),
+        }
+        self.unfenced()?;
+        self.log.trim_to(to.end).await.map_err(NodeError::Disk)?;
+        self.snapshots.remove_before(to).await.map_err(NodeError::Disk)?;
+        self.shelf.removed_before(to);
+        info!(snapshot = %to, "trimmed the metadata log");
+        self.rt.observe(Event::Trimmed { partition: METADATA, start: to.end });
+        self.take(Input::Trimmed(to)).await?;
+        Ok(true)
     }
 
     /// The piece of a snapshot that another replica asks for: its bytes, and those of the whole.

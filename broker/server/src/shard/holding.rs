@@ -69,6 +69,7 @@ impl<R: Runtime> Shard<R> {
             Role::Leader(leadership) => {
                 self.rt.observe(Event::BecameLeader { partition: key, epoch: leadership.epoch });
                 self.tell_in_sync(key);
+                crate::transactions::warn_if_open(&self.partitions[&key].log);
                 let leader = self.partitions[&key].leader().expect("the role was taken");
                 self.rt.observe(Event::HighWatermark { partition: key, to: leader.high_watermark() });
             }

@@ -171,6 +171,8 @@ pub struct Found {
     pub followers: Vec<(BrokerId, Offset)>,
     /// Where the records are counted that an answer carries; none if there are none.
     pub traffic: Option<Arc<Traffic>>,
+    /// The log's aborted transactions.
+    pub aborted: log::AbortedTransactions,
     /// The records: whole batches below that line.
     pub records: Records,
 }

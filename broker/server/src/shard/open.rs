@@ -3,7 +3,7 @@
 use super::lost_start::LostStart;
 use crate::aside::{self, Owner};
 use crate::checkpoints::{Checkpoints, Known};
-use crate::damage;
+use crate::{damage, transactions};
 use log::{Aside, CheckpointError, Log, LogConfig, OpenError, PartitionName, Recovered, partition_metadata};
 use model::config::TopicConfig;
 use model::{Offset, PartitionKey};
@@ -114,6 +114,7 @@ pub fn announce<R: Runtime>(rt: &R, partition: PartitionKey, log: &Log<R::Disk>,
     if recovered.truncated_bytes > 0 {
         info!(dir = %log.dir().display(), bytes = recovered.truncated_bytes, %end, "recovery cut off a torn tail");
     }
+    transactions::warn_if_open(log);
     rt.observe(Event::Recovered {
         partition,
         start,

@@ -93,6 +93,7 @@ impl<D: Disk> Partition<D> {
             is_alone: false,
             followers,
             traffic: None,
+            aborted: self.log.aborted_transactions(),
             records: Records::None,
         };
         if parting.is_some() {
@@ -149,6 +150,7 @@ impl<D: Disk> Partition<D> {
             is_alone: false,
             followers: Vec::new(),
             traffic: None,
+            aborted: self.log.aborted_transactions(),
             records: Records::None,
         };
         if parting.is_some() || held_back {

@@ -53,6 +53,7 @@ struct Filled {
     records: RecordBytes,
     /// One past the last record.
     to: Offset,
+    aborted: log::AbortedTransactions,
 }
 
 /// What an answer depends on besides what was found.
@@ -123,7 +124,9 @@ pub(super) async fn respond(
                 data.high_watermark = filled.high_watermark.0;
                 data.last_stable_offset = filled.high_watermark.0;
                 data.log_start_offset = filled.log_start.0;
-                data.aborted_transactions = read_committed.then(Vec::new);
+                let from = part.as_ref().map_or(filled.to, |part| part.from);
+                data.aborted_transactions =
+                    read_committed.then(|| crate::transactions::aborted(&filled.aborted, from, filled.to));
                 data.records = filled.records;
                 if let Some(EpochEnd { epoch, end }) = filled.diverging {
                     data.diverging_epoch = EpochEndOffset { epoch: epoch.0, end_offset: end.0 };
@@ -216,7 +219,7 @@ async fn fill(
     found: Result<Found, ErrorCode>,
     room: &mut Room<'_>,
 ) -> Result<Filled, ErrorCode> {
-    let Found { high_watermark, log_start, parting, is_alone, traffic, records, .. } = found?;
+    let Found { high_watermark, log_start, parting, is_alone, traffic, records, aborted, .. } = found?;
     let diverging = match parting {
         Some(Parting::Beyond) => return Err(ErrorCode::OffsetOutOfRange),
         Some(Parting::At(end)) => Some(end),
@@ -243,5 +246,5 @@ async fn fill(
         (records, to) = (RecordBytes::new(), Offset::ZERO);
     }
     room.taken += records.len();
-    Ok(Filled { high_watermark, log_start, diverging, traffic, records, to })
+    Ok(Filled { high_watermark, log_start, diverging, traffic, records, to, aborted })
 }

@@ -1,0 +1,226 @@
+//! A Tidemark broker beside a node that behaves as Apache Kafka does.
+//!
+//! Node 1 is a Tidemark broker and controller behind a proxy. The proxy serves the requests of a connection one
+//! after the other, reports Kafka's range of `metadata.version`, and records every request. Node 2 is the
+//! broker under test, and reaches node 1 through the proxy only.
+
+use super::*;
+use crate::runtime::{NodeHandle, World, WorldKnobs, run_seed};
+use ::client::Connection;
+use ::client::single::{self, Topic};
+use ::runtime::{Listener, Runtime};
+use bytes::Bytes;
+use model::time::Duration;
+use model::{PartitionIndex, Timestamp, TopicId, Uuid};
+use protocol::messages::api_versions::ApiVersionsRequest;
+use protocol::messages::broker_heartbeat::BrokerHeartbeatRequest;
+use protocol::messages::broker_registration::BrokerRegistrationRequest;
+use protocol::messages::create_topics::{CreatableReplicaAssignment, CreatableTopic, CreateTopicsRequest};
+use protocol::messages::envelope::EnvelopeRequest;
+use protocol::messages::list_partition_reassignments::ListPartitionReassignmentsRequest;
+use protocol::{ApiKey, Frame, Request, RequestHeader};
+use records::batch::BatchBuilder;
+use std::io;
+use std::net::{IpAddr, SocketAddr};
+use std::sync::{Arc, Mutex};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
+
+const BROKER_PORT: u16 = 9092;
+/// The lowest `metadata.version` that Kafka 4.3 supports.
+const KAFKA_METADATA_VERSION_MIN: i16 = 7;
+
+type Requests = Arc<Mutex<Vec<(RequestHeader, Bytes)>>>;
+
+struct Fixture {
+    world: World,
+    nodes: [NodeHandle; 2],
+    proxy: IpAddr,
+    client: SimRuntime,
+    client_ip: IpAddr,
+    requests: Requests,
+}
+
+fn run<Fut: Future<Output = ()>>(seed: u64, main: impl FnOnce(Fixture) -> Fut + Send + 'static) {
+    let finished = run_seed(seed, WorldKnobs::default(), move |world| async move {
+        let (nodes, proxy) = ([world.node("b1"), world.node("b2")], world.node("proxy"));
+        let requests = Requests::default();
+        let (here, there, recorded) = (proxy.ip(), nodes[0].ip(), requests.clone());
+        proxy.boot(move |rt| async move {
+            let port =
+                |port| listen(&rt, SocketAddr::new(here, port), SocketAddr::new(there, port), &recorded);
+            tokio::join!(biased; port(BROKER_PORT), port(CONTROLLER_PORT));
+        });
+        let (node, mut client) = (world.node("client"), None);
+        node.boot(|runtime| {
+            client = Some(runtime);
+            std::future::pending()
+        });
+        let fixture =
+            Fixture { world, nodes, proxy: here, client: client.unwrap(), client_ip: node.ip(), requests };
+        fixture.boot(0);
+        fixture.boot(1);
+        fixture.world.sleep(Duration::from_secs(5)).await;
+        main(fixture).await;
+    });
+    finished.unwrap_or_else(|failure| panic!("seed {seed}: {failure}"));
+}
+
+async fn listen(rt: &SimRuntime, here: SocketAddr, there: SocketAddr, requests: &Requests) {
+    let mut listener = rt.listen(here).await.unwrap();
+    while let Ok((mut client, _)) = listener.accept().await {
+        let (dialer, requests) = (rt.clone(), requests.clone());
+        let serve = async move {
+            let mut server = dialer.connect(there).await?;
+            loop {
+                let request = read_frame(&mut client).await?;
+                let (header, body) = RequestHeader::decode(request.slice(4..)).unwrap();
+                let (api, version) = (header.api_key, header.api_version);
+                requests.lock().unwrap().push((header, body));
+                server.write_all(&request).await?;
+                let mut response = read_frame(&mut server).await?;
+                if api == ApiKey::ApiVersions as i16 {
+                    response = as_kafka(response, version);
+                }
+                client.write_all(&response).await?;
+            }
+        };
+        rt.spawn_detached("proxy", async move {
+            let _closed: io::Result<()> = serve.await;
+        });
+    }
+}
+
+/// A frame with its length.
+pub(super) async fn read_frame(stream: &mut (impl AsyncRead + Unpin)) -> io::Result<Bytes> {
+    let length = stream.read_u32().await?;
+    let mut frame = length.to_be_bytes().to_vec();
+    frame.resize(4 + length as usize, 0);
+    stream.read_exact(&mut frame[4..]).await?;
+    Ok(frame.into())
+}
+
+fn as_kafka(frame: Bytes, version: i16) -> Bytes {
+    let (id, mut response) = Frame::decode_response::<ApiVersionsRequest>(frame.slice(4..), version).unwrap();
+    for feature in response.supported_features.iter_mut().filter(|feature| feature.name == "metadata.version")
+    {
+        feature.min_version = KAFKA_METADATA_VERSION_MIN;
+    }
+    Frame::response(id, version, &response).unwrap().concat().into()
+}
+
+impl Fixture {
+    fn boot(&self, node: usize) {
+        let (ip, proxy) = (self.nodes[node].ip(), self.proxy);
+        let (roles, controller, advertised) = match node {
+            0 => ("broker,controller", format!(",CONTROLLER://{ip}:{CONTROLLER_PORT}"), proxy),
+            _ => ("broker", String::new(), ip),
+        };
+        let pairs = [
+            ("node.id", (node + 1).to_string()),
+            ("process.roles", roles.to_owned()),
+            ("tidemark.shards", "1".to_owned()),
+            ("tidemark.cluster.id", "c2ltdWxhdGVkY2x1c3RlcQ".to_owned()),
+            ("controller.listener.names", "CONTROLLER".to_owned()),
+            ("controller.quorum.voters", format!("1@{proxy}:{CONTROLLER_PORT}")),
+            ("listeners", format!("PLAINTEXT://{ip}:{BROKER_PORT}{controller}")),
+            ("advertised.listeners", format!("PLAINTEXT://{advertised}:{BROKER_PORT}")),
+        ];
+        self.nodes[node].boot(move |runtime| async move {
+            let pairs = pairs.into_iter().map(|(key, value)| (key.to_owned(), value));
+            let (settings, _) = BrokerSettings::from_pairs(pairs).unwrap();
+            Broker::start(runtime, settings, 1024).await.unwrap().stopped().await;
+        });
+    }
+
+    async fn call<Q: Request>(&self, node: usize, port: u16, version: i16, request: &Q) -> Q::Response {
+        let (addr, deadline) =
+            (SocketAddr::new(self.nodes[node].ip(), port), self.client.now() + Duration::from_secs(30));
+        let mut connection = Connection::open(&self.client, addr, "test", deadline).await.unwrap();
+        connection.call(version, request, deadline).await.unwrap()
+    }
+
+    /// Creates, through node 2, a topic that node 1 leads and node 2 follows.
+    async fn create(&self, name: &str) {
+        let assignments = vec![CreatableReplicaAssignment { partition_index: 0, broker_ids: vec![1, 2] }];
+        let (name, num_partitions, replication_factor) = (name.to_owned(), -1, -1);
+        let topic =
+            CreatableTopic { name, num_partitions, replication_factor, assignments, ..Default::default() };
+        let request = CreateTopicsRequest { topics: vec![topic], ..Default::default() };
+        assert_eq!(self.call(1, BROKER_PORT, 2, &request).await.topics[0].error_code, 0);
+    }
+
+    /// The requests of one API that have passed the proxy.
+    fn received<Q: Request>(&self) -> Vec<Q> {
+        let requests = self.requests.lock().unwrap();
+        let of_api = requests.iter().filter(|(header, _)| header.api_key == Q::KEY as i16);
+        of_api.map(|(header, body)| Q::decode_body(body.clone(), header.api_version).unwrap()).collect()
+    }
+}
+
+#[test]
+fn forwarded_request_carries_a_principal_and_the_address_of_its_client() {
+    run(0, |fixture| async move {
+        fixture.create("t").await;
+        let [envelope] = &fixture.received::<EnvelopeRequest>()[..] else { panic!("not one envelope") };
+        let IpAddr::V4(client) = fixture.client_ip else { panic!("the simulator uses IPv4") };
+        assert_eq!(envelope.client_host_address[..], client.octets());
+        assert!(envelope.request_principal.is_some());
+    });
+}
+
+#[test]
+fn controller_serves_the_list_of_reassignments_that_a_kafka_broker_forwards() {
+    run(0, |fixture| async move {
+        let request =
+            Frame::request(7, Some("admin"), 0, &ListPartitionReassignmentsRequest::default()).unwrap();
+        let request_data = Bytes::from(request.concat()).slice(4..);
+        let envelope = EnvelopeRequest { request_data, ..Default::default() };
+        let response = fixture.call(0, CONTROLLER_PORT, 0, &envelope).await;
+        assert_eq!(response.error_code, 0);
+        let inner =
+            Frame::decode_response::<ListPartitionReassignmentsRequest>(response.response_data.unwrap(), 0);
+        assert_eq!(inner.map(|(id, listed)| (id, listed.error_code)).unwrap(), (7, 0));
+    });
+}
+
+#[test]
+fn follower_of_a_sequential_leader_does_not_wait_behind_the_fetch_of_an_idle_partition() {
+    for seed in 0..3 {
+        run(seed, move |fixture| async move {
+            fixture.create("busy").await;
+            fixture.create("idle").await;
+            fixture.world.sleep(Duration::from_secs(2)).await;
+            let topic = Topic { name: "busy".to_owned(), id: TopicId(Uuid::ZERO) };
+            for _ in 0..10 {
+                let mut batch = BatchBuilder::produced();
+                batch.push(Timestamp(1), None, Some(b"x"));
+                let request = single::produce(&topic, PartitionIndex(0), -1, 10_000, batch.build());
+                let sent = fixture.client.now();
+                let response = fixture.call(0, BROKER_PORT, 9, &request).await;
+                assert_eq!(single::produced(&response).unwrap().error_code, 0);
+                // `replica.fetch.wait.max.ms` is 500.
+                let took = fixture.client.now().since(sent);
+                assert!(took < Duration::from_millis(150), "seed {seed}: acks=all took {took:?}");
+            }
+        });
+    }
+}
+
+#[test]
+fn killed_broker_registers_with_listeners_and_with_its_previous_epoch() {
+    for seed in 0..3 {
+        run(seed, move |fixture| async move {
+            fixture.create("t").await;
+            for _ in 0..2 {
+                let epoch = fixture.received::<BrokerHeartbeatRequest>().last().unwrap().broker_epoch;
+                fixture.nodes[1].kill();
+                fixture.boot(1);
+                fixture.world.sleep(Duration::from_secs(5)).await;
+                let registrations = fixture.received::<BrokerRegistrationRequest>();
+                assert!(registrations.iter().all(|request| !request.listeners.is_empty()), "seed {seed}");
+                assert_eq!(registrations.last().unwrap().previous_broker_epoch, epoch, "seed {seed}");
+                assert!(fixture.received::<BrokerHeartbeatRequest>().last().unwrap().broker_epoch > epoch);
+            }
+        });
+    }
+}
