@@ -76,6 +76,18 @@ impl Peer {
         Broker::start_on(std::mem::replace(&mut self.directory, directory()), self.port, settings.to_vec())
     }
 
+    /// Starts a Tidemark broker, node 2, whose controller is this node.
+    pub fn joined(&self) -> Broker {
+        let settings = [
+            "node.id=2".to_owned(),
+            "process.roles=broker".to_owned(),
+            format!("controller.quorum.voters=1@127.0.0.1:{}", self.quorum),
+            "controller.listener.names=CONTROLLER".to_owned(),
+            "tidemark.cluster.id=MkU3OEVBNTcwNTJENDM2Qk".to_owned(),
+        ];
+        Broker::start_on(directory(), free_port(), settings.to_vec())
+    }
+
     /// Its data directory.
     pub fn data(&self) -> std::path::PathBuf {
         self.directory.path().join("data")

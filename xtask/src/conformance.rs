@@ -34,7 +34,16 @@ pub(crate) fn run(args: &[String]) -> Outcome {
     }
     let program = built()?;
     let mut command = cargo::command(&["test", "--locked", "--quiet", "--package", "tidemark-tests"]);
-    command.args(["--test", "conformance", "--test", "side_by_side", "--no-fail-fast", "--"]);
+    command.args([
+        "--test",
+        "conformance",
+        "--test",
+        "side_by_side",
+        "--test",
+        "mixed",
+        "--no-fail-fast",
+        "--",
+    ]);
     command.args(["--ignored", "--test-threads=1", "--nocapture"]).args(args);
     // A client that is missing has failed: skipped, it would only vanish from the table.
     command.env("TIDEMARK_BIN", program).env("TIDEMARK_PYTHON", python::with_clients()?).env("CI", "true");
