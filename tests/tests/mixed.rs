@@ -1,4 +1,5 @@
-//! Tidemark beside Apache Kafka and on its files. The tests that start Kafka are run by `cargo xtask conformance`.
+//! Tidemark beside Apache Kafka and on its files. The tests that start Kafka are run by `cargo xtask
+//! conformance`.
 
 // Runs Java, kcat and Python.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]

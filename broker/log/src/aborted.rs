@@ -1,7 +1,8 @@
 //! The aborted transactions of a log, stored in Kafka's `.txnindex` files.
 //!
 //! Tidemark coordinates no transactions, but a log has them if Kafka wrote it or if it was replicated from a
-//! Kafka leader. A `read_committed` consumer skips the records of the transactions that a fetch response lists.
+//! Kafka leader. A `read_committed` consumer skips the records of the transactions that a fetch response
+//! lists.
 //!
 //! A segment's file has one entry for each abort marker in that segment. The files are written before each
 //! producer snapshot, and the entries after a snapshot are rebuilt when the log replays its producers. All
@@ -162,7 +163,8 @@ impl<D: Disk> Log<D> {
         index.save(&self.disk, &self.dir, &bases).await
     }
 
-    /// Removes the entries of markers at or beyond the log end, durably, before other records take their offsets.
+    /// Removes the entries of markers at or beyond the log end, durably, before other records take their
+    /// offsets.
     pub(crate) async fn truncate_aborted(&mut self) -> Result<(), DiskError> {
         match self.account.transactions.aborted.all().last() {
             Some(last) if last.marker >= self.end.0 => self.save_aborted().await,

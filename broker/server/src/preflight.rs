@@ -1,5 +1,5 @@
-//! The checks that can refuse a start. They run before anything is written, so a refused start leaves the data
-//! directory byte for byte as it was, and its error names every reason.
+//! The checks that can refuse a start. They run before anything is written, so a refused start leaves the
+//! data directory byte for byte as it was, and its error names every reason.
 
 use crate::broker::StartError;
 use crate::metadata::{self, Inspection};
@@ -7,8 +7,8 @@ use crate::{endpoints, format};
 use model::config::{BrokerSettings, Endpoint};
 use runtime::Runtime;
 
-/// Checks the data directory. `refused_settings` is the result of [`refused_settings`]: any of those fails the
-/// check too, and is reported first.
+/// Checks the data directory. `refused_settings` is the result of [`refused_settings`]: any of those fails
+/// the check too, and is reported first.
 pub async fn check<R: Runtime>(
     rt: &R,
     settings: &BrokerSettings,

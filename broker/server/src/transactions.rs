@@ -1,5 +1,5 @@
-//! Transactions in logs that Apache Kafka wrote. Tidemark has no transaction coordinator: it reports the aborted
-//! ones to `read_committed` consumers, and warns of the open ones.
+//! Transactions in logs that Apache Kafka wrote. Tidemark has no transaction coordinator: it reports the
+//! aborted ones to `read_committed` consumers, and warns of the open ones.
 
 use log::{AbortedTransactions, Log};
 use model::Offset;
@@ -14,8 +14,8 @@ pub fn aborted(all: &AbortedTransactions, from: Offset, below: Offset) -> Vec<Ab
         .collect()
 }
 
-/// Warns if the log has a transaction without a marker. The last stable offset does not stop there, because no
-/// coordinator would ever move it on.
+/// Warns if the log has a transaction without a marker. The last stable offset does not stop there, because
+/// no coordinator would ever move it on.
 pub fn warn_if_open<D: Disk>(log: &Log<D>) {
     if let Some(first) = log.producers().iter().filter_map(|(_, producer)| producer.transaction()).min() {
         warn!(

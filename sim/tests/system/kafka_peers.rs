@@ -1,7 +1,7 @@
 //! A Tidemark broker beside a node that behaves as Apache Kafka does.
 //!
-//! Node 1 is a Tidemark broker and controller behind a proxy. The proxy serves the requests of a connection one
-//! after the other, reports Kafka's range of `metadata.version`, and records every request. Node 2 is the
+//! Node 1 is a Tidemark broker and controller behind a proxy. The proxy serves the requests of a connection
+//! one after the other, reports Kafka's range of `metadata.version`, and records every request. Node 2 is the
 //! broker under test, and reaches node 1 through the proxy only.
 
 use super::*;

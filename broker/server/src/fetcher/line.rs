@@ -3,9 +3,10 @@
 //! A fetch waits at the leader until there are records. A second one, sent meanwhile, ends that wait: so what has been synced
 //! here is told at once. More than two are never under way.
 //!
-//! A Kafka leader serves the requests of a connection one after the other, so a second fetch would wait behind the first.
-//! It gets one fetch at a time, and none that it may delay while an fsync is under way here: the fetcher waits for the
-//! fsync, and polls for the other partitions every [`FSYNC_WAIT_MAX`] meanwhile.
+//! A Kafka leader serves the requests of a connection one after the other, so a second fetch would wait
+//! behind the first. It gets one fetch at a time, and none that it may delay while an fsync is under way
+//! here: the fetcher waits for the fsync, and polls for the other partitions every [`FSYNC_WAIT_MAX`]
+//! meanwhile.
 //!
 //! A connection that was cut off for long stays silent for as long again, since the kernel retransmits ever more rarely. So what is
 //! wanted while an answer is overdue is asked for on a new one.

@@ -37,7 +37,8 @@ pub struct Plan {
     /// What may be wanted otherwise than the session has it. Of all others, which are most, there is nothing to say. Bound: partitions that
     /// have been followed.
     changed: BTreeSet<PartitionKey>,
-    /// What a shard has been handed and has not wanted again, usually because its fsync is under way. Bound: partitions that are followed.
+    /// What a shard has been handed and has not wanted again, usually because its fsync is under way. Bound:
+    /// partitions that are followed.
     in_hand: BTreeSet<PartitionKey>,
     /// What waits for its pause to be over.
     resting: BTreeMap<PartitionKey, (Instant, Position)>,

@@ -1,4 +1,5 @@
-//! Reads the metadata in a data directory before a start writes anything, and lists what this node cannot run.
+//! Reads the metadata in a data directory before a start writes anything, and lists what this node cannot
+//! run.
 //!
 //! The inspection covers what a start replays: the latest readable snapshot and the log after it. Torn and
 //! corrupt files are left to recovery.

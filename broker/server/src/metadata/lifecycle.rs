@@ -12,8 +12,8 @@
 //!
 //! A broker that starts again is registered at once, whether or not its last incarnation's session is over: it brings the
 //! same directory. So does a request of that incarnation which arrives late, and then the dead one is registered. Whoever
-//! lives notices, because its epoch is refused, and registers again. A Kafka controller accepts a new incarnation only
-//! when the session of the last one has expired.
+//! lives notices, because its epoch is refused, and registers again. A Kafka controller accepts a new
+//! incarnation only when the session of the last one has expired.
 
 use super::boot::{Booted, Identity};
 use super::predecessor;

@@ -9,14 +9,16 @@
 //!   controller decides, appended and answered when it is committed.
 //! - `applier`: makes this broker what the committed image says, then shows the image to handlers. `holdings`: how.
 //! - `peers`: the other voters, as this node asks them; `wire`: in which words. `link`: a connection to another node.
-//! - `lifecycle`: registers this broker, keeps it alive, and takes it out again. `predecessor`: its epoch before a kill.
+//! - `lifecycle`: registers this broker, keeps it alive, and takes it out again. `predecessor`: its epoch
+//!   before a kill.
 //! - `membership`: registers this controller.
 //! - `probes`: asks brokers that may be gone, and fences those that are. `suspicion`: who may be.
 //! - `recoveries`: asks replicas what they have, where nobody is known to have everything, and elects by that.
 //! - `vacancy`: when it is said that there is no active controller.
 //! - `snapshots`: taken, served, fetched, installed. `shelf`: which there are, and when the next is due.
 //! - `boot`: opens the log. `restore`: the snapshots beside it. `replay`: the log as records.
-//! - `inspection`: reads the metadata before a start writes anything. `timestamps`: batches that Kafka cannot read.
+//! - `inspection`: reads the metadata before a start writes anything. `timestamps`: batches that Kafka cannot
+//!   read.
 
 mod applier;
 mod boot;

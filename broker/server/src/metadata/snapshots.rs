@@ -134,7 +134,8 @@ impl<R: Runtime> Node<R> {
         Ok(())
     }
 
-    /// Moves the log start to the snapshot `to`, and removes older segments and snapshots. False on a full disk.
+    /// Moves the log start to the snapshot `to`, and removes older segments and snapshots. False on a full
+    /// disk.
     pub(super) async fn trim_to(&mut self, to: SnapshotId) -> Result<bool, NodeError> {
         self.unfenced()?;
         if self.log.active_base() < to.end {
