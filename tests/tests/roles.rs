@@ -9,7 +9,7 @@ use std::net::{TcpListener, TcpStream};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
-use tidemark_tests::{binary, directory, kafka_tools, kcat, run};
+use tidemark_tests::{binary, directory, kafka_tools, kcat, run, until};
 
 /// A node and its settings.
 struct Node {
@@ -90,6 +90,8 @@ fn a_controller_and_a_broker_apart_serve_clients() {
         Node::start(dir.path(), "controller", &settings(1, "controller", "CONTROLLER", controllers));
     let broker = Node::start(dir.path(), "broker", &settings(2, "broker", "PLAINTEXT", clients));
     let address = format!("127.0.0.1:{clients}");
+    // kcat exits if its first connection is refused.
+    until("the broker listens", || TcpStream::connect(&address).is_ok());
     let write = ["-P", "-t", "apart", "-p", "0", "-X", "message.timeout.ms=30000"];
     run(&mut kcat(&address, &write).expect("looked for before"), b"far\n").expect("kcat");
     let read = ["-C", "-t", "apart", "-p", "0", "-e", "-q"];
