@@ -52,6 +52,10 @@ const PREPARED_KIB_MIN: u32 = KEPT_KIB_MAX / 4;
 /// How long an HTTP request may take to arrive and be answered.
 const HTTP_WITHIN: Duration = Duration::from_secs(10);
 
+/// Milliseconds for which an evicted connection stays open without any memory, drawn from this range. Clients that reconnect
+/// at once and stall again would otherwise keep the broker's threads busy, and they would return in bursts.
+const CLOSE_DELAY_MS: std::ops::Range<u64> = 1_000..5_000;
+
 /// How long answers may take to leave once a client has stopped sending.
 const LAST_ANSWERS_MAX: Duration = Duration::from_secs(60);
 
@@ -112,8 +116,17 @@ pub async fn serve<R: Runtime>(
                 () = patience => answering.abort(),
             }
         }
-        End::Frame(FrameError::Broken(_)) | End::Stalled | End::Idle | End::Early | End::Unwritable => {
-            answering.abort();
+        End::Frame(FrameError::Broken(_)) | End::Stalled | End::Idle | End::Early => answering.abort(),
+        End::Unwritable => {
+            drop(conversation);
+            // The responder has closed the queue, so it has ended.
+            if let Ok(Some(_socket)) = answering.await {
+                let ms = CLOSE_DELAY_MS.start + rt.draw() % (CLOSE_DELAY_MS.end - CLOSE_DELAY_MS.start);
+                tokio::select! { biased;
+                    () = context.closing() => {}
+                    () = rt.sleep_until(rt.now() + Duration::from_millis(ms)) => {}
+                }
+            }
         }
     }
     rt.observe(Event::Disconnected);

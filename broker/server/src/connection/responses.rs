@@ -51,17 +51,22 @@ pub(super) struct Responder<R: Runtime> {
 }
 
 impl<R: Runtime> Responder<R> {
-    /// Runs until the queue is closed and empty, a write fails, or the connection is evicted.
-    pub(super) async fn run(mut self, queue: mpsc::Receiver<InFlight>) {
+    /// Runs until the queue is closed and empty, a write fails, or the connection is evicted. In the last case it
+    /// returns the socket, which is still open.
+    pub(super) async fn run(
+        mut self,
+        queue: mpsc::Receiver<InFlight>,
+    ) -> Option<<R::Stream as Stream>::Writer> {
         let holder = self.peer.holder.clone();
         let pool = tokio::select! { biased;
             pool = holder.evicted() => pool,
-            () = self.respond(queue) => return,
+            () = self.respond(queue) => return None,
         };
         if let Some(total) = self.context.incidents.evicted.count(self.rt.now()) {
             let peer = self.peer.addr;
             warn!(%peer, pool, total, "closing a stalled connection: other clients need its memory");
         }
+        Some(self.writer)
     }
 
     async fn respond(&mut self, mut queue: mpsc::Receiver<InFlight>) {
