@@ -76,19 +76,20 @@ impl Scene {
 
 #[test]
 fn consumers_that_do_not_read_are_closed_and_delay_no_other_consumer() {
-    run(124, &[], |scene| async move {
-        let leader = scene.leader_with_large_batch().await;
-        // A limit of one byte: only the first batch, whose length the broker cannot know in advance on disk.
-        for (max_bytes, wait) in [(50 << 20, 0), (1, 35)] {
+    // From the tail cache; and from disk with a limit of one byte, where the first batch's length is not known in advance.
+    for (max_bytes, wait) in [(50 << 20, 0), (1, 35)] {
+        run(124, &[], move |scene| async move {
+            let leader = scene.leader_with_large_batch().await;
             scene.seconds(wait).await;
-            scene.stall(leader, 400, frame(FETCH, &fetch(1, max_bytes)).into()).await;
+            // 256 MiB hold 298 of these responses, and the broker's descriptors allow 384 connections.
+            scene.stall(leader, 360, frame(FETCH, &fetch(1, max_bytes)).into()).await;
             let mut healthy = scene.connect(leader).await;
             assert!(scene.fetched_bytes(&mut healthy, &fetch(1, max_bytes)).await > 900_000);
             scene.seconds(2).await;
             assert!(scene.metric(leader, "tidemark_pool_bytes{pool=\"responses\"}").await <= 256 << 20);
-        }
-        assert!(scene.metric(leader, "tidemark_stalled_connections_closed_total").await > 0);
-    });
+            assert!(scene.metric(leader, "tidemark_stalled_connections_closed_total").await > 0);
+        });
+    }
 }
 
 #[test]
