@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::create_topics::ReplicaAssignment;
+use crate::election::TopicRules;
 use crate::scene::{Scene, cluster_id};
 use crate::{
     AlterConfigs, AlterPartition, AlterPartitions, AlteredConfig, AlteredResource, Changes, ConfigResource,
@@ -379,6 +380,9 @@ fn configure(scene: &mut Scene, name: Option<usize>, min_isr: u8, unclean: bool)
     for PartitionChange { topic, before, after, .. } in scene.image().changes_since(&before).partitions {
         let (before, after) = (before.unwrap(), after.unwrap());
         assert!(after.elr.iter().all(|id| before.elr.contains(id)), "{topic}: {after:?}");
+        // A config change runs the elections of all topics, each under its own config.
+        let (settings, image) = (Scene::settings(), scene.image());
+        let unclean = TopicRules::new(image, &settings).of(image.topic_named(&topic).unwrap()).unclean;
         // A failover in the middle of a registration can leave the only replica available and without leadership.
         let is_last_leader = before.elr.is_empty() && after.replicas == before.last_known_elr;
         let was_eligible = after.isr.iter().all(|id| before.elr.contains(id));

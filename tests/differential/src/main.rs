@@ -30,6 +30,7 @@ use tidemark_tests::{Broker, Peer};
 
 /// Settings of both brokers. With one partition in `__consumer_offsets`, one commit orders all group requests.
 const SETTINGS: &[&str] = &[
+    "process.roles=broker,controller",
     "offsets.topic.replication.factor=1",
     "offsets.topic.num.partitions=1",
     "group.initial.rebalance.delay.ms=0",

@@ -3,6 +3,7 @@
 //! Clients read these responses as maps. Two responses that are equal after regrouping give a client the same map.
 
 use serde_json::{Map, Value};
+use std::collections::BTreeMap;
 
 /// The id of the difference in docs/compatibility.md.
 pub const ID: &str = "repeated-entries";
@@ -19,34 +20,33 @@ const PARTITIONS: [&str; 2] = ["Partitions", "PartitionResponses"];
 
 /// Merges the entries of one topic, and removes topics without partitions and entries that equal an earlier one.
 pub fn regroup(value: &Value) -> Value {
-    let Value::Object(fields) = value else { return value.clone() };
-    let mut regrouped = Map::new();
-    for (key, item) in fields {
-        let item = regroup(item);
-        if !key.starts_with('[') {
-            regrouped.insert(key.clone(), item);
-        } else if !PARTITIONS.iter().any(|name| item[name].as_array().is_some_and(Vec::is_empty)) {
-            add(&mut regrouped, key, item);
-        }
+    match value {
+        Value::Object(entries) if entries.keys().all(|key| key.starts_with('[')) => merge(&[value]),
+        Value::Object(fields) => fields.iter().map(|(name, field)| (name, regroup(field))).collect(),
+        _ => value.clone(),
     }
-    if regrouped.is_empty() { Value::Array(Vec::new()) } else { Value::Object(regrouped) }
 }
 
-fn add(entries: &mut Map<String, Value>, key: &str, item: Value) {
-    let mut key = key.replace(AGAIN, "");
-    while let Some(earlier) = entries.get_mut(&key) {
-        if let Some(name) = PARTITIONS.into_iter().find(|name| item[name].is_object())
-            && let Value::Object(partitions) = &mut earlier[name]
-        {
-            for (index, partition) in item[name].as_object().into_iter().flatten() {
-                add(partitions, index, partition.clone());
-            }
-            return;
-        }
-        if *earlier == item {
-            return;
-        }
-        key.insert_str(key.len() - 1, AGAIN);
+/// One list with the regrouped entries of all `lists`.
+fn merge(lists: &[&Value]) -> Value {
+    let mut by_key = BTreeMap::<String, Vec<&Value>>::new();
+    for (key, entry) in lists.iter().filter_map(|list| list.as_object()).flatten() {
+        by_key.entry(key.replace(AGAIN, "")).or_default().push(entry);
     }
-    entries.insert(key, item);
+    let mut merged = Map::new();
+    for (mut key, entries) in by_key {
+        let mut distinct: Vec<Value> = entries.iter().map(|entry| regroup(entry)).collect();
+        if let Some(name) = PARTITIONS.into_iter().find(|name| entries[0].get(name).is_some()) {
+            distinct.truncate(1);
+            distinct[0][name] = merge(&entries.iter().map(|entry| &entry[name]).collect::<Vec<_>>());
+            distinct.retain(|topic| topic[name].is_object());
+        }
+        distinct.sort_by_cached_key(Value::to_string);
+        distinct.dedup();
+        for entry in distinct {
+            merged.insert(key.clone(), entry);
+            key.insert_str(key.len() - 1, AGAIN);
+        }
+    }
+    if merged.is_empty() { Value::Array(Vec::new()) } else { Value::Object(merged) }
 }

@@ -2,6 +2,8 @@
 
 use super::{Known, SERVER_ERROR, response, state};
 use crate::compare::Difference;
+use model::config::{Lookup, Scope, lookup};
+use serde_json::Value;
 
 /// Configs with another default: the name, Kafka's default and Tidemark's.
 const DEFAULTS: &[(&str, &str, &str)] = &[
@@ -11,35 +13,72 @@ const DEFAULTS: &[(&str, &str, &str)] = &[
     ("log.flush.interval.messages", "9223372036854775807", "1"),
 ];
 
+/// Configs that Kafka requires and for which Tidemark has a default.
+const REQUIRED: &[&str] = &["controller.listener.names", "node.id", "process.roles"];
+
+const THREAD_COUNTS: &[&str] = &[
+    "background.threads",
+    "log.cleaner.threads",
+    "num.io.threads",
+    "num.network.threads",
+    "num.recovery.threads.per.data.dir",
+    "num.replica.fetchers",
+];
+
+const APPEND: i64 = 2;
+const SUBTRACT: i64 = 3;
+
 pub const KNOWN: &[Known] = &[
     response("defaults", |d| {
-        let is = |(name, kafka, tidemark): &(&str, &str, &str)| {
-            d.config() == Some(name) && d.kafka == kafka && d.tidemark == tidemark
-        };
+        let is = |(name, kafka, tidemark): &(&str, &str, &str)| d.config() == Some(name) && d.kafka == kafka && d.tidemark == tidemark;
         d.field() == "Value" && DEFAULTS.iter().any(is)
     }),
+    response("defaults", |d| d.field() == "Synonyms" && d.kafka.is_null() && d.config().is_some_and(|name| REQUIRED.contains(&name))),
     response("own-configs", |d| {
-        d.field() == "Configs"
-            && d.kafka.is_null()
-            && d.config().is_some_and(|name| name.starts_with("tidemark."))
+        let is_own = |name: &str| name.starts_with("tidemark.") || name == "producer.id.expiration.check.interval.ms";
+        d.field() == "Configs" && d.kafka.is_null() && d.config().is_some_and(is_own)
     }),
     response("missing-broker-configs", |d| {
-        d.field() == "Configs" && d.tidemark.is_null() && d.key_in("Results") == Some("4 1")
+        let is_broker = d.key_in("Results").is_some_and(|key| key.starts_with("4 "));
+        d.field() == "Configs" && d.tidemark.is_null() && is_broker && d.config().is_some_and(is_missing)
+    }),
+    state("missing-broker-configs", |d| {
+        let rejected = d.tidemark == "INVALID_REQUEST" || d.tidemark == "INVALID_CONFIG" && changes_a_list(d);
+        rejected && broker_configs(d).any(is_missing)
     }),
     response("fixed-listeners", |d| {
-        d.field() == "ReadOnly"
-            && *d.tidemark == true
-            && matches!(d.config(), Some("listeners" | "listener.security.protocol.map"))
+        d.field() == "ReadOnly" && *d.tidemark == true && matches!(d.config(), Some("listeners" | "listener.security.protocol.map"))
+    }),
+    state("thread-counts", |d| d.kafka == "INVALID_REQUEST" && broker_configs(d).any(|name| THREAD_COUNTS.contains(&name))),
+    state("any-broker", |d| {
+        let is_other = |name: &&Value| name.as_str().and_then(|name| name.parse::<i32>().ok()).is_some_and(|id| id != 1);
+        alters_a_broker(d) && d.kafka == "INVALID_REQUEST" && d.requested("ResourceName").iter().any(is_other)
     }),
     state("nan-config", |d| {
-        rejected_only_by_tidemark(d) && d.requested("Value").iter().any(|value| *value == "NaN")
+        let rejected = d.errors("NONE", "INVALID_CONFIG") || d.errors("NONE", "INVALID_REQUEST");
+        rejected && d.requested("Value").iter().any(|value| *value == "NaN")
     }),
-    state("unknown-config-operation", |d| {
-        d.errors(SERVER_ERROR, "INVALID_REQUEST")
-            && d.requested("ConfigOperation").iter().any(|op| op.as_i64() > Some(3))
+    response("config-operation", |d| {
+        let unknown = d.requested("ConfigOperation").iter().any(|op| op.as_i64() > Some(SUBTRACT));
+        let without_default = changes_a_list(d) && alters_a_broker(d);
+        d.kafka == SERVER_ERROR && d.tidemark != "NONE" && (unknown || without_default)
     }),
 ];
 
-fn rejected_only_by_tidemark(d: &Difference) -> bool {
-    d.errors("NONE", "INVALID_CONFIG") || d.errors("NONE", "INVALID_REQUEST")
+/// Whether Tidemark does not have this broker config.
+fn is_missing(name: &str) -> bool {
+    !matches!(lookup(Scope::Broker, name), Lookup::Known(_))
+}
+
+fn alters_a_broker(d: &Difference) -> bool {
+    d.step().api.ends_with("AlterConfigs") && d.field() == "ErrorCode" && d.requested("ResourceType") == [&Value::from(4)]
+}
+
+/// The names of the broker configs that the request changes, if the difference is in its error code.
+fn broker_configs<'a>(d: &'a Difference) -> impl Iterator<Item = &'a str> {
+    d.requested("Name").into_iter().filter(|_| alters_a_broker(d)).filter_map(Value::as_str)
+}
+
+fn changes_a_list(d: &Difference) -> bool {
+    d.requested("ConfigOperation").iter().any(|op| *op == APPEND || *op == SUBTRACT)
 }
