@@ -14,6 +14,9 @@ pub const OUTCOME: &str = "Outcome";
 /// The outcome of a request on which the broker closed the connection.
 pub const CLOSED: &str = "connection closed";
 
+/// The outcome of a request to which the broker did not respond in time.
+pub const TIMEOUT: &str = "timeout";
+
 /// How long a broker may take for a response that does not wait for another client.
 pub const RESPONSE_TIMEOUT: Duration = Duration::from_secs(45);
 
@@ -83,7 +86,7 @@ impl Connection {
     /// Sends a request and waits for its response.
     pub fn call(&mut self, api: &str, version: i16, body: &Value) -> Value {
         self.send(api, version, body);
-        self.receive(RESPONSE_TIMEOUT).unwrap_or_else(|| outcome("timeout"))
+        self.receive(RESPONSE_TIMEOUT).unwrap_or_else(|| outcome(TIMEOUT))
     }
 
     fn read_frame(&mut self) -> std::io::Result<Vec<u8>> {

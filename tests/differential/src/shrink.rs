@@ -6,9 +6,10 @@
 
 use crate::case::Step;
 use serde_json::Value;
+use std::time::{Duration, Instant};
 
-/// The most runs that one case gets. After that the smallest case so far is the result.
-const RUNS_MAX: usize = 150;
+/// The time for one case. After it, the smallest case so far is the result.
+const TIME_MAX: Duration = Duration::from_secs(20);
 
 /// Fields that stay. Without the first two, a request could disable a broker or throttle the test. The others keep
 /// the result readable.
@@ -29,10 +30,9 @@ pub fn shrink(
     mut steps: Vec<Step>,
     mut differs: impl FnMut(&[Step]) -> Result<bool, String>,
 ) -> Result<Vec<Step>, String> {
-    let mut runs = 0;
+    let began = Instant::now();
     let mut attempt = |steps: &mut Vec<Step>, candidate: Vec<Step>| -> Result<bool, String> {
-        runs += 1;
-        let smaller = runs <= RUNS_MAX && differs(&candidate)?;
+        let smaller = began.elapsed() < TIME_MAX && differs(&candidate)?;
         if smaller {
             *steps = candidate;
         }

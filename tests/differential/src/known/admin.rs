@@ -5,6 +5,7 @@ use crate::case::elements;
 use crate::compare::Difference;
 use protocol::ApiKey;
 use serde_json::Value;
+use std::collections::BTreeSet;
 
 /// The features that Tidemark does not have.
 const FEATURES: &[&str] =
@@ -43,6 +44,11 @@ pub const KNOWN: &[Known] = &[
             && d.requested_elements("Topics").iter().any(unnamed)
     }),
     response("repeated-reassignment", |d| d.api("AlterPartitionReassignments") && repeats_a_partition(d)),
+    state("colliding-topics", |d| {
+        let names = d.requested_elements("Topics").into_iter().filter_map(|topic| topic["Name"].as_str());
+        let distinct: BTreeSet<&str> = names.collect();
+        d.api("CreateTopics") && d.tidemark == "INVALID_TOPIC_EXCEPTION" && has_repeats(distinct.iter().map(|name| name.replace('.', "_")))
+    }),
     response("reassignment-flag", |d| d.field() == "AllowReplicationFactorChange" && *d.kafka == true),
     state("repeated-quota-entity", |d| {
         let entities = d.requested("Entity");

@@ -35,7 +35,7 @@ pub const KNOWN: &[Known] = &[
     }),
     response("defaults", |d| d.field() == "Synonyms" && d.kafka.is_null() && d.config().is_some_and(|name| REQUIRED.contains(&name))),
     response("own-configs", |d| {
-        let is_own = |name: &str| name.starts_with("tidemark.") || name == "producer.id.expiration.check.interval.ms";
+        let is_own = |name: &str| name.starts_with("tidemark.");
         d.field() == "Configs" && d.kafka.is_null() && d.config().is_some_and(is_own)
     }),
     response("missing-broker-configs", |d| {
@@ -53,6 +53,11 @@ pub const KNOWN: &[Known] = &[
     state("any-broker", |d| {
         let is_other = |name: &&Value| name.as_str().and_then(|name| name.parse::<i32>().ok()).is_some_and(|id| id != 1);
         alters_a_broker(d) && d.kafka == "INVALID_REQUEST" && d.requested("ResourceName").iter().any(is_other)
+    }),
+    state("local-retention", |d| {
+        let is_local = |name: &&Value| name.as_str().is_some_and(|name| name.starts_with("log.local.retention."));
+        let local_is_set = ["AlterConfigs", "IncrementalAlterConfigs"].iter().any(|api| d.sent(api, "Name").iter().any(is_local));
+        d.kafka == "INVALID_REQUEST" && local_is_set && broker_configs(d).any(|name| name.contains(".retention."))
     }),
     state("nan-config", |d| {
         let rejected = d.errors("NONE", "INVALID_CONFIG") || d.errors("NONE", "INVALID_REQUEST");

@@ -5,6 +5,9 @@
 
 mod admin;
 mod configs;
+mod fetch;
+mod groups;
+mod produce;
 
 use crate::case::{elements, find_all};
 use crate::compare::Difference;
@@ -30,7 +33,7 @@ const fn state(id: &'static str, matches: fn(&Difference) -> bool) -> Known {
 }
 
 fn all() -> impl Iterator<Item = &'static Known> {
-    [admin::KNOWN, configs::KNOWN].into_iter().flatten()
+    [admin::KNOWN, configs::KNOWN, fetch::KNOWN, groups::KNOWN, produce::KNOWN].into_iter().flatten()
 }
 
 /// The listed difference that explains this one.
@@ -59,6 +62,11 @@ impl Difference<'_> {
     /// The values of a field of the request, at any depth.
     fn requested(&self, field: &str) -> Vec<&Value> {
         find_all(&self.step().body, field)
+    }
+
+    /// The values of a field in all requests of `api` so far, at any depth.
+    fn sent(&self, api: &str, field: &str) -> Vec<&Value> {
+        self.steps.iter().filter(|step| step.api == api).flat_map(|step| find_all(&step.body, field)).collect()
     }
 
     /// The elements of all lists of this name in the request.

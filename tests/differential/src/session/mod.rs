@@ -8,7 +8,7 @@ pub use node::Node;
 
 use crate::apis::{self, Effect};
 use crate::case::Step;
-use crate::connection::{CLOSED, Connection, OUTCOME, outcome};
+use crate::connection::{Connection, OUTCOME, TIMEOUT, outcome};
 use serde_json::{Value, json};
 use std::time::Duration;
 use symbols::Symbols;
@@ -23,13 +23,15 @@ pub struct Pace {
     pause: Duration,
     /// A JoinGroup or SyncGroup without a response after this time is waiting for another member.
     rebalance: Duration,
+    /// After an acks=0 request, a broker that neither responds nor closes the connection in this time is stuck.
+    stuck: Duration,
 }
 
 impl Pace {
     /// For searching and shrinking.
-    pub const FAST: Pace = Pace { pause: Duration::from_millis(2), rebalance: Duration::from_millis(15) };
+    pub const FAST: Pace = Pace { pause: Duration::from_millis(2), rebalance: Duration::from_millis(15), stuck: Duration::from_secs(1) };
     /// For confirming a difference.
-    pub const SLOW: Pace = Pace { pause: Duration::from_millis(40), rebalance: Duration::from_millis(250) };
+    pub const SLOW: Pace = Pace { pause: Duration::from_millis(40), rebalance: Duration::from_millis(250), stuck: Duration::from_secs(5) };
 }
 
 /// What both brokers have in common in one run of a case.
@@ -107,8 +109,9 @@ impl Session<'_> {
         let response = if body["Acks"] == 0 {
             // With acks=0 a broker reports an error by closing the connection. The next request shows that.
             self.connection.send(api, version, body);
-            let next = self.connection.call("ApiVersions", 0, &json!({}));
-            if next[OUTCOME] == CLOSED { next } else { outcome("no response") }
+            self.connection.send("ApiVersions", 0, &json!({}));
+            let next = self.connection.receive(self.run.pace.stuck).unwrap_or_else(|| outcome(TIMEOUT));
+            if next[OUTCOME].is_string() { next } else { outcome("no response") }
         } else {
             self.connection.call(api, version, body)
         };

@@ -1,0 +1,63 @@
+//! Listed differences in the validation of batches, and their effects on what a consumer reads.
+
+use super::{Known, SERVER_ERROR, response, state};
+use crate::case::{elements, find_all};
+use crate::compare::Difference;
+use crate::connection::{CLOSED, TIMEOUT};
+use serde_json::Value;
+
+const LOG_APPEND_TIME: i64 = 8;
+const DELETE_HORIZON: i64 = 64;
+
+pub const KNOWN: &[Known] = &[
+    response("invalid-batch-error", |d| {
+        let errors = ["CORRUPT_MESSAGE", "INVALID_RECORD", "INVALID_TIMESTAMP", "MESSAGE_TOO_LARGE", "UNSUPPORTED_COMPRESSION_TYPE"];
+        d.api("Produce") && errors.iter().any(|error| d.errors(SERVER_ERROR, error))
+    }),
+    state("invalid-batch-error", |d| d.api("Produce") && d.step().body["Acks"] == 0 && d.kafka == TIMEOUT && d.tidemark == CLOSED),
+    state("negative-timestamp", |d| {
+        let accepted = d.errors(SERVER_ERROR, "NONE") || d.kafka == CLOSED;
+        let is_negative = |timestamp: &&Value| timestamp.as_i64().is_some_and(|timestamp| timestamp < -1);
+        d.api("Produce") && accepted && d.requested("timestamp").iter().any(is_negative)
+    }),
+    state("malformed-record", |d| stricter(d, |batch| !find_all(batch, "length_error").is_empty())),
+    state("truncated-second-batch", |d| stricter(d, |batch| batch["resize"].as_i64() >= Some(12))),
+    state("negative-producer-epoch", |d| stricter(d, |batch| batch["producer_epoch"] == -1 && batch["producer_id"] != -1)),
+    response("renumbered-offsets", |d| {
+        let misnumbered = |batch: &Value| {
+            let mut records = elements(&batch["records"]).iter().enumerate();
+            batch["codec"].is_null() && records.any(|(at, record)| record.get("offset_delta").is_some_and(|delta| delta != at))
+        };
+        matches!(d.field(), "offset" | "Offset" | "LeaderEpoch") && produced(d, misnumbered)
+    }),
+    response("client-flags", |d| {
+        let cleared = d.kafka.as_i64().map(|attributes| attributes & !DELETE_HORIZON) == d.tidemark.as_i64();
+        d.field() == "attributes" && cleared
+    }),
+    response("client-flags", |d| {
+        let is_time = matches!(d.field(), "max_timestamp" | "timestamp" | "LastTimestamp") || d.api("ListOffsets");
+        is_time && produced(d, |batch| batch["attributes"] == LOG_APPEND_TIME)
+    }),
+    state("client-flags", |d| {
+        let flagged = d.requested("attributes").iter().any(|attributes| **attributes == LOG_APPEND_TIME);
+        let about_time = d.kafka == "INVALID_TIMESTAMP" || d.tidemark == "INVALID_TIMESTAMP" || d.field() == "RecordErrors";
+        d.api("Produce") && flagged && (about_time || d.tidemark == CLOSED)
+    }),
+    response("old-duplicate", |d| d.api("Produce") && d.errors("OUT_OF_ORDER_SEQUENCE_NUMBER", "DUPLICATE_SEQUENCE_NUMBER")),
+    state("unknown-producer", |d| {
+        let retry = d.errors("NONE", "NOT_LEADER_OR_FOLLOWER") || d.field() == "NodeEndpoints" || d.tidemark == CLOSED;
+        let after_a_gap = |batch: &&Value| batch["producer_id"].as_i64() >= Some(0) && batch["sequence"].as_i64() > Some(0);
+        d.api("Produce") && retry && d.requested("Records").iter().any(after_a_gap)
+    }),
+];
+
+/// Whether Tidemark rejected a batch with this fault, and Kafka accepted it or found only a later fault.
+fn stricter(d: &Difference, fault: fn(&Value) -> bool) -> bool {
+    let rejected = d.tidemark == "INVALID_RECORD" || d.tidemark == CLOSED || d.field() == "RecordErrors";
+    d.api("Produce") && rejected && d.requested("Records").into_iter().any(fault)
+}
+
+/// Whether the request reads, and an earlier request has produced a batch with this property.
+fn produced(d: &Difference, property: fn(&Value) -> bool) -> bool {
+    !d.api("Produce") && d.sent("Produce", "Records").into_iter().any(property)
+}
