@@ -210,9 +210,9 @@ pub fn batches(catalog: &Catalog) -> Steps {
     ]);
     let to = |topic: &str, index: i32, batch: Json| object! {Name: pick![topic], PartitionData: one(object! {Index: pick![index], Records: batch})};
     let plain = || object! {records: one(object! {})};
+    // Null records are not generated: Kafka never responds to them.
     let elsewhere = weighted(vec![
         (3, to("~a", 1, batch())),
-        (1, to("~a", 1, pick![NULL])),
         (1, to("~a", 2, plain())),
         (1, to("~a", -1, plain())),
         (1, to("~missing", 0, plain())),

@@ -3,7 +3,7 @@
 use super::{Known, SERVER_ERROR, response, state};
 use crate::case::{elements, find_all};
 use crate::compare::Difference;
-use crate::connection::{CLOSED, TIMEOUT};
+use crate::connection::CLOSED;
 use serde_json::Value;
 
 const LOG_APPEND_TIME: i64 = 8;
@@ -14,7 +14,6 @@ pub const KNOWN: &[Known] = &[
         let errors = ["CORRUPT_MESSAGE", "INVALID_RECORD", "INVALID_TIMESTAMP", "MESSAGE_TOO_LARGE", "UNSUPPORTED_COMPRESSION_TYPE"];
         d.api("Produce") && errors.iter().any(|error| d.errors(SERVER_ERROR, error))
     }),
-    state("invalid-batch-error", |d| d.api("Produce") && d.step().body["Acks"] == 0 && d.kafka == TIMEOUT && d.tidemark == CLOSED),
     state("negative-timestamp", |d| {
         let accepted = d.errors(SERVER_ERROR, "NONE") || d.kafka == CLOSED;
         let is_negative = |timestamp: &&Value| timestamp.as_i64().is_some_and(|timestamp| timestamp < -1);

@@ -23,15 +23,15 @@ pub struct Pace {
     pause: Duration,
     /// A JoinGroup or SyncGroup without a response after this time is waiting for another member.
     rebalance: Duration,
-    /// After an acks=0 request, a broker that neither responds nor closes the connection in this time is stuck.
+    /// A broker that neither responds to another request nor closes the connection in this time is stuck.
     stuck: Duration,
 }
 
 impl Pace {
     /// For searching and shrinking.
-    pub const FAST: Pace = Pace { pause: Duration::from_millis(2), rebalance: Duration::from_millis(15), stuck: Duration::from_secs(1) };
+    pub const FAST: Pace = Pace { pause: Duration::from_millis(2), rebalance: Duration::from_millis(15), stuck: Duration::from_secs(3) };
     /// For confirming a difference.
-    pub const SLOW: Pace = Pace { pause: Duration::from_millis(40), rebalance: Duration::from_millis(250), stuck: Duration::from_secs(5) };
+    pub const SLOW: Pace = Pace { pause: Duration::from_millis(40), rebalance: Duration::from_millis(250), stuck: Duration::from_secs(10) };
 }
 
 /// What both brokers have in common in one run of a case.
@@ -106,19 +106,18 @@ impl Session<'_> {
     }
 
     fn call(&mut self, api: &str, version: i16, body: &Value) -> Result<Value, String> {
-        let response = if body["Acks"] == 0 {
-            // With acks=0 a broker reports an error by closing the connection. The next request shows that.
-            self.connection.send(api, version, body);
+        self.connection.send(api, version, body);
+        // With acks=0 a broker reports an error by closing the connection. The next request shows that.
+        let unacknowledged = body["Acks"] == 0;
+        if unacknowledged {
             self.connection.send("ApiVersions", 0, &json!({}));
-            let next = self.connection.receive(self.run.pace.stuck).unwrap_or_else(|| outcome(TIMEOUT));
-            if next[OUTCOME].is_string() { next } else { outcome("no response") }
-        } else {
-            self.connection.call(api, version, body)
-        };
-        if response[OUTCOME].is_string() && response[OUTCOME] != "no response" {
-            self.connection = Connection::open(&self.node.address)?;
         }
-        Ok(response)
+        let response = self.connection.receive(self.run.pace.stuck).unwrap_or_else(|| outcome(TIMEOUT));
+        if response[OUTCOME].is_string() {
+            self.connection = Connection::open(&self.node.address)?;
+            return Ok(response);
+        }
+        Ok(if unacknowledged { outcome("no response") } else { response })
     }
 
     fn record(&mut self, index: usize, response: Value) {
