@@ -11,6 +11,8 @@ use std::collections::BTreeSet;
 pub struct Difference<'a> {
     /// The requests of the case, up to and including the one whose responses differ.
     pub steps: &'a [Step],
+    /// The responses to the earlier requests.
+    pub earlier: &'a [Exchange],
     /// Both responses.
     pub exchange: &'a Exchange,
     /// The field names and `[keys]` that lead to the field.
@@ -79,7 +81,7 @@ pub fn compare<'a>(steps: &'a [Step], exchanges: &'a [Exchange]) -> Comparison<'
         differing(&mut Vec::new(), &exchange.kafka, &exchange.tidemark, &mut fields);
         let mut diverged = false;
         for (path, kafka, tidemark) in fields {
-            let difference = Difference { steps: &steps[..=index], exchange, path, kafka, tidemark };
+            let difference = Difference { steps: &steps[..=index], earlier: &exchanges[..index], exchange, path, kafka, tidemark };
             match known::find(&difference) {
                 Some(known) => {
                     comparison.listed.insert(known.id);

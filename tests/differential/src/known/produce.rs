@@ -7,17 +7,23 @@ use crate::connection::CLOSED;
 use serde_json::Value;
 
 const LOG_APPEND_TIME: i64 = 8;
+const TRANSACTIONAL: i64 = 16;
 const DELETE_HORIZON: i64 = 64;
+const RESERVED: i64 = 128;
 
 pub const KNOWN: &[Known] = &[
     response("invalid-batch-error", |d| {
         let errors = ["CORRUPT_MESSAGE", "INVALID_RECORD", "INVALID_TIMESTAMP", "MESSAGE_TOO_LARGE", "UNSUPPORTED_COMPRESSION_TYPE"];
         d.api("Produce") && errors.iter().any(|error| d.errors(SERVER_ERROR, error))
     }),
-    state("negative-timestamp", |d| {
+    state("recompression-failure", |d| {
         let accepted = d.errors(SERVER_ERROR, "NONE") || d.kafka == CLOSED;
-        let is_negative = |timestamp: &&Value| timestamp.as_i64().is_some_and(|timestamp| timestamp < -1);
-        d.api("Produce") && accepted && d.requested("timestamp").iter().any(is_negative)
+        let numbers = [d.requested("timestamp"), d.requested("producer_id")].concat();
+        d.api("Produce") && accepted && numbers.iter().any(|number| number.as_i64().is_some_and(|number| number < -1))
+    }),
+    state("transactional-batch", |d| {
+        let flagged = d.requested("attributes").iter().any(|attributes| **attributes == TRANSACTIONAL);
+        d.api("Produce") && flagged && d.kafka == "TRANSACTIONAL_ID_AUTHORIZATION_FAILED"
     }),
     state("malformed-record", |d| stricter(d, |batch| !find_all(batch, "length_error").is_empty())),
     state("truncated-second-batch", |d| stricter(d, |batch| batch["resize"].as_i64() >= Some(12))),
@@ -30,8 +36,8 @@ pub const KNOWN: &[Known] = &[
         matches!(d.field(), "offset" | "Offset" | "LeaderEpoch") && produced(d, misnumbered)
     }),
     response("client-flags", |d| {
-        let cleared = d.kafka.as_i64().map(|attributes| attributes & !DELETE_HORIZON) == d.tidemark.as_i64();
-        d.field() == "attributes" && cleared
+        let without = |attributes: &Value, bits: i64| attributes.as_i64().map(|attributes| attributes & !bits);
+        d.field() == "attributes" && without(d.kafka, DELETE_HORIZON | RESERVED) == without(d.tidemark, RESERVED)
     }),
     response("client-flags", |d| {
         let is_time = matches!(d.field(), "max_timestamp" | "timestamp" | "LastTimestamp") || d.api("ListOffsets");

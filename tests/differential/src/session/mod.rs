@@ -56,6 +56,8 @@ struct Session<'a> {
     /// JoinGroup and SyncGroup requests without a response yet, each on its own connection, by step.
     waiting: Vec<(usize, Connection)>,
     responses: Vec<Value>,
+    /// The responses to requests that had to wait: the step that released one, its own step, and the response.
+    released: Vec<(usize, usize, Value)>,
 }
 
 /// Returns one response for each step. An error means that the broker no longer works.
@@ -63,14 +65,20 @@ pub fn run(node: &mut Node, run: &Run) -> Result<Vec<Value>, String> {
     let symbols = Symbols::new(&run.prefix, run.start, &node.log_dir);
     let connection = Connection::open(&node.address)?;
     let responses = vec![outcome("waiting for other members"); run.steps.len()];
-    let mut session = Session { node, run, symbols, connection, waiting: Vec::new(), responses };
+    let mut session = Session { node, run, symbols, connection, waiting: Vec::new(), responses, released: Vec::new() };
     for index in 0..run.steps.len() {
         session.step(index)?;
     }
-    let Session { node, symbols, responses, .. } = session;
+    let Session { node, symbols, responses, released, .. } = session;
     node.clean_up(run.steps, &symbols)?;
-    let steps = run.steps.iter().zip(&responses);
-    Ok(steps.map(|(step, response)| normalize::normalize(&step.api, &symbols, response)).collect())
+    let normalized = |index: usize, response| normalize::normalize(&run.steps[index].api, &symbols, response);
+    let mut results: Vec<Value> = responses.iter().enumerate().map(|(at, it)| normalized(at, it)).collect();
+    // A response that had to wait belongs to the request that released it, which is the one to shrink to.
+    for (by, index, response) in &released {
+        let key = format!("[{} in line {}]", run.steps[*index].api, index + 1);
+        results[*by]["Released"][key] = normalized(*index, response);
+    }
+    Ok(results)
 }
 
 impl Session<'_> {
@@ -99,7 +107,7 @@ impl Session<'_> {
                     self.node.group_barrier()?;
                 }
             }
-            Effect::Group | Effect::Rebalance => self.collect_waiting()?,
+            Effect::Group | Effect::Rebalance => self.collect_waiting(index)?,
         }
         std::thread::sleep(self.run.pace.pause);
         Ok(())
@@ -125,8 +133,8 @@ impl Session<'_> {
         self.responses[index] = response;
     }
 
-    /// Receives the JoinGroup and SyncGroup responses that the last request has released.
-    fn collect_waiting(&mut self) -> Result<(), String> {
+    /// Receives the JoinGroup and SyncGroup responses that the request `current` has released.
+    fn collect_waiting(&mut self, current: usize) -> Result<(), String> {
         let mut synced = false;
         for (index, mut connection) in std::mem::take(&mut self.waiting) {
             let mut response =
@@ -137,7 +145,11 @@ impl Session<'_> {
                 response = connection.receive(self.run.pace.pause);
             }
             match response {
-                Some(response) => self.record(index, response),
+                Some(response) if index == current => self.record(index, response),
+                Some(response) => {
+                    self.symbols.learn(&self.run.steps[index], &response);
+                    self.released.push((current, index, response));
+                }
                 None => self.waiting.push((index, connection)),
             }
         }
