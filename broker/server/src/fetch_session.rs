@@ -175,8 +175,9 @@ pub fn ask(
         }
         _ => {}
     }
-    let Some(mut session) = session.filter(|session| session.id == request.session_id) else {
-        return Err((ErrorCode::FetchSessionIdNotFound, None));
+    let mut session = match session {
+        Some(session) if session.id == request.session_id => session,
+        other => return Err((ErrorCode::FetchSessionIdNotFound, other)),
     };
     if request.session_epoch != session.epoch {
         return Err((ErrorCode::InvalidFetchSessionEpoch, Some(session)));

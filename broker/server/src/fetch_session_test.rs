@@ -144,7 +144,7 @@ fn a_session_is_continued_where_it_is_and_in_turn() {
         (code, kept.is_some())
     };
     assert_eq!(refused(None, 9, 1), (ErrorCode::FetchSessionIdNotFound, false));
-    assert_eq!(refused(Some(begun()), 8, 1), (ErrorCode::FetchSessionIdNotFound, false));
+    assert_eq!(refused(Some(begun()), 8, 1), (ErrorCode::FetchSessionIdNotFound, true));
     assert_eq!(refused(Some(begun()), 9, 2), (ErrorCode::InvalidFetchSessionEpoch, true));
     let (code, _) = ask(Some(begun()), &mut request(9, 1, &[]), 13, 0).unwrap_err();
     assert_eq!(code, ErrorCode::FetchSessionTopicIdError);

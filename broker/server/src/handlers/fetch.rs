@@ -283,7 +283,7 @@ async fn serve(
             }
             send_back(context, &slots, &mut found);
             // Boxed, like `respond`, to keep the future of a parked fetch small.
-            match Box::pin(load(context, pool, found, allowance)).await {
+            match Box::pin(load(context, pool, &slots, found, allowance)).await {
                 Ok(loaded) => break loaded,
                 Err(first_batch) => sizing.first_batch = first_batch,
             }

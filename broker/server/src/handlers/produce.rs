@@ -155,7 +155,11 @@ pub(super) async fn apply(
             let part: Result<ProducePart, Refused> = match (partition, acks) {
                 (None, _) if known.is_some() => Err(ErrorCode::UnknownTopicOrPartition.into()),
                 (None, _) => Err(unknown.into()),
-                (Some(_), Err(code)) => Err(code.into()),
+                (Some(_), Err(code)) => {
+                    let batch = data.records.unwrap_or_default();
+                    let topic = known.expect("the partition's topic");
+                    Err(validator.framing_error(topic, &batch, asked.version >= 7).unwrap_or(code.into()))
+                }
                 (Some(_), Ok(_)) if reserved => Err(ErrorCode::InvalidTopicException.into()),
                 (Some(_), Ok(_)) if transactional => Err(ErrorCode::InvalidTxnState.into()),
                 (Some(partition), Ok(_)) => Ok(ProducePart {

@@ -70,13 +70,15 @@ pub(super) struct Terms {
 pub(super) async fn load(
     context: &Context,
     pool: &Pool,
+    slots: &[Slot],
     found: Vec<Result<Found, ErrorCode>>,
     allowance: Allowance,
 ) -> Result<Loaded, usize> {
     let mut room = Room { taken: 0, missing: None, allowance, pool };
     let mut partitions = Vec::with_capacity(found.len());
-    for found in found {
-        partitions.push(fill(context, found, &mut room).await);
+    for (slot, found) in slots.iter().zip(found) {
+        let partition_max = slot.part.as_ref().map_or(0, |part| part.bytes_max);
+        partitions.push(fill(context, found, partition_max, &mut room).await);
         if let Some(first_batch) = room.missing {
             return Err(first_batch);
         }
@@ -125,8 +127,8 @@ pub(super) async fn respond(
                 data.last_stable_offset = filled.high_watermark.0;
                 data.log_start_offset = filled.log_start.0;
                 let from = part.as_ref().map_or(filled.to, |part| part.from);
-                data.aborted_transactions =
-                    read_committed.then(|| crate::transactions::aborted(&filled.aborted, from, filled.to));
+                data.aborted_transactions = (read_committed && filled.diverging.is_none())
+                    .then(|| crate::transactions::aborted(&filled.aborted, from, filled.to));
                 data.records = filled.records;
                 if let Some(EpochEnd { epoch, end }) = filled.diverging {
                     data.diverging_epoch = EpochEndOffset { epoch: epoch.0, end_offset: end.0 };
@@ -217,6 +219,7 @@ pub(super) fn suited(code: ErrorCode, version: i16) -> ErrorCode {
 async fn fill(
     context: &Context,
     found: Result<Found, ErrorCode>,
+    partition_max: usize,
     room: &mut Room<'_>,
 ) -> Result<Filled, ErrorCode> {
     let Found { high_watermark, log_start, parting, is_alone, traffic, records, aborted, .. } = found?;
@@ -238,8 +241,8 @@ async fn fill(
         // Each shard keeps to the limit by itself; what all of them found together may exceed it.
         _ => (RecordBytes::new(), Offset::ZERO),
     };
-    // Each shard gives a first batch whole.
-    if !fits(records.len()) {
+    // Each shard gives a first batch whole, but only the first batch of the response may exceed a limit.
+    if !fits(records.len()) || taken > 0 && records.len() > partition_max {
         (records, to) = (RecordBytes::new(), Offset::ZERO);
     } else if !room.allowance.stretch(room.pool, taken + records.len()) {
         room.missing = (taken == 0).then(|| records.len());

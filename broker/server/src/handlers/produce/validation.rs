@@ -6,8 +6,9 @@
 use crate::context::Context;
 use crate::decompression::SizeClass;
 use crate::refusal;
-use crate::shard::inbox::ProducePart;
+use crate::shard::inbox::{ProducePart, Refused};
 use crate::shard::produce_rules;
+use bytes::Bytes;
 use controller::{ClusterImage, Topic};
 use model::config::{BrokerSettings, CompressionType};
 use model::{Offset, Timestamp, TopicId};
@@ -86,6 +87,18 @@ impl<'a> Validator<'a> {
         };
         part.validated = Some(header);
         slot
+    }
+
+    /// The error for data that is not exactly one batch in a format that the request's version allows. Kafka reports
+    /// this error in preference to an invalid `acks`.
+    pub(super) fn framing_error(&mut self, topic: &Topic, batch: &Bytes, zstd: bool) -> Option<Refused> {
+        use ProduceRefusal::{Corrupt, Magic, MoreThanOneBatch, NoBatch, ZstdTooEarly};
+        let why = check_envelope(batch, &ProduceRules { zstd, ..self.rules(topic) }).err()?;
+        matches!(
+            why,
+            NoBatch | MoreThanOneBatch | Magic(_) | ZstdTooEarly | Corrupt(BatchError::Truncated { .. })
+        )
+        .then(|| refusal::produce(why))
     }
 
     fn rules(&mut self, topic: &Topic) -> ProduceRules {
