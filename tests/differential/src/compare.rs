@@ -81,7 +81,14 @@ pub fn compare<'a>(steps: &'a [Step], exchanges: &'a [Exchange]) -> Comparison<'
         differing(&mut Vec::new(), &exchange.kafka, &exchange.tidemark, &mut fields);
         let mut diverged = false;
         for (path, kafka, tidemark) in fields {
-            let difference = Difference { steps: &steps[..=index], earlier: &exchanges[..index], exchange, path, kafka, tidemark };
+            let difference = Difference {
+                steps: &steps[..=index],
+                earlier: &exchanges[..index],
+                exchange,
+                path,
+                kafka,
+                tidemark,
+            };
             match known::find(&difference) {
                 Some(known) => {
                     comparison.listed.insert(known.id);

@@ -92,7 +92,10 @@ const HOUSE: &[Floor] = &[
     Floor::adapter("tidemark-bench", &[]),
     Floor::adapter("tidemark-chaos", &[]),
     Floor::adapter("tidemark-wire-tests", &["tidemark-model", "tidemark-protocol", "tidemark-records"]),
-    Floor::adapter("tidemark-differential", &["tidemark-model", "tidemark-protocol", "tidemark-tests", "tidemark-wire-tests"]),
+    Floor::adapter(
+        "tidemark-differential",
+        &["tidemark-model", "tidemark-protocol", "tidemark-tests", "tidemark-wire-tests"],
+    ),
     Floor::adapter("xtask", &[]),
 ];
 

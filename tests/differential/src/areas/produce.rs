@@ -219,11 +219,11 @@ pub fn batches(catalog: &Catalog) -> Steps {
         (1, to("__consumer_offsets", 0, plain())),
     ]);
     let two = vec![to("~a", 0, batch()), elsewhere].prop_map(Value::Array).boxed();
-    let produce = object! {
-        Acks: sometimes(25, pick![1, 1, 1, 0, 0, 2, -2]),
-        TimeoutMs: sometimes(8, pick![0, 1, -1]),
-        TopicData: mostly(to_partition(pick![0], batch()), 10, two),
-    };
+    let single = object! {Acks: sometimes(25, pick![1, 1, 1, 0, 0, 2, -2]), TopicData: to_partition(pick![0], batch())};
+    // Not with acks=0: a closed connection does not tell which of two partitions has failed.
+    let double = object! {Acks: sometimes(20, pick![1]), TopicData: two};
+    let produce =
+        merged(vec![mostly(single, 10, double), object! {TimeoutMs: sometimes(8, pick![0, 1, -1])}]);
     sequence(vec![create, repeated(catalog.request("Produce", produce), 2..8), read_back()])
 }
 

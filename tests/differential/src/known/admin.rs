@@ -47,7 +47,9 @@ pub const KNOWN: &[Known] = &[
     state("colliding-topics", |d| {
         let names = d.requested_elements("Topics").into_iter().filter_map(|topic| topic["Name"].as_str());
         let distinct: BTreeSet<&str> = names.collect();
-        d.api("CreateTopics") && d.tidemark == "INVALID_TOPIC_EXCEPTION" && has_repeats(distinct.iter().map(|name| name.replace('.', "_")))
+        d.api("CreateTopics")
+            && d.tidemark == "INVALID_TOPIC_EXCEPTION"
+            && has_repeats(distinct.iter().map(|name| name.replace('.', "_")))
     }),
     response("reassignment-flag", |d| d.field() == "AllowReplicationFactorChange" && *d.kafka == true),
     state("repeated-quota-entity", |d| {

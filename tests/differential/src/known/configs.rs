@@ -30,10 +30,16 @@ const SUBTRACT: i64 = 3;
 
 pub const KNOWN: &[Known] = &[
     response("defaults", |d| {
-        let is = |(name, kafka, tidemark): &(&str, &str, &str)| d.config() == Some(name) && d.kafka == kafka && d.tidemark == tidemark;
+        let is = |(name, kafka, tidemark): &(&str, &str, &str)| {
+            d.config() == Some(name) && d.kafka == kafka && d.tidemark == tidemark
+        };
         d.field() == "Value" && DEFAULTS.iter().any(is)
     }),
-    response("defaults", |d| d.field() == "Synonyms" && d.kafka.is_null() && d.config().is_some_and(|name| REQUIRED.contains(&name))),
+    response("defaults", |d| {
+        d.field() == "Synonyms"
+            && d.kafka.is_null()
+            && d.config().is_some_and(|name| REQUIRED.contains(&name))
+    }),
     response("own-configs", |d| {
         let is_own = |name: &str| name.starts_with("tidemark.");
         d.field() == "Configs" && d.kafka.is_null() && d.config().is_some_and(is_own)
@@ -47,17 +53,27 @@ pub const KNOWN: &[Known] = &[
         rejected && broker_configs(d).any(is_missing)
     }),
     response("fixed-listeners", |d| {
-        d.field() == "ReadOnly" && *d.tidemark == true && matches!(d.config(), Some("listeners" | "listener.security.protocol.map"))
+        d.field() == "ReadOnly"
+            && *d.tidemark == true
+            && matches!(d.config(), Some("listeners" | "listener.security.protocol.map"))
     }),
-    state("thread-counts", |d| d.kafka == "INVALID_REQUEST" && broker_configs(d).any(|name| THREAD_COUNTS.contains(&name))),
+    state("thread-counts", |d| {
+        d.kafka == "INVALID_REQUEST" && broker_configs(d).any(|name| THREAD_COUNTS.contains(&name))
+    }),
     state("any-broker", |d| {
-        let is_other = |name: &&Value| name.as_str().and_then(|name| name.parse::<i32>().ok()).is_some_and(|id| id != 1);
+        let is_other =
+            |name: &&Value| name.as_str().and_then(|name| name.parse::<i32>().ok()).is_some_and(|id| id != 1);
         alters_a_broker(d) && d.kafka == "INVALID_REQUEST" && d.requested("ResourceName").iter().any(is_other)
     }),
     state("local-retention", |d| {
-        let is_local = |name: &&Value| name.as_str().is_some_and(|name| name.starts_with("log.local.retention."));
-        let local_is_set = ["AlterConfigs", "IncrementalAlterConfigs"].iter().any(|api| d.sent(api, "Name").iter().any(is_local));
-        d.kafka == "INVALID_REQUEST" && local_is_set && broker_configs(d).any(|name| name.contains(".retention."))
+        let is_local =
+            |name: &&Value| name.as_str().is_some_and(|name| name.starts_with("log.local.retention."));
+        let local_is_set = ["AlterConfigs", "IncrementalAlterConfigs"]
+            .iter()
+            .any(|api| d.sent(api, "Name").iter().any(is_local));
+        d.kafka == "INVALID_REQUEST"
+            && local_is_set
+            && broker_configs(d).any(|name| name.contains(".retention."))
     }),
     state("nan-config", |d| {
         let rejected = d.errors("NONE", "INVALID_CONFIG") || d.errors("NONE", "INVALID_REQUEST");
@@ -76,7 +92,9 @@ fn is_missing(name: &str) -> bool {
 }
 
 fn alters_a_broker(d: &Difference) -> bool {
-    d.step().api.ends_with("AlterConfigs") && d.field() == "ErrorCode" && d.requested("ResourceType") == [&Value::from(4)]
+    d.step().api.ends_with("AlterConfigs")
+        && d.field() == "ErrorCode"
+        && d.requested("ResourceType") == [&Value::from(4)]
 }
 
 /// The names of the broker configs that the request changes, if the difference is in its error code.

@@ -66,7 +66,11 @@ impl Difference<'_> {
 
     /// The values of a field in all requests of `api` so far, at any depth.
     fn sent(&self, api: &str, field: &str) -> Vec<&Value> {
-        self.steps.iter().filter(|step| step.api == api).flat_map(|step| find_all(&step.body, field)).collect()
+        self.steps
+            .iter()
+            .filter(|step| step.api == api)
+            .flat_map(|step| find_all(&step.body, field))
+            .collect()
     }
 
     /// The elements of all lists of this name in the request.

@@ -13,45 +13,72 @@ const RESERVED: i64 = 128;
 
 pub const KNOWN: &[Known] = &[
     response("invalid-batch-error", |d| {
-        let errors = ["CORRUPT_MESSAGE", "INVALID_RECORD", "INVALID_TIMESTAMP", "MESSAGE_TOO_LARGE", "UNSUPPORTED_COMPRESSION_TYPE"];
+        let errors = [
+            "CORRUPT_MESSAGE",
+            "INVALID_RECORD",
+            "INVALID_TIMESTAMP",
+            "MESSAGE_TOO_LARGE",
+            "UNSUPPORTED_COMPRESSION_TYPE",
+        ];
         d.api("Produce") && errors.iter().any(|error| d.errors(SERVER_ERROR, error))
     }),
     state("recompression-failure", |d| {
         let accepted = d.errors(SERVER_ERROR, "NONE") || d.kafka == CLOSED;
         let numbers = [d.requested("timestamp"), d.requested("producer_id")].concat();
-        d.api("Produce") && accepted && numbers.iter().any(|number| number.as_i64().is_some_and(|number| number < -1))
+        d.api("Produce")
+            && accepted
+            && numbers.iter().any(|number| number.as_i64().is_some_and(|number| number < -1))
     }),
     state("transactional-batch", |d| {
         let flagged = d.requested("attributes").iter().any(|attributes| **attributes == TRANSACTIONAL);
         d.api("Produce") && flagged && d.kafka == "TRANSACTIONAL_ID_AUTHORIZATION_FAILED"
     }),
     state("malformed-record", |d| stricter(d, |batch| !find_all(batch, "length_error").is_empty())),
+    state("malformed-record", |d| stricter(d, overflows_a_timestamp)),
+    state("unknown-magic", |d| {
+        d.api("Produce")
+            && d.kafka == "CORRUPT_MESSAGE"
+            && d.requested("magic").iter().any(|magic| magic.as_i64() > Some(2))
+    }),
     state("truncated-second-batch", |d| stricter(d, |batch| batch["resize"].as_i64() >= Some(12))),
-    state("negative-producer-epoch", |d| stricter(d, |batch| batch["producer_epoch"] == -1 && batch["producer_id"] != -1)),
+    state("negative-producer-epoch", |d| {
+        stricter(d, |batch| batch["producer_epoch"] == -1 && batch["producer_id"] != -1)
+    }),
     response("renumbered-offsets", |d| {
         let misnumbered = |batch: &Value| {
             let mut records = elements(&batch["records"]).iter().enumerate();
-            batch["codec"].is_null() && records.any(|(at, record)| record.get("offset_delta").is_some_and(|delta| delta != at))
+            batch["codec"].is_null()
+                && records.any(|(at, record)| record.get("offset_delta").is_some_and(|delta| delta != at))
         };
         matches!(d.field(), "offset" | "Offset" | "LeaderEpoch") && produced(d, misnumbered)
     }),
     response("client-flags", |d| {
-        let without = |attributes: &Value, bits: i64| attributes.as_i64().map(|attributes| attributes & !bits);
-        d.field() == "attributes" && without(d.kafka, DELETE_HORIZON | RESERVED) == without(d.tidemark, RESERVED)
+        let without =
+            |attributes: &Value, bits: i64| attributes.as_i64().map(|attributes| attributes & !bits);
+        d.field() == "attributes"
+            && without(d.kafka, DELETE_HORIZON | RESERVED) == without(d.tidemark, RESERVED)
     }),
     response("client-flags", |d| {
-        let is_time = matches!(d.field(), "max_timestamp" | "timestamp" | "LastTimestamp") || d.api("ListOffsets");
+        let is_time =
+            matches!(d.field(), "max_timestamp" | "timestamp" | "LastTimestamp") || d.api("ListOffsets");
         is_time && produced(d, |batch| batch["attributes"] == LOG_APPEND_TIME)
     }),
     state("client-flags", |d| {
         let flagged = d.requested("attributes").iter().any(|attributes| **attributes == LOG_APPEND_TIME);
-        let about_time = d.kafka == "INVALID_TIMESTAMP" || d.tidemark == "INVALID_TIMESTAMP" || d.field() == "RecordErrors";
+        let about_time = d.kafka == "INVALID_TIMESTAMP"
+            || d.tidemark == "INVALID_TIMESTAMP"
+            || d.field() == "RecordErrors";
         d.api("Produce") && flagged && (about_time || d.tidemark == CLOSED)
     }),
-    response("old-duplicate", |d| d.api("Produce") && d.errors("OUT_OF_ORDER_SEQUENCE_NUMBER", "DUPLICATE_SEQUENCE_NUMBER")),
+    response("old-duplicate", |d| {
+        d.api("Produce") && d.errors("OUT_OF_ORDER_SEQUENCE_NUMBER", "DUPLICATE_SEQUENCE_NUMBER")
+    }),
     state("unknown-producer", |d| {
-        let retry = d.errors("NONE", "NOT_LEADER_OR_FOLLOWER") || d.field() == "NodeEndpoints" || d.tidemark == CLOSED;
-        let after_a_gap = |batch: &&Value| batch["producer_id"].as_i64() >= Some(0) && batch["sequence"].as_i64() > Some(0);
+        let retry = d.errors("NONE", "NOT_LEADER_OR_FOLLOWER")
+            || d.field() == "NodeEndpoints"
+            || d.tidemark == CLOSED;
+        let after_a_gap =
+            |batch: &&Value| batch["producer_id"].as_i64() >= Some(0) && batch["sequence"].as_i64() > Some(0);
         d.api("Produce") && retry && d.requested("Records").iter().any(after_a_gap)
     }),
 ];
@@ -60,6 +87,14 @@ pub const KNOWN: &[Known] = &[
 fn stricter(d: &Difference, fault: fn(&Value) -> bool) -> bool {
     let rejected = d.tidemark == "INVALID_RECORD" || d.tidemark == CLOSED || d.field() == "RecordErrors";
     d.api("Produce") && rejected && d.requested("Records").into_iter().any(fault)
+}
+
+/// Whether the distance between the base timestamp and a record's timestamp exceeds 64 bits.
+fn overflows_a_timestamp(batch: &Value) -> bool {
+    // A timestamp that is relative to the start of the case, or missing, is positive.
+    let number = |timestamp: &Value| timestamp.as_i64().unwrap_or(1 << 40);
+    let base = number(batch.get("base_timestamp").unwrap_or(&batch["records"][0]["timestamp"]));
+    elements(&batch["records"]).iter().any(|record| number(&record["timestamp"]).checked_sub(base).is_none())
 }
 
 /// Whether the request reads, and an earlier request has produced a batch with this property.

@@ -29,9 +29,17 @@ pub struct Pace {
 
 impl Pace {
     /// For searching and shrinking.
-    pub const FAST: Pace = Pace { pause: Duration::from_millis(2), rebalance: Duration::from_millis(15), stuck: Duration::from_secs(3) };
+    pub const FAST: Pace = Pace {
+        pause: Duration::from_millis(2),
+        rebalance: Duration::from_millis(15),
+        stuck: Duration::from_secs(3),
+    };
     /// For confirming a difference.
-    pub const SLOW: Pace = Pace { pause: Duration::from_millis(40), rebalance: Duration::from_millis(250), stuck: Duration::from_secs(10) };
+    pub const SLOW: Pace = Pace {
+        pause: Duration::from_millis(40),
+        rebalance: Duration::from_millis(250),
+        stuck: Duration::from_secs(10),
+    };
 }
 
 /// What both brokers have in common in one run of a case.
@@ -65,7 +73,8 @@ pub fn run(node: &mut Node, run: &Run) -> Result<Vec<Value>, String> {
     let symbols = Symbols::new(&run.prefix, run.start, &node.log_dir);
     let connection = Connection::open(&node.address)?;
     let responses = vec![outcome("waiting for other members"); run.steps.len()];
-    let mut session = Session { node, run, symbols, connection, waiting: Vec::new(), responses, released: Vec::new() };
+    let mut session =
+        Session { node, run, symbols, connection, waiting: Vec::new(), responses, released: Vec::new() };
     for index in 0..run.steps.len() {
         session.step(index)?;
     }
