@@ -117,6 +117,13 @@ fn alter(
     let Some(kind) = ResourceKind::from_code(wanted.kind) else {
         return invalid(format!("Unknown resource type {}", wanted.kind));
     };
+    // For a broker, Kafka checks all operations before any name or value.
+    let is_unknown = |operation: &i8| !(AlteredConfig::SET..=AlteredConfig::SUBTRACT).contains(operation);
+    if kind == ResourceKind::Broker
+        && let Some(operation) = wanted.configs.iter().map(|config| config.operation).find(is_unknown)
+    {
+        return invalid(format!("Unknown operations type {operation}"));
+    }
     let resource = ConfigResource { kind, name: Arc::from(wanted.name.as_str()) };
     let before = image.overrides(&resource);
     let mut after = if replaces { Overrides::new() } else { before.clone() };

@@ -2,7 +2,6 @@
 
 use crate::group::{Group, State};
 use crate::{DescribedMember, Description, List, Listed, Surveyed};
-use bytes::Bytes;
 use model::{Offset, PartitionIndex};
 use records::group::OffsetCommitValue;
 
@@ -13,12 +12,16 @@ impl Group {
     pub(crate) fn describe(&self) -> Description {
         let stable = matches!(self.state, State::Stable);
         let protocol = self.protocol.clone().filter(|_| stable).unwrap_or_default();
+        // As in Kafka, the last assignment is shown until a later generation ends without one.
+        let last_ended = self.generation - i32::from(matches!(self.state, State::CompletingRebalance));
+        let is_current = self.recorded.generation().is_some_and(|assigned| assigned.generation >= last_ended);
+        let assignment = |id| self.recorded.member(id).filter(|_| is_current).map(|it| it.assignment.clone());
         let members = self.members.iter().map(|(id, member)| DescribedMember {
             member: id.clone(),
             instance: member.instance.clone(),
             client: member.client.clone(),
             metadata: member.terms.metadata(&protocol).filter(|_| stable).cloned().unwrap_or_default(),
-            assignment: self.recorded.member(id).map_or_else(Bytes::new, |member| member.assignment.clone()),
+            assignment: assignment(id).unwrap_or_default(),
         });
         Description {
             state: self.state.name(),

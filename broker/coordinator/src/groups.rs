@@ -272,7 +272,13 @@ fn leave_group(
 /// Whoever assigns partitions itself may commit for any group that nobody is in, also one that is new or has no name.
 fn commit_offsets(by_id: &mut ById, commit: &Commit, turn: &mut Turn) -> Vec<Result<(), Refusal>> {
     if commit.generation < 0 && !by_id.contains_key(&commit.group) {
-        by_id.insert(commit.group.clone(), Group::new(&commit.group));
+        let mut group = Group::new(&commit.group);
+        let results = group.commit(commit, turn);
+        // As in Kafka, a commit that stores nothing creates no group.
+        if !group.recorded.is_empty() {
+            by_id.insert(commit.group.clone(), group);
+        }
+        return results;
     }
     match by_id.get_mut(&commit.group) {
         Some(group) => group.commit(commit, turn),

@@ -134,6 +134,18 @@ fn whoever_takes_over_tells_neither_what_is_over_nor_what_may_be_lost() {
 }
 
 #[test]
+fn a_commit_that_stores_nothing_creates_no_group() {
+    let mut scene = Scene::new(Settings::default());
+    let mut too_large = commit(member("g", "", -1), 0, 5);
+    too_large.offsets[0].metadata = "x".repeat(4097);
+    assert_eq!(committed(&mut scene, too_large), Err(Refusal::OffsetMetadataTooLarge));
+    assert_eq!(
+        scene.answer(Question::Describe("g".into())),
+        Answer::Described(Err(Refusal::GroupIdNotFound))
+    );
+}
+
+#[test]
 fn each_offset_is_judged_by_itself() {
     let mut scene = Scene::new(Settings::default());
     let mut both = commit(member("g", "", -1), 0, 5);
