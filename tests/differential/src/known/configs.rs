@@ -60,6 +60,13 @@ pub const KNOWN: &[Known] = &[
     state("thread-counts", |d| {
         d.kafka == "INVALID_REQUEST" && broker_configs(d).any(|name| THREAD_COUNTS.contains(&name))
     }),
+    state("zero-connections", |d| {
+        let is_limit = |name: &str| matches!(name, "max.connections" | "max.connection.creation.rate");
+        let is_zero = |value: &&Value| value.as_str().is_some_and(|value| value.trim().parse() == Ok(0));
+        d.kafka == "INVALID_REQUEST"
+            && broker_configs(d).any(is_limit)
+            && d.requested("Value").iter().any(is_zero)
+    }),
     state("any-broker", |d| {
         let is_other =
             |name: &&Value| name.as_str().and_then(|name| name.parse::<i32>().ok()).is_some_and(|id| id != 1);

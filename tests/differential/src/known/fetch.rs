@@ -23,8 +23,9 @@ pub const KNOWN: &[Known] = &[
             && since_first.skip(1).any(|step| is_full(&step.body["SessionEpoch"]))
     }),
     state("fetch-sessions", |d| {
-        let declined =
-            d.field() == "SessionId" && *d.tidemark == 0 && d.requested_elements("Partitions").is_empty();
+        let names_no_partition =
+            elements(&d.step().body["Topics"]).iter().all(|topic| elements(&topic["Partitions"]).is_empty());
+        let declined = d.field() == "SessionId" && *d.tidemark == 0 && names_no_partition;
         let emptied = d.field() == "Responses"
             && d.exchange.kafka["SessionId"] == 0
             && !d.requested("ForgottenTopicsData").is_empty();

@@ -1,8 +1,9 @@
 //! Listed differences in the group protocol.
 
-use super::{Known, has_repeats, response, state};
+use super::{Known, SERVER_ERROR, has_repeats, response, state};
 use crate::case::{Step, elements, find_all};
 use crate::compare::Difference;
+use crate::connection::OUTCOME;
 use crate::pair::Exchange;
 use serde_json::Value;
 
@@ -10,7 +11,7 @@ pub const KNOWN: &[Known] = &[
     state("repeated-protocol", |d| {
         let repeats =
             |protocols: &&Value| has_repeats(elements(protocols).iter().map(|protocol| &protocol["Name"]));
-        d.api("JoinGroup") && d.requested("Protocols").iter().any(repeats)
+        is_group_api(d) && d.sent("JoinGroup", "Protocols").iter().any(repeats)
     }),
     response(crate::regroup::ID, |d| {
         d.api("OffsetFetch")
@@ -31,11 +32,43 @@ pub const KNOWN: &[Known] = &[
         rejected && (no_group || d.api("ListGroups") && d.tidemark.is_null())
     }),
     state("pending-member", |d| {
-        let is_group_api =
-            d.step().api.contains("Group") || ["Heartbeat", "OffsetCommit"].iter().any(|api| d.api(api));
-        is_group_api && (0..d.steps.len()).any(|at| removes_a_pending_member(d, at))
+        is_group_api(d) && (0..d.steps.len()).any(|at| removes_a_pending_member(d, at))
+    }),
+    state("pending-instance-id", |d| {
+        let was_pending =
+            d.earlier.iter().any(|exchange| exchange.kafka["ErrorCode"] == "MEMBER_ID_REQUIRED");
+        let has_instance_id = d.step().body["GroupInstanceId"].is_string();
+        d.api("JoinGroup")
+            && d.kafka == SERVER_ERROR
+            && d.tidemark != "NONE"
+            && was_pending
+            && has_instance_id
+    }),
+    state("leader-choice", |d| {
+        let (kafka, tidemark) =
+            (find_all(&d.exchange.kafka, "Leader"), find_all(&d.exchange.tidemark, "Leader"));
+        let has_choice = kafka.iter().filter(|leader| **leader != "").count() > 1;
+        has_choice
+            && kafka.len() == tidemark.len()
+            && kafka != tidemark
+            && !d.sent("LeaveGroup", "GroupId").is_empty()
+    }),
+    response("superseded-request", |d| {
+        let errors = find_all(d.tidemark, "ErrorCode");
+        let superseded = !errors.is_empty() && errors.iter().all(|error| *error == "REBALANCE_IN_PROGRESS");
+        let waits = |(step, exchange): (&Step, &Exchange)| {
+            step.api == d.step().api
+                && step.body["MemberId"] == d.step().body["MemberId"]
+                && exchange.kafka[OUTCOME].is_string()
+        };
+        d.field() == "Released" && d.kafka.is_null() && superseded && d.steps.iter().zip(d.earlier).any(waits)
     }),
 ];
+
+fn is_group_api(d: &Difference) -> bool {
+    d.step().api.contains("Group")
+        || ["Heartbeat", "OffsetCommit", "OffsetDelete"].iter().any(|api| d.api(api))
+}
 
 /// Whether this step is a LeaveGroup for a client whose last JoinGroup only gave it a member id.
 fn removes_a_pending_member(d: &Difference, at: usize) -> bool {

@@ -16,6 +16,7 @@ pub const KNOWN: &[Known] = &[
         let errors = [
             "CORRUPT_MESSAGE",
             "INVALID_RECORD",
+            "INVALID_REQUIRED_ACKS",
             "INVALID_TIMESTAMP",
             "MESSAGE_TOO_LARGE",
             "UNSUPPORTED_COMPRESSION_TYPE",
