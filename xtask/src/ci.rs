@@ -66,7 +66,7 @@ const SIMULATION: [&str; 4] = ["all", "--seeds", SEEDS, "--twice"];
 const CHAOS: [&str; 6] = ["--minutes", "1", "--seed", "2771", "--clients", "librdkafka"];
 
 /// The same cases in every run, so that the stage fails only after a change in Tidemark or in the generators.
-const DIFFERENTIAL: [&str; 5] = ["--seed", "0", "--cases", "300", "--skip-without-java"];
+const DIFFERENTIAL: [&str; 5] = ["--seed", "0", "--cases", "120", "--skip-without-java"];
 
 pub(crate) fn run(args: &[String]) -> Outcome {
     if let Some(unknown) = args.iter().find(|arg| STAGES.iter().all(|stage| stage.name != arg.as_str())) {

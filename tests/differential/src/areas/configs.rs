@@ -157,7 +157,8 @@ fn is_safe(config: &Config) -> bool {
     !config.read_only
         && (name.starts_with("log.") || name.starts_with("compression."))
         && !cleaner_resource
-        && !name.contains("segment.bytes")
+        // Kafka accepts a negative flush interval, and then rejects every change of a topic.
+&& !name.contains("flush.interval.ms") && !name.contains("segment.bytes")
         && !name.contains("index.size")
 }
 

@@ -82,6 +82,14 @@ pub const KNOWN: &[Known] = &[
             && local_is_set
             && broker_configs(d).any(|name| name.contains(".retention."))
     }),
+    state("negative-flush-interval", |d| {
+        let is_negative = |value: &&Value| value.as_str().is_some_and(|value| value.trim().starts_with('-'));
+        let is_interval =
+            |name: &str| matches!(name, "log.flush.interval.ms" | "log.flush.scheduler.interval.ms");
+        d.tidemark == "INVALID_REQUEST"
+            && broker_configs(d).any(is_interval)
+            && d.requested("Value").iter().any(is_negative)
+    }),
     state("nan-config", |d| {
         let rejected = d.errors("NONE", "INVALID_CONFIG") || d.errors("NONE", "INVALID_REQUEST");
         rejected && d.requested("Value").iter().any(|value| *value == "NaN")

@@ -17,7 +17,7 @@ pub struct Node {
     /// The broker's log directory.
     pub log_dir: String,
     connection: Connection,
-    /// The name of the topic and of the group that the barriers use.
+    /// The name of the topic, the group and the subscription that the barriers use.
     marker: String,
     marker_value: i64,
 }
@@ -76,13 +76,14 @@ impl Node {
     pub fn metadata_barrier(&mut self) -> Result<(), String> {
         for _ in 0..2 {
             self.marker_value += 1;
-            let value = self.marker_value.to_string();
+            // The marker is a client metrics subscription, because no other config decides whether it is valid.
+            let value = (1000 + self.marker_value % 1_000_000).to_string();
             let set = json!({"Resources": [{
-                "ResourceType": 2, "ResourceName": self.marker, "Configs": [{"Name": "retention.ms", "Value": value}],
+                "ResourceType": 16, "ResourceName": self.marker, "Configs": [{"Name": "interval.ms", "Value": value}],
             }]});
             self.call("IncrementalAlterConfigs", 1, &set)?;
             let get = json!({"Resources": [{
-                "ResourceType": 2, "ResourceName": self.marker, "ConfigurationKeys": ["retention.ms"],
+                "ResourceType": 16, "ResourceName": self.marker, "ConfigurationKeys": ["interval.ms"],
             }]});
             self.until("the broker to apply metadata", |node| {
                 Ok(node.call("DescribeConfigs", 1, &get)?["Results"][0]["Configs"][0]["Value"] == value)
