@@ -5,11 +5,11 @@ use crate::compare::Difference;
 use model::config::{Lookup, Scope, lookup};
 use serde_json::Value;
 
-/// Configs with another default: the name, Kafka's default and Tidemark's.
+/// Configs with another default: the name, the end of Kafka's default, and Tidemark's.
 const DEFAULTS: &[(&str, &str, &str)] = &[
     ("flush.messages", "9223372036854775807", "1"),
     ("group.initial.rebalance.delay.ms", "3000", "0"),
-    ("log.dir", "/tmp/kafka-logs", "tidemark-data"),
+    ("log.dir", "/kafka-logs", "tidemark-data"),
     ("log.flush.interval.messages", "9223372036854775807", "1"),
 ];
 
@@ -31,7 +31,9 @@ const SUBTRACT: i64 = 3;
 pub const KNOWN: &[Known] = &[
     response("defaults", |d| {
         let is = |(name, kafka, tidemark): &(&str, &str, &str)| {
-            d.config() == Some(name) && d.kafka == kafka && d.tidemark == tidemark
+            d.config() == Some(name)
+                && d.kafka.as_str().is_some_and(|value| value.ends_with(kafka))
+                && d.tidemark == tidemark
         };
         d.field() == "Value" && DEFAULTS.iter().any(is)
     }),
@@ -89,6 +91,16 @@ pub const KNOWN: &[Known] = &[
         d.tidemark == "INVALID_REQUEST"
             && broker_configs(d).any(is_interval)
             && d.requested("Value").iter().any(is_negative)
+    }),
+    state("conflicting-defaults", |d| {
+        d.errors("NONE", "INVALID_REQUEST")
+            && broker_configs(d).any(|name| name.ends_with(".compaction.lag.ms"))
+    }),
+    state("dedupe-buffer", |d| {
+        let is_minimum = |value: &&Value| value.as_str().is_some_and(|value| value.trim() == "1048576");
+        d.kafka == "INVALID_REQUEST"
+            && broker_configs(d).any(|name| name == "log.cleaner.dedupe.buffer.size")
+            && d.requested("Value").iter().any(is_minimum)
     }),
     state("nan-config", |d| {
         let rejected = d.errors("NONE", "INVALID_CONFIG") || d.errors("NONE", "INVALID_REQUEST");

@@ -41,6 +41,15 @@ pub const KNOWN: &[Known] = &[
         let is_tight = d.step().body["MaxBytes"].as_i64().is_some_and(|max| max < 1 << 20);
         d.field() == "Records" && is_tight && d.requested_elements("Partitions").len() > 1
     }),
+    response("fetch-max-bytes", |d| {
+        let is_limited = !d.requested("MaxBytes").is_empty() || !d.requested("PartitionMaxBytes").is_empty();
+        let is_empty_list = d.tidemark.as_array().is_some_and(Vec::is_empty);
+        d.field() == "AbortedTransactions"
+            && d.kafka.is_null()
+            && is_empty_list
+            && is_limited
+            && d.step().body["IsolationLevel"] == 1
+    }),
     response("max-timestamp-deleted", |d| {
         let asks_for_max = d.requested("Timestamp").iter().any(|timestamp| **timestamp == MAX_TIMESTAMP);
         let is_result = matches!(d.field(), "Offset" | "Timestamp" | "LeaderEpoch");

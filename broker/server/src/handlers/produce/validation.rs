@@ -96,7 +96,11 @@ impl<'a> Validator<'a> {
         let why = check_envelope(batch, &ProduceRules { zstd, ..self.rules(topic) }).err()?;
         matches!(
             why,
-            NoBatch | MoreThanOneBatch | Magic(_) | ZstdTooEarly | Corrupt(BatchError::Truncated { .. })
+            NoBatch
+                | MoreThanOneBatch
+                | Magic(_)
+                | ZstdTooEarly
+                | Corrupt(BatchError::Truncated { .. } | BatchError::TrailingBytes { .. })
         )
         .then(|| refusal::produce(why))
     }
