@@ -95,6 +95,14 @@ fn a_cut_that_a_power_cut_took_back_counts_where_the_log_went_on_elsewhere() {
 }
 
 #[test]
+fn an_undone_truncation_counts_when_the_replacing_batch_has_a_lower_epoch() {
+    let mut files = sound();
+    let bytes = [batch(0, 2, 0, 10), batch(2, 2, 0, 20), batch(4, 2, 3, 25)].concat();
+    files.insert("t-0/00000000000000000000.log".into(), bytes.into());
+    assert_eq!(end(&files), 7);
+}
+
+#[test]
 fn a_missing_segment_ends_the_log() {
     let mut files = sound();
     files.insert("t-0/00000000000000000000.log".into(), Bytes::from(batch(0, 2, 0, 10)));
