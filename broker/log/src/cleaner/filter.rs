@@ -6,7 +6,8 @@
 //! | without a key | never |
 //! | the last one of its key | always, if it has a value |
 //! | a tombstone, if that is the last one of its key | until the delete horizon of its batch (KIP-534) |
-//! | the end of a transaction | until nothing of the transaction was left in the cleaning before, and its horizon has passed |
+//! | an abort marker | always: the transaction index lists it, and a consumer skips its producer's batches until it sees it |
+//! | a commit marker | until nothing of the transaction was left in the cleaning before, and its horizon has passed |
 //!
 //! A batch gets its delete horizon when it is cleaned for the first time: what a tombstone replaces is gone then, and whoever
 //! reads the log has `delete.retention.ms` to get past the tombstone. A batch that has lost all records goes as well, unless
@@ -17,7 +18,8 @@
 //! A log of an earlier release may hold a batch that cannot be read. It stays whole, and so does every tombstone after it:
 //! the batch may hold a value that one of them deletes.
 //!
-//! Nobody knows yet which transactions were aborted: so their records replace nothing, and their tombstones stay.
+//! The cleaner does not tell aborted records from committed ones, so transactional records replace nothing, and their
+//! tombstones stay.
 
 use super::offset_map::OffsetMap;
 use crate::producers::{Marker, Producers};
@@ -25,6 +27,7 @@ use bytes::Bytes;
 use model::{LeaderEpoch, Offset, ProducerId, Timestamp};
 use records::batch::{BatchBuilder, BatchError, BatchHeader, Record, records};
 use records::compression::Framing;
+use records::control::ControlRecord;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// What is left of a batch.
@@ -180,7 +183,7 @@ impl Filter {
         }
         let is_over = Marker::read(batch).is_some() && !self.in_transaction.remove(&header.producer_id);
         Ok(match header.delete_horizon() {
-            _ if !is_over => Left::Whole,
+            _ if !is_over || is_abort(batch) => Left::Whole,
             Some(horizon) if horizon <= self.now => Left::Nothing,
             Some(_) => Left::Whole,
             None => {
@@ -239,6 +242,11 @@ impl Lasts {
             None => false,
         }
     }
+}
+
+fn is_abort(batch: &Bytes) -> bool {
+    let first = records(batch).next().and_then(Result::ok);
+    first.is_some_and(|record| matches!(ControlRecord::decode(&record), Ok(ControlRecord::Abort(_))))
 }
 
 /// A batch that has lost its records.

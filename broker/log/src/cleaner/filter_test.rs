@@ -134,26 +134,31 @@ fn the_first_batch_of_an_epoch_stays_for_it() {
 }
 
 #[test]
-fn the_end_of_a_transaction_outlives_what_is_in_it() {
-    let end = EndTxnMarker { coordinator_epoch: 1 };
-    for end in [ControlRecord::Commit(end.clone()), ControlRecord::Abort(end)] {
-        let of = |offset| at(offset).producer(ProducerId(5), 2, 0).transactional();
-        let data = batch(of(10), &[("a", Some("1"))]);
-        let end = marker(of(11), &end);
-        let none = Producers::default();
-        let mut filter = begun(0, &[("a", 20)], &none);
-        assert_eq!(pass(&mut filter, &data), Left::Nothing);
-        assert_eq!(pass(&mut filter, &end), Left::Whole, "its records were there until now");
-        let due = pass(&mut begun(0, &[], &none), &end);
-        assert_eq!(header(&due).delete_horizon(), Some(Timestamp(RETENTION_MS)));
-        let Left::Part(due) = due else { unreachable!() };
-        assert_eq!(pass(&mut begun(99, &[], &none), &due), Left::Whole);
-        assert_eq!(pass(&mut begun(100, &[], &none), &due), Left::Nothing);
-        // A producer that nothing but the marker tells of is fenced by it.
-        let mut producers = Producers::default();
-        producers.apply(&BatchHeader::parse(&end).unwrap(), Marker::read(&end));
-        assert_eq!(header(&pass(&mut begun(100, &[], &producers), &due)).producer_epoch, 2);
-    }
+fn a_commit_marker_outlives_its_transaction() {
+    let end = ControlRecord::Commit(EndTxnMarker { coordinator_epoch: 1 });
+    let of = |offset| at(offset).producer(ProducerId(5), 2, 0).transactional();
+    let data = batch(of(10), &[("a", Some("1"))]);
+    let end = marker(of(11), &end);
+    let none = Producers::default();
+    let mut filter = begun(0, &[("a", 20)], &none);
+    assert_eq!(pass(&mut filter, &data), Left::Nothing);
+    assert_eq!(pass(&mut filter, &end), Left::Whole, "its records were there until now");
+    let due = pass(&mut begun(0, &[], &none), &end);
+    assert_eq!(header(&due).delete_horizon(), Some(Timestamp(RETENTION_MS)));
+    let Left::Part(due) = due else { unreachable!() };
+    assert_eq!(pass(&mut begun(99, &[], &none), &due), Left::Whole);
+    assert_eq!(pass(&mut begun(100, &[], &none), &due), Left::Nothing);
+    // A producer that nothing but the marker tells of is fenced by it.
+    let mut producers = Producers::default();
+    producers.apply(&BatchHeader::parse(&end).unwrap(), Marker::read(&end));
+    assert_eq!(header(&pass(&mut begun(100, &[], &producers), &due)).producer_epoch, 2);
+}
+
+#[test]
+fn an_abort_marker_stays_after_its_delete_horizon() {
+    let builder = at(11).producer(ProducerId(5), 2, 0).transactional().delete_horizon(Timestamp(10));
+    let abort = marker(builder, &ControlRecord::Abort(EndTxnMarker { coordinator_epoch: 1 }));
+    assert_eq!(pass(&mut begun(1 << 40, &[], &Producers::default()), &abort), Left::Whole);
 }
 
 #[test]
