@@ -1,5 +1,6 @@
 //! Memory for requests while they are decoded and take effect, over all connections. Requests of one kind get it in the
-//! order of their arrival. No client can delay its release; memory that a client can hold is in `pools.rs`.
+//! order of their arrival. A request that needs long to decompress its batches moves to a pool of its own, so that it
+//! does not delay the others. Memory whose release depends on a client is in `pools.rs`.
 //!
 //! It is counted in KiB, because a semaphore counts in 32 bits.
 
@@ -25,6 +26,15 @@ pub struct RequestMemory {
     quorum: Pool,
     changes: Pool,
     data: Pool,
+    slow: Pool,
+}
+
+/// The memory of one request, released on drop.
+#[derive(Default)]
+pub struct Reservation {
+    permit: Option<OwnedSemaphorePermit>,
+    bytes: usize,
+    is_slow: bool,
 }
 
 impl RequestMemory {
@@ -32,18 +42,36 @@ impl RequestMemory {
     pub fn new(bytes: u64) -> RequestMemory {
         let kib = u32::try_from(bytes / 1024).unwrap_or(u32::MAX);
         let few = kib / 8;
-        RequestMemory { quorum: Pool::new(few), changes: Pool::new(few), data: Pool::new(kib - 2 * few) }
+        let slow = Pool::new(kib.saturating_mul(2));
+        RequestMemory {
+            slow,
+            quorum: Pool::new(few),
+            changes: Pool::new(few),
+            data: Pool::new(kib - 2 * few),
+        }
     }
 
     /// Waits until a request of `bytes` may be worked on. One larger than all that its kind has is worked on alone.
-    pub async fn take(&self, kind: Kind, bytes: usize) -> OwnedSemaphorePermit {
+    pub async fn take(&self, kind: Kind, bytes: usize) -> Reservation {
         let pool = match kind {
             Kind::Quorum => &self.quorum,
             Kind::Changes => &self.changes,
             Kind::Data => &self.data,
         };
         let permit = pool.kib.clone().acquire_many_owned(pool.share(bytes)).await;
-        permit.expect("nobody closes this semaphore")
+        Reservation { permit: Some(permit.expect("the semaphore is never closed")), bytes, is_slow: false }
+    }
+
+    /// Moves a reservation to the pool for slow requests. Returns false, without waiting, if that pool is full.
+    pub fn move_to_slow(&self, reservation: &mut Reservation) -> bool {
+        if !reservation.is_slow
+            && let Ok(permit) =
+                self.slow.kib.clone().try_acquire_many_owned(self.slow.share(reservation.bytes))
+        {
+            drop(reservation.permit.replace(permit));
+            reservation.is_slow = true;
+        }
+        reservation.is_slow
     }
 }
 

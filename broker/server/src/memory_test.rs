@@ -7,7 +7,7 @@ use std::task::{Context, Poll, Waker};
 const MIB: usize = 1024 * 1024;
 
 /// What is given at once.
-fn now(taken: impl Future<Output = OwnedSemaphorePermit>) -> Option<OwnedSemaphorePermit> {
+fn now(taken: impl Future<Output = Reservation>) -> Option<Reservation> {
     match std::pin::pin!(taken).poll(&mut Context::from_waker(Waker::noop())) {
         Poll::Ready(permit) => Some(permit),
         Poll::Pending => None,
@@ -25,4 +25,16 @@ fn a_change_that_waits_for_the_quorum_keeps_nobody_else_from_being_worked_on() {
     }
     drop(change);
     assert!(now(memory.take(Kind::Changes, 1)).is_some());
+}
+
+#[test]
+fn slow_requests_free_their_memory_for_others_until_their_own_pool_is_full() {
+    let memory = RequestMemory::new(8 * MIB as u64);
+    let mut held = Vec::new();
+    for fits in [true, true, false] {
+        let mut reservation = now(memory.take(Kind::Data, 6 * MIB)).expect("the earlier ones have moved");
+        assert_eq!(memory.move_to_slow(&mut reservation), fits);
+        held.push(reservation);
+    }
+    assert!(now(memory.take(Kind::Data, MIB)).is_none(), "the last one has not moved");
 }

@@ -17,7 +17,7 @@ pub const UNPOOLED_BYTES: usize = 64 * 1024;
 /// The longest request that clients send with their default settings: 1 MiB of batches and the fields around them.
 pub const ORDINARY_BYTES_MAX: usize = (1 << 20) + UNPOOLED_BYTES;
 
-/// Capacity of [`Pools::pending`].
+/// Capacity of [`FetchPools::pending`].
 const PENDING_BYTES_MAX: usize = 64 << 20;
 
 /// Capacity of the pool for consumers' fetch sessions, and of the one for followers'.
@@ -38,8 +38,6 @@ pub struct Pools {
     pub arriving: Pool,
     /// Longer ones, which would otherwise block the queue of ordinary requests.
     pub arriving_large: Pool,
-    /// Requests that have taken effect and wait for their responses, and responses that wait for earlier ones.
-    pub pending: Pool,
     /// For all clients but followers.
     pub clients: FetchPools,
     /// For followers' fetches: slow consumers must not delay replication.
@@ -48,6 +46,8 @@ pub struct Pools {
 
 /// The pools that a fetch uses.
 pub struct FetchPools {
+    /// Requests that have taken effect and wait for their responses, and responses that wait for earlier ones.
+    pub pending: Pool,
     /// Responses until the socket has taken them, including batches that the tail cache has dropped meanwhile.
     pub responses: Pool,
     /// Fetch sessions.
@@ -57,16 +57,21 @@ pub struct FetchPools {
 impl Pools {
     /// Sized by the settings. `request_bytes` is `queued.max.request.bytes` or its default.
     pub fn new(settings: &BrokerSettings, request_bytes: usize) -> Pools {
-        let fetch_pools = |responses, sessions| FetchPools {
+        let fetch_pools = |pending, responses, sessions| FetchPools {
+            // A long wait is normal here, so the connection that holds the most is closed first.
+            pending: Pool::evicting_largest(pending, PENDING_BYTES_MAX),
             responses: Pool::new(responses, settings.response_memory_bytes as usize),
             sessions: Pool::new(sessions, SESSION_BYTES_MAX),
         };
         Pools {
             arriving: Pool::new("arriving_requests", request_bytes),
             arriving_large: Pool::new("arriving_large_requests", request_bytes),
-            pending: Pool::new("pending_requests", PENDING_BYTES_MAX),
-            clients: fetch_pools("responses", "fetch_sessions"),
-            followers: fetch_pools("follower_responses", "follower_fetch_sessions"),
+            clients: fetch_pools("pending_requests", "responses", "fetch_sessions"),
+            followers: fetch_pools(
+                "follower_pending_requests",
+                "follower_responses",
+                "follower_fetch_sessions",
+            ),
         }
     }
 
@@ -77,8 +82,9 @@ impl Pools {
 
     /// The state of every pool.
     pub fn usage(&self) -> Vec<Usage> {
-        let fetch = [&self.clients, &self.followers].map(|pools| [&pools.responses, &pools.sessions]);
-        let requests = [&self.arriving, &self.arriving_large, &self.pending];
+        let fetch =
+            [&self.clients, &self.followers].map(|pools| [&pools.pending, &pools.responses, &pools.sessions]);
+        let requests = [&self.arriving, &self.arriving_large];
         requests.into_iter().chain(fetch.into_iter().flatten()).map(Pool::usage).collect()
     }
 }

@@ -18,6 +18,7 @@
 
 #[cfg(loom)]
 use loom::sync::{Mutex, MutexGuard};
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::poll_fn;
 use std::sync::Arc;
@@ -88,6 +89,8 @@ pub struct Usage {
 struct Ledger {
     name: &'static str,
     capacity: usize,
+    /// Whether the largest stalled lease is evicted first, instead of the longest stalled.
+    evicts_largest: bool,
     used: usize,
     next_id: u64,
     /// The latest time that a caller has passed.
@@ -120,6 +123,11 @@ impl Pool {
     /// An unused pool of `capacity` bytes.
     pub fn new(name: &'static str, capacity: usize) -> Pool {
         Pool(Arc::new(Mutex::new(Ledger { name, capacity, ..Ledger::default() })))
+    }
+
+    /// As [`Pool::new`], but the pool evicts the largest stalled lease first.
+    pub fn evicting_largest(name: &'static str, capacity: usize) -> Pool {
+        Pool(Arc::new(Mutex::new(Ledger { name, capacity, evicts_largest: true, ..Ledger::default() })))
     }
 
     /// Leases `bytes` if they are free and no lease waits. More than the capacity counts as the whole pool.
@@ -165,6 +173,18 @@ impl Pool {
             ledger.used += bytes;
             self.lease(ledger, bytes)
         })
+    }
+
+    /// As [`Pool::charge`], for a lease that is stalled from the start and so may itself be the one that is evicted.
+    pub fn charge_stalled(&self, bytes: usize, holder: &Holder, since: Duration) -> Lease {
+        let mut lease = {
+            let mut ledger = self.lock();
+            let bytes = bytes.min(ledger.capacity);
+            ledger.used += bytes;
+            self.lease(&mut ledger, bytes)
+        };
+        lease.stall(holder, since);
+        lease
     }
 
     /// The pool's state.
@@ -245,7 +265,11 @@ impl Ledger {
         // Protection must not block the queue.
         let protects = self.first_bytes().unwrap_or(0) + self.protected_bytes <= self.capacity;
         let mut victims = Vec::new();
-        for (&(since, id), stalled) in &self.stalled {
+        let mut candidates: Vec<_> = self.stalled.iter().collect();
+        if self.evicts_largest {
+            candidates.sort_by_key(|(_, stalled)| Reverse(stalled.bytes));
+        }
+        for (&(since, id), stalled) in candidates {
             if shortage == 0 {
                 break;
             }

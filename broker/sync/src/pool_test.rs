@@ -51,6 +51,15 @@ fn a_waiter_evicts_only_the_longest_stalled_lease_that_is_not_protected() {
 }
 
 #[test]
+fn a_pool_that_evicts_the_largest_lease_spares_older_small_ones() {
+    let pool = Pool::evicting_largest("test", 100);
+    let holders = [Holder::default(), Holder::default()];
+    let _small = pool.charge_stalled(10, &holders[0], ms(0));
+    let _large = pool.charge_stalled(95, &holders[1], ms(60_000));
+    assert_eq!(evicted(&holders), [false, true]);
+}
+
+#[test]
 fn a_resumed_lease_is_not_evicted() {
     let pool = Pool::new("pool", 100);
     let (mut leases, holders) = stalled(&pool);

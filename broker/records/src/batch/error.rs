@@ -114,7 +114,7 @@ impl fmt::Display for RecordProblem {
             RecordProblem::Truncated => "the batch ends within it",
             RecordProblem::Varint => "an integer is wider than its type",
             RecordProblem::Length => "its length does not match its fields",
-            RecordProblem::Headers => "its headers are malformed",
+            RecordProblem::Headers => "its headers are malformed, or number more than 65536",
             RecordProblem::Timestamp => "its timestamp is out of range",
             RecordProblem::Offset => "its offset is out of order",
         })

@@ -42,8 +42,8 @@ pub struct Header {
     pub value: Option<Bytes>,
 }
 
-/// Headers of one record that are read: two bytes of a compressed batch become more than sixty of memory.
-const HEADERS_MAX: usize = 1 << 16;
+/// The most headers of one record. Decoding turns two bytes into more than sixty, so a leader rejects a record with more.
+pub(super) const HEADERS_MAX: usize = 1 << 16;
 
 /// Reads the records of one whole batch, decompressing them to at most [`DECOMPRESSED_BYTES_MAX`] bytes.
 ///
@@ -245,6 +245,9 @@ impl<'a> RawRecord<'a> {
     /// Walks over the headers without keeping them.
     #[inline]
     pub(super) fn check_headers(&self) -> Result<(), RecordProblem> {
+        if self.header_count > HEADERS_MAX {
+            return Err(RecordProblem::Headers);
+        }
         let mut rest = self.headers;
         for _ in 0..self.header_count {
             bytes_field::<LENIENT>(&mut rest)?.ok_or(RecordProblem::Headers)?;

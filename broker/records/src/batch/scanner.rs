@@ -3,7 +3,7 @@
 //! A record that lies within one decompressed chunk is parsed as a slice. One that crosses chunks is read field by
 //! field. The scan can pause inside such a record, so that a huge record does not keep a thread from other work.
 
-use super::record::{RawRecord, STRICT, within};
+use super::record::{HEADERS_MAX, RawRecord, STRICT, within};
 use super::{BatchError, BatchHeader, HEADER_LEN, RecordProblem};
 use crate::compression::{DecodeLimits, Decoder, Framing};
 use crate::varint::{self, VARINT_BYTES_MAX, VARLONG_BYTES_MAX, VarintError};
@@ -194,6 +194,9 @@ impl<'a> Scanner<'a> {
                 (Field::Value, len.unwrap_or(0))
             }
             (Field::Value, len) => (Field::HeaderCount, len.unwrap_or(0)),
+            (Field::HeaderCount, Ok(count)) if count > HEADERS_MAX => {
+                return Err(malformed(RecordProblem::Headers));
+            }
             (Field::HeaderCount, Ok(_)) => (Field::HeaderKey(number as u32), 0),
             (Field::HeaderKey(left), Ok(len)) => (Field::HeaderValue(left), len),
             (Field::HeaderValue(left), len) => (Field::HeaderKey(left - 1), len.unwrap_or(0)),

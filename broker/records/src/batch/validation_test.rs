@@ -306,3 +306,27 @@ fn higher_compression_level_gives_a_smaller_batch() {
         assert!(high * 103 < low * 100, "{}: {low} and {high} bytes", to.name());
     }
 }
+
+#[test]
+fn gzip_payload_has_at_most_4096_members() {
+    let (first, empty) = (compress(Compression::Gzip, &three([0, 1, 2])), compress(Compression::Gzip, b""));
+    let check = |members: usize| {
+        check_produced(
+            &batch(Compression::Gzip, 3, &[first.clone(), empty.repeat(members - 1)].concat()),
+            &RULES,
+        )
+    };
+    assert!(check(4096).is_ok());
+    assert!(check(4097).is_err());
+}
+
+#[test]
+fn record_is_accepted_only_with_as_many_headers_as_the_cleaner_can_read() {
+    for (how, count) in ALL.into_iter().flat_map(|how| [(how, 65_536), (how, 65_537)]) {
+        let mut builder = BatchBuilder::produced().compression(how);
+        builder.push_with_headers(Timestamp(NOW), None, None, &vec![("", None); count]);
+        let sent = builder.build();
+        let is_readable = records(&sent).all(|record| record.is_ok());
+        assert_eq!((check_produced(&sent, &RULES).is_ok(), is_readable), (count == 65_536, count == 65_536));
+    }
+}

@@ -15,6 +15,9 @@ const HEADER: [u8; 10] = [0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 255];
 
 const WINDOW_LOG: u8 = 15;
 
+/// The most members of one payload. Each costs a new inflater, even if it is empty.
+const MEMBERS_MAX: usize = 4096;
+
 thread_local! {
     /// What the last compression on this thread worked with. Nothing of it shows in what is written next.
     static SPARE: Cell<Option<DeflateEncoder<Vec<u8>>>> = const { Cell::new(None) };
@@ -28,12 +31,19 @@ pub(super) struct Reader<'a> {
     rest: &'a [u8],
     /// The current member; `None` after the last one.
     member: Option<Decompress>,
+    /// Members begun so far.
+    members: usize,
     framing: Framing,
 }
 
 impl<'a> Reader<'a> {
     pub(super) fn new(input: &'a [u8]) -> Reader<'a> {
-        Reader { rest: input, member: Some(Decompress::new_gzip(WINDOW_LOG)), framing: Framing::Standard }
+        Reader {
+            rest: input,
+            member: Some(Decompress::new_gzip(WINDOW_LOG)),
+            members: 1,
+            framing: Framing::Standard,
+        }
     }
 
     pub(super) fn framing(&self) -> Framing {
@@ -53,7 +63,7 @@ impl<'a> Reader<'a> {
             _ if read == 0 && written == 0 => return Err(Malformed),
             _ => {}
         }
-        Ok(Some(written as usize))
+        if self.members > MEMBERS_MAX { Err(Malformed) } else { Ok(Some(written as usize)) }
     }
 
     /// Java reads further members and ignores trailing bytes that are not one. librdkafka stops after the first.
@@ -61,6 +71,7 @@ impl<'a> Reader<'a> {
         self.member = None;
         if self.rest.len() >= HEADER.len() && self.rest.starts_with(&HEADER[..3]) {
             self.member = Some(Decompress::new_gzip(WINDOW_LOG));
+            self.members += 1;
             self.framing = Framing::JavaOnly;
         } else if !self.rest.is_empty() {
             self.framing = self.framing.max(Framing::Padded);

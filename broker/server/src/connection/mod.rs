@@ -238,26 +238,29 @@ async fn request<R: Runtime>(
         lease.iter_mut().for_each(Lease::resume);
         // Before the body is decoded, which may take many times its length, and held until the request has taken
         // effect: by then its bytes are in a log, or nowhere.
-        let memory = tokio::select! { biased;
+        conversation.memory = tokio::select! { biased;
             memory = context.request_memory.take(parsed.kind(side), parsed.memory()) => memory,
             () = context.closing() => return End::Closing,
         };
         drop(lease);
         let (api, version) = (parsed.api, parsed.version);
         conversation.heartbeats = handlers::heartbeat_of(side, &parsed).or(conversation.heartbeats);
-        let outcome = match handlers::apply(context, conversation, side, parsed, arrived).await {
+        let applied = handlers::apply(context, conversation, side, parsed, arrived).await;
+        drop(std::mem::take(&mut conversation.memory));
+        let outcome = match applied {
             Ok(outcome) => outcome,
             Err(why) => return End::Malformed(why),
         };
-        drop(memory);
         if let Outcome::Ready(Ok(answer)) = &outcome {
             pending_bytes = answer.parts.iter().map(Bytes::len).sum();
         }
         // The client decides how long a request stays pending, by its timeouts or by not reading. So the pool may evict it.
         let all_kept = (KEPT_KIB_MAX as usize - waiting.available_permits()) * 1024;
         let is_pooled = pending_bytes > 0 && all_kept.max(pending_bytes) > UNPOOLED_BYTES;
-        let mut pending = is_pooled.then(|| context.pools.pending.charge(pending_bytes));
-        pending.iter_mut().for_each(|lease| lease.stall(&peer.holder, pool_time(rt.now())));
+        let is_node = side == Side::Controller || conversation.is_follower;
+        let pool = &context.pools.of_fetch(is_node).pending;
+        let pending =
+            is_pooled.then(|| pool.charge_stalled(pending_bytes, &peer.holder, pool_time(rt.now())));
         // A response that is longer than its request takes the difference, so that the connection is not read meanwhile.
         let more = kept_kib(pending_bytes).saturating_sub(kib);
         if more > 0 {

@@ -15,6 +15,7 @@ use super::offset_queries::OffsetQueries;
 use super::{Asked, Outcome, encode};
 use crate::context::Context;
 use crate::decompression::SizeClass;
+use crate::memory::Reservation;
 use crate::shard::inbox::{Asker, FoundOffset, Listing, OffsetSearch, Target};
 use model::{LeaderEpoch, PartitionIndex, PartitionKey, Timestamp};
 use protocol::ErrorCode;
@@ -28,6 +29,7 @@ use std::sync::Arc;
 
 pub(super) async fn apply(
     context: &Arc<Context>,
+    memory: &mut Reservation,
     asked: Asked,
     request: ListOffsetsRequest,
 ) -> Result<Outcome, String> {
@@ -68,7 +70,7 @@ pub(super) async fn apply(
         response.error_code = ErrorCode::None as i16;
         let result = match result {
             Ok(Listing::Known(known)) => Ok(known),
-            Ok(Listing::Search(search)) => run(context, &search).await,
+            Ok(Listing::Search(search)) => run(context, memory, &search).await,
             Err(code) => Err(code),
         };
         match result {
@@ -94,8 +96,15 @@ pub(super) async fn apply(
 }
 
 /// Runs a search in the smallest size class that is large enough for it.
-async fn run(context: &Context, search: &OffsetSearch) -> Result<Option<FoundOffset>, ErrorCode> {
+async fn run(
+    context: &Context,
+    memory: &mut Reservation,
+    search: &OffsetSearch,
+) -> Result<Option<FoundOffset>, ErrorCode> {
     for class in SizeClass::ALL {
+        if !context.request_memory.move_to_slow(memory) && class != SizeClass::Small {
+            return Err(ErrorCode::RequestTimedOut);
+        }
         let _slot =
             if class == SizeClass::Small { None } else { Some(context.decompression.slot(class).await) };
         let _open = context.cold_reads.place().await;

@@ -67,7 +67,7 @@ mod update_features;
 pub use thread_time::{Bill, measured};
 
 use crate::context::Context;
-use crate::memory::Kind;
+use crate::memory::{Kind, Reservation};
 use crate::metadata::Handle;
 use crate::quotas::{Account, Limited, THROTTLE_MAX};
 use bytes::Bytes;
@@ -194,7 +194,9 @@ pub struct Conversation {
     /// What the present request takes of threads, where its client's use of them is limited.
     meter: Option<Meter>,
     /// Whether it is a follower's, whom no quota of clients holds up.
-    is_follower: bool,
+    pub is_follower: bool,
+    /// The memory of the present request.
+    pub memory: Reservation,
 }
 
 impl Conversation {
@@ -210,6 +212,7 @@ impl Conversation {
             muted_until: None,
             meter: None,
             is_follower: false,
+            memory: Reservation::default(),
         }
     }
 
@@ -375,7 +378,7 @@ async fn broker(
             let appending = conversation.meter.as_mut().map(|meter| &mut meter.appending);
             produce::apply(
                 context,
-                &mut conversation.produces,
+                (&mut conversation.produces, &mut conversation.memory),
                 asked,
                 throttle,
                 appending,
@@ -400,7 +403,9 @@ async fn broker(
             conversation.mute(context.now(), owed);
             fetch::apply(context, &mut conversation.fetches, asked, (account, owed), request).await
         }
-        ApiKey::ListOffsets => list_offsets::apply(context, asked, decode(body, version)?).await,
+        ApiKey::ListOffsets => {
+            list_offsets::apply(context, &mut conversation.memory, asked, decode(body, version)?).await
+        }
         ApiKey::Metadata => {
             let client = forward::Origin { id: parsed.header.client_id.as_deref(), host: conversation.peer };
             metadata::apply(context, asked, client, decode(body, version)?).await

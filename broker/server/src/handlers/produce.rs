@@ -28,6 +28,7 @@ mod validation;
 use super::leader_hints::{LeaderHints, Node};
 use super::{Asked, Outcome, encode};
 use crate::context::Context;
+use crate::memory::Reservation;
 use crate::quotas;
 use crate::refusal;
 use crate::shard::inbox::{Message, Placed, Produce, ProducePart, Produced, Refused};
@@ -110,7 +111,7 @@ impl Appends<'_> {
 
 pub(super) async fn apply(
     context: &Arc<Context>,
-    session: &mut Session,
+    (session, memory): (&mut Session, &mut Reservation),
     asked: Asked,
     throttle: Duration,
     appending: Option<&mut Duration>,
@@ -138,7 +139,7 @@ pub(super) async fn apply(
         results: Vec::new(),
     };
     let image = cluster(context, &request).await;
-    let mut validator = Validator::new(context, &image, &mut session.rules, asked.frame_len);
+    let mut validator = Validator::new(context, &image, &mut session.rules, memory, asked.frame_len);
     for (at, topic) in request.topic_data.into_iter().enumerate() {
         let known = super::topic(&image, &topic.name, topic.topic_id);
         let reserved = known.is_some_and(|topic| INTERNAL_TOPICS.contains(&&*topic.name));

@@ -430,7 +430,14 @@ impl<D: Disk> Partition<D> {
             rules.batch_bytes_max = usize::MAX;
         }
         let Produced { mut header, batch } = match validated {
-            Some(validated) => Produced { header: validated?, batch },
+            Some(Ok(header)) => Produced { header, batch },
+            Some(Err(refused)) => {
+                // The producer retries this batch, so its later ones have to wait.
+                if let (ErrorCode::RequestTimedOut, Ok(header)) = (refused.code, BatchHeader::parse(&batch)) {
+                    early.refused(&header, refused.code, now);
+                }
+                return Err(refused);
+            }
             None => validate(&batch, &rules, faults_max).map_err(refusal::rejected)?,
         };
         // Shorter segments are those of tests (`internal.segment.bytes`), which may have one for each batch.

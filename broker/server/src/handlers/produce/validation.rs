@@ -5,6 +5,7 @@
 
 use crate::context::Context;
 use crate::decompression::SizeClass;
+use crate::memory::Reservation;
 use crate::refusal;
 use crate::shard::inbox::{ProducePart, Refused};
 use crate::shard::produce_rules;
@@ -12,6 +13,7 @@ use bytes::Bytes;
 use controller::{ClusterImage, Topic};
 use model::config::{BrokerSettings, CompressionType};
 use model::{Offset, Timestamp, TopicId};
+use protocol::ErrorCode;
 use records::batch::{
     BatchError, BatchHeader, Compression, ProduceRefusal, ProduceRules, Produced, Recompression, Rejection,
     Rewrite, Validated, Validation, check_envelope,
@@ -21,8 +23,13 @@ use runtime::{YIELD_BYTES, yield_now};
 use std::collections::BTreeMap;
 use tokio::sync::SemaphorePermit;
 
-/// Once a request has made the broker decompress this much, its remaining compressed batches are rejected.
+/// Once a request has made the broker process this much, its remaining compressed batches are rejected.
 const REQUEST_BYTES_MAX: usize = 2 << 30;
+
+/// A request that has processed this much moves to the memory pool for slow requests.
+const SLOW_FROM_BYTES: usize = 4 << 20;
+/// If that pool is full, the request's batches beyond this much get a retriable error.
+const FAST_BYTES_MAX: usize = 32 << 20;
 
 /// Bytes to recompress between two yields: about a millisecond of gzip.
 const REWRITE_YIELD_BYTES: usize = 32 * 1024;
@@ -43,8 +50,9 @@ pub(super) struct Validator<'a> {
     context: &'a Context,
     image: &'a ClusterImage,
     cache: &'a mut RulesCache,
-    /// Bytes decompressed for this request, in total and at the last yield.
-    decompressed: usize,
+    memory: &'a mut Reservation,
+    /// Compressed and decompressed bytes processed for this request, in total and at the last yield.
+    processed: usize,
     yielded_at: usize,
     /// Bytes of rewritten batches that the request may still keep without a slot: at first, its own size.
     allowance: usize,
@@ -55,9 +63,10 @@ impl<'a> Validator<'a> {
         context: &'a Context,
         image: &'a ClusterImage,
         cache: &'a mut RulesCache,
+        memory: &'a mut Reservation,
         request_bytes: usize,
     ) -> Validator<'a> {
-        Validator { context, image, cache, decompressed: 0, yielded_at: 0, allowance: request_bytes }
+        Validator { context, image, cache, memory, processed: 0, yielded_at: 0, allowance: request_bytes }
     }
 
     /// Sets `part.validated`, and replaces `part.batch` if it has to be rewritten.
@@ -83,7 +92,7 @@ impl<'a> Validator<'a> {
         let checked = Box::pin(self.check(part, &rules, to, level)).await;
         let (header, slot) = match checked {
             Ok((header, slot)) => (Ok(header), slot),
-            Err(rejection) => (Err(refusal::rejected(rejection)), None),
+            Err(refused) => (Err(refused), None),
         };
         part.validated = Some(header);
         slot
@@ -122,29 +131,40 @@ impl<'a> Validator<'a> {
         rules: &ProduceRules,
         to: Compression,
         level: Option<i32>,
-    ) -> Result<(BatchHeader, Option<SemaphorePermit<'a>>), Rejection> {
-        if self.decompressed >= REQUEST_BYTES_MAX {
-            return Err(
-                BatchError::Compression(CompressionError::TooLarge { cap_bytes: REQUEST_BYTES_MAX }).into()
-            );
+    ) -> Result<(BatchHeader, Option<SemaphorePermit<'a>>), Refused> {
+        if self.processed >= REQUEST_BYTES_MAX {
+            let too_large = CompressionError::TooLarge { cap_bytes: REQUEST_BYTES_MAX };
+            return Err(refusal::rejected(BatchError::Compression(too_large).into()));
         }
-        if self.decompressed - self.yielded_at >= YIELD_BYTES {
-            self.yielded_at = self.decompressed;
+        if self.processed >= SLOW_FROM_BYTES && !self.move_to_slow() && self.processed >= FAST_BYTES_MAX {
+            return Err(ErrorCode::RequestTimedOut.into());
+        }
+        if self.processed - self.yielded_at >= YIELD_BYTES {
+            self.yielded_at = self.processed;
             yield_now().await;
         }
-        let produced = check_envelope(&part.batch, rules)?;
+        // A payload takes time even if it decompresses to nothing.
+        self.processed += part.batch.len();
+        let produced = check_envelope(&part.batch, rules).map_err(refusal::produce)?;
         let (validated, class) = self.scan(&produced, rules, part.faults_max).await?;
-        let Some(rewrite) = validated.rewrite(to, level)? else {
+        let Some(rewrite) = validated.rewrite(to, level).map_err(refusal::rejected)? else {
             part.batch = produced.batch;
             return Ok((validated.header, None));
         };
+        // A small batch is rewritten even if the pool is full: ordinary load gets back-pressure, not errors.
+        self.move_to_slow();
         let slot = self.context.decompression.slot(class).await;
         let source = Produced { header: validated.header, batch: produced.batch };
-        let Produced { header, batch } = recompress(&source, rewrite, class, rules.batch_bytes_max).await?;
+        let rewritten = recompress(&source, rewrite, class, rules.batch_bytes_max).await;
+        let Produced { header, batch } = rewritten.map_err(refusal::rejected)?;
         let allowance = self.allowance.checked_sub(batch.len());
         self.allowance = allowance.unwrap_or(self.allowance);
         (part.keeps_alive, part.batch) = (batch.len(), batch);
         Ok((header, allowance.is_none().then_some(slot)))
+    }
+
+    fn move_to_slow(&mut self) -> bool {
+        self.context.request_memory.move_to_slow(self.memory)
     }
 
     /// Validates the records in the smallest size class that is large enough for them.
@@ -153,11 +173,14 @@ impl<'a> Validator<'a> {
         produced: &Produced,
         rules: &ProduceRules,
         faults_max: usize,
-    ) -> Result<(Validated, SizeClass), Rejection> {
+    ) -> Result<(Validated, SizeClass), Refused> {
         for class in SizeClass::ALL {
+            if class != SizeClass::Small && !self.move_to_slow() {
+                return Err(ErrorCode::RequestTimedOut.into());
+            }
             match self.scan_in(class, produced, rules, faults_max).await {
                 Err(rejection) if class != SizeClass::Large && is_too_large(&rejection) => {}
-                result => return result.map(|validated| (validated, class)),
+                result => return result.map(|validated| (validated, class)).map_err(refusal::rejected),
             }
         }
         unreachable!("the largest class gives a result")
@@ -182,7 +205,7 @@ impl<'a> Validator<'a> {
             }
         };
         // A failed decoder may have decompressed more than the validation has read.
-        self.decompressed +=
+        self.processed +=
             if result.is_ok() { validation.read_bytes() } else { validation.read_bytes().max(YIELD_BYTES) };
         result
     }
