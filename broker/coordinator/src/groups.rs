@@ -274,7 +274,7 @@ fn commit_offsets(by_id: &mut ById, commit: &Commit, turn: &mut Turn) -> Vec<Res
     if commit.generation < 0 && !by_id.contains_key(&commit.group) {
         let mut group = Group::new(&commit.group);
         let results = group.commit(commit, turn);
-        // As in Kafka, a commit that stores nothing creates no group.
+        // A commit that stores nothing creates no group, so rejected requests use no memory.
         if !group.recorded.is_empty() {
             by_id.insert(commit.group.clone(), group);
         }

@@ -156,7 +156,7 @@ fn odd_header() -> Json {
         (1, object! {after_records: pick![1, 20]}),
         (1, object! {crc_error: pick![1]}),
         (1, object! {magic: pick![0, 1, 3]}),
-        (1, object! {copies: pick![0, 2]}),
+        (1, object! {copies: pick![0, 2, 2], resize: sometimes(40, pick![-20])}),
         (1, object! {resize: pick![-1, -20, 1, 11, 30]}),
         (
             2,

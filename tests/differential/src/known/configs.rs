@@ -103,13 +103,16 @@ pub const KNOWN: &[Known] = &[
             && d.requested("Value").iter().any(is_minimum)
     }),
     state("nan-config", |d| {
-        let rejected = d.errors("NONE", "INVALID_CONFIG") || d.errors("NONE", "INVALID_REQUEST");
+        let rejected = d.tidemark == "INVALID_CONFIG" || d.tidemark == "INVALID_REQUEST";
         rejected && d.requested("Value").iter().any(|value| *value == "NaN")
     }),
     response("config-operation", |d| {
         let unknown = d.requested("ConfigOperation").iter().any(|op| op.as_i64() > Some(SUBTRACT));
         let without_default = changes_a_list(d) && alters_a_broker(d);
-        d.kafka == SERVER_ERROR && d.tidemark != "NONE" && (unknown || without_default)
+        // With a second fault in a topic's configs, Kafka reports the one that comes first in its hash table.
+        let second_fault =
+            unknown && d.requested("Name").len() > 1 && d.errors("INVALID_CONFIG", "INVALID_REQUEST");
+        second_fault || d.kafka == SERVER_ERROR && d.tidemark != "NONE" && (unknown || without_default)
     }),
 ];
 

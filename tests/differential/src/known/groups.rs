@@ -24,9 +24,10 @@ pub const KNOWN: &[Known] = &[
         let changed = protocols.iter().any(|other| other[0]["Metadata"] != protocols[0][0]["Metadata"]);
         d.api("OffsetDelete") && changed && (d.errors(subscribed, "NONE") || d.errors("NONE", subscribed))
     }),
-    state("rejected-join", |d| {
-        let rejected =
-            d.earlier.iter().any(|exchange| exchange.kafka["ErrorCode"] == "INCONSISTENT_GROUP_PROTOCOL");
+    state("rejected-first-request", |d| {
+        let mut errors = d.earlier.iter().flat_map(|exchange| find_all(&exchange.kafka, "ErrorCode"));
+        let rejected = errors
+            .any(|error| error == "INCONSISTENT_GROUP_PROTOCOL" || error == "OFFSET_METADATA_TOO_LARGE");
         let no_group =
             ["GROUP_ID_NOT_FOUND", "ILLEGAL_GENERATION", "Dead"].iter().any(|value| d.tidemark == value);
         rejected && (no_group || d.api("ListGroups") && d.tidemark.is_null())

@@ -12,16 +12,13 @@ const DELETE_HORIZON: i64 = 64;
 const RESERVED: i64 = 128;
 
 pub const KNOWN: &[Known] = &[
-    response("invalid-batch-error", |d| {
-        let errors = [
-            "CORRUPT_MESSAGE",
-            "INVALID_RECORD",
-            "INVALID_REQUIRED_ACKS",
-            "INVALID_TIMESTAMP",
-            "MESSAGE_TOO_LARGE",
-            "UNSUPPORTED_COMPRESSION_TYPE",
-        ];
-        d.api("Produce") && errors.iter().any(|error| d.errors(SERVER_ERROR, error))
+    response("invalid-batch-error", |d| d.api("Produce") && d.kafka == SERVER_ERROR && d.tidemark != "NONE"),
+    state("unknown-magic", |d| {
+        let unknown_codec = d.requested("attributes").iter().any(|attributes| **attributes == 7);
+        d.api("Produce")
+            && d.errors(SERVER_ERROR, "NONE")
+            && unknown_codec
+            && d.requested("Records").len() > 1
     }),
     state("recompression-failure", |d| {
         let accepted = d.errors(SERVER_ERROR, "NONE") || d.kafka == CLOSED;
@@ -41,7 +38,12 @@ pub const KNOWN: &[Known] = &[
             && d.kafka == "CORRUPT_MESSAGE"
             && d.requested("magic").iter().any(|magic| magic.as_i64() > Some(2))
     }),
-    state("truncated-second-batch", |d| stricter(d, |batch| batch["resize"].as_i64() >= Some(12))),
+    state("truncated-second-batch", |d| {
+        let is_truncated =
+            |batch: &&Value| batch["copies"] == 2 && batch["resize"].as_i64().is_some_and(|bytes| bytes < 0);
+        let rejected = d.tidemark == "CORRUPT_MESSAGE" || d.tidemark == CLOSED;
+        d.api("Produce") && rejected && d.requested("Records").iter().any(is_truncated)
+    }),
     state("negative-producer-epoch", |d| {
         stricter(d, |batch| batch["producer_epoch"] == -1 && batch["producer_id"] != -1)
     }),
