@@ -64,6 +64,12 @@ pub const KNOWN: &[Known] = &[
         };
         d.field() == "Released" && d.kafka.is_null() && superseded && d.steps.iter().zip(d.earlier).any(waits)
     }),
+    response("superseded-request", |d| {
+        let errors = find_all(d.tidemark, "ErrorCode");
+        let has_left = !errors.is_empty() && errors.iter().all(|error| *error == "UNKNOWN_MEMBER_ID");
+        let was_syncing = !d.sent("SyncGroup", "MemberId").is_empty();
+        d.api("LeaveGroup") && d.field() == "Released" && d.kafka.is_null() && has_left && was_syncing
+    }),
 ];
 
 fn is_group_api(d: &Difference) -> bool {

@@ -53,7 +53,10 @@ pub const KNOWN: &[Known] = &[
             batch["codec"].is_null()
                 && records.any(|(at, record)| record.get("offset_delta").is_some_and(|delta| delta != at))
         };
-        matches!(d.field(), "offset" | "Offset" | "LeaderEpoch") && produced(d, misnumbered)
+        let is_offset = matches!(d.field(), "offset" | "Offset" | "LeaderEpoch");
+        // Kafka's lookup by time skips a record whose wrong offset is below the log start.
+        let is_lookup = d.api("ListOffsets") && d.field() == "Timestamp";
+        (is_offset || is_lookup) && produced(d, misnumbered)
     }),
     response("client-flags", |d| {
         let without =
