@@ -25,9 +25,19 @@ fn what_people_are_told_to_type_is_understood() {
         let path = format!("{}/../../{name}", env!("CARGO_MANIFEST_DIR"));
         std::fs::read_to_string(path).expect(name)
     };
-    let (readme, operations) = (read("README.md"), read("OPERATIONS.md"));
-    let settings = read("docs/settings.md");
-    let told = [commands(EXAMPLES), commands(&readme), commands(&operations), commands(&settings)].concat();
+    let pages = [
+        read("README.md"),
+        read("docs/cli.md"),
+        read("docs/deployment.md"),
+        read("docs/durability.md"),
+        read("docs/getting-started.md"),
+        read("docs/monitoring.md"),
+        read("docs/recovery.md"),
+        read("docs/settings.md"),
+        read("docs/troubleshooting.md"),
+    ];
+    let text = pages.join("\n");
+    let told = [commands(EXAMPLES), commands(&text)].concat();
     assert!(told.len() > 15, "{told:?}");
     for words in told {
         if let Err(error) = Arguments::try_parse_from(&words) {

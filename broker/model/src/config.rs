@@ -11,7 +11,7 @@
 //!   what is set while brokers run ──check_own, check_dynamic, TopicConfig::validate──► stored as it was given
 //! ```
 //!
-//! Deliberately different from Kafka: `flush.messages` is 1 by default (durable: README.md, "Durable by default"), the
+//! Deliberately different from Kafka: `flush.messages` is 1 by default (durable: docs/durability.md), the
 //! broker listens on loopback and stores below the working directory unless it is told otherwise.
 
 mod broker;

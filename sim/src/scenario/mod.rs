@@ -177,7 +177,8 @@ pub struct Knobs {
     /// Brokers whose advertised addresses clients reach and other nodes don't, as behind a forwarded port.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unreachable: Vec<i32>,
-    /// Whether somebody asks for unclean elections when faults have healed, as OPERATIONS.md says to where a disk was replaced.
+    /// Whether an operator requests unclean elections after the faults have healed, as docs/recovery.md
+    /// advises after a disk replacement.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub operated: bool,
 }
