@@ -64,7 +64,7 @@ proptest! {
     }
 
     #[test]
-    fn damage_to_the_file_is_noticed_or_harmless(at: prop::sample::Index, byte in 0..128u8) {
+    fn decoding_a_corrupt_file_never_panics(at: prop::sample::Index, byte in 0..128u8) {
         let mut bytes = ElectionState::NONE.encode([BrokerId(1), BrokerId(2)]).into_bytes();
         let at = at.index(bytes.len());
         bytes[at] = byte;

@@ -31,7 +31,7 @@ fn dirty_bytes_are_read_from_meminfo() {
 }
 
 #[test]
-fn every_strategy_syncs() {
+fn every_strategy_completes_without_an_error() {
     let dir = directory();
     Threads::default()
         .run(dir.path(), |rt| async move {

@@ -25,7 +25,7 @@ const SOURCE: i8 = 6;
 const ROOT: &str = "root";
 
 /// By name: the binary, this crate, and its modules that write something.
-const NAMES: [&str; 19] = [
+const NAMES: [&str; 24] = [
     ROOT,
     "tidemark",
     "tidemark_server",
@@ -35,16 +35,21 @@ const NAMES: [&str; 19] = [
     "tidemark_server.checkpoints",
     "tidemark_server.cleaner",
     "tidemark_server.connection",
+    "tidemark_server.damage",
+    "tidemark_server.doors",
+    "tidemark_server.ends",
     "tidemark_server.fetcher",
     "tidemark_server.format",
     "tidemark_server.groups",
     "tidemark_server.handlers",
+    "tidemark_server.ignored_configs",
     "tidemark_server.metadata",
     "tidemark_server.producer_ids",
     "tidemark_server.refusal",
     "tidemark_server.removals",
     "tidemark_server.shard",
     "tidemark_server.space",
+    "tidemark_server.transactions",
 ];
 
 const LEVELS: [(&str, LogLevel); 6] = [

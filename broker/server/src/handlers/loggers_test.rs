@@ -99,12 +99,26 @@ fn what_cannot_be_is_refused_with_all_that_was_asked_for_besides() {
     assert!(loggers.0.load().is_empty());
 }
 
-#[test]
-fn every_logger_is_a_module() {
-    let of_server = NAMES.iter().filter_map(|name| name.strip_prefix("tidemark_server::"));
-    for module in of_server {
-        assert!(include_str!("../lib.rs").contains(&format!("\nmod {module};\n")), "{module}");
+/// Whether the file, or any file below the directory, writes to the log.
+#[allow(clippy::disallowed_methods, reason = "reads this crate's source")]
+fn writes_log(path: &std::path::Path) -> bool {
+    match std::fs::read_dir(path) {
+        Ok(mut entries) => entries.any(|entry| writes_log(&entry.unwrap().path())),
+        Err(_) => std::fs::read_to_string(path).is_ok_and(|text| text.contains("use tracing::")),
     }
+}
+
+#[test]
+fn loggers_are_the_modules_that_write_to_the_log() {
+    let source = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
+    let modules =
+        include_str!("../lib.rs").lines().filter_map(|line| line.strip_prefix("mod ")?.strip_suffix(';'));
+    let logging: Vec<&str> = modules
+        .filter(|name| writes_log(&source.join(name)) || writes_log(&source.join(format!("{name}.rs"))))
+        .collect();
+    let named: Vec<&str> = NAMES.iter().filter_map(|name| name.strip_prefix("tidemark_server.")).collect();
+    assert!(!named.is_empty());
+    assert_eq!(named, logging);
     assert!(NAMES[1..].is_sorted());
     assert!(module_path!().starts_with("tidemark_server::handlers"));
 }
