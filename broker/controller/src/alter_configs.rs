@@ -117,7 +117,10 @@ fn alter(
     let Some(kind) = ResourceKind::from_code(wanted.kind) else {
         return invalid(format!("Unknown resource type {}", wanted.kind));
     };
-    // For a broker, Kafka checks all operations before any name or value.
+    // For a broker, Kafka checks the node id, then all operations, and only then any name or value.
+    if kind == ResourceKind::Broker {
+        node_id(&wanted.name)?;
+    }
     let is_unknown = |operation: &i8| !(AlteredConfig::SET..=AlteredConfig::SUBTRACT).contains(operation);
     if kind == ResourceKind::Broker
         && let Some(operation) = wanted.configs.iter().map(|config| config.operation).find(is_unknown)
@@ -229,6 +232,15 @@ fn check_topic(
     Ok(())
 }
 
+/// The broker that a resource names, or `None` for the default of all brokers.
+fn node_id(name: &str) -> Result<Option<BrokerId>, Refusal> {
+    match name.parse() {
+        Ok(id) => Ok(Some(BrokerId(id))),
+        Err(_) if name.is_empty() => Ok(None),
+        Err(_) => invalid(format!("Node id must be an integer, but it is: {name}")),
+    }
+}
+
 /// Checks what is told to a broker, or to all of them. What has been told before is not judged again: another software may
 /// have let it into the log.
 fn check_broker(
@@ -238,13 +250,7 @@ fn check_broker(
     before: &Overrides,
     after: &Overrides,
 ) -> Result<(), Refusal> {
-    let id = match name {
-        "" => None,
-        name => match name.parse() {
-            Ok(id) => Some(BrokerId(id)),
-            Err(_) => return invalid(format!("Node id must be an integer, but it is: {name}")),
-        },
-    };
+    let id = node_id(name)?;
     let told = after.iter().filter(|(name, text)| before.get(*name) != Some(text));
     let told: Overrides = told.map(|(name, text)| (name.clone(), text.clone())).collect();
     config::check_dynamic(&told, id.is_none())

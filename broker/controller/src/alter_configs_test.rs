@@ -291,3 +291,10 @@ fn append_to_a_list_that_only_kafka_has_is_rejected_as_unsupported() {
     let error = one(&mut Scene::with_brokers(&[1]), BROKER, "", &[append]);
     assert!(error.contains("Configuration metric.reporters is not supported"), "{error}");
 }
+
+#[test]
+fn invalid_node_id_is_reported_before_an_invalid_operation() {
+    let append = config("log.retention.ms", AlteredConfig::APPEND, Some("1000"));
+    let outcome = one(&mut Scene::with_brokers(&[1]), BROKER, "one", &[append]);
+    assert!(outcome.contains("Node id must be an integer"), "{outcome}");
+}

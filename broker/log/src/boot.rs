@@ -12,7 +12,7 @@
 //! cut may be killed before it has opened them all, and what the cut has torn is still there. So it says whether that is over.
 //!
 //! A sync that fails may take what was written out of the cache: then the file goes. A file system that is taken from under a
-//! process and mounted again while the kernel runs may have lost as much, and the file can't tell: see ARCHITECTURE.md.
+//! process and mounted again while the kernel runs may have lost as much, and the file can't tell: see docs/internals/storage.md.
 
 use crate::checkpoint::{CheckpointError, read_whole};
 use bytes::Bytes;

@@ -30,7 +30,9 @@ pub const KNOWN: &[Known] = &[
             .any(|error| error == "INCONSISTENT_GROUP_PROTOCOL" || error == "OFFSET_METADATA_TOO_LARGE");
         let no_group =
             ["GROUP_ID_NOT_FOUND", "ILLEGAL_GENERATION", "Dead"].iter().any(|value| d.tidemark == value);
-        rejected && (no_group || d.api("ListGroups") && d.tidemark.is_null())
+        // Kafka never writes such a group to its log, so it cannot describe it after a later JoinGroup either.
+        let unwritten = d.api("DescribeGroups") && (d.kafka == "GROUP_ID_NOT_FOUND" || d.kafka == "Dead");
+        rejected && (no_group || unwritten || d.api("ListGroups") && d.tidemark.is_null())
     }),
     state("pending-member", |d| {
         is_group_api(d) && (0..d.steps.len()).any(|at| removes_a_pending_member(d, at))
