@@ -164,7 +164,7 @@ impl Group {
         turn.effects.records.push(record);
     }
 
-    /// Writes this generation down with what everybody gets. Fails if a record or the broker's memory cannot hold it.
+    /// Persists this generation and its assignments. Fails if they exceed the record size or the memory limit.
     pub(crate) fn write(
         &mut self,
         since: Timestamp,

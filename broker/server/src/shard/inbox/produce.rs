@@ -78,7 +78,7 @@ impl From<ErrorCode> for Refused {
 /// Where a batch was placed.
 #[derive(Clone, Copy, Debug)]
 pub struct Placed {
-    /// Offset of its first record; `None` for one that came before, so long ago that nobody remembers where it is.
+    /// Offset of its first record; `None` for a duplicate that is older than the batches in the producer state.
     pub base: Option<Offset>,
     /// One past its last record, or any offset beyond that.
     pub end: Offset,
