@@ -2,7 +2,8 @@
 //!
 //! Nothing else of the simulator knows it, and its tests are in a program of their own: see `tests/system`.
 
-use crate::harness::{BrokerSpec, CONTROLLER_PORT, Format, Stop};
+use crate::harness::{BrokerSpec, Format, Stop};
+use crate::ports::CONTROLLER_PORT;
 use crate::runtime::SimRuntime;
 use model::config::BrokerSettings;
 use server::{Broker, Formatting, Stopped};

@@ -9,7 +9,9 @@
 pub(crate) mod layers;
 mod machine;
 mod mutants;
+mod server_layers;
 mod source;
+mod wording;
 
 use crate::{Outcome, cargo};
 use std::fmt;
@@ -58,6 +60,8 @@ pub(crate) fn run(_args: &[String]) -> Outcome {
     violations.extend(mutants::check(&files));
     for file in &files {
         violations.extend(machine::check(file));
+        violations.extend(server_layers::check(file));
+        violations.extend(wording::check(file));
         if file.path.ends_with(".rs") {
             violations.extend(source::check(file));
         }

@@ -1,9 +1,9 @@
 //! The command line: a file of settings, settings that override it, and what there is to do besides being a broker.
 
-use crate::consume::Consume;
-use crate::produce::Produce;
-use crate::status::Status;
-use crate::topics::Topics;
+use crate::commands::consume::Consume;
+use crate::commands::produce::Produce;
+use crate::commands::status::Status;
+use crate::commands::topics::Topics;
 use clap::error::{ContextKind, ContextValue};
 use clap::{Args, Parser, Subcommand};
 use std::path::{Path, PathBuf};

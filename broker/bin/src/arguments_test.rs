@@ -1,7 +1,7 @@
 //! What the documents and the examples of `--help` have people type is understood.
 
 use super::*;
-use crate::produce::{Acknowledgements, Codec};
+use crate::commands::produce::{Acknowledgements, Codec};
 
 /// The commands of this binary among a text's lines of code.
 fn commands(text: &str) -> Vec<Vec<&str>> {

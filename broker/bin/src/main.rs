@@ -6,27 +6,23 @@
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
 
 mod arguments;
-mod clients;
-mod consume;
+mod commands;
 mod encoding;
 mod exit;
-mod format;
-mod gaps;
-mod lines;
-mod local;
 mod logging;
-mod member;
-mod node;
 mod output;
-mod produce;
 mod separator;
 mod settings;
 mod signals;
-mod status;
-mod topics;
-mod waits;
 
 use arguments::{Arguments, Command};
+use commands::consume;
+use commands::format;
+use commands::local;
+use commands::local_node;
+use commands::produce;
+use commands::status;
+use commands::topics;
 use exit::Exit;
 use logging::Logging;
 use model::config::BrokerSettings;
@@ -123,7 +119,7 @@ async fn serve(rt: TokioRuntime, settings: BrokerSettings, supervised: bool) -> 
     let stores = std::path::absolute(&data_dir).unwrap_or(data_dir);
     info!("listening on {}, storing in {}", broker.addr(), stores.display());
     if supervised {
-        println!("{}", node::READY);
+        println!("{}", local_node::READY);
     }
     let stopped = tokio::select! { biased;
         stopped = broker.stopped() => stopped,

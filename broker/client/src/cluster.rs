@@ -14,11 +14,11 @@
 //! would come sooner, and what was sent again elsewhere must not be overtaken by it.
 
 use crate::backoff::Backoff;
+use crate::broker_rotation::Round;
 use crate::endpoint::Endpoint;
 use crate::error::{CallError, Ending};
 use crate::link::{Link, LinkError};
 use crate::metadata::{Freshness, Metadata};
-use crate::round::Round;
 use model::time::{Duration, Instant};
 use protocol::Request;
 use protocol::messages::metadata::MetadataResponse;

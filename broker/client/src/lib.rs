@@ -17,6 +17,7 @@
 
 pub mod admin;
 mod backoff;
+mod broker_rotation;
 mod cluster;
 mod connection;
 pub mod consumer;
@@ -26,7 +27,6 @@ pub mod group;
 mod link;
 mod metadata;
 pub mod producer;
-mod round;
 pub mod several;
 pub mod single;
 #[cfg(test)]
@@ -35,10 +35,10 @@ mod stage;
 pub mod status;
 
 pub use backoff::Backoff;
+pub use broker_rotation::Round;
 pub use cluster::{Cluster, ClusterConfig, Event, Peer};
 pub use connection::{Connection, Pending, share};
 pub use endpoint::{Endpoint, EndpointError};
 pub use error::{CallError, ConnectError, Ending};
 pub use link::{Link, LinkError};
 pub use metadata::{Freshness, Leader, Metadata, Topic};
-pub use round::Round;

@@ -7,11 +7,11 @@
 //! leader's file has it: which replicas are eligible leaders depends on it, so that brokers must not differ (KIP-966).
 
 use crate::alter_configs::MIN_INSYNC_REPLICAS;
-use crate::configs::ResourceKind;
-use crate::controller::Settings;
 use crate::decision::Decision;
 use crate::features;
 use crate::image::ClusterImage;
+use crate::image::configs::ResourceKind;
+use crate::settings::Settings;
 use model::BrokerId;
 use model::config::ElectionConfig;
 use records::metadata::{

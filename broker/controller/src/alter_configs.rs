@@ -9,13 +9,14 @@
 //! Where `unclean.leader.election.enable` is set partitions without a leader elect one, after it. So every prefix is safe.
 //! `min.insync.replicas` is the same on all brokers, or the controller could not tell who is eligible.
 
-use crate::configs::{ConfigResource, ResourceKind, check_sizes};
-use crate::controller::Settings;
 use crate::decision::{Decision, RECORDS_MAX, Reason, Refusal};
-use crate::election::{self, Event};
 use crate::features;
 use crate::image::ClusterImage;
-use crate::topic_name::check_topic_name;
+use crate::image::configs::{ConfigResource, ResourceKind, check_sizes};
+use crate::partitions::election;
+use crate::partitions::election::Event;
+use crate::settings::Settings;
+use crate::topics::topic_name::check_topic_name;
 use model::config::{
     self, ConfigError, ConnectionLimits, Kind, Layers, Lookup, Overrides, Scope, TopicConfig, lookup,
 };

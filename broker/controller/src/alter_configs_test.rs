@@ -1,8 +1,8 @@
 //! What is changed and what is refused, in Kafka's words, and what it means for leaders.
 
 use super::*;
+use crate::image::topic::Partition;
 use crate::scene::Scene;
-use crate::topic::Partition;
 use model::PartitionIndex;
 
 const TOPIC: i8 = 2;

@@ -4,7 +4,7 @@
 
 use crate::decision::{Decision, RECORDS_MAX, Reason, Refusal};
 use crate::image::ClusterImage;
-use crate::quotas::{EntityKind, QuotaEntity, Quotas, record};
+use crate::image::quotas::{EntityKind, QuotaEntity, Quotas, record};
 use records::metadata::MetadataRecord;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;

@@ -13,48 +13,38 @@
 
 use crate::activation;
 use crate::alter_configs::{self, AlterConfigs};
-use crate::alter_partition::{self, AlterOutcome, AlterPartitions};
 use crate::alter_quotas::{self, AlterQuotas};
-use crate::brokers::{self, BrokerRegistration, ControllerRegistration};
-use crate::create_partitions::{self, CreatePartitions, PartitionsOutcome};
-use crate::create_topics::{self, CreateTopics, TopicOutcome};
+use crate::brokers::heartbeat;
+use crate::brokers::heartbeat::{Heartbeat, HeartbeatReply};
+use crate::brokers::registration;
+use crate::brokers::registration::{BrokerRegistration, ControllerRegistration};
+use crate::brokers::sessions::Sessions;
 use crate::decision::{Decision, Reason, Refusal};
-use crate::delete_topics::{self, DeletedTopic, TopicToDelete};
-use crate::elect_leaders::{self, Balance, ElectLeaders, ElectionOutcomes};
-use crate::heartbeat::{self, Heartbeat, HeartbeatReply};
 use crate::image::ClusterImage;
-use crate::lose_replicas::{self, LoseReplicas, LossOutcome};
-use crate::permits::Permits;
+use crate::image::replay::ReplayError;
+use crate::partitions::alter_partition;
+use crate::partitions::alter_partition::{AlterOutcome, AlterPartitions};
+use crate::partitions::elect_leaders;
+use crate::partitions::elect_leaders::{Balance, ElectLeaders, ElectionOutcomes};
+use crate::partitions::lost_replicas;
+use crate::partitions::lost_replicas::{LoseReplicas, LossOutcome};
+use crate::partitions::reassign_partitions;
+use crate::partitions::reassign_partitions::{ReassignPartitions, ReassignmentOutcomes};
+use crate::partitions::unclean_recovery;
+use crate::partitions::unclean_recovery::Recovery;
 use crate::producer_ids::{self, ProducerIdBlock};
-use crate::reassign_partitions::{self, ReassignPartitions, ReassignmentOutcomes};
-use crate::recovery::{self, Recovery};
-use crate::replay::ReplayError;
-use crate::sessions::Sessions;
+use crate::settings::Settings;
+use crate::topics::create_partitions;
+use crate::topics::create_partitions::{CreatePartitions, PartitionsOutcome};
+use crate::topics::create_topics;
+use crate::topics::create_topics::{CreateTopics, TopicOutcome};
+use crate::topics::delete_topics;
+use crate::topics::delete_topics::{DeletedTopic, TopicToDelete};
+use crate::topics::mutation_quota::Permits;
 use crate::update_features::{self, UpdateFeatures};
-use model::config::{BrokerSettings, Overrides};
-use model::time::Duration;
 use model::{BrokerEpoch, BrokerId, ClusterId, Instant, LeaderEpoch, Offset, PartitionKey};
 use records::metadata::MetadataRecord;
 use std::collections::VecDeque;
-
-/// What decisions take from the node's own configuration.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Settings {
-    /// Our `node.id`.
-    pub node: BrokerId,
-    /// `num.partitions`.
-    pub num_partitions: u32,
-    /// `default.replication.factor`.
-    pub default_replication_factor: i16,
-    /// `BrokerSettings::given`: the layer below dynamic configs.
-    pub fixed: Overrides,
-    /// `broker.session.timeout.ms`.
-    pub session_timeout: Duration,
-    /// `delete.topic.enable`.
-    pub delete_topics: bool,
-    /// `leader.imbalance.check.interval.seconds`; none where `auto.leader.rebalance.enable` is off.
-    pub leader_balance: Option<Duration>,
-}
 
 /// Both images, and who we are.
 #[derive(Clone, Debug)]
@@ -81,21 +71,6 @@ pub enum Due {
     Fenced(BrokerId, BrokerEpoch),
     /// The preferred leaders of so many partitions lead again.
     Balanced(usize),
-}
-
-impl Settings {
-    /// What matters here of a node's settings.
-    pub fn of(settings: &BrokerSettings) -> Settings {
-        Settings {
-            node: settings.node_id,
-            num_partitions: settings.num_partitions,
-            default_replication_factor: settings.default_replication_factor as i16,
-            fixed: settings.given.clone(),
-            session_timeout: Duration::from_millis(settings.session_timeout_ms),
-            delete_topics: settings.delete_topics,
-            leader_balance: settings.leader_balance_seconds.map(Duration::from_secs),
-        }
-    }
 }
 
 impl Controller {
@@ -275,7 +250,7 @@ impl Controller {
 
     /// The partitions that wait for nothing but a comparison of their replicas; none on a standby.
     pub fn recoveries(&self) -> Vec<Recovery> {
-        self.ready().map_or(Vec::new(), |image| recovery::due(image, &self.settings))
+        self.ready().map_or(Vec::new(), |image| unclean_recovery::due(image, &self.settings))
     }
 
     /// Decides who leads partitions whose replicas have been compared, or will tell no more. Replies where that is not the last leader.
@@ -283,7 +258,7 @@ impl Controller {
         &self,
         recoveries: &[Recovery],
     ) -> Result<Decision<Vec<(PartitionKey, BrokerId)>>, Refusal> {
-        Ok(recovery::recover(self.ready()?, recoveries, &self.settings))
+        Ok(unclean_recovery::recover(self.ready()?, recoveries, &self.settings))
     }
 
     /// Decides an AlterPartitionReassignments request.
@@ -304,7 +279,7 @@ impl Controller {
 
     /// Decides what becomes of partitions whose replicas a broker has lost.
     pub fn lose_replicas(&self, request: &LoseReplicas) -> Result<Decision<Vec<LossOutcome>>, Refusal> {
-        lose_replicas::lose_replicas(self.ready()?, request, &self.settings)
+        lost_replicas::lose_replicas(self.ready()?, request, &self.settings)
     }
 
     /// Decides which producer ids a broker may give out.
@@ -324,13 +299,13 @@ impl Controller {
         next: Offset,
         in_session: bool,
     ) -> Result<Decision<BrokerEpoch>, Refusal> {
-        brokers::register(self.ready()?, request, next, in_session, &self.settings)
+        registration::register(self.ready()?, request, next, in_session, &self.settings)
     }
 
     /// Decides that a broker is no longer registered, as somebody asked for who knows that it will not come back. It
     /// remains a replica where it is one.
     pub fn unregister_broker(&self, id: BrokerId) -> Result<Decision<()>, Refusal> {
-        brokers::unregister(self.ready()?, id, &self.settings)
+        registration::unregister(self.ready()?, id, &self.settings)
     }
 
     /// Decides a broker's heartbeat, which is a sign of life too.
@@ -378,7 +353,7 @@ impl Controller {
             return None;
         }
         if let Some((id, epoch)) = self.sessions.expire(now, &self.speculative) {
-            let fence = brokers::fence(&self.speculative, id, epoch, &self.settings);
+            let fence = registration::fence(&self.speculative, id, epoch, &self.settings);
             let Decision { records, .. } = fence.expect("the session is of the registered epoch");
             return Some(Decision::prefixes(records, Due::Fenced(id, epoch)));
         }
@@ -390,14 +365,14 @@ impl Controller {
     /// Decides that a broker is no longer available because its process was found dead. Its next incarnation may
     /// register at once.
     pub fn gone(&mut self, id: BrokerId, epoch: BrokerEpoch) -> Result<Decision<()>, Refusal> {
-        let decision = brokers::fence(self.ready()?, id, epoch, &self.settings)?;
+        let decision = registration::fence(self.ready()?, id, epoch, &self.settings)?;
         self.sessions.over(id, epoch);
         Ok(decision)
     }
 
     /// Decides a controller's registration.
     pub fn register_controller(&self, request: &ControllerRegistration) -> Result<Decision<()>, Refusal> {
-        brokers::register_controller(self.ready()?, request)
+        registration::register_controller(self.ready()?, request)
     }
 
     /// The image to decide on.

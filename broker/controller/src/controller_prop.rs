@@ -1,9 +1,9 @@
 //! Any sequence of decisions, commits, resignations and elections keeps the images what the log says (I15).
 
 use super::*;
-use crate::create_topics::ReplicaAssignment;
-use crate::election::TopicRules;
+use crate::partitions::election::TopicRules;
 use crate::scene::{Scene, cluster_id};
+use crate::topics::create_topics::ReplicaAssignment;
 use crate::{
     AlterConfigs, AlterPartition, AlterPartitions, AlteredConfig, AlteredResource, Changes, ConfigResource,
     ElectionKind, Fate, LeaderRecovery, LoseReplicas, MorePartitions, PartitionChange, ReassignPartitions,

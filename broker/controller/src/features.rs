@@ -3,7 +3,7 @@
 //! A feature is listed once its code is here. Advertising or finalizing one earlier would make clients rely on it:
 //! with `transaction.version` 2, for one, producers stop sending AddPartitionsToTxn.
 
-use crate::broker::FeatureRange;
+use crate::image::broker::FeatureRange;
 use std::collections::BTreeMap;
 
 /// The feature that says how metadata records are written.

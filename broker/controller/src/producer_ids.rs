@@ -2,7 +2,7 @@
 //!
 //! A block is given once, for ever: what a broker leaves of it when it goes is lost. There are enough of them.
 
-use crate::brokers;
+use crate::brokers::registration;
 use crate::decision::{Decision, Reason, Refusal};
 use crate::image::ClusterImage;
 use model::{BrokerEpoch, BrokerId, ProducerId};
@@ -26,7 +26,7 @@ pub(crate) fn allocate(
     id: BrokerId,
     epoch: BrokerEpoch,
 ) -> Result<Decision<ProducerIdBlock>, Refusal> {
-    brokers::check_epoch(image, id, epoch)?;
+    registration::check_epoch(image, id, epoch)?;
     let first = image.next_producer_id();
     let Some(next) = first.0.checked_add(i64::from(PRODUCER_ID_BLOCK_SIZE)) else {
         let message =

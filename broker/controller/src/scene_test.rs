@@ -1,6 +1,6 @@
 //! A controller and its log, for tests: decisions are appended, and committed when the test says so.
 
-use crate::brokers;
+use crate::brokers::registration;
 use crate::{
     BrokerRegistration, ClusterImage, Controller, CreateTopics, Decision, Due, ElectLeaders,
     ElectionOutcomes, Heartbeat, HeartbeatReply, NewTopic, NodeEndpoint, Permits, Refusal, Settings,
@@ -160,7 +160,7 @@ impl Scene {
 
     pub fn shut_down(&mut self, id: i32) {
         let (broker, settings) = (BrokerId(id), Scene::settings());
-        let decision = brokers::shut_down(self.image(), broker, self.epoch_of(id), &settings).unwrap();
+        let decision = registration::shut_down(self.image(), broker, self.epoch_of(id), &settings).unwrap();
         self.append(decision);
     }
 

@@ -10,13 +10,13 @@
 
 use crate::activation;
 use crate::alter_configs::MIN_INSYNC_REPLICAS;
-use crate::broker::FeatureRange;
-use crate::configs::{ConfigResource, ResourceKind};
-use crate::controller::Settings;
 use crate::decision::{Decision, RECORDS_MAX, Reason, Refusal};
 use crate::features;
 use crate::image::ClusterImage;
-use crate::snapshot::broker_ids;
+use crate::image::broker::FeatureRange;
+use crate::image::configs::{ConfigResource, ResourceKind};
+use crate::image::snapshot::broker_ids;
+use crate::settings::Settings;
 use model::{BrokerId, PartitionKey};
 use records::metadata::{ConfigRecord, FeatureLevelRecord, MetadataRecord, PartitionChangeRecord};
 

@@ -2,8 +2,8 @@
 
 use super::*;
 use crate::LeaderRecovery;
+use crate::image::topic::Partition;
 use crate::scene::Scene;
-use crate::topic::Partition;
 use model::PartitionIndex;
 use std::collections::BTreeSet;
 

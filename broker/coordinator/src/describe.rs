@@ -1,6 +1,6 @@
 //! Groups for people: DescribeGroups, ListGroups, and what they have read for those who watch them.
 
-use crate::group::{Group, State};
+use crate::classic::group::{Group, State};
 use crate::{DescribedMember, Description, List, Listed, Surveyed};
 use model::{Offset, PartitionIndex};
 use records::group::OffsetCommitValue;

@@ -6,10 +6,10 @@
 //! Every `offsets.retention.check.interval.ms` all groups are looked at, some at a time, so that nobody has to wait for it. A wall clock
 //! that jumps ahead costs nobody his offsets before it has stayed there ([`Calendar`]).
 
-use crate::group::{Group, State};
+use crate::classic::group::{Group, State};
 use crate::groups::ById;
 use crate::offsets::Subscribed;
-use crate::turn::Turn;
+use crate::step_context::Turn;
 use model::time::Duration;
 use model::{Calendar, Instant, Timestamp};
 use records::group::{GroupRecord, OffsetCommitKey, OffsetCommitValue};

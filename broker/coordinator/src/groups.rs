@@ -1,12 +1,12 @@
 //! All groups of one partition of `__consumer_offsets`: whom a question is for, and whose time has come.
 
+use crate::classic::group::Group;
 use crate::expiry::Sweep;
-use crate::group::Group;
 use crate::memory::Memory;
-use crate::recorded::Recorded;
+use crate::persisted_group::Recorded;
 use crate::settings::Settings;
+use crate::step_context::Turn;
 use crate::timers::Timers;
-use crate::turn::Turn;
 use crate::uncommitted::Uncommitted;
 use crate::{Answer, Commit, Effects, FetchOffsets, Join, Leave, Question, Refusal, Token, Topics};
 use model::{Instant, Timestamp, TopicId, Uuid};

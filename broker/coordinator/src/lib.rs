@@ -15,26 +15,21 @@
 //!        time ────┘          └ recorded   what the log says of it, part of which is still uncommitted
 //! ```
 
+mod classic;
 mod describe;
 mod expiry;
-mod group;
 mod groups;
-mod interface;
-mod join;
-mod leave;
-mod members;
 mod memory;
+mod messages;
 mod offsets;
-mod recorded;
+mod persisted_group;
 mod settings;
-mod subscription;
-mod sync;
+mod step_context;
 mod timers;
-mod turn;
 mod uncommitted;
 
 pub use groups::Groups;
-pub use interface::*;
+pub use messages::*;
 pub use settings::Settings;
 
 #[cfg(test)]

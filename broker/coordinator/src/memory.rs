@@ -11,7 +11,7 @@
 //! other clients. A request that adds nothing is always accepted: existing groups can always rebalance.
 
 use crate::Client;
-use crate::group::Group;
+use crate::classic::group::Group;
 use std::collections::BTreeMap;
 
 /// The fraction in the table above.

@@ -1,9 +1,9 @@
 //! What groups commit: OffsetCommit, OffsetFetch and OffsetDelete.
 
-use crate::group::{Group, State};
-use crate::recorded::Recorded;
-use crate::subscription;
-use crate::turn::Turn;
+use crate::classic::group::{Group, State};
+use crate::classic::subscription;
+use crate::persisted_group::Recorded;
+use crate::step_context::Turn;
 use crate::uncommitted::Before;
 use crate::{
     Commit, CommitOffset, CommittedOffset, DeleteOffsets, FetchOffsets, Member, Offsets, Refusal, Topics,

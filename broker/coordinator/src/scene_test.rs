@@ -3,7 +3,7 @@
 //! Nobody is answered twice, and an answer that waits for the log leaves when it is committed as far as it was then.
 
 use super::*;
-use crate::recorded::Recorded;
+use crate::persisted_group::Recorded;
 use bytes::Bytes;
 use model::time::Duration;
 use model::{Instant, LeaderEpoch, Offset, PartitionIndex, Timestamp, TopicId, Uuid};

@@ -7,7 +7,7 @@
 //! them may have known, and told it: what there was before is no answer then, and whoever asks for such a group waits. In Kafka he is told
 //! of a place that the group has long left.
 
-use crate::recorded::Recorded;
+use crate::persisted_group::Recorded;
 use records::group::{GroupRecord, LegacyOffsetCommitKey, OffsetCommitKey, OffsetCommitValue};
 use std::collections::{BTreeMap, VecDeque};
 

@@ -8,10 +8,10 @@
 //! * The segment's file is itself older than `retention.ms`. A follower copies batches without validating them, so a new
 //!   segment may hold old batches.
 
+use crate::batch_scanner::{Step, Walk};
 use crate::checkpoint::{decode_lines, encode_lines, read_text};
 use crate::read::{ReadError, View};
 use crate::scan::{self, STORED_LIMITS};
-use crate::walk::{Step, Walk};
 use model::{Offset, Timestamp};
 use records::batch::{Compression, TimestampType};
 use runtime::{Disk, DiskError, DiskErrorKind, File, OpenMode};

@@ -1,7 +1,7 @@
 //! Reads the batches of a log that is not open. Nothing is recovered or written.
 
+use crate::batch_scanner::{Step, Walk};
 use crate::names::{self, FileName, segment_file};
-use crate::walk::{Step, Walk};
 use bytes::Bytes;
 use model::Offset;
 use records::batch::BatchHeader;

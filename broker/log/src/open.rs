@@ -6,20 +6,21 @@
 //! otherwise                     -> recovery, from the recovery point on
 //! ```
 
+use crate::batch_scanner::Flaw;
 use crate::cleaner::Compaction;
-use crate::damage;
+use crate::corruption;
 use crate::epochs::{self, Epochs};
 use crate::index::IndexEntry;
 use crate::names::{self, FileName, segment_file};
 use crate::offset_index::OffsetEntry;
 use crate::producers::files::{self, Account};
 use crate::recovery;
+use crate::reset;
+use crate::reset::Old;
 use crate::segment::{Active, Sealed};
-use crate::start_over::{self, Old};
 use crate::swap;
 use crate::sync::Durability;
 use crate::time_index::TimeEntry;
-use crate::walk::Flaw;
 use crate::{Log, LogConfig, Recovery};
 use model::{DurableEnd, LogEnd, Offset};
 use runtime::{Disk, DiskError, DiskErrorKind, Entry, EntryKind};
@@ -155,7 +156,7 @@ impl<D: Disk> Log<D> {
         for at in marks {
             let bases: Vec<Offset> = segments.iter().map(|segment| segment.base).collect();
             let old = Old { segments: &bases, snapshots: &snapshots };
-            start_over::finish(&disk, &dir, old, at).await?;
+            reset::finish(&disk, &dir, old, at).await?;
             snapshots.clear();
             segments = vec![Listed { base: at, size: 0, offset_index: None, time_index: None }];
         }
@@ -167,7 +168,7 @@ impl<D: Disk> Log<D> {
                 disk.remove_file(&segment_file(&dir, base, names::TRANSACTION_INDEX)).await?;
             }
             if is_damaged {
-                damage::forget(&disk, &dir).await?;
+                corruption::forget(&disk, &dir).await?;
             }
             return fresh(disk, dir, config, how).await;
         }
@@ -200,8 +201,8 @@ impl<D: Disk> Log<D> {
         }
         match failed {
             Some(OpenError::Disk(_)) => {}
-            Some(error) if how.killed && !is_damaged => damage::note(&place, &at, error).await?,
-            None if is_damaged => damage::forget(&place, &at).await?,
+            Some(error) if how.killed && !is_damaged => corruption::note(&place, &at, error).await?,
+            None if is_damaged => corruption::forget(&place, &at).await?,
             _ => {}
         }
         let (mut log, found) = recovered?;
@@ -261,7 +262,7 @@ async fn survey<D: Disk>(disk: &D, dir: &Path, mut entries: Vec<Entry>) -> Resul
                     transaction_indexes.extend(names::first_offset(&entry.name));
                 }
                 has_epochs |= entry.name == epochs::FILE;
-                is_damaged |= entry.name == damage::FILE;
+                is_damaged |= entry.name == corruption::FILE;
             }
         }
     }

@@ -4,12 +4,12 @@
 //! find its way and checks each header it meets, so that it gives whole batches in order or an error.
 
 use crate::Log;
+use crate::batch_scanner::Flaw;
 use crate::index::{self, IndexEntry};
 use crate::names::{self, segment_file};
 use crate::offset_index::{OffsetEntry, Start};
 use crate::segment::Sealed;
 use crate::swap::Renewed;
-use crate::walk::Flaw;
 use bytes::Bytes;
 use model::Offset;
 use records::batch::{BatchError, BatchHeader};

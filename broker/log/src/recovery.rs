@@ -16,22 +16,23 @@
 //! everything was made durable when the process started ([`Recovery::settled`]), nothing is written or synced for them either.
 
 use crate::append::GAP_MIN;
+use crate::batch_scanner::{Flaw, Order, Step, Walk};
 use crate::checkpoint::past_retrying;
 use crate::cleaner::Compaction;
-use crate::damage;
+use crate::corruption;
 use crate::epochs::{self, Epochs};
 use crate::index::{encode_all, last_on_file};
 use crate::names::{self, segment_file};
 use crate::offset_index::OffsetEntry;
 use crate::open::{Listed, without_records};
 use crate::producers::files::Account;
+use crate::reset;
+use crate::reset::Old;
 use crate::rewrite::{self, Kept};
-use crate::round::Round;
 use crate::segment::{Active, Indexes, Sealed, remove_files, remove_segment};
-use crate::start_over::{self, Old};
+use crate::staged_files::Round;
 use crate::sync::Durability;
 use crate::time_index::TimeEntry;
-use crate::walk::{Flaw, Order, Step, Walk};
 use crate::{Log, LogConfig, OpenError, Recovered, Recovery};
 use model::{DurableEnd, LogEnd, Offset};
 use runtime::{Disk, DiskError, File, OpenMode};
@@ -124,7 +125,9 @@ pub(crate) async fn recover<D: Disk>(
             if end < point {
                 return Err(OpenError::Damaged { path, position, flaw });
             }
-            if how.killed && (next.is_some() || !damage::is_cut_short(&disk, &path, position, flaw).await?) {
+            if how.killed
+                && (next.is_some() || !corruption::is_cut_short(&disk, &path, position, flaw).await?)
+            {
                 return Err(OpenError::Changed { path, position, flaw });
             }
         }
@@ -144,7 +147,7 @@ pub(crate) async fn recover<D: Disk>(
         let bases: Vec<Offset> = sealed.iter().map(|s| s.base).chain(kept.iter().map(|k| k.base)).collect();
         // Everything stored lies below it, having been deleted by its owners.
         let old = Old { segments: &bases, snapshots };
-        let active = start_over::replace(&disk, &dir, old, how.log_start).await.map_err(DiskError::from)?;
+        let active = reset::replace(&disk, &dir, old, how.log_start).await.map_err(DiskError::from)?;
         snapshots.clear();
         let log = without_records(disk, dir, config, active);
         let found = log.found(false, truncated, rewritten);

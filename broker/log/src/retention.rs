@@ -8,12 +8,12 @@
 
 use crate::Log;
 use crate::age::{latest_record, validated_from};
+use crate::batch_scanner::{Step, Walk};
 use crate::names::{self, segment_file};
 use crate::offset_index::Start;
 use crate::read::{ReadError, View};
 use crate::segment::Sealed;
 use crate::time_index::TimeEntry;
-use crate::walk::{Step, Walk};
 use model::{Offset, Timestamp};
 use runtime::{Disk, File};
 

@@ -10,13 +10,13 @@
 //! the bytes; after it, the old file's copy of them is recognised by the next segment's name and cut off. Before
 //! it, the old segment loses its indexes, durably: a segment that has both indexes has nothing to be cut off.
 
+use crate::batch_scanner::{Flaw, Step, Walk};
 use crate::checkpoint::past_retrying;
 use crate::names::{self, segment_file};
 use crate::recovery::Checked;
-use crate::round::Round;
 use crate::segment::{Indexes, remove_files};
-use crate::unfinished::{Unfinished, unfinished};
-use crate::walk::{Flaw, Step, Walk};
+use crate::staged_files::Round;
+use crate::temp_segment::{Unfinished, unfinished};
 use crate::{LogConfig, OpenError};
 use bytes::Bytes;
 use model::Offset;

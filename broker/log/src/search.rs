@@ -5,13 +5,13 @@
 //! that starts there misses nothing, whereas an error would fail every search for an earlier time too.
 
 use crate::Log;
+use crate::batch_scanner::{Flaw, Step, Walk};
 use crate::index;
 use crate::names::{self, segment_file};
 use crate::offset_index::Start;
 use crate::read::{ReadError, View};
 use crate::scan::{self, STORED_LIMITS};
 use crate::time_index::TimeEntry;
-use crate::walk::{Flaw, Step, Walk};
 use model::{LeaderEpoch, Offset, Timestamp};
 use records::batch::{BatchError, BatchHeader, Compression};
 use records::compression::{CompressionError, DecodeLimits};

@@ -2,11 +2,11 @@
 //! of which no more is kept than a reader needs to find its way.
 
 use crate::LogConfig;
+use crate::batch_scanner::{Order, Step, Walk};
 use crate::index::{Index, last_on_file};
 use crate::names::{self, segment_file};
 use crate::offset_index::OffsetEntry;
 use crate::time_index::TimeEntry;
-use crate::walk::{Order, Step, Walk};
 use model::{Offset, Timestamp};
 use records::batch::{BatchHeader, HEADER_LEN};
 use runtime::{Disk, DiskError, DiskErrorKind, File, OpenMode};

@@ -10,8 +10,8 @@
 //! loaded, or the disk has damaged it since. A snapshot may take the place of a log's beginning once
 //! [`Writer::finish`] has returned: then `Log::trim_to` or `Log::start_over`, then [`Snapshots::remove_before`].
 
+use crate::batch_scanner::{Flaw, Step, Walk};
 use crate::names::{DELETED, snapshot_id};
-use crate::walk::{Flaw, Step, Walk};
 use bytes::Bytes;
 use model::SnapshotId;
 use records::snapshot::{BATCH_BYTES_MAX, Part, ReadError, Reader, WriteError};

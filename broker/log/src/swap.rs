@@ -12,13 +12,13 @@
 //! else. A read that was planned before may meet any of the files: it is told so when it ends, and planned again.
 
 use crate::Log;
+use crate::batch_scanner::{Step, Walk};
 use crate::index::IndexEntry;
 use crate::names::{self, segment_file};
 use crate::open::OpenError;
 use crate::producers::files;
 use crate::segment::{Sealed, remove_files, remove_segment};
-use crate::unfinished::unfinished;
-use crate::walk::{Step, Walk};
+use crate::temp_segment::unfinished;
 use model::Offset;
 use runtime::{Disk, DiskError, DiskErrorKind, Entry, EntryKind, File, OpenMode};
 use std::path::Path;

@@ -14,7 +14,7 @@
 use crate::Log;
 use crate::checkpoint::past_retrying;
 use crate::epochs::{self, Epochs};
-use crate::together::together;
+use crate::join_all::together;
 use bytes::Bytes;
 use model::{DurableEnd, LogEnd};
 use runtime::{Disk, DiskError, File};

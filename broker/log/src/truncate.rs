@@ -5,12 +5,12 @@
 //! a log that ends below its recovery point is not opened.
 
 use crate::Log;
+use crate::batch_scanner::{Flaw, Step, Walk};
 use crate::index::{self};
 use crate::names::{self, segment_file};
 use crate::offset_index::{OffsetEntry, Start};
 use crate::segment::{Active, Sealed, remove_files, remove_segment};
 use crate::time_index::TimeEntry;
-use crate::walk::{Flaw, Step, Walk};
 use model::{LogEnd, Offset};
 use runtime::{Disk, DiskError, DiskErrorKind, File, OpenMode};
 use std::fmt;

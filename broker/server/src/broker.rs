@@ -1,37 +1,50 @@
 //! One broker process, from its directory to its clients and back.
 
-use crate::alterations::{self, Proposals};
-use crate::checkpoints::Checkpoints;
-use crate::cleaner;
-use crate::context::{Context, Shards, Ways, WorldOf};
-use crate::damage::{self, Damage};
-use crate::descriptors::Descriptors;
-use crate::doors::Doors;
-use crate::doubts::Doubts;
-use crate::endpoints;
-use crate::ends::Ends;
-use crate::fence::Fences;
-use crate::fetcher::{self, Cluster, Wants};
-use crate::format::identify;
-use crate::forwarder::Forwarder;
+use crate::cluster::broker_lifecycle::Identity;
+use crate::cluster::broker_lifecycle::{Leave, Lifecycle};
+use crate::cluster::controller_channel::Way;
+use crate::cluster::controller_registration::Membership;
+use crate::cluster::forwarding::Forwarder;
+use crate::cluster::local_replicas::Holdings;
+use crate::cluster::metadata_publisher::Applier;
+use crate::cluster::producer_id_manager;
+use crate::cluster::producer_id_manager::ProducerIds;
+use crate::cluster::remote_offsets::Ends;
+use crate::context::{Context, Ways, WorldOf};
+use crate::error::StartError;
 use crate::groups;
 use crate::handlers::Side;
-use crate::metadata::{self, Booted, Identity, Leave, Lifecycle, Membership, Way};
-use crate::preflight;
-use crate::producer_ids::{self, ProducerIds};
+use crate::kraft;
+use crate::kraft::committed_image;
+use crate::network::acceptor::Doors;
+use crate::network::listeners;
 use crate::quotas::{Quotas, Windows};
-use crate::shard::inbox::Message;
+use crate::replication::alter_partition;
+use crate::replication::fetcher;
+use crate::replication::fetcher::Cluster;
+use crate::replication::replica_repair;
+use crate::replication::suspect_leaders::Doubts;
+use crate::shard::cleanup::log_cleaner;
+use crate::shard::corruption::Damage;
+use crate::shard::fetch::tail_cache::TailCache;
+use crate::shard::handle::Shards;
+use crate::shard::messages::Message;
+use crate::shard::outbox::Proposals;
+use crate::shard::outbox::Wants;
 use crate::shard::{INBOX_MAX, Others, Shard};
-use crate::space::Space;
-use crate::stall::Stall;
-use crate::tail::TailCache;
-use log::{Directory, DirectoryError};
+use crate::startup_checks;
+use crate::storage::checkpoints::Checkpoints;
+use crate::storage::dir_failure::Fences;
+use crate::storage::disk_space::Space;
+use crate::storage::disk_stall::Stall;
+use crate::storage::format::identify;
+use crate::support::fd_budget::Descriptors;
+use controller::ClusterImage;
+use log::Directory;
 use model::config::{BrokerSettings, Endpoint};
 use model::time::Duration;
 use model::{BrokerEpoch, Uuid};
 use runtime::{Event, Fence, Listener, Runtime};
-use std::fmt;
-use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use sync::{Budget, Snapshot};
@@ -73,26 +86,6 @@ pub enum Stopped {
     Fenced(Fence),
 }
 
-/// Why a broker can't start.
-#[derive(Debug)]
-pub enum StartError {
-    /// The settings ask for what there is not.
-    Settings(String),
-    /// The address can't be listened on.
-    Listen {
-        /// Which one.
-        addr: SocketAddr,
-        /// Why not.
-        error: io::Error,
-    },
-    /// The data directory is in use, unreadable, or another node's.
-    Directory(DirectoryError),
-    /// The data directory belongs to another node or cluster.
-    Identity(String),
-    /// The metadata can't be recovered.
-    Metadata(String),
-}
-
 impl<R: Runtime> Broker<R> {
     /// Starts a broker: when this returns, clients are served.
     ///
@@ -103,12 +96,12 @@ impl<R: Runtime> Broker<R> {
         settings: BrokerSettings,
         descriptors_max: u64,
     ) -> Result<Broker<R>, StartError> {
-        let refused = preflight::refused_settings(&settings);
+        let refused = startup_checks::refused_settings(&settings);
         let listeners = match refused.is_empty() {
             true => Listeners::bind(&rt, &settings).await?,
             false => Listeners::none(),
         };
-        let inspection = preflight::check(&rt, &settings, refused).await?;
+        let inspection = startup_checks::check(&rt, &settings, refused).await?;
         let Listeners { clients, controllers } = listeners;
         let mut directory = Directory::open(rt.disk().clone()).await.map_err(StartError::Directory)?;
         let meta = identify(&rt, &mut directory, &settings).await?;
@@ -127,10 +120,18 @@ impl<R: Runtime> Broker<R> {
         let others =
             Others { wants, proposals, space: space.clone(), stall: stall.clone(), damage: damage.clone() };
         let shards = start_shards(&rt, &settings, &checkpoints, &fences, &others);
-        let found = (&meta, &inspection);
-        let booted = metadata::boot(&rt, &settings, found, &shards, &checkpoints, &fences, descriptors).await;
-        let Booted { handle, published, request_settings, news, replicas } =
-            booted.map_err(|error| StartError::Metadata(error.0))?;
+        let recovered = kraft::open(&rt, &settings, &meta, &inspection, &checkpoints).await;
+        let recovered = recovered.map_err(|error| StartError::Metadata(error.0))?;
+        let replicas = recovered.replicas.clone();
+        let (committed, images) = committed_image::channel(ClusterImage::new(meta.cluster.clone()));
+        let local_replicas = Holdings::start(&rt, &settings, &shards, &checkpoints, &fences);
+        let publisher = Applier::new(settings.node_id, local_replicas, images);
+        let (published, request_settings) = (publisher.published(), publisher.request_settings());
+        let news = publisher.news();
+        let (handle, controller_tasks) =
+            recovered.start(&rt, &settings, committed, &checkpoints, &fences, descriptors);
+        rt.spawn_detached("applier", publisher.run());
+        controller_tasks.start(&rt, &settings);
         if !settings.roles.broker
             && let Some(boot) = boot
         {
@@ -138,7 +139,7 @@ impl<R: Runtime> Broker<R> {
         }
         let (ids, asked) = ProducerIds::new();
         let (calendar, image) = (checkpoints.calendar(), published.clone());
-        let coordinators = groups::start(&rt, &settings, calendar, shards.clone(), image, news.clone());
+        let coordinators = groups::start(&rt, &settings, calendar, shards.clone(), image, news);
         let windows = Windows {
             clients: Duration::from_secs(settings.quota_window_seconds),
             replicas: Duration::from_secs(settings.throttle_window_seconds),
@@ -189,14 +190,14 @@ impl<R: Runtime> Broker<R> {
         }
         if !clients.is_empty() {
             let bound: Vec<SocketAddr> = clients.iter().map(|(_, addr)| *addr).collect();
-            let endpoints = endpoints::told(&settings, &bound);
+            let endpoints = listeners::told(&settings, &bound);
             let identity = Identity { meta, incarnation, endpoints, predecessor };
             let (rt, fences) = (broker.rt.clone(), broker.fences.clone());
             let (image, for_fetches) = (published.clone(), request_settings.clone());
-            let booted = Booted { handle, published, request_settings, news, replicas: replicas.clone() };
             let checkpoints = broker.checkpoints.clone();
             let disk = (fences, space, stall);
-            let lifecycle = Lifecycle::new(rt, &settings, identity, booted, disk, checkpoints);
+            let lifecycle =
+                Lifecycle::new(rt, &settings, identity, (handle, published, &replicas), disk, checkpoints);
             let cluster = Cluster {
                 settings: Arc::new(settings.clone()),
                 epoch: lifecycle.epoch(),
@@ -209,11 +210,11 @@ impl<R: Runtime> Broker<R> {
                 Way::new(broker.rt.clone(), me, metadata, &replicas, format!("broker-{me}-{whose}"))
             };
             let (to_alter, for_ids, of_damage) = (way("alterations"), way("producer-ids"), way("damage"));
-            alterations::start(&broker.rt, me, lifecycle.epoch(), to_alter, shards.clone(), proposed);
-            producer_ids::start(&broker.rt, me, lifecycle.epoch(), for_ids, asked);
-            cleaner::start(&broker.rt, &settings, cluster.image.clone(), shards.clone(), damage);
+            alter_partition::start(&broker.rt, me, lifecycle.epoch(), to_alter, shards.clone(), proposed);
+            producer_id_manager::start(&broker.rt, me, lifecycle.epoch(), for_ids, asked);
+            log_cleaner::start(&broker.rt, &settings, cluster.image.clone(), shards.clone(), damage);
             let fences = broker.fences.clone();
-            damage::start(&broker.rt, cluster.clone(), shards.clone(), fences, of_damage, damages);
+            replica_repair::start(&broker.rt, cluster.clone(), shards.clone(), fences, of_damage, damages);
             let (doubts, quotas) = (broker.context.doubts.clone(), broker.context.quotas.clone());
             fetcher::start(&broker.rt, cluster, shards, doubts, quotas, wanting);
             let others = replicas.voters.len() > 1 || !settings.roles.controller;
@@ -234,7 +235,7 @@ impl<R: Runtime> Broker<R> {
                 self.distrusted().await;
                 return Err(StartError::Metadata(format!("the data directory is fenced: {why:?}")));
             }
-            joined = lifecycle.join() => joined.map_err(StartError::Metadata)?,
+            joined = lifecycle.join() => joined.map_err(|error| StartError::Metadata(error.to_string()))?,
         }
         self.epoch = lifecycle.epoch();
         let (leaving, leave) = mpsc::channel(1);
@@ -350,7 +351,7 @@ impl<L: Listener> Listeners<L> {
         rt: &R,
         settings: &BrokerSettings,
     ) -> Result<Listeners<L>, StartError> {
-        if let Some(listener) = settings.roles.broker.then(|| endpoints::hidden(settings)).flatten() {
+        if let Some(listener) = settings.roles.broker.then(|| listeners::hidden(settings)).flatten() {
             warn!(
                 "other machines can't connect to {listener}: set advertised.listeners if there are brokers on any"
             );
@@ -368,7 +369,7 @@ impl<L: Listener> Listeners<L> {
 
 async fn bind<R: Runtime>(rt: &R, endpoint: &Endpoint) -> Result<(R::Listener, SocketAddr), StartError> {
     let mut failed = StartError::Settings(format!("listeners: {endpoint} stands for no address"));
-    for addr in endpoints::to_bind(rt, endpoint).await.map_err(StartError::Settings)? {
+    for addr in listeners::to_bind(rt, endpoint).await.map_err(StartError::Settings)? {
         let listening = async {
             let listener = rt.listen(addr).await?;
             let addr = listener.local_addr()?;
@@ -409,16 +410,3 @@ fn start_shards<R: Runtime>(
     };
     Shards::new((0..settings.shards).map(start).collect())
 }
-
-impl fmt::Display for StartError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            StartError::Settings(why) => f.write_str(why),
-            StartError::Listen { addr, error } => write!(f, "can't listen on {addr}: {error}"),
-            StartError::Directory(error) => error.fmt(f),
-            StartError::Identity(why) | StartError::Metadata(why) => f.write_str(why),
-        }
-    }
-}
-
-impl std::error::Error for StartError {}

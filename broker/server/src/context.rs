@@ -2,30 +2,30 @@
 //!
 //! Nothing here can be changed by a handler. The image is a snapshot, the rest are senders and bounds.
 
-use crate::connection::FrameMemory;
-use crate::decompression::DecompressionPool;
-use crate::doubts::Doubts;
-use crate::ends::Ends;
-use crate::forwarder::Forwarder;
+use crate::cluster::forwarding::Forwarder;
+use crate::cluster::producer_id_manager::ProducerIds;
+use crate::cluster::remote_offsets::Ends;
 use crate::groups::Coordinators;
-use crate::handlers::Asked;
-use crate::isolation::Incidents;
-use crate::memory::{REQUEST_BYTES_MAX, RequestMemory};
-use crate::metadata::{self, Replicas};
-use crate::pools::Pools;
-use crate::producer_ids::ProducerIds;
+use crate::kraft;
+use crate::kraft::Replicas;
 use crate::quotas::Quotas;
-use crate::shard::inbox::{Measured, Message};
+use crate::replication::suspect_leaders::Doubts;
+use crate::shard::handle::Shards;
+use crate::support::client_pools::Pools;
+use crate::support::decompression::DecompressionPool;
+use crate::support::frame_pool::FrameMemory;
+use crate::support::incidents::Incidents;
+use crate::support::request_memory::{REQUEST_BYTES_MAX, RequestMemory};
 use controller::ClusterImage;
 use model::config::{BrokerSettings, RequestSettings};
 use model::time::Duration;
-use model::{Instant, PartitionKey, Timestamp};
+use model::{Instant, Timestamp};
 use runtime::{Disk, Loggers, Runtime};
 use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;
 use sync::Snapshot;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, SemaphorePermit, SetOnce, mpsc, oneshot};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, SemaphorePermit, SetOnce};
 
 /// Reads of segments at once: a fourth of the descriptors that are kept back.
 const COLD_READS_MAX: usize = 64;
@@ -46,7 +46,7 @@ pub struct Context {
     /// Where partitions live.
     pub shards: Shards,
     /// Where metadata changes are asked for.
-    pub metadata: metadata::Handle,
+    pub metadata: kraft::Handle,
     /// Memory for frames that are still arriving.
     pub frames: FrameMemory,
     /// This replica of the metadata, and the voters.
@@ -92,7 +92,7 @@ pub struct Ways {
     /// To partitions.
     pub shards: Shards,
     /// To the metadata.
-    pub metadata: metadata::Handle,
+    pub metadata: kraft::Handle,
     /// To the active controller where that is another node.
     pub forwarder: Forwarder,
     /// To ids for producers.
@@ -208,11 +208,6 @@ impl Context {
         self.world.wall()
     }
 
-    /// The name of the listener by which a client came.
-    pub fn listener(&self, asked: &Asked) -> &str {
-        &self.settings.listeners[asked.listener].name
-    }
-
     /// Clients are let in from now on.
     pub fn open(&self) {
         let first = self.opened.set(self.now()).is_ok();
@@ -322,47 +317,5 @@ impl<R: Runtime> World for WorldOf<R> {
 
     fn loggers(&self) -> Option<Arc<dyn Loggers>> {
         self.0.loggers()
-    }
-}
-
-/// The senders of all shards.
-#[derive(Clone)]
-pub struct Shards {
-    inboxes: Arc<[mpsc::Sender<Message>]>,
-}
-
-impl Shards {
-    /// One sender for each shard; at least one.
-    pub fn new(inboxes: Vec<mpsc::Sender<Message>>) -> Shards {
-        assert!(!inboxes.is_empty(), "a broker without shards");
-        Shards { inboxes: inboxes.into() }
-    }
-
-    /// How many there are.
-    pub fn count(&self) -> usize {
-        self.inboxes.len()
-    }
-
-    /// Which one owns `partition`: a topic's partitions follow each other round the shards.
-    pub fn of(&self, partition: PartitionKey) -> usize {
-        let topic = u128::from_be_bytes(partition.topic.0.0) as u64;
-        (topic.wrapping_add(partition.index.0 as u64) % self.inboxes.len() as u64) as usize
-    }
-
-    /// How large the logs are that are open here, and where they begin and end.
-    pub async fn measure(&self) -> Vec<Measured> {
-        let mut measured = Vec::new();
-        for shard in 0..self.count() {
-            let (reply, answer) = oneshot::channel();
-            self.send(shard, Message::Measure(reply)).await;
-            // A shard that is gone has nothing to tell.
-            measured.extend(answer.await.unwrap_or_default());
-        }
-        measured
-    }
-
-    /// Brings a message to a shard, waiting while its inbox is full. False when the shard has stopped.
-    pub async fn send(&self, shard: usize, message: Message) -> bool {
-        self.inboxes[shard].send(message).await.is_ok()
     }
 }

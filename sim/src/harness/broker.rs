@@ -1,12 +1,13 @@
 //! Brokers as the harness sees them: processes that are started, taken down and started again, each by its own
 //! supervisor, as an init system would do it.
 
-use super::Hub;
-use super::hub::Look;
-use super::metadata::DIR as METADATA_DIR;
-use super::replay::{Files, LOG_STARTS, is_of, replay, scrub, stored, unproven};
 use crate::checkers::Usage;
 use crate::history::Note;
+use crate::oracle::data_dir::{Files, LOG_STARTS, is_of, replay, scrub, stored, unproven};
+use crate::oracle::metadata::DIR as METADATA_DIR;
+use crate::ports::PORT;
+use crate::recorder::Hub;
+use crate::recorder::Look;
 use crate::runtime::{NodeHandle, SimRuntime, World};
 use crate::scenario::Knobs;
 use model::PartitionKey;
@@ -19,12 +20,6 @@ use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::{Notify, watch};
 
-/// The port of every broker.
-pub const PORT: u16 = 9092;
-/// What clients take for the port of a broker that is behind another one: they find [`PORT`] there, other nodes nothing.
-pub const FORWARDED_PORT: u16 = 19092;
-/// The port of every controller of a quorum of several.
-pub const CONTROLLER_PORT: u16 = 9093;
 /// The file by which a broker that stopped in order says so.
 const CLEAN_SHUTDOWN: &str = ".kafka_cleanshutdown";
 /// A process that ended by itself is started again after this long.

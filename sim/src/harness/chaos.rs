@@ -3,10 +3,10 @@
 //! Disk, clock and link faults may overlap: what is in force is always the healthy world with all active faults put on top, so
 //! the order in which they heal does not matter.
 
-use super::Hub;
 use super::broker::Broker;
 use crate::disk::DiskKnobs;
 use crate::net::LinkKnobs;
+use crate::recorder::Hub;
 use crate::runtime::{NodeId, World};
 use crate::scenario::{Action, ClockFault, DiskFault, Fault, LinkFault, Trigger};
 use model::time::Duration;

@@ -10,19 +10,18 @@
 
 mod broker;
 mod chaos;
-mod faults;
 mod groups;
-mod hub;
-mod metadata;
-mod producers;
 mod readback;
-pub mod replay;
 
-pub use broker::{BrokerSpec, CONTROLLER_PORT, FORWARDED_PORT, Format, Main, PORT, Stop};
-pub use hub::{Completions, Hub};
+pub use crate::oracle::data_dir as replay;
+pub use crate::ports::{CONTROLLER_PORT, FORWARDED_PORT, PORT};
+pub use crate::recorder::{Completions, Hub};
+pub use broker::{BrokerSpec, Format, Main, Stop};
 
 use crate::checkers::{Checkers, Expected, Usage, Violation};
 use crate::history::Note;
+use crate::oracle::data_dir;
+use crate::recorder::triggers::Triggers;
 use crate::runtime::{NodeHandle, World, WorldKnobs};
 use crate::scenario::{ClientKind, ClientSpec, Fault, Scenario};
 use crate::story::Story;
@@ -30,7 +29,6 @@ use crate::trace::TraceHash;
 use crate::workload::{self, Batches, Client, Created, LAST_WORDS, Session, Surroundings};
 use broker::Broker;
 use chaos::Chaos;
-use faults::Triggers;
 use model::time::Duration;
 use model::{TopicId, Uuid};
 use std::collections::BTreeMap;
@@ -301,7 +299,7 @@ impl Run {
                 self.hub.stuck(&format!("broker {} did not stop", broker.id));
                 return Err(Failed);
             }
-            self.hub.scrubbed(broker.id, &replay::scrub(&broker.files()));
+            self.hub.scrubbed(broker.id, &data_dir::scrub(&broker.files()));
         }
         Ok(())
     }

@@ -1,7 +1,8 @@
 //! One scenario, one fresh thread, one result.
 
 use crate::checkers::{Usage, Violation};
-use crate::harness::{self, Completions};
+use crate::harness;
+use crate::recorder::Completions;
 use crate::runtime::run_seed;
 use crate::scenario::Scenario;
 use crate::story::Story;

@@ -8,11 +8,11 @@
 use super::fault_draw::{FaultDraw, Whom};
 use super::rough::Rough;
 use super::stalls::Stalls;
-use super::workload::{ClientKind, ClientSpec, Codec, Hostility, StartAt};
 use super::{Knobs, Scenario, TopicSpec, Topology};
 use crate::checkers::Usage;
 use crate::history::COMPACTED;
 use crate::random::Stream;
+use crate::scenario::load::Load;
 use serde::Deserialize;
 use std::collections::BTreeMap;
 
@@ -156,95 +156,6 @@ impl Default for Brokers {
     }
 }
 
-#[derive(Clone, Debug, Deserialize)]
-#[serde(deny_unknown_fields, default)]
-struct Load {
-    /// Operations a second, of all clients together.
-    per_s: Range,
-    producers: Range,
-    /// Idempotent producers, which send again.
-    writers: Range,
-    /// Idempotent producers, which send again long after, too: when many later batches have been written.
-    repeaters: Range,
-    /// Consumers that follow their partitions' leaders.
-    readers: Range,
-    /// Consumers that must notice when what they have read is gone.
-    witnesses: Range,
-    /// Members of consumer groups, and how many groups they share.
-    members: Range,
-    groups: Range,
-    /// How long one of them goes well, on average.
-    member_life_ms: Range,
-    /// Clients that ask how far groups have read.
-    overseers: Range,
-    /// Clients that commit for groups that they have left.
-    stragglers: Range,
-    /// Clients that commit for topics that they delete and create anew.
-    renewers: Range,
-    consumers: Range,
-    /// Of a hundred consumers, how many poll any replica.
-    any_replica_percent: u32,
-    listers: Range,
-    creators: Range,
-    /// Clients that delete records.
-    deleters: Range,
-    /// Those who move partitions to other brokers.
-    movers: Range,
-    /// Those who change topics' configs.
-    tuners: Range,
-    hostile: Range,
-    batch_records: Range,
-    value_bytes: Range,
-    timeout_ms: Range,
-    /// How long an idempotent producer tries to deliver a record, each of its requests half as long.
-    delivery_ms: Range,
-    /// Of a hundred seeds, how many have producers that sometimes send rubbish.
-    broken_percent: u32,
-    /// Topics that a creator creates at most, and the time between two of its operations on average.
-    creator_topics: Range,
-    creator_gap_ms: Range,
-    /// How many of its operations delete a topic.
-    creator_deletes_percent: u32,
-    /// How many of its operations add a partition to a topic.
-    creator_grows_percent: u32,
-}
-
-impl Default for Load {
-    fn default() -> Load {
-        Load {
-            per_s: Range(100, 100),
-            producers: Range(1, 4),
-            writers: Range(0, 0),
-            repeaters: Range(0, 0),
-            readers: Range(0, 0),
-            witnesses: Range(0, 0),
-            members: Range(0, 0),
-            groups: Range(1, 2),
-            member_life_ms: Range(1_000, 20_000),
-            overseers: Range(0, 0),
-            stragglers: Range(0, 0),
-            renewers: Range(0, 0),
-            consumers: Range(1, 4),
-            any_replica_percent: 0,
-            listers: Range(0, 1),
-            creators: Range(0, 1),
-            deleters: Range(0, 0),
-            movers: Range(0, 0),
-            tuners: Range(0, 0),
-            hostile: Range(0, 0),
-            batch_records: Range(1, 30),
-            value_bytes: Range(1, 2000),
-            timeout_ms: Range(500, 10_000),
-            delivery_ms: Range(1_000, 10_000),
-            broken_percent: 40,
-            creator_topics: Range(1, 10),
-            creator_gap_ms: Range(500, 3000),
-            creator_deletes_percent: 0,
-            creator_grows_percent: 0,
-        }
-    }
-}
-
 fn quiesce_s() -> u64 {
     30
 }
@@ -383,167 +294,8 @@ impl Topics {
     }
 }
 
-impl Load {
-    fn draw(&self, stream: &dyn Fn(&str) -> Stream) -> Vec<ClientSpec> {
-        let mut counts = stream("clients");
-        let per_s = self.per_s.draw(&mut counts).max(1);
-        let mut kinds = vec![
-            ("p", self.producers.draw(&mut counts)),
-            ("c", self.consumers.draw(&mut counts)),
-            ("l", self.listers.draw(&mut counts)),
-            ("n", self.creators.draw(&mut counts)),
-            ("h", self.hostile.draw(&mut counts)),
-        ];
-        let broken = counts.chance(self.broken_percent * PERCENT);
-        kinds.push(("w", self.writers.draw(&mut counts)));
-        kinds.push(("r", self.readers.draw(&mut counts)));
-        kinds.push(("a", self.repeaters.draw(&mut counts)));
-        kinds.push(("m", self.members.draw(&mut counts)));
-        kinds.push(("o", self.overseers.draw(&mut counts)));
-        kinds.push(("s", self.stragglers.draw(&mut counts)));
-        let groups = self.groups.draw(&mut counts).max(1) as u32;
-        kinds.push(("d", self.deleters.draw(&mut counts)));
-        kinds.push(("v", self.movers.draw(&mut counts)));
-        kinds.push(("g", self.tuners.draw(&mut counts)));
-        kinds.push(("e", self.witnesses.draw(&mut counts)));
-        kinds.push(("k", self.renewers.draw(&mut counts)));
-        // Producers and consumers share the stated load; the others are slow beside it.
-        let busy = (kinds[0].1 + kinds[1].1 + kinds[5].1 + kinds[6].1).max(1);
-        let gap_us = 1_000_000 * busy / per_s;
-        let mut clients = Vec::new();
-        for (prefix, count) in kinds {
-            for n in 1..=count {
-                let name = format!("{prefix}{n}");
-                let mut own = stream(&format!("client/{name}"));
-                let kind = match prefix {
-                    "m" => self.member((n as u32 - 1) % groups + 1, &mut own),
-                    "o" => ClientKind::Overseer { groups },
-                    _ => self.kind(prefix, n as u32, broken, &mut own),
-                };
-                let gap_us = match prefix {
-                    "p" | "c" | "w" | "r" => gap_us,
-                    "a" => own.between(5_000, 50_000),
-                    "e" => own.between(50_000, 500_000),
-                    "m" => Range(1, 200_000).draw_log(&mut own),
-                    "o" | "k" => own.between(20_000, 500_000),
-                    "v" | "g" => own.between(100_000, 3_000_000),
-                    "n" => own.between(1000 * self.creator_gap_ms.0, 1000 * self.creator_gap_ms.1),
-                    _ => own.between(500_000, 3_000_000),
-                };
-                let burst = [1, 1, 4, 20][own.index(4)];
-                clients.push(ClientSpec { name, gap_us, burst, operations_max: None, kind });
-            }
-        }
-        clients
-    }
-
-    fn kind(&self, prefix: &str, number: u32, broken: bool, own: &mut Stream) -> ClientKind {
-        let one_of = |own: &mut Stream, items: &[u64]| *own.pick(items).expect("items are given");
-        match prefix {
-            "p" => ClientKind::Producer {
-                number,
-                acks: [-1, -1, -1, 1, 0][own.index(5)],
-                in_flight: one_of(own, &[1, 1, 2, 5]) as u32,
-                partitions: one_of(own, &[1, 1, 3]) as u32,
-                batch_records: self.batch_records.draw_log(own) as u32,
-                value_bytes: self.value_bytes.draw_log(own) as u32,
-                codecs: some_of(
-                    own,
-                    &[Codec::None, Codec::None, Codec::Gzip, Codec::Snappy, Codec::Lz4, Codec::Zstd],
-                ),
-                broken_ppm: if broken { own.between(1, 10 * u64::from(PERCENT)) as u32 } else { 0 },
-                timeout_ms: self.timeout_ms.draw_log(own),
-            },
-            "w" => ClientKind::Writer {
-                number: WRITERS_FROM + number,
-                in_flight: one_of(own, &[1, 2, 5, 5]) as u32,
-                unanswered: Range(1, 200).draw_log(own) as u32,
-                batch_bytes: Range(1, 16_384).draw_log(own) as u32,
-                linger_ms: one_of(own, &[0, 0, 5, 50]),
-                value_bytes: self.value_bytes.draw_log(own) as u32,
-                codec: [Codec::None, Codec::None, Codec::Gzip, Codec::Snappy, Codec::Lz4, Codec::Zstd]
-                    [own.index(6)],
-                delivery_ms: self.delivery_ms.draw_log(own),
-            },
-            "a" => ClientKind::Repeater {
-                number: REPEATERS_FROM + number,
-                unanswered: one_of(own, &[1, 5, 12, 30]) as u32,
-                late_percent: Range(5, 50).draw(own) as u32,
-                batch_records: Range(1, 4).draw(own) as u32,
-                value_bytes: Range(1, 200).draw_log(own) as u32,
-                timeout_ms: self.timeout_ms.draw_log(own),
-            },
-            "r" => ClientKind::Reader {
-                partitions: Range(1, 6).draw(own) as u32,
-                max_bytes: Range(1, 1 << 20).draw_log(own) as u32,
-                max_wait_ms: one_of(own, &[0, 10, 500]) as u32,
-                poll_records: Range(1, 500).draw_log(own) as u32,
-            },
-            "e" => ClientKind::Witness {
-                max_bytes: Range(1, 1 << 16).draw_log(own) as u32,
-                polls: Range(1, 50).draw_log(own) as u32,
-            },
-            "c" => ClientKind::Consumer {
-                start: [StartAt::Any, StartAt::Earliest, StartAt::Latest, StartAt::Random][own.index(4)],
-                max_bytes: Range(1, 1 << 20).draw_log(own) as u32,
-                max_wait_ms: one_of(own, &[0, 10, 500, 2000]) as u32,
-                polls: Range(1, 200).draw_log(own) as u32,
-                partitions: one_of(own, &[1, 1, 3]) as u32,
-                any_replica: own.chance(self.any_replica_percent * PERCENT),
-            },
-            "s" => ClientKind::Straggler,
-            "k" => ClientKind::Renewer,
-            "l" => ClientKind::Lister,
-            "g" => ClientKind::Tuner,
-            "d" => ClientKind::Deleter,
-            "v" => ClientKind::Mover { cancels_percent: Range(0, 30).draw(own) as u32 },
-            "n" => ClientKind::Creator {
-                topics: self.creator_topics.draw(own) as u32,
-                deletes_percent: self.creator_deletes_percent,
-                grows_percent: self.creator_grows_percent,
-            },
-            _ => ClientKind::Hostile {
-                tricks: some_of(
-                    own,
-                    &[
-                        Hostility::Silence,
-                        Hostility::Noise,
-                        Hostility::HalfFrame,
-                        Hostility::HugeLength,
-                        Hostility::RandomBody,
-                        Hostility::NeverReads,
-                        Hostility::HangUp,
-                    ],
-                ),
-            },
-        }
-    }
-}
-
-impl Load {
-    fn member(&self, group: u32, own: &mut Stream) -> ClientKind {
-        let session_ms = Range(500, 6_000).draw_log(own);
-        ClientKind::Member {
-            group,
-            cooperative: own.chance(50 * PERCENT),
-            named: own.chance(20 * PERCENT),
-            session_ms,
-            poll_interval_ms: Range(1_000, 6_000).draw_log(own),
-            poll_records: Range(1, 500).draw_log(own) as u32,
-            commit_polls: [0, 1, 1, 3, 20][own.index(5)],
-            life_ms: self.member_life_ms.draw_log(own),
-        }
-    }
-}
-
-/// Writers' numbers begin here: values tell them from producers.
-const WRITERS_FROM: u32 = 1_000;
-
-/// As do repeaters' here.
-const REPEATERS_FROM: u32 = 2_000;
-
 /// A random selection of the items, at least one.
-fn some_of<T: Copy + PartialEq>(stream: &mut Stream, items: &[T]) -> Vec<T> {
+pub(crate) fn some_of<T: Copy + PartialEq>(stream: &mut Stream, items: &[T]) -> Vec<T> {
     let mut chosen: Vec<T> = items.iter().copied().filter(|_| stream.chance(50 * PERCENT)).collect();
     chosen.dedup();
     if chosen.is_empty() { vec![items[stream.index(items.len())]] } else { chosen }

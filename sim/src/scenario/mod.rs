@@ -9,6 +9,7 @@
 pub mod distribution;
 pub mod fault;
 mod fault_draw;
+pub(crate) mod load;
 mod rough;
 mod stalls;
 pub mod workload;

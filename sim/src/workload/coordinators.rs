@@ -1,7 +1,7 @@
 //! Raw questions about groups, at every version that brokers offer: for clients that are no members, or no honest ones.
 
 use super::{Client, Session};
-use crate::harness::{FORWARDED_PORT, PORT};
+use crate::ports::{FORWARDED_PORT, PORT};
 use crate::scenario::TopicSpec;
 use protocol::messages::find_coordinator::FindCoordinatorRequest;
 use protocol::messages::offset_commit::{

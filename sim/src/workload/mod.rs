@@ -5,43 +5,43 @@
 //! is recorded as unknown.
 
 mod batches;
-mod consumer;
+mod client_consumer;
+mod config_admin;
 mod coordinators;
-mod creator;
-mod deleter;
+mod duplicate_producer;
+mod group_consumer;
 mod hostile;
+mod idempotent_producer;
 mod lister;
-mod member;
-mod mover;
 mod odd_batches;
-mod operator;
-mod overseer;
+mod offset_monitor;
 mod probe;
-mod producer;
-mod reader;
-mod renewer;
-mod repeater;
+mod raw_consumer;
+mod raw_producer;
+mod reassigner;
+mod record_deleter;
 mod session;
-mod staller;
-mod straggler;
-mod tuner;
-mod witness;
-mod writer;
+mod stalled_client;
+mod topic_admin;
+mod topic_recreator;
+mod truncation_detector;
+mod unclean_elector;
+mod zombie_committer;
 
 pub(crate) use batches::Batches;
-pub(crate) use creator::{Created, create};
+pub(crate) use config_admin::ask;
+pub(crate) use group_consumer::{Reading, cluster, config, consumer_config, durable, group_name};
 pub(crate) use lister::topics;
-pub(crate) use member::{Reading, cluster, config, consumer_config, durable, group_name};
-pub(crate) use mover::all_arrived;
-pub(crate) use operator::elect_who_is_left;
-pub(crate) use overseer::ask_all;
-pub(crate) use producer::LAST_WORDS;
+pub(crate) use offset_monitor::ask_all;
+pub(crate) use raw_producer::LAST_WORDS;
+pub(crate) use reassigner::all_arrived;
 pub(crate) use session::{Poll, Session};
-pub(crate) use tuner::ask;
+pub(crate) use topic_admin::{Created, create};
+pub(crate) use unclean_elector::elect_who_is_left;
 
-use crate::harness::Hub;
 use crate::history::{Call, Reply, Step};
 use crate::random::Stream;
+use crate::recorder::Hub;
 use crate::runtime::{SimRuntime, World};
 use crate::scenario::{ClientKind, ClientSpec, TopicSpec};
 use ::runtime::Runtime;
@@ -94,32 +94,33 @@ pub async fn run(spec: ClientSpec, around: Surroundings, runtime: SimRuntime) {
     let client =
         Client { around, runtime, name: spec.name, stream, gap_us, burst, burst_left: 0, operations_left };
     match spec.kind {
-        ClientKind::Producer { .. } => producer::run(client, &spec.kind).await,
+        ClientKind::Producer { .. } => raw_producer::run(client, &spec.kind).await,
         ClientKind::Consumer { start, max_bytes, max_wait_ms, polls, partitions, any_replica } => {
-            let manner = consumer::Manner { start, max_bytes, max_wait_ms, polls, partitions, any_replica };
-            consumer::run(client, manner).await;
+            let manner =
+                raw_consumer::Manner { start, max_bytes, max_wait_ms, polls, partitions, any_replica };
+            raw_consumer::run(client, manner).await;
         }
-        ClientKind::Reader { .. } => reader::run(client, &spec.kind).await,
-        ClientKind::Witness { max_bytes, polls } => witness::run(client, max_bytes, polls).await,
-        ClientKind::Member { .. } => member::run(client, &spec.kind).await,
-        ClientKind::Overseer { groups } => overseer::run(client, groups).await,
-        ClientKind::Straggler => straggler::run(client).await,
-        ClientKind::Renewer => renewer::run(client).await,
-        ClientKind::Writer { .. } => writer::run(client, &spec.kind).await,
-        ClientKind::Repeater { .. } => repeater::run(client, &spec.kind).await,
+        ClientKind::Reader { .. } => client_consumer::run(client, &spec.kind).await,
+        ClientKind::Witness { max_bytes, polls } => truncation_detector::run(client, max_bytes, polls).await,
+        ClientKind::Member { .. } => group_consumer::run(client, &spec.kind).await,
+        ClientKind::Overseer { groups } => offset_monitor::run(client, groups).await,
+        ClientKind::Straggler => zombie_committer::run(client).await,
+        ClientKind::Renewer => topic_recreator::run(client).await,
+        ClientKind::Writer { .. } => idempotent_producer::run(client, &spec.kind).await,
+        ClientKind::Repeater { .. } => duplicate_producer::run(client, &spec.kind).await,
         ClientKind::Lister => lister::run(client).await,
-        ClientKind::Deleter => deleter::run(client).await,
-        ClientKind::Tuner => tuner::run(client).await,
+        ClientKind::Deleter => record_deleter::run(client).await,
+        ClientKind::Tuner => config_admin::run(client).await,
         ClientKind::Setter { topic, config, value, at_ms } => {
-            tuner::set_once(client, &topic, &config, value, at_ms).await;
+            config_admin::set_once(client, &topic, &config, value, at_ms).await;
         }
-        ClientKind::Mover { cancels_percent } => mover::run(client, cancels_percent).await,
+        ClientKind::Mover { cancels_percent } => reassigner::run(client, cancels_percent).await,
         ClientKind::Creator { topics, deletes_percent, grows_percent } => {
-            creator::run(client, creator::Manner { topics, deletes_percent, grows_percent }).await;
+            topic_admin::run(client, topic_admin::Manner { topics, deletes_percent, grows_percent }).await;
         }
         ClientKind::Hostile { tricks } => hostile::run(client, &tricks).await,
         ClientKind::Staller { stall, connections, request_bytes, reconnects } => {
-            staller::run(client, stall, connections, request_bytes, reconnects).await;
+            stalled_client::run(client, stall, connections, request_bytes, reconnects).await;
         }
         ClientKind::Probe { number, value_bytes, limit_ms } => {
             probe::run(client, number, value_bytes, limit_ms).await

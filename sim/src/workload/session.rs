@@ -3,8 +3,8 @@
 //! Each session draws the version of every API anew from what the broker offers, so that all of them meet all faults.
 
 use super::{Client, code};
-use crate::harness::{FORWARDED_PORT, PORT};
 use crate::history::{Call, Reply};
+use crate::ports::{FORWARDED_PORT, PORT};
 use crate::runtime::SimRuntime;
 use client::several::{self, Place};
 use client::single::{self, FetchLimits, Topic};

@@ -10,11 +10,11 @@ fn mutant((id, file): (&str, &str)) -> Mutant {
 #[test]
 fn the_nearest_file_is_next() {
     let mutants = [
-        ("a", "broker/server/src/shard/trims.rs"),
+        ("a", "broker/server/src/shard/cleanup/log_start.rs"),
         ("b", "broker/log/src/log.rs"),
         ("c", "broker/server/src/fetcher.rs"),
-        ("d", "broker/server/src/shard/reading.rs"),
-        ("e", "broker/server/src/shard/trims.rs"),
+        ("d", "broker/server/src/shard/fetch/read.rs"),
+        ("e", "broker/server/src/shard/cleanup/log_start.rs"),
     ]
     .map(mutant);
     let mut queue = Queue::new(mutants.iter().collect());

@@ -37,13 +37,15 @@ fn flaws(mutant: &Mutant, texts: &BTreeMap<&str, &str>) -> Vec<String> {
         None => flaws.push(format!("there is no {}", mutant.file)),
     }
     let scenario = format!("scenarios/{}.toml", mutant.scenario);
-    let checker = format!("sim/src/checkers/{}.rs", mutant.invariant);
+    if !texts.contains_key(scenario.as_str()) {
+        flaws.push(format!("there is no {scenario}"));
+    }
+    let file_name = format!("/{}.rs", mutant.invariant);
+    let has_checker =
+        texts.keys().any(|path| path.starts_with("sim/src/checkers/") && path.ends_with(&file_name));
     // Some bugs meet an assertion of the broker's own before a checker sees what they do.
-    let checker = (mutant.invariant != "panic").then_some(checker);
-    for path in [Some(scenario), checker].into_iter().flatten() {
-        if !texts.contains_key(path.as_str()) {
-            flaws.push(format!("there is no {path}"));
-        }
+    if !has_checker && mutant.invariant != "panic" {
+        flaws.push(format!("there is no sim/src/checkers{file_name}"));
     }
     flaws
 }

@@ -1,8 +1,8 @@
 //! The consumer's core: what to ask which broker now, and what its answers mean for positions.
 
+use super::config::{ConsumeError, ConsumerConfig, Start, Trouble};
 use super::position::{Position, Task};
 use super::reading::{Consumed, Fetched, Next};
-use super::rules::{ConsumeError, ConsumerConfig, Start, Trouble};
 use crate::metadata::Metadata;
 use bytes::Bytes;
 use model::time::Instant;

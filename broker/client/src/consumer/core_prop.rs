@@ -5,7 +5,7 @@
 
 use super::*;
 use crate::backoff::Backoff;
-use crate::consumer::rules::Reset;
+use crate::consumer::config::Reset;
 use crate::metadata::Freshness;
 use model::time::Duration;
 use model::{Offset, Timestamp};

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::backoff::Backoff;
-use crate::consumer::rules::{Progress, Reset};
+use crate::consumer::config::{Progress, Reset};
 use crate::metadata::Freshness;
 use model::time::Duration;
 use model::{Offset, Timestamp, Uuid};

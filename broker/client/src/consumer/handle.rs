@@ -1,9 +1,9 @@
 //! The consumer at work, driven by its owner's polls.
 
+use super::config::{ConsumeError, ConsumerConfig, Progress, Start};
 use super::core::{Core, Place, Told};
 use super::reading::Consumed;
 use super::requests::{self, Question};
-use super::rules::{ConsumeError, ConsumerConfig, Progress, Start};
 use crate::cluster::{Cluster, ClusterConfig, Event, Peer};
 use crate::error::CallError;
 use crate::metadata::Metadata;

@@ -10,13 +10,13 @@
 //! asked for again when nothing of it is left, so that there is at most one answer's worth of each broker in memory.
 //! Fetches are full ones, outside of fetch sessions (KIP-227).
 
+mod config;
 mod core;
 mod handle;
 mod position;
 mod reading;
 mod requests;
-mod rules;
 
+pub use config::{ConsumeError, ConsumerConfig, Progress, Reset, Start, Trouble};
 pub use handle::Consumer;
 pub use reading::Consumed;
-pub use rules::{ConsumeError, ConsumerConfig, Progress, Reset, Start, Trouble};

@@ -16,8 +16,8 @@
 //! A new leader may lack what an old one has handed out (KIP-320). Before anything is fetched from it, it is asked where its
 //! log's last epoch up to that of the position ends: a position beyond that is not a place in its log.
 
+use super::config::{ConsumerConfig, Progress, Reset, Start, Trouble};
 use super::reading::Fetched;
-use super::rules::{ConsumerConfig, Progress, Reset, Start, Trouble};
 use crate::metadata::Leader;
 use model::time::{Duration, Instant};
 use model::{LeaderEpoch, TopicId};

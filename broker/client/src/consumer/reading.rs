@@ -2,7 +2,7 @@
 //!
 //! Batches are opened one at a time, when their records are wanted: what is fetched stays compressed until then.
 
-use super::rules::Progress;
+use super::config::Progress;
 use bytes::Bytes;
 use model::LeaderEpoch;
 use records::batch::{self, BatchError, BatchHeader, Record};

@@ -1,7 +1,7 @@
 //! The consumer's questions and their answers, between what the core means and what goes over the wire.
 
+use super::config::ConsumerConfig;
 use super::core::{Place, Told, Wanted};
-use super::rules::ConsumerConfig;
 use crate::metadata::Metadata;
 use model::{LeaderEpoch, TopicId};
 use protocol::ErrorCode;

@@ -13,7 +13,7 @@
 mod range;
 mod sticky;
 
-use super::rules::Place;
+use super::config::Place;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// How partitions are assigned.

@@ -1,6 +1,6 @@
 //! The end of a member that its owner holds.
 
-use super::rules::{CommitError, GroupConfig, GroupConfigError, MemberError, Offsets, Polled};
+use super::config::{CommitError, GroupConfig, GroupConfigError, MemberError, Offsets, Polled};
 use super::task;
 use crate::cluster::ClusterConfig;
 use crate::consumer::ConsumerConfig;

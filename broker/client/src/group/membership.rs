@@ -21,8 +21,8 @@
 mod answers;
 
 use super::assignor::{Assignor, Subscriber};
+use super::config::{Assignment, Change, CommitError, GroupConfig, Offsets, Place};
 use super::coordinator::Coordinator;
-use super::rules::{Assignment, Change, CommitError, GroupConfig, Offsets, Place};
 use crate::consumer::Progress;
 use crate::metadata::Metadata;
 use bytes::Bytes;

@@ -18,6 +18,7 @@
 //! members commit what earlier polls handed out when their owner polls again.
 
 mod assignor;
+mod config;
 mod coordinator;
 mod handle;
 mod membership;
@@ -25,11 +26,10 @@ mod membership;
 #[path = "model_test.rs"]
 mod model;
 mod requests;
-mod rules;
 mod task;
 
 pub use assignor::Assignor;
-pub use handle::Member;
-pub use rules::{
+pub use config::{
     Assignment, Change, CommitError, GroupConfig, GroupConfigError, MemberError, Offsets, Place, Polled,
 };
+pub use handle::Member;

@@ -1,8 +1,8 @@
 //! A group's coordinator, as small as it can be: one group, the classic protocol, Kafka's refusals. What it has written down it
 //! knows after a failover: the last generation that was synced, and offsets.
 
+use super::config::{GroupConfig, Offsets};
 use super::membership::{Joined, Question, Told, Who};
-use super::rules::{GroupConfig, Offsets};
 use bytes::Bytes;
 use model::time::Instant;
 use protocol::ErrorCode;

@@ -4,8 +4,8 @@
 //! is a broker that tells about several groups at once.
 
 use super::assignor::Assignor;
+use super::config::{GroupConfig, Offsets, Place};
 use super::membership::{Joined, Told, Who};
-use super::rules::{GroupConfig, Offsets, Place};
 use crate::consumer::Progress;
 use bytes::Bytes;
 use model::time::Duration;

@@ -3,14 +3,14 @@
 //! It goes on while its owner is busy with records, so that heartbeats keep their time. What it reads it reads only while the
 //! owner waits: what a poll brings is all that the owner has, and nothing of it is committed before the next one.
 
+use super::config::{Assignment, Change, CommitError, GroupConfig, MemberError, Offsets, Place, Polled};
 use super::handle::Command;
 use super::membership::{Ask, Membership, Question, Told, Why};
 use super::requests;
-use super::rules::{Assignment, Change, CommitError, GroupConfig, MemberError, Offsets, Place, Polled};
+use crate::broker_rotation::Round;
 use crate::cluster::{Cluster, ClusterConfig, Peer};
 use crate::consumer::{ConsumeError, Consumed, Consumer, ConsumerConfig, Reset, Start, Trouble};
 use crate::error::CallError;
-use crate::round::Round;
 use model::time::{Duration, Instant};
 use protocol::{ErrorCode, Request};
 use runtime::Runtime;

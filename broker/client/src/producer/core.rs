@@ -5,11 +5,11 @@
 //! collects in [`Core::fates`].
 
 use super::batch::Identity;
-use super::lane::{Around, Fate, Lane};
+use super::config::ProducerConfig;
+use super::partition_queue::{Around, Fate, Lane};
 use super::partitioner::Partitioner;
 use super::record::{Cause, Record, Undelivered};
-use super::rules::ProducerConfig;
-use super::verdict::Attempt;
+use super::retry_policy::Attempt;
 use crate::metadata::{Leader, Metadata};
 use bytes::Bytes;
 use model::time::{Duration, Instant};

@@ -3,8 +3,8 @@
 use super::*;
 use crate::backoff::Backoff;
 use crate::metadata::Freshness;
+use crate::producer::config::Acks;
 use crate::producer::record::Delivered;
-use crate::producer::rules::Acks;
 use model::ProducerId;
 use model::time::Duration;
 use protocol::messages::metadata::{

@@ -1,7 +1,7 @@
 //! The end of a producer that its owner holds: records go in, their fates come out.
 
+use super::config::{ProducerConfig, RulesError};
 use super::record::{Cause, Delivered, Record, Undelivered};
-use super::rules::{ProducerConfig, RulesError};
 use super::task;
 use crate::cluster::ClusterConfig;
 use runtime::Runtime;

@@ -16,18 +16,18 @@
 //! Without it, the first can be broken by what is sent again, as in Kafka.
 
 mod batch;
+mod config;
 mod core;
 mod handle;
-mod lane;
+mod partition_queue;
 mod partitioner;
 mod record;
 mod requests;
-mod rules;
+mod retry_policy;
 mod task;
-mod verdict;
 
 pub use self::record::{Cause, Delivered, Record, Undelivered};
+pub use config::{Acks, ProducerConfig, RulesError};
 pub use handle::{Delivery, Producer};
 pub use partitioner::murmur2;
 pub use records::batch::Compression;
-pub use rules::{Acks, ProducerConfig, RulesError};

@@ -1,8 +1,8 @@
 //! Produce requests and answers, between what the core means and what goes over the wire.
 
+use super::config::ProducerConfig;
 use super::core::{Ask, Place};
-use super::rules::ProducerConfig;
-use super::verdict::{Attempt, is_about_metadata};
+use super::retry_policy::{Attempt, is_about_metadata};
 use crate::metadata::Metadata;
 use crate::several;
 use crate::single::Topic;

@@ -1,15 +1,15 @@
 //! The producer at work: it carries what the core wants to the brokers, and what they answer to the core.
 
 use super::batch::Identity;
+use super::config::{Acks, ProducerConfig};
 use super::core::{Core, Moment};
 use super::handle::Command;
 use super::record::{Cause, Delivered, Undelivered};
 use super::requests;
-use super::rules::{Acks, ProducerConfig};
-use super::verdict::Attempt;
+use super::retry_policy::Attempt;
+use crate::broker_rotation::Round;
 use crate::cluster::{Cluster, ClusterConfig, Peer};
 use crate::error::CallError;
-use crate::round::Round;
 use model::ProducerId;
 use model::time::Instant;
 use protocol::ErrorCode;

@@ -9,7 +9,7 @@ use crate::names;
 use crate::read::View;
 use crate::segment::{Sealed, remove_files};
 use crate::swap::Renewed;
-use crate::unfinished::{Unfinished, unfinished};
+use crate::temp_segment::{Unfinished, unfinished};
 use bytes::Bytes;
 use model::Offset;
 use records::batch::BatchHeader;

@@ -18,8 +18,8 @@
 use super::encoding::{decode, encode};
 use super::{Marker, Producers};
 use crate::aborted::TransactionIndex;
+use crate::batch_scanner::{Step, Walk};
 use crate::names::{self, TEMPORARY, segment_file};
-use crate::walk::{Step, Walk};
 use crate::{CheckpointError, Log};
 use model::Offset;
 use records::batch::BatchHeader;

@@ -2,7 +2,7 @@
 //!
 //! Each coordinator's core enforces the limit. It is told before each request how much the other coordinators hold.
 
-use crate::isolation::Incident;
+use crate::support::incidents::Incident;
 use ::coordinator::{Answer, Effects, Groups, JoinRefused, Question, Refusal};
 use model::Instant;
 use std::sync::Arc;

@@ -1,24 +1,16 @@
-//! Consumer groups: a coordinator for each partition of `__consumer_offsets` that this broker leads.
+//! The group coordinator: one instance for each partition of `__consumer_offsets` that this broker leads.
 //!
-//! ```text
-//! handlers ──Question──▶ coordinator (1 per partition) ──records──▶ shard ──▶ followers
-//!     ▲                         │                                     │
-//!     └──────────Answer─────────┴◀───────────committed───────────────-┘
-//! applier ──image──▶ roster ──▶ coordinators begin and end
-//! ```
-//!
-//! What a coordinator knows is what its partition's log says, and who has talked to it lately. It begins by reading the log to
-//! its end, and ends with the leadership in which it began. The core is `coordinator::Groups`.
+//! `coordinator::Groups` is the core, and `coordinator_runtime` runs it. An instance knows what its partition's log
+//! contains, and which members have sent requests since it loaded the log.
 
 mod coordinator;
-mod deletions;
-mod journal;
+mod deleted_topics;
+mod loader;
+mod manager;
 mod memory;
-mod pause;
-mod roster;
-mod transactions;
+mod txn_offsets;
 
-pub use roster::{Asking, Coordinators, start};
+pub use manager::{Coordinators, start};
 
 use ::coordinator::Settings;
 use model::Calendar;

@@ -5,57 +5,76 @@
 //! * A node that is not the active controller answers NOT_CONTROLLER, and the broker asks another one.
 //! * The controller has no authorizer, so it accepts any principal, and an envelope without one.
 
-use super::forward::is_forwarded;
-use super::{Answer, Asked, LENGTH_LEN, Later, Outcome, Side, controller, encode, parse};
+use super::common::RequestError;
+use super::common::response::LENGTH_LEN;
+use super::common::{Answer, Outcome, encode};
+use super::common::{RequestContext, Side};
+use super::parsed_request::Origin;
+use super::parsed_request::parse;
+use super::{api_table, serve_on_controller};
 use crate::context::Context;
+use crate::support::principal::Principal;
 use bytes::{Bytes, BytesMut};
 use model::Instant;
+use protocol::ErrorCode;
 use protocol::messages::envelope::{EnvelopeRequest, EnvelopeResponse};
-use protocol::{ApiKey, ErrorCode};
+use std::net::IpAddr;
 use std::sync::Arc;
 
 pub(super) async fn apply(
     context: &Arc<Context>,
-    asked: Asked,
+    asked: RequestContext,
     request: EnvelopeRequest,
-) -> Result<Outcome, String> {
-    let response = match open(context.clone(), asked.arrived, request.request_data).await {
+) -> Result<Outcome, RequestError> {
+    let response = match open(context, origin(&asked, &request), asked.arrived, request.request_data).await {
         Ok(answer) => EnvelopeResponse { response_data: Some(answer), error_code: 0 },
         Err(code) => EnvelopeResponse { response_data: None, error_code: code as i16 },
     };
     Ok(Outcome::Ready(encode(&asked, &response, Vec::new())))
 }
 
-/// Serves the request that is in the envelope. Boxed: what the controller serves includes envelopes.
-fn open(context: Arc<Context>, arrived: Instant, request: Bytes) -> Later<Result<Bytes, ErrorCode>> {
-    Box::pin(async move {
-        if context.metadata.leadership().leader != Some(context.settings.node_id) {
-            return Err(ErrorCode::NotController);
-        }
-        let parsed = parse(request).map_err(|_| ErrorCode::InvalidRequest)?;
-        let offered = Side::Controller.offers().iter().find(|range| range.key as i16 == parsed.api);
-        let api = ApiKey::from_key(parsed.api).filter(|api| is_forwardable(*api));
-        let api = api.ok_or(ErrorCode::UnknownServerError)?;
-        if !offered.is_some_and(|range| range.accepts(parsed.version)) {
-            return Err(ErrorCode::UnsupportedVersion);
-        }
-        let served = controller(&context, api, parsed, arrived).await;
-        let answered = match served.map_err(|_| ErrorCode::InvalidRequest)? {
-            Outcome::Ready(answered) => answered,
-            Outcome::Later(answered) => answered.await,
-            Outcome::Silent(_) => return Err(ErrorCode::UnknownServerError),
-        };
-        let Answer { parts, not_controller, .. } = answered.map_err(|_| ErrorCode::UnknownServerError)?;
-        if not_controller {
-            return Err(ErrorCode::NotController);
-        }
-        Ok(without_length(&parts))
-    })
+/// The client that sent the request to the forwarding broker.
+fn origin(envelope: &RequestContext, request: &EnvelopeRequest) -> Origin {
+    let principal = request.request_principal.clone().and_then(Principal::decode);
+    let address = &request.client_host_address[..];
+    let peer =
+        <[u8; 4]>::try_from(address).map(IpAddr::from).or(<[u8; 16]>::try_from(address).map(IpAddr::from));
+    Origin {
+        principal: principal.unwrap_or(Principal::Anonymous),
+        peer: peer.unwrap_or(envelope.peer),
+        listener_type: Side::Controller,
+        listener: 0,
+    }
 }
 
-/// Whether a broker may forward requests of `api`. Kafka's brokers forward more than Tidemark's do.
-fn is_forwardable(api: ApiKey) -> bool {
-    is_forwarded(api) || matches!(api, ApiKey::ListPartitionReassignments | ApiKey::AllocateProducerIds)
+/// Serves the request inside the envelope.
+async fn open(
+    context: &Arc<Context>,
+    origin: Origin,
+    arrived: Instant,
+    request: Bytes,
+) -> Result<Bytes, ErrorCode> {
+    if context.metadata.leadership().leader != Some(context.settings.node_id) {
+        return Err(ErrorCode::NotController);
+    }
+    let parsed = parse(request).map_err(|_| ErrorCode::InvalidRequest)?;
+    let offered = Side::Controller.offers().iter().find(|range| range.key as i16 == parsed.api);
+    let api = api_table::find(parsed.api).filter(|api| api.forwardable);
+    let api = api.ok_or(ErrorCode::UnknownServerError)?;
+    if !offered.is_some_and(|range| range.accepts(parsed.version)) {
+        return Err(ErrorCode::UnsupportedVersion);
+    }
+    let served = serve_on_controller(context, api, parsed.into_request(origin, arrived)).await;
+    let answered = match served.map_err(|_| ErrorCode::InvalidRequest)? {
+        Outcome::Ready(answered) => answered,
+        Outcome::Later(answered) => answered.await,
+        Outcome::Silent(_) => return Err(ErrorCode::UnknownServerError),
+    };
+    let Answer { parts, not_controller, .. } = answered.map_err(|_| ErrorCode::UnknownServerError)?;
+    if not_controller {
+        return Err(ErrorCode::NotController);
+    }
+    Ok(without_length(&parts))
 }
 
 /// A frame without its length, in one piece.

@@ -13,14 +13,24 @@
 //!
 //! Whoever has changed more than it may is told by the controller to wait (KIP-599), and not read from here meanwhile.
 
-use super::{Answer, Conversation, LENGTH_LEN, Outcome, Parsed, change, controller, parse, throttle};
+use super::api_spec::{ApiSpec, ControllerRoute};
+use super::common::RequestError;
+use super::common::response::LENGTH_LEN;
+use super::common::throttle_time;
+use super::common::{Answer, Outcome};
+use super::common::{RequestContext, Side};
+use super::connection_state::Conversation;
+use super::parsed_request::parse;
+use super::parsed_request::{Origin, Request};
+use super::{api_table, serve_on_controller};
+use crate::cluster::forwarding::{Forwarded, envelope};
 use crate::context::Context;
-use crate::forwarder::{Forwarded, envelope};
+use crate::support::principal::Principal;
 use bytes::Bytes;
 use model::time::Duration;
 use model::{Instant, Offset};
-use protocol::{ApiKey, Frame, Request};
-use std::net::{IpAddr, Ipv4Addr};
+use protocol::Frame;
+use std::net::Ipv4Addr;
 use std::sync::Arc;
 
 /// How long a request may wait for a controller. Then whatever this node has to say about it is answered.
@@ -30,53 +40,18 @@ const SHOW_MAX: Duration = Duration::from_secs(1);
 /// Between two tries.
 const PAUSE: Duration = Duration::from_millis(20);
 
-/// The client on whose behalf the broker sends a request to the controller.
-#[derive(Clone, Copy)]
-pub(super) struct Origin<'a> {
-    /// Its `client.id`.
-    pub(super) id: Option<&'a str>,
-    /// Its address.
-    pub(super) host: IpAddr,
-}
-
-impl Origin<'_> {
-    /// The broker itself.
-    pub(super) const BROKER: Origin<'static> = Origin { id: None, host: IpAddr::V4(Ipv4Addr::UNSPECIFIED) };
-}
-
-/// Whether an API's requests are the active controller's to decide.
-pub(super) fn is_forwarded(api: ApiKey) -> bool {
-    is_change(api) || api == ApiKey::DescribeQuorum
-}
-
-pub(super) fn is_change(api: ApiKey) -> bool {
-    matches!(
-        api,
-        ApiKey::CreateTopics
-            | ApiKey::DeleteTopics
-            | ApiKey::CreatePartitions
-            | ApiKey::AlterPartitionReassignments
-            | ApiKey::AlterClientQuotas
-            | ApiKey::AlterConfigs
-            | ApiKey::IncrementalAlterConfigs
-            | ApiKey::ElectLeaders
-            | ApiKey::UnregisterBroker
-            | ApiKey::UpdateFeatures
-    )
-}
-
 pub(super) async fn apply(
     context: &Arc<Context>,
     conversation: &mut Conversation,
-    parsed: Parsed,
-    arrived: Instant,
-) -> Result<Outcome, String> {
-    let (api, version) = (ApiKey::from_key(parsed.api).expect("an API that is offered"), parsed.version);
-    let mut outcome = carry(context, parsed, conversation.peer, arrived, arrived + PATIENCE).await?;
+    api: &ApiSpec,
+    request: Request,
+) -> Result<Outcome, RequestError> {
+    let (version, deadline) = (request.context.version, request.context.arrived + PATIENCE);
+    let mut outcome = carry(context, api, request, deadline).await?;
     if let Outcome::Ready(Ok(answer)) = &mut outcome
-        && is_change(api)
+        && api.is_metadata_write()
     {
-        let throttle = throttle::tell(&mut answer.parts, api, version, conversation.owed());
+        let throttle = throttle_time::tell(&mut answer.parts, api.key, version, conversation.owed());
         conversation.mute(context.now(), throttle);
     }
     Ok(outcome)
@@ -84,34 +59,41 @@ pub(super) async fn apply(
 
 /// Asks the active controller for what a client needs, in its name, or in that of this broker itself. Whatever comes of it shows in the
 /// image, if it does before the deadline.
-pub(super) async fn ask<Q: Request>(
+pub(super) async fn ask<Q: protocol::Request>(
     context: &Arc<Context>,
-    client: Origin<'_>,
+    client: Option<&RequestContext>,
     version: i16,
     request: &Q,
     deadline: Instant,
-) -> Result<(), String> {
-    let frame = Frame::request(0, client.id, version, request).map_err(|error| error.to_string())?;
+) -> Result<(), RequestError> {
+    let client_id = client.and_then(|client| client.client_id.as_deref());
+    let frame = Frame::request(0, client_id, version, request)?;
     let parsed = parse(Bytes::from(frame.concat()).slice(LENGTH_LEN..))?;
-    carry(context, parsed, client.host, context.now(), deadline).await.map(drop)
+    let origin = Origin {
+        principal: client.map_or(Principal::Anonymous, |client| client.principal.clone()),
+        peer: client.map_or(Ipv4Addr::UNSPECIFIED.into(), |client| client.peer),
+        listener_type: Side::Broker,
+        listener: 0,
+    };
+    let api = api_table::find(parsed.api).expect("the broker forwards only APIs that have a row");
+    carry(context, api, parsed.into_request(origin, context.now()), deadline).await.map(drop)
 }
 
 async fn carry(
     context: &Arc<Context>,
-    parsed: Parsed,
-    host: IpAddr,
-    arrived: Instant,
+    api: &ApiSpec,
+    request: Request,
     deadline: Instant,
-) -> Result<Outcome, String> {
-    let api = ApiKey::from_key(parsed.api).expect("an API that is offered");
+) -> Result<Outcome, RequestError> {
     loop {
         // One that is not heard of is not asked: it might carry a change out that nobody waits for any more.
         let leader = context.metadata.decider();
         let patient = context.now() < deadline;
         match leader {
             Some(leader) if leader != context.settings.node_id && patient => {
-                let request = envelope(parsed.frame.clone(), host);
-                let passed = context.forwarder.pass_on(leader, request, is_change(api), deadline);
+                let wrapped =
+                    envelope(request.frame.clone(), &request.context.principal, request.context.peer);
+                let passed = context.forwarder.pass_on(leader, wrapped, api.is_metadata_write(), deadline);
                 match passed.await {
                     Forwarded::Answer { answer, committed } => {
                         if let Some(end) = committed {
@@ -120,18 +102,21 @@ async fn carry(
                         return Ok(Outcome::Ready(Ok(framed(answer))));
                     }
                     Forwarded::Refused(code) => {
-                        return Err(format!("the controller does not take {api:?} from here: {code}"));
+                        return Err(RequestError::EnvelopeRejected { api: api.key, code });
                     }
-                    Forwarded::Unanswered if is_change(api) => {
-                        let (asked, client) = (parsed.asked(arrived), parsed.header.client_id);
-                        return change(&context.metadata.refusing(), api, client, asked, parsed.body).await;
+                    Forwarded::Unanswered => {
+                        if let ControllerRoute::Write(handler) = api.controller {
+                            // The handler builds the NOT_CONTROLLER response, because this handle rejects every write.
+                            return handler(&context.metadata.refusing(), request.context, request.body)
+                                .await;
+                        }
                     }
-                    Forwarded::Elsewhere | Forwarded::Unanswered => {}
+                    Forwarded::Elsewhere => {}
                 }
             }
             None if patient => {}
             _ => {
-                let outcome = controller(context, api, parsed.clone(), arrived).await?;
+                let outcome = serve_on_controller(context, api, request.clone()).await?;
                 let elsewhere = matches!(&outcome, Outcome::Ready(Ok(Answer { not_controller: true, .. })));
                 if !elsewhere || !patient {
                     return Ok(outcome);
@@ -140,7 +125,7 @@ async fn carry(
         }
         let again = context.now() + PAUSE;
         tokio::select! { biased;
-            () = context.closing() => return Err("the broker stops".to_owned()),
+            () = context.closing() => return Err(RequestError::ShuttingDown),
             () = context.sleep_until(again) => {}
         }
     }

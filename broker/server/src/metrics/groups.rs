@@ -1,8 +1,8 @@
 //! Groups that are coordinated here, by the names of kafka_exporter: who they are, how far they have read, what is left to read.
 
 use super::Seen;
-use super::text::{Kind, Text};
-use crate::shard::inbox::Measured;
+use super::prometheus::{Kind, Text};
+use crate::shard::messages::Measured;
 use controller::ClusterImage;
 use coordinator::Surveyed;
 use model::{Offset, PartitionIndex, PartitionKey};

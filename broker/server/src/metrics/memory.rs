@@ -1,6 +1,6 @@
 //! Memory that clients share, and the clients that were limited in it.
 
-use super::text::{Kind, Text};
+use super::prometheus::{Kind, Text};
 use crate::context::Context;
 use sync::Usage;
 

@@ -1,8 +1,8 @@
 //! A page as Prometheus reads it.
 
 use super::*;
-use crate::handlers::shown::tests::image;
-use crate::traffic::Traffic;
+use crate::support::test_image::image;
+use crate::support::topic_stats::Traffic;
 use model::{LogEnd, Offset, PartitionIndex};
 use runtime::{Answered, Counted, Process};
 

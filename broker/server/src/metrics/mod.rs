@@ -8,19 +8,19 @@ mod groups;
 mod memory;
 mod node;
 mod partitions;
-mod text;
+mod prometheus;
 mod topics;
 
 use crate::context::Context;
-use crate::shard::inbox::Measured;
+use crate::shard::messages::Measured;
 use controller::ClusterImage;
 use coordinator::{Answer, Question, Surveyed};
 use model::config::Overrides;
 use model::{BrokerId, Offset, PartitionKey};
+use prometheus::Text;
 use runtime::Figures;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use text::Text;
 
 /// What a page is made of.
 struct Seen<'a> {
@@ -44,9 +44,9 @@ struct Seen<'a> {
 pub async fn page(context: &Context, figures: &Figures) -> String {
     let logs = context.shards.measure().await.into_iter().map(|log| (log.partition, log)).collect();
     let mut groups = Vec::new();
-    for asking in context.coordinators.ask_all(&Question::Survey).await {
+    for asking in context.coordinators.broadcast(&Question::Survey).await {
         // Whose coordinator has gone, or has yet to read them, can't be told of here.
-        if let Ok(Answer::Surveyed(surveyed)) = asking.answer().await {
+        if let Ok(Answer::Surveyed(surveyed)) = asking.response().await {
             groups.extend(surveyed);
         }
     }

@@ -1,7 +1,7 @@
 //! What a node tells of itself, and of the cluster as far as it knows.
 
 use super::Seen;
-use super::text::{Kind, Text};
+use super::prometheus::{Kind, Text};
 use model::BrokerId;
 use protocol::ApiKey;
 use runtime::{ANSWERED_WITHIN, Answered, Process};

@@ -1,8 +1,8 @@
 //! Partitions that are led here, by the names of kafka_exporter, and every log that is here.
 
 use super::Seen;
-use super::text::{Kind, Text};
-use crate::shard::inbox::Measured;
+use super::prometheus::{Kind, Text};
+use crate::shard::messages::Measured;
 use controller::{Partition, Topic};
 use model::config::ElectionConfig;
 

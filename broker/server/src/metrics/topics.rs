@@ -1,8 +1,8 @@
 //! What goes through the topics that have partitions here: Kafka's `BrokerTopicMetrics`.
 
 use super::Seen;
-use super::text::{Kind, Text};
-use crate::traffic::Traffic;
+use super::prometheus::{Kind, Text};
+use crate::support::topic_stats::Traffic;
 use std::collections::BTreeMap;
 
 /// A family: its name, what it means, and what was counted of a topic.

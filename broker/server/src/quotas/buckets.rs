@@ -12,11 +12,11 @@ const SWEEP_FROM: usize = 1024;
 
 /// Who pays.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Payer {
-    pub(super) limited: Limited,
-    pub(super) user: Option<Arc<str>>,
+pub(crate) struct Payer {
+    pub(crate) limited: Limited,
+    pub(crate) user: Option<Arc<str>>,
     /// The client's id, or the address that connects.
-    pub(super) client: Option<Arc<str>>,
+    pub(crate) client: Option<Arc<str>>,
 }
 
 struct Bucket {
@@ -29,7 +29,7 @@ struct Bucket {
 }
 
 /// All of them. Bound: those who have taken anything within a window, or are still waiting.
-pub(super) struct Buckets {
+pub(crate) struct Buckets {
     window: Duration,
     /// For how long anybody waits at the most.
     owed_max: Duration,
@@ -38,18 +38,18 @@ pub(super) struct Buckets {
 }
 
 impl Buckets {
-    pub(super) fn new(window: Duration, owed_max: Duration) -> Buckets {
+    pub(crate) fn new(window: Duration, owed_max: Duration) -> Buckets {
         Buckets { window, owed_max, by_payer: BTreeMap::new(), sweep_at: SWEEP_FROM }
     }
 
     /// What an account has left: less than nothing where it is overdrawn.
-    pub(super) fn left(&mut self, payer: Payer, per_second: f64, now: Instant) -> f64 {
+    pub(crate) fn left(&mut self, payer: Payer, per_second: f64, now: Instant) -> f64 {
         self.charge(payer.clone(), per_second, 0, now);
         self.by_payer[&payer].left
     }
 
     /// Takes so much of an account that gets `per_second`. How long until nothing is owed.
-    pub(super) fn charge(&mut self, payer: Payer, per_second: f64, amount: usize, now: Instant) -> Duration {
+    pub(crate) fn charge(&mut self, payer: Payer, per_second: f64, amount: usize, now: Instant) -> Duration {
         if self.by_payer.len() >= self.sweep_at {
             self.by_payer.retain(|_, bucket| bucket.full > now);
             self.sweep_at = (2 * self.by_payer.len()).max(SWEEP_FROM);

@@ -8,8 +8,9 @@
 //! The active controller has the accounts with it, since what is decided depends on them. Nothing of them is written: the next one begins
 //! with full ones, as Apache Kafka's does.
 
+use super::Limited;
 use super::buckets::{Buckets, Payer};
-use super::{ANONYMOUS, Limited};
+use crate::support::principal::Principal;
 use controller::{Allowance, ClusterImage, Permits};
 use model::Instant;
 use model::time::Duration;
@@ -20,6 +21,8 @@ const OWED_MAX: Duration = Duration::from_secs(24 * 3600);
 /// Who has topics created, deleted, or given more partitions.
 #[derive(Clone, Debug)]
 pub struct Mutator {
+    /// The authenticated user.
+    pub principal: Principal,
     /// Its client id.
     pub client: Option<String>,
     /// Whether it knows a refusal for want of quota.
@@ -54,7 +57,8 @@ impl Mutations {
 fn account(image: &ClusterImage, by: &Mutator) -> Option<(Payer, f64)> {
     let client = by.client.as_deref().unwrap_or_default();
     let quota = Limited::Changed.quota()?;
-    let Allowance { shared_by: (user, client), per_second } = image.allowance(ANONYMOUS, client, quota)?;
+    let Allowance { shared_by: (user, client), per_second } =
+        image.allowance(by.principal.name(), client, quota)?;
     Some((Payer { limited: Limited::Changed, user, client }, per_second))
 }
 

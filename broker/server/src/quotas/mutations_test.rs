@@ -15,7 +15,7 @@ fn image() -> ClusterImage {
 }
 
 fn by(client: &str, is_strict: bool) -> Mutator {
-    Mutator { client: Some(client.to_owned()), is_strict }
+    Mutator { principal: Principal::Anonymous, client: Some(client.to_owned()), is_strict }
 }
 
 fn at(seconds: u64) -> Instant {

@@ -9,8 +9,6 @@
 //! copy does not count either; in Kafka it does, so that a throttle below what clients write ends all catching up.
 
 use super::{Limited, Quotas};
-use crate::context::Context;
-use crate::fetcher::Cluster;
 use crate::quotas::buckets::Payer;
 use controller::ClusterImage;
 use model::config::ThrottledReplicas;
@@ -30,19 +28,8 @@ pub struct Throttle {
 }
 
 impl Throttle {
-    /// Of followers that read here; none where that has no limit.
-    pub fn leading(context: &Context) -> Option<Throttle> {
-        let per_second = context.request_settings().led_per_second?;
-        Some(Throttle::new(Limited::Led, per_second, context.image(), context.settings.node_id))
-    }
-
-    /// Of replicas here that copy; none where that has no limit.
-    pub fn following(cluster: &Cluster) -> Option<Throttle> {
-        let per_second = cluster.request_settings.load().followed_per_second?;
-        Some(Throttle::new(Limited::Followed, per_second, cluster.image.load(), cluster.settings.node_id))
-    }
-
-    fn new(limited: Limited, per_second: u64, image: Arc<ClusterImage>, me: BrokerId) -> Throttle {
+    /// Creates the throttle of the leader (`Limited::Led`) or follower (`Limited::Followed`) side.
+    pub fn new(limited: Limited, per_second: u64, image: Arc<ClusterImage>, me: BrokerId) -> Throttle {
         Throttle { limited, per_second: per_second as f64, image, me, replicas: BTreeMap::new() }
     }
 

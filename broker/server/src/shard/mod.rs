@@ -15,69 +15,57 @@
 //! A full disk refuses the append and nothing else. Any other failed write, and every failed sync, fences: from
 //! then on the shard answers KAFKA_STORAGE_ERROR, the process stops, and the next start recovers.
 
-mod acking;
-mod cleaning;
-mod closing;
-mod deletions;
-mod early;
-mod flushes;
-mod following;
-mod forgetting;
-mod high_watermarks;
-mod holding;
-mod in_sync;
-pub mod inbox;
-mod lost_start;
-pub mod open;
-mod opening;
+pub(crate) mod cleanup;
+pub(crate) mod corruption;
+pub(crate) mod delayed_operations;
+pub(crate) mod error_codes;
+pub(crate) mod fetch;
+pub(crate) mod flush;
+pub(crate) mod handle;
+pub mod messages;
+pub(crate) mod outbox;
 mod partition;
-pub mod producers;
-mod reading;
-mod recovery_points;
-mod retention;
-mod serving;
-mod syncs;
-mod trims;
+pub(crate) mod produce;
+pub(crate) mod purgatory;
+pub(crate) mod replica;
 
 pub use partition::produce_rules;
 
-use crate::alterations::Proposals;
-use crate::checkpoints::{Checkpoints, Points};
-use crate::damage::Damage;
-use crate::fence::Fences;
-use crate::fetcher::Wants;
-use crate::full::Full;
-use crate::space::Space;
-use crate::stall::Stall;
-use crate::tail::TailCache;
-use crate::timer::Timer;
-use crate::waiters::{Line, Waiters};
-use acking::Acking;
-use cleaning::Cleaning;
-use deletions::Deleting;
-use flushes::Flushes;
-use forgetting::Forgetting;
-use high_watermarks::Noting;
-use holding::Leaving;
-use inbox::{Message, Placed, Produce, ProducePart, Refused, Wake};
-use log::AppendError;
+use crate::storage::checkpoints::{Checkpoints, Points};
+use crate::storage::dir_failure::Fences;
+use crate::storage::disk_full::Full;
+use crate::storage::disk_space::Space;
+use crate::storage::disk_stall::Stall;
+use crate::support::deadline_timer::Timer;
+use cleanup::compaction::Cleaning;
+use cleanup::delete_records::Deleting;
+use cleanup::log_start::Trims;
+use cleanup::retention::Looks;
+use corruption::Damage;
+use fetch::messages::Wake;
+use fetch::tail_cache::TailCache;
+use flush::group_commit::{Outcome, Syncs};
+use flush::high_watermarks::Noting;
+use flush::recovery_points::Untold;
+use flush::scheduled::Flushes;
+use messages::{Message, Produce};
 use model::config::{BrokerSettings, ReplicationSettings};
 use model::time::Duration;
-use model::{BrokerEpoch, BrokerId, Instant, Offset, PartitionKey, Timestamp};
-use opening::Openings;
-use partition::{Appended, New, Partition};
+use model::{BrokerEpoch, BrokerId, Instant, PartitionKey};
+use outbox::Proposals;
+use outbox::Wants;
+use partition::Partition;
+use produce::delayed_produce::Acking;
+use produce::producer_expiry::Forgetting;
 use protocol::ErrorCode;
-use recovery_points::Untold;
-use replica::{Advance, Step};
-use retention::Looks;
-use runtime::{Acks, Disk, Event, Fence, Runtime};
-use serving::wake_fetch;
+use purgatory::Waiters;
+use replica::open_queue::Openings;
+use replica::roles::Leaving;
+use runtime::{Disk, Event, Fence, Runtime};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use syncs::{Outcome, Syncs};
 use tokio::sync::mpsc;
-use tracing::{error, warn};
-use trims::Trims;
+use tracing::error;
 
 /// Messages that may wait in a shard's inbox; whoever brings one more waits.
 pub const INBOX_MAX: usize = 1024;
@@ -87,12 +75,8 @@ const DRAIN_MAX: usize = 256;
 const PARKED_MAX: usize = 100_000;
 /// Fewer parked requests than these are not worth sweeping.
 const SWEEP_MIN: usize = 1024;
-/// Batches that go into one write: with each batch's limits this keeps a write far within the log's own.
-const WRITE_BATCHES_MAX: usize = 32;
 /// Between two looks for followers that are behind, or have stopped on their way into the ISR.
 const TICK_EVERY: Duration = Duration::from_millis(500);
-/// Bytes that go into one write, unless a single batch is longer.
-const WRITE_BYTES_MAX: usize = 64 * 1024 * 1024;
 
 /// A shard's state.
 pub struct Shard<R: Runtime> {
@@ -144,14 +128,6 @@ pub struct Others {
     pub stall: Stall,
     /// Where it is said that something is damaged.
     pub damage: Damage,
-}
-
-/// The parts that a run of produce requests has for one partition.
-#[derive(Default)]
-struct Grouped {
-    parts: Vec<ProducePart>,
-    /// For each part the request in the run, and the slot there.
-    from: Vec<(usize, usize)>,
 }
 
 /// What waits in a shard.
@@ -311,118 +287,6 @@ impl<R: Runtime> Shard<R> {
         }
     }
 
-    /// Appends a run of produce requests: one write for each partition in it.
-    async fn produce(&mut self, run: Vec<Produce>) {
-        if run.is_empty() {
-            return;
-        }
-        let (began, timed) = (self.rt.now(), run[0].timed);
-        let mut ackings = Vec::with_capacity(run.len());
-        let mut askers = Vec::with_capacity(run.len());
-        let mut by_partition: BTreeMap<PartitionKey, Grouped> = BTreeMap::new();
-        for (request, produce) in run.into_iter().enumerate() {
-            ackings.push(Acking::new(produce.done, produce.parts.len(), began));
-            askers.push((produce.acks, produce.deadline, produce.applied));
-            for part in produce.parts {
-                if part.led_in.is_none()
-                    && let Err(refused) = self.admit(&part, produce.acks)
-                {
-                    ackings[request].add(part.partition, part.slot, Err(refused));
-                    continue;
-                }
-                let grouped = by_partition.entry(part.partition).or_default();
-                grouped.from.push((request, part.slot));
-                grouped.parts.push(part);
-            }
-        }
-        for (key, Grouped { parts, from }) in by_partition {
-            let results = self.append(key, parts).await;
-            for ((request, slot), result) in from.into_iter().zip(results) {
-                ackings[request].add(key, slot, result);
-            }
-        }
-        let took = if timed { self.rt.now().since(began) } else { Duration::ZERO };
-        for (acking, (acks, deadline, applied)) in ackings.into_iter().zip(askers) {
-            let _ = applied.send(took);
-            let mut waits = acking.waits(acks);
-            waits.retain(|wait| self.line(wait.partition, wait.line) < wait.at);
-            if waits.is_empty() {
-                acking.done();
-                continue;
-            }
-            self.delay_produce(acking, waits, deadline);
-        }
-    }
-
-    /// Whether a batch may be appended that is to be acknowledged so. Who leads is asked later.
-    fn admit(&mut self, part: &ProducePart, acks: Acks) -> Result<(), Refused> {
-        match self.partitions.get_mut(&part.partition) {
-            Some(partition) if acks == Acks::All => {
-                partition.admit(&part.batch, replica::Acks::All, self.rt.now())
-            }
-            _ => Ok(()),
-        }
-    }
-
-    /// Appends batches to one partition, in as few writes as may be. One answer for each of them, in order.
-    async fn append(&mut self, key: PartitionKey, parts: Vec<ProducePart>) -> Vec<Result<Placed, Refused>> {
-        let mut results = Vec::with_capacity(parts.len());
-        let (mut write, mut bytes) = (Vec::new(), 0);
-        for part in parts {
-            let full = write.len() == WRITE_BATCHES_MAX || bytes + part.batch.len() > WRITE_BYTES_MAX;
-            if full && !write.is_empty() {
-                results.extend(self.append_write(key, std::mem::take(&mut write)).await);
-                bytes = 0;
-            }
-            bytes += part.batch.len();
-            write.push(part);
-        }
-        results.extend(self.append_write(key, write).await);
-        results
-    }
-
-    /// Appends batches to one partition as one write.
-    async fn append_write(
-        &mut self,
-        key: PartitionKey,
-        parts: Vec<ProducePart>,
-    ) -> Vec<Result<Placed, Refused>> {
-        let count = parts.len();
-        let all = |code: ErrorCode| (0..count).map(|_| Err(code.into())).collect();
-        if self.fences.is_fenced() {
-            return all(ErrorCode::KafkaStorageError);
-        }
-        let Some(partition) = self.partitions.get_mut(&key) else {
-            return all(ErrorCode::NotLeaderOrFollower);
-        };
-        let now = (self.rt.now(), Timestamp(self.rt.wall_ms()));
-        match partition.append(parts, now, &mut self.tail).await {
-            Ok(Appended { results, new, step }) => {
-                if let Some(New { base, crc, rolled }) = new {
-                    let (epoch, end) = (partition.epoch(), partition.log.end());
-                    self.rt.observe(Event::Appended { partition: key, epoch, base, end, crc });
-                    if rolled {
-                        self.rt.observe(Event::Rolled { partition: key, base: partition.log.active_base() });
-                    }
-                    self.sync_in_time(key, rolled);
-                }
-                self.moved(key, step);
-                results
-            }
-            Err(AppendError::NoSpace(error)) => {
-                if self.full.met(self.rt.now()) {
-                    warn!(partition = %key, %error, "the disk is full: appends are refused");
-                }
-                all(ErrorCode::KafkaStorageError)
-            }
-            Err(error) => {
-                error!(partition = %key, %error, "append failed");
-                self.fence(Fence::WriteFailed);
-                all(ErrorCode::KafkaStorageError)
-            }
-        }
-    }
-
     /// Starts opening what is to be opened now.
     fn start_openings(&mut self, now: Instant) {
         if self.fences.is_fenced() {
@@ -467,59 +331,6 @@ impl<R: Runtime> Shard<R> {
         }
     }
 
-    /// Answers whoever waited for a line of `key`, now that an end of its log has moved.
-    fn moved(&mut self, key: PartitionKey, step: Step) {
-        self.tell_in_sync(key);
-        let Some(partition) = self.partitions.get(&key) else { return };
-        if partition.is_restless() {
-            self.restless.insert(key);
-        }
-        if let Some(proposal) = step.propose {
-            self.others.proposals.propose(key, proposal);
-        }
-        let mut freed = Vec::new();
-        self.waiters.passed(key, Line::End, partition.log.end().0, &mut freed);
-        self.waiters.passed(key, Line::Local, partition.local_line(), &mut freed);
-        if let Some(Advance { to, .. }) = step.advance {
-            self.rt.observe(Event::HighWatermark { partition: key, to });
-            self.waiters.passed(key, Line::Committed, to, &mut freed);
-        }
-        if self.deleting_until.is_some()
-            && let Some(start) = self.low_watermark(key)
-        {
-            self.waiters.passed(key, Line::Deleted, start, &mut freed);
-        }
-        for parked in freed {
-            match parked {
-                Parked::Produce(acking) => acking.done(),
-                Parked::Fetch(wake) => wake_fetch(&wake),
-                Parked::Delete(deleting) => self.deleted(deleting),
-            }
-        }
-    }
-
-    fn line(&self, key: PartitionKey, line: Line) -> Offset {
-        let Some(partition) = self.partitions.get(&key) else { return Offset::ZERO };
-        match line {
-            Line::Local => partition.local_line(),
-            Line::Committed => partition.high_watermark(),
-            Line::End => partition.log.end().0,
-            Line::Deleted => self.low_watermark(key).unwrap_or(Offset::ZERO),
-        }
-    }
-
-    fn expire(&mut self, now: Instant) {
-        self.tail.expire(now);
-        for (parked, open) in self.waiters.expire(now) {
-            match parked {
-                Parked::Produce(acking) => self.produce_expired(acking, open, now),
-                Parked::Fetch(wake) => wake_fetch(&wake),
-                Parked::Delete(deleting) => deleting.failed(&open, ErrorCode::RequestTimedOut),
-            }
-        }
-        self.deleting_until = self.deleting_until.filter(|until| *until > now);
-    }
-
     /// Nothing may be written any more. Whoever waits for it is told so.
     fn fence(&mut self, why: Fence) {
         if !self.fences.fence(why) {
@@ -529,27 +340,6 @@ impl<R: Runtime> Shard<R> {
         let waiting: Vec<PartitionKey> = self.partitions.keys().copied().collect();
         for key in waiting {
             self.evict(key, ErrorCode::KafkaStorageError);
-        }
-    }
-
-    /// Nobody waits for `key` any more.
-    fn evict(&mut self, key: PartitionKey, code: ErrorCode) {
-        self.evict_from(key, &[Line::Local, Line::Committed, Line::Deleted], code);
-    }
-
-    /// Answers, or wakes, whoever waits for these lines.
-    fn evict_from(&mut self, key: PartitionKey, lines: &[Line], code: ErrorCode) {
-        let freed = self.waiters.evict(key, lines, |parked| match parked {
-            Parked::Produce(acking) => acking.refuse(key, code),
-            Parked::Fetch(_) => {}
-            Parked::Delete(deleting) => deleting.refuse(key, code),
-        });
-        for parked in freed {
-            match parked {
-                Parked::Produce(acking) => acking.done(),
-                Parked::Fetch(wake) => wake_fetch(&wake),
-                Parked::Delete(deleting) => self.deleted(deleting),
-            }
         }
     }
 

@@ -1,14 +1,15 @@
 //! One partition as its shard owns it: the log, the replica core, and the rules by which a batch is placed.
 
-use super::early::{Early, History};
-use super::inbox::{Placed, Position, ProducePart, Refused, Role};
-use super::lost_start::LostStart;
-use super::open::{Opened, log_config};
-use super::opening::Wanted;
-use crate::damage::Damage;
-use crate::refusal;
-use crate::tail::{Entry, TailCache};
-use crate::traffic::Traffic;
+use super::corruption::Damage;
+use super::error_codes;
+use super::fetch::tail_cache::{Entry, TailCache};
+use super::messages::{Placed, ProducePart, Refused};
+use super::produce::sequence_gate::{Early, History};
+use super::replica::messages::{Position, Role};
+use super::replica::missing_prefix::LostStart;
+use super::replica::open_log::{Opened, log_config};
+use super::replica::open_queue::Wanted;
+use crate::support::topic_stats::Traffic;
 use bytes::{Bytes, BytesMut};
 use log::producers::{Draft, Verdict};
 use log::{AppendBatch, AppendError, Log, PartitionName, SyncDone};
@@ -320,11 +321,11 @@ impl<D: Disk> Partition<D> {
     pub fn admit(&mut self, batch: &[u8], acks: Acks, now: Instant) -> Result<(), Refused> {
         let Tenure::Leader(leader) = &self.tenure else { return Ok(()) };
         leader.admit(acks).map_err(|refusal| {
-            let code = refusal::admission(refusal);
+            let code = error_codes::admission(refusal);
             if let Ok(header) = BatchHeader::parse(batch) {
                 self.early.refused(&header, code, now);
             }
-            refusal::with_log_start(code.into(), self.log.start())
+            error_codes::with_log_start(code.into(), self.log.start())
         })
     }
 
@@ -357,7 +358,7 @@ impl<D: Disk> Partition<D> {
                     results.push(Ok(placed));
                 }
                 Ok(Placing::Known(placed)) => results.push(Ok(placed)),
-                Err(refused) => results.push(Err(refusal::with_log_start(refused, self.log.start()))),
+                Err(refused) => results.push(Err(error_codes::with_log_start(refused, self.log.start()))),
             }
         }
         self.early = early;
@@ -438,7 +439,7 @@ impl<D: Disk> Partition<D> {
                 }
                 return Err(refused);
             }
-            None => validate(&batch, &rules, faults_max).map_err(refusal::rejected)?,
+            None => validate(&batch, &rules, faults_max).map_err(error_codes::rejected)?,
         };
         // Shorter segments are those of tests (`internal.segment.bytes`), which may have one for each batch.
         if led_in.is_none() && batch.len() > self.config.segment_bytes.max(SEGMENT_BYTES_MIN) as usize {
@@ -456,7 +457,7 @@ impl<D: Disk> Partition<D> {
         header.place(base, self.epoch());
         let log_start = self.log.start();
         early.judge(&header, producers.get(header.producer_id), self.producer_history(), now)?;
-        let known = match producers.admit(&header).map_err(refusal::producer)? {
+        let known = match producers.admit(&header).map_err(error_codes::producer)? {
             Verdict::Append => None,
             Verdict::Duplicate(kept) => Some(Placed {
                 base: Some(kept.first_offset()),

@@ -5,7 +5,7 @@
 //! makes the sum of the squares of their loads smaller, so it ends.
 
 use super::{Plan, Subscriber};
-use crate::group::rules::Place;
+use crate::group::config::Place;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Members by their place in the list.

@@ -7,7 +7,7 @@
 use super::{Beat, Handover, Joined, Membership, State, Told, Who, Why};
 use crate::consumer::Progress;
 use crate::group::assignor::{Assignor, Plan, Subscriber};
-use crate::group::rules::{Assignment, CommitError, Place};
+use crate::group::config::{Assignment, CommitError, Place};
 use bytes::Bytes;
 use model::time::Instant;
 use protocol::ErrorCode;

@@ -1,0 +1,40 @@
+//! `tidemark format` and `tidemark random-uuid`: as Kafka's kafka-storage does it. What is written is the server's to say.
+
+use super::local;
+use crate::arguments::{Arguments, Format};
+use crate::exit::Exit;
+use crate::settings;
+use model::ClusterId;
+use model::text::escape;
+use runtime_tokio::Threads;
+use server::{Formatted, Formatting};
+use std::hash::{BuildHasher, RandomState};
+
+/// Formats the data directory of one node.
+pub fn format(arguments: &Arguments, how: &Format) -> Result<(), Exit> {
+    let mut settings = settings::read(arguments)?.settings;
+    if let Some(id) = &how.cluster_id {
+        settings.cluster_id = Some(ClusterId(id.as_str().into()));
+    }
+    let formatting = Formatting { replacement: how.replacement, ignore_formatted: how.ignore_formatted };
+    let data_dir = settings.log_dirs[0].clone();
+    local::keep_out(&data_dir)?;
+    let threads = Threads { workers: 1, ..Threads::default() };
+    let formatted =
+        threads.run(&data_dir, |rt| async move { server::format(&rt, &settings, formatting).await });
+    let formatted =
+        formatted.map_err(|error| Exit::Directory { path: data_dir.clone(), why: error.to_string() })?;
+    let at = data_dir.display();
+    let (verb, meta) = match formatted.map_err(|error| Exit::start(&error, &data_dir))? {
+        Formatted::Now(meta) => (format!("formatted {at}"), meta),
+        Formatted::Before(meta) => (format!("{at} is formatted already,"), meta),
+    };
+    println!("{}", escape(&format!("{verb} for node {} of cluster {}", meta.node, meta.cluster)));
+    Ok(())
+}
+
+/// An id for a new cluster.
+pub fn random_uuid() -> ClusterId {
+    // The standard library's way to the system's random numbers.
+    server::random_cluster_id(|| RandomState::new().hash_one(std::process::id()))
+}

@@ -1,0 +1,137 @@
+//! `tidemark status`: how a cluster is, on one screen. What is as it should be is counted, what is not is named.
+
+use super::bootstrap;
+use super::bootstrap::Bootstrap;
+use crate::arguments::Arguments;
+use crate::exit::Exit;
+use clap::Args;
+use client::admin::{AdminError, PartitionDescription};
+use client::status::{BrokerStatus, ClusterStatus, GroupStatus};
+use model::text::escape;
+use runtime_tokio::TokioRuntime;
+use std::fmt::Write as _;
+use std::io::{self, ErrorKind, Write as _};
+
+/// Lines for partitions that lack something, and for groups: the screen has room for both.
+const LINES_MAX: usize = 10;
+
+/// Of which cluster.
+#[derive(Debug, Args)]
+pub struct Status {
+    #[command(flatten)]
+    pub bootstrap: Bootstrap,
+}
+
+/// Tells it.
+pub fn run(arguments: &Arguments, how: &Status) -> Result<(), Exit> {
+    bootstrap::no_settings(arguments)?;
+    bootstrap::run(arguments, |rt| status(rt, how))
+}
+
+async fn status(rt: TokioRuntime, how: &Status) -> Result<(), Exit> {
+    let mut admin = bootstrap::connect(&rt, &how.bootstrap.cluster("tidemark-status")).await?;
+    let slow = || "some answers take long: waiting".to_owned();
+    let status = bootstrap::patiently(&rt, slow, admin.status()).await;
+    let status = status.map_err(|error: AdminError| Exit::Client(error.to_string()))?;
+    match io::stdout().write_all(screen(&status).as_bytes()) {
+        Err(why) if why.kind() != ErrorKind::BrokenPipe => {
+            Err(Exit::Client(format!("standard output: {why}")))
+        }
+        _ if status.is_well() => Ok(()),
+        _ => Err(Exit::Unwell),
+    }
+}
+
+fn screen(status: &ClusterStatus) -> String {
+    let ClusterStatus { cluster_id, controller, behind, brokers, topics, groups, .. } = status;
+    let mut told = String::new();
+    let mut line = |line: String| writeln!(told, "{}", escape(&line)).expect("a string takes everything");
+    let cluster = cluster_id.as_deref().unwrap_or("without an id");
+    line(match controller {
+        Some(id) => format!("cluster {cluster}, active controller {id}"),
+        None => format!("cluster {cluster}, no active controller: a majority of the controllers has to run"),
+    });
+    if !behind.is_empty() {
+        line(format!("controllers that are away or behind: {}", list(behind)));
+    }
+    line(String::new());
+    line(format!("{:<8}{:<28}{:>8}{:>10}{:>12}", "broker", "address", "leads", "replicas", "stored"));
+    let partitions =
+        || topics.iter().flat_map(|topic| topic.partitions.iter().map(move |at| (&topic.name, at)));
+    for BrokerStatus { id, endpoint, bytes } in brokers {
+        let leads = partitions().filter(|(_, at)| at.leader == Some(*id)).count();
+        let replicas = partitions().filter(|(_, at)| at.replicas.contains(id)).count();
+        let address = endpoint.as_ref().map_or("away".to_owned(), ToString::to_string);
+        let stored = bytes.map_or("no answer".to_owned(), size);
+        line(format!("{id:<8}{address:<28}{leads:>8}{replicas:>10}{stored:>12}"));
+    }
+    line(String::new());
+    let mut lacking: Vec<_> = partitions().filter(|(_, at)| at.lacks_something()).collect();
+    let is_short = |name: &str, at: &PartitionDescription| at.leader.is_some() && status.is_short(name, at);
+    // Those first that nobody can write to.
+    lacking.sort_by_key(|(name, at)| (at.leader.is_some(), !is_short(name, at)));
+    let (topics, all) = (count(topics.len(), "topic"), count(partitions().count(), "partition"));
+    line(match lacking.len() {
+        // Nobody has noticed since who is gone.
+        0 if controller.is_none() => {
+            format!("{topics}, {all}: all replicas were in sync when there was a controller")
+        }
+        0 if !behind.is_empty() => format!("{topics}, {all}: in sync, but not all controllers are"),
+        0 => format!("{topics}, {all}: all replicas are in sync"),
+        lacking => format!("{topics}, {all}, {lacking} of which lack something:"),
+    });
+    for (name, at) in lacking.iter().take(LINES_MAX) {
+        let refuses = if is_short(name, at) { "; below min.insync.replicas: refuses acks=all" } else { "" };
+        line(format!("  {name}-{}: {}{refuses}", at.index, lack(at)));
+    }
+    rest(lacking.len()).into_iter().for_each(&mut line);
+    line(String::new());
+    line(match groups.len() {
+        0 => "no groups".to_owned(),
+        _ => format!("{:<36}{:<22}{:>8}{:>12}", "group", "state", "members", "lag"),
+    });
+    let mut groups: Vec<&GroupStatus> = groups.iter().collect();
+    groups.sort_by_key(|group| std::cmp::Reverse(group.lag));
+    for GroupStatus { name, state, members, lag } in groups.iter().take(LINES_MAX) {
+        // Escaped before it is padded, so that the columns line up.
+        let name = escape(name);
+        line(format!("{name:<36}{state:<22}{members:>8}{lag:>12}"));
+    }
+    rest(groups.len()).into_iter().for_each(&mut line);
+    told
+}
+
+/// What there was no room for.
+fn rest(all: usize) -> Option<String> {
+    all.checked_sub(LINES_MAX).filter(|more| *more > 0).map(|more| format!("  and {more} more"))
+}
+
+/// What a partition lacks that lacks something.
+fn lack(at: &PartitionDescription) -> String {
+    match at.leader {
+        None => "nobody leads".to_owned(),
+        Some(leader) => format!("led by {leader}, not in sync: {}", list(&at.missing().collect::<Vec<_>>())),
+    }
+}
+
+fn list(ids: &[i32]) -> String {
+    ids.iter().map(i32::to_string).collect::<Vec<_>>().join(", ")
+}
+
+fn count(number: usize, noun: &str) -> String {
+    format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
+}
+
+/// Bytes for people.
+fn size(bytes: u64) -> String {
+    let units = ["B", "KB", "MB", "GB", "TB", "PB"];
+    let unit = (bytes.max(1).ilog10() / 3).min(5);
+    match unit {
+        0 => format!("{bytes} B"),
+        unit => format!("{:.1} {}", bytes as f64 / 10f64.powi(unit as i32 * 3), units[unit as usize]),
+    }
+}
+
+#[cfg(test)]
+#[path = "status_test.rs"]
+mod tests;

@@ -1,0 +1,173 @@
+//! `tidemark topics`: what kafka-topics does most.
+
+use super::bootstrap;
+use super::bootstrap::Bootstrap;
+use crate::arguments::Arguments;
+use crate::exit::Exit;
+use crate::output::eprintln_escaped;
+use crate::settings;
+use clap::{Args, Subcommand};
+use client::admin::{Admin, AdminError, NewTopic, TopicDescription};
+use model::config::{Effect, Lookup, Scope, lookup};
+use model::text::escape;
+use runtime_tokio::TokioRuntime;
+use std::io::{self, ErrorKind, Write};
+
+/// Which topics, and what to do with them.
+#[derive(Debug, Args)]
+pub struct Topics {
+    /// What to do; without it: list them.
+    #[command(subcommand)]
+    pub command: Option<Command>,
+
+    #[command(flatten)]
+    pub bootstrap: Bootstrap,
+}
+
+/// What to do with topics.
+#[derive(Debug, Subcommand)]
+pub enum Command {
+    /// List all topics by name.
+    List,
+    /// Create a topic; --set gives it configurations of its own.
+    Create {
+        /// Its name.
+        topic: String,
+        /// How many partitions; as many as the cluster gives where none is said.
+        #[arg(short, long, value_name = "N")]
+        partitions: Option<i32>,
+        /// How many replicas of each; as many as the cluster gives where none is said.
+        #[arg(short, long, value_name = "N")]
+        replication_factor: Option<i16>,
+        /// It may be there already.
+        #[arg(long)]
+        if_not_exists: bool,
+    },
+    /// Tell of a topic's partitions: who leads, who holds them, who is in sync. Without a name, of all.
+    Describe {
+        /// The topic.
+        topic: Option<String>,
+    },
+    /// Delete a topic.
+    Delete {
+        /// The topic.
+        topic: String,
+        /// It need not be there.
+        #[arg(long)]
+        if_exists: bool,
+    },
+}
+
+/// Does it.
+pub fn run(arguments: &Arguments, how: &Topics) -> Result<(), Exit> {
+    if !matches!(how.command, Some(Command::Create { .. })) {
+        bootstrap::no_settings(arguments)?;
+    }
+    bootstrap::run(arguments, |rt| topics(rt, arguments, how))
+}
+
+async fn topics(rt: TokioRuntime, arguments: &Arguments, how: &Topics) -> Result<(), Exit> {
+    let mut admin = bootstrap::connect(&rt, &how.bootstrap.cluster("tidemark-topics")).await?;
+    let failed = |error: AdminError| Exit::Client(error.to_string());
+    let told = match &how.command {
+        None | Some(Command::List) => {
+            let topics = admin.topics().await.map_err(failed)?;
+            topics.into_iter().map(|topic| format!("{}\n", escape(&topic.name))).collect()
+        }
+        Some(Command::Create { topic, partitions, replication_factor, if_not_exists }) => {
+            let new = NewTopic {
+                name: topic.clone(),
+                partitions: *partitions,
+                replication_factor: *replication_factor,
+                configs: arguments.set.clone(),
+            };
+            let creating = admin.create_topic(&new);
+            match bootstrap::patiently(&rt, bootstrap::waiting_for_controller, creating).await {
+                Err(error) if *if_not_exists && error.is_existing_topic() => String::new(),
+                created => {
+                    created.map_err(|error| not_created(&new, &error))?;
+                    warn_of_ignored(&new);
+                    format!("created topic {}\n", escape(topic))
+                }
+            }
+        }
+        Some(Command::Describe { topic }) => {
+            let topics = match topic {
+                Some(name) => {
+                    vec![admin.topic(name).await.map_err(|error| bootstrap::about_topic(name, &error))?]
+                }
+                None => admin.topics().await.map_err(failed)?,
+            };
+            let mut told = String::new();
+            for topic in topics {
+                told += &described(&mut admin, &topic).await.map_err(failed)?;
+            }
+            told
+        }
+        Some(Command::Delete { topic, if_exists }) => {
+            let deleting = admin.delete_topic(topic);
+            match bootstrap::patiently(&rt, bootstrap::waiting_for_controller, deleting).await {
+                Err(error) if *if_exists && error.is_unknown_topic() => String::new(),
+                deleted => {
+                    deleted.map_err(|error| bootstrap::about_topic(topic, &error))?;
+                    format!("deleted topic {}\n", escape(topic))
+                }
+            }
+        }
+    };
+    match io::stdout().write_all(told.as_bytes()) {
+        Err(why) if why.kind() != ErrorKind::BrokenPipe => {
+            Err(Exit::Client(format!("standard output: {why}")))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Names the configs of a new topic that Tidemark stores and does not obey.
+fn warn_of_ignored(new: &NewTopic) {
+    let is_ignored = |name: &&str| matches!(lookup(Scope::Topic, name), Lookup::Known(entry) if entry.effect == Effect::AcceptedWithoutEffect);
+    let ignored: Vec<&str> = new.configs.iter().map(|(name, _)| name.as_str()).filter(is_ignored).collect();
+    if !ignored.is_empty() {
+        eprintln_escaped!("configs that a Tidemark broker stores and ignores: {}", ignored.join(", "));
+    }
+}
+
+/// Why there is no such topic now. A config that the cluster does not know may be misspelt.
+fn not_created(new: &NewTopic, error: &AdminError) -> Exit {
+    let why = bootstrap::about_topic(&new.name, error);
+    let told = why.to_string();
+    let is_unknown = |name: &&str| matches!(lookup(Scope::Topic, name), Lookup::Unknown);
+    let names = new.configs.iter().map(|(name, _)| name.as_str());
+    let refused = names.filter(is_unknown).find(|name| told.contains(*name));
+    match refused.and_then(|name| settings::meant(Scope::Topic, name)) {
+        Some(meant) => Exit::Client(format!("{told}; did you mean {meant}?")),
+        None => why,
+    }
+}
+
+/// A topic in the words of kafka-topics.
+async fn described(admin: &mut Admin<TokioRuntime>, topic: &TopicDescription) -> Result<String, AdminError> {
+    let TopicDescription { name, id, partitions, .. } = topic;
+    let configs = admin.topic_configs(name).await?;
+    let configs: Vec<String> = configs.iter().map(|(key, value)| format!("{key}={value}")).collect();
+    let (name, configs) = (escape(name), escape(&configs.join(",")).into_owned());
+    let replicas = partitions.first().map_or(0, |partition| partition.replicas.len());
+    let mut told = format!(
+        "Topic: {name}\tTopicId: {id}\tPartitionCount: {}\tReplicationFactor: {replicas}\tConfigs: {configs}\n",
+        partitions.len(),
+    );
+    for partition in partitions {
+        let leader = partition.leader.map_or("none".to_owned(), |leader| leader.to_string());
+        told += &format!(
+            "\tTopic: {name}\tPartition: {}\tLeader: {leader}\tReplicas: {}\tIsr: {}\n",
+            partition.index,
+            list(&partition.replicas),
+            list(&partition.in_sync)
+        );
+    }
+    Ok(told)
+}
+
+fn list(brokers: &[i32]) -> String {
+    brokers.iter().map(i32::to_string).collect::<Vec<_>>().join(",")
+}

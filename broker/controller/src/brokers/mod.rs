@@ -1,0 +1,6 @@
+//! Broker registration, heartbeats, sessions and log directories.
+
+pub(crate) mod directories;
+pub(crate) mod heartbeat;
+pub(crate) mod registration;
+pub(crate) mod sessions;

@@ -1,0 +1,278 @@
+//! Whoever is elected cleanly has everything that is committed, whatever brokers do and in which order, and wherever the
+//! partition is moved meanwhile; and when everybody lives, it arrives there.
+//!
+//! A model of one partition: each replica is a number of records, the leader commits what its whole ISR has while that
+//! is as large as it must be, and brokers go down with and without loss. What is elected while `recovery` says that
+//! nothing was lost must have all that was committed. Whoever loses its replica loses its records, and only if there are as
+//! many copies without it as `min.insync.replicas` promises, or were not before.
+
+use super::{Compared, Election, Rules, Target, change};
+use crate::image::ClusterImage;
+use crate::image::topic::{LeaderRecovery, Partition};
+use crate::partitions::reassignment::Assignment;
+use crate::scene::cluster_id;
+use model::{BrokerId, DirectoryId, PartitionIndex, PartitionKey, TopicId, Uuid};
+use proptest::prelude::*;
+use records::metadata::{MetadataRecord, PartitionRecord, TopicRecord};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+#[derive(Clone, Copy, Debug)]
+enum Step {
+    /// The leader appends, and those of the ISR in the mask get it.
+    Produce(u8),
+    /// Everybody in the ISR gets everything.
+    Replicate,
+    /// The leader takes a replica out of the ISR, or one in that has everything.
+    Shrink(i32),
+    Expand(i32),
+    /// A broker is fenced, with all its records.
+    Gone(i32),
+    /// Its next incarnation registers, having lost some of them.
+    Lost(i32, i64),
+    Back(i32),
+    Prefer,
+    /// The partition is to be on the brokers of this mask from now on, the first of them as given.
+    Move(u8, i32),
+    Cancel,
+    /// So many have to be in sync from now on.
+    Demand(usize),
+}
+
+/// All brokers. The partition begins on the first four of them.
+const BROKERS: std::ops::Range<i32> = 0..6;
+const REPLICAS: std::ops::Range<i32> = 0..4;
+
+struct Model {
+    image: ClusterImage,
+    key: PartitionKey,
+    rules: Rules,
+    available: BTreeSet<BrokerId>,
+    ends: [i64; 6],
+    committed: i64,
+    /// Where the partition is to be in the end.
+    wanted: BTreeSet<BrokerId>,
+}
+
+impl Model {
+    fn new(rules: Rules) -> Model {
+        let key = PartitionKey { topic: TopicId(Uuid::from_draws(1, 1)), index: PartitionIndex(0) };
+        let mut model = Model {
+            image: ClusterImage::new(cluster_id()),
+            key,
+            rules,
+            available: BROKERS.map(BrokerId).collect(),
+            ends: [0; 6],
+            committed: 0,
+            wanted: REPLICAS.map(BrokerId).collect(),
+        };
+        model.replay(TopicRecord { name: "t".to_owned(), topic_id: key.topic.0 }.into());
+        let record = PartitionRecord {
+            partition_id: 0,
+            topic_id: key.topic.0,
+            replicas: REPLICAS.collect(),
+            isr: REPLICAS.collect(),
+            leader: 0,
+            leader_epoch: 0,
+            partition_epoch: 0,
+            ..Default::default()
+        };
+        model.replay(record.into());
+        model
+    }
+
+    fn replay(&mut self, record: MetadataRecord) {
+        let end = self.image.end();
+        self.image.replay(end, &record).unwrap();
+    }
+
+    fn partition(&self) -> Arc<Partition> {
+        self.image.partition(self.key).unwrap().clone()
+    }
+
+    fn end(&self, id: BrokerId) -> i64 {
+        self.ends[id.0 as usize]
+    }
+
+    fn change(&mut self, target: Target) {
+        let before = self.partition();
+        let lost = target.lost;
+        let may_lead = |id: BrokerId| self.available.contains(&id);
+        if let Some(record) = change(self.key, &before, target, self.rules, &may_lead) {
+            self.replay(record.into());
+        }
+        let after = self.partition();
+        after.assert_invariants();
+        self.check_copies(&before, &after);
+        assert!(after.leader.is_none_or(|leader| self.available.contains(&leader)));
+        assert!(after.isr.len() < self.rules.min_isr || after.elr.is_empty(), "a large ISR needs no ELR");
+        if after.leader.is_none() {
+            assert!(
+                !after.isr.iter().chain(&after.elr).any(|id| self.available.contains(id)),
+                "one could lead"
+            );
+        }
+        let Some(leader) = after.leader.filter(|_| after.leader_epoch != before.leader_epoch) else { return };
+        if after.recovery == LeaderRecovery::Recovered {
+            assert!(self.end(leader) >= self.committed, "{leader} lacks what is committed: {after:?}");
+        } else {
+            let known = before.isr.iter().chain(&before.elr).filter(|id| Some(**id) != lost);
+            assert_eq!(known.count(), 0, "one is known to have everything: {before:?}");
+            // It was said that something may be lost, and from here on it is.
+            self.committed = self.committed.min(self.end(leader));
+            let mut target = Target::of(&after, Election::Online);
+            target.recovery = LeaderRecovery::Recovered;
+            self.change(target);
+        }
+        // Followers truncate to what their leader has.
+        let end = self.end(leader);
+        self.ends.iter_mut().for_each(|other| *other = end.min(*other));
+    }
+
+    /// Whoever has lost its replica is no reason to lose what is committed.
+    fn check_copies(&mut self, before: &Partition, after: &Partition) {
+        let copies = |partition: &Partition| partition.isr.len() + partition.elr.len();
+        let gone = before.replicas.iter().filter(|id| !after.is_replica(**id));
+        if gone.clone().next().is_some() {
+            let promised = self.rules.min_isr.min(after.replicas.len());
+            assert!(copies(after) >= copies(before).min(promised), "{before:?} became {after:?}");
+        }
+        gone.for_each(|id| self.ends[id.0 as usize] = 0);
+    }
+
+    fn go(&mut self, assignment: Assignment) {
+        let mut target = Target { assignment, ..Target::of(&self.partition(), Election::Online) };
+        target.isr.retain(|id| target.assignment.replicas.contains(id));
+        self.change(target);
+    }
+
+    /// Everybody is back, and the leader lets everybody into the ISR.
+    fn settle(&mut self) {
+        BROKERS.for_each(|id| self.take(Step::Back(id)));
+        let replicas = self.partition().replicas.clone();
+        replicas.iter().for_each(|id| self.take(Step::Expand(id.0)));
+        let partition = self.partition();
+        assert!(!partition.is_moving(), "{partition:?}");
+        assert_eq!(partition.replicas.iter().copied().collect::<BTreeSet<_>>(), self.wanted);
+        assert_eq!(partition.isr.len(), partition.replicas.len());
+    }
+
+    fn commit(&mut self) {
+        let partition = self.partition();
+        if partition.leader.is_some()
+            && partition.isr.len() >= self.rules.min_isr.min(partition.replicas.len())
+        {
+            let least = partition.isr.iter().map(|id| self.end(*id)).min().unwrap();
+            self.committed = self.committed.max(least);
+        }
+    }
+
+    fn take(&mut self, step: Step) {
+        let partition = self.partition();
+        let mut target = Target::of(&partition, Election::Online);
+        match (step, partition.leader) {
+            (Step::Produce(mask), Some(leader)) => {
+                self.ends[leader.0 as usize] += 1;
+                let end = self.end(leader);
+                let gets = |id: &&BrokerId| mask & (1 << id.0) != 0 && self.available.contains(id);
+                for id in partition.isr.iter().filter(gets).copied().collect::<Vec<_>>() {
+                    self.ends[id.0 as usize] = end;
+                }
+            }
+            (Step::Replicate, Some(leader)) => {
+                let end = self.end(leader);
+                partition.isr.iter().for_each(|id| self.ends[id.0 as usize] = end);
+            }
+            (Step::Shrink(id), Some(leader)) if leader.0 != id => {
+                target.isr.retain(|member| member.0 != id);
+                self.change(target);
+            }
+            (Step::Expand(id), Some(leader))
+                if self.available.contains(&BrokerId(id)) && partition.is_replica(BrokerId(id)) =>
+            {
+                self.ends[id as usize] = self.end(leader);
+                if !target.isr.contains(&BrokerId(id)) {
+                    target.isr.push(BrokerId(id));
+                }
+                self.change(target);
+            }
+            (Step::Gone(id), _) => {
+                self.available.remove(&BrokerId(id));
+                target.isr.retain(|member| member.0 != id);
+                self.change(target);
+            }
+            (Step::Lost(id, records), _) => {
+                self.available.remove(&BrokerId(id));
+                self.ends[id as usize] = (self.ends[id as usize] - records).max(0);
+                target.isr.retain(|member| member.0 != id);
+                target.lost = Some(BrokerId(id));
+                self.change(target);
+            }
+            (Step::Back(id), leader) => {
+                self.available.insert(BrokerId(id));
+                if leader.is_none() {
+                    target.compared = Compared::Best(None);
+                    self.change(target);
+                }
+            }
+            (Step::Move(mask, first), _) => {
+                let mut brokers: Vec<_> =
+                    BROKERS.filter(|id| mask & (1 << id) != 0 || *id == first).collect();
+                brokers.sort_unstable_by_key(|id| (*id != first, *id));
+                self.wanted = brokers.iter().copied().map(BrokerId).collect();
+                let brokers: Vec<_> =
+                    brokers.into_iter().map(|id| (BrokerId(id), DirectoryId::UNASSIGNED)).collect();
+                self.go(Assignment::towards(&partition, &brokers, self.rules.min_isr));
+            }
+            (Step::Cancel, _) => {
+                let before = Assignment::of(&partition).cancelled();
+                if before.keeps_enough(&partition, self.rules.min_isr) {
+                    self.wanted = before.replicas.iter().copied().collect();
+                    self.go(before);
+                }
+            }
+            (Step::Demand(min_isr), _) => {
+                self.rules.min_isr = min_isr;
+                self.change(target);
+            }
+            (Step::Prefer, _) => {
+                target.election = Election::Preferred;
+                self.change(target);
+            }
+            _ => {}
+        }
+        self.commit();
+    }
+}
+
+fn step() -> impl Strategy<Value = Step> {
+    prop_oneof![
+        3 => any::<u8>().prop_map(Step::Produce),
+        2 => Just(Step::Replicate),
+        1 => BROKERS.prop_map(Step::Shrink),
+        4 => BROKERS.prop_map(Step::Expand),
+        2 => BROKERS.prop_map(Step::Gone),
+        1 => (BROKERS, 0..3i64).prop_map(|(id, records)| Step::Lost(id, records)),
+        4 => BROKERS.prop_map(Step::Back),
+        1 => Just(Step::Prefer),
+        2 => (any::<u8>(), BROKERS).prop_map(|(mask, first)| Step::Move(mask, first)),
+        1 => Just(Step::Cancel),
+        1 => (1..4usize).prop_map(Step::Demand),
+    ]
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { cases: 1000, ..ProptestConfig::default() })]
+
+    #[test]
+    fn clean_leaders_have_what_is_committed_and_moves_arrive(
+        min_isr in 1..5usize,
+        steps in prop::collection::vec(step(), 1..60),
+    ) {
+        let mut model = Model::new(Rules { elr: true, min_isr, unclean: false });
+        for step in steps {
+            model.take(step);
+        }
+        model.settle();
+    }
+}

@@ -1,0 +1,158 @@
+//! AlterPartitionReassignments (key 45): partitions get other replicas, or keep those that they had (KIP-455).
+//!
+//! Each partition is decided by itself. What a move is, and when it is over, is in `reassignment`; that it is, is noticed with
+//! whatever changes a partition (`partition_change`).
+
+use super::election::{TopicRules, may_lead};
+use super::partition_change;
+use super::partition_change::{Compared, Election, Rules, Target};
+use super::reassignment::Assignment;
+use crate::decision::{Decision, Reason, Refusal};
+use crate::image::ClusterImage;
+use crate::image::topic::{Partition, Topic};
+use crate::settings::Settings;
+use crate::topics::assignment::check_assignment;
+use model::{BrokerId, DirectoryId, PartitionIndex};
+use records::metadata::{MetadataRecord, PartitionChangeRecord};
+use std::collections::BTreeSet;
+
+/// What a request asks for.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ReassignPartitions {
+    /// The partitions by topic, in the request's order.
+    pub topics: Vec<(String, Vec<ReassignedPartition>)>,
+    /// Whether partitions may get more or fewer replicas than they have (KIP-860).
+    pub allow_factor_change: bool,
+}
+
+/// Where one partition is to be.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ReassignedPartition {
+    /// Its number.
+    pub index: i32,
+    /// The brokers, the preferred leader first; none for those that it had before the move that is going on.
+    pub replicas: Option<Vec<i32>>,
+}
+
+/// What became of the partitions of one topic.
+pub type ReassignmentOutcomes = (String, Vec<(i32, Result<(), Refusal>)>);
+
+/// Decides a request. The outcomes are in its order.
+pub(crate) fn reassign(
+    image: &ClusterImage,
+    request: &ReassignPartitions,
+    settings: &Settings,
+) -> Decision<Vec<ReassignmentOutcomes>> {
+    let mut rules = TopicRules::new(image, settings);
+    let mut decided = BTreeSet::new();
+    let mut records = Vec::new();
+    let mut outcomes = Vec::with_capacity(request.topics.len());
+    for (name, partitions) in &request.topics {
+        let topic = image.topic_named(name);
+        let mut decide = |wanted: &ReassignedPartition| {
+            let Some(topic) = topic else {
+                return unknown(format!("Unable to find a topic named {name}."));
+            };
+            let Some(partition) = topic.partition(PartitionIndex(wanted.index)) else {
+                return unknown(format!("Unable to find partition {name}:{}.", wanted.index));
+            };
+            if !decided.insert((topic.id, wanted.index)) {
+                return refuse(Reason::InvalidRequest, "The partition is named twice.");
+            }
+            let change = match &wanted.replicas {
+                Some(replicas) => {
+                    let strict = !request.allow_factor_change;
+                    begin(image, topic, wanted.index, partition, replicas, strict, rules.of(topic))?
+                }
+                None => cancel(image, topic, wanted.index, partition, rules.of(topic))?,
+            };
+            records.extend(change.map(MetadataRecord::PartitionChange));
+            Ok(())
+        };
+        let of_topic = partitions.iter().map(|wanted| (wanted.index, decide(wanted))).collect();
+        outcomes.push((name.clone(), of_topic));
+    }
+    Decision::prefixes(records, outcomes)
+}
+
+/// Sends a partition on its way to other replicas; it may be there at once. `strict`: to as many as it has.
+fn begin(
+    image: &ClusterImage,
+    topic: &Topic,
+    index: i32,
+    partition: &Partition,
+    replicas: &[i32],
+    strict: bool,
+    rules: Rules,
+) -> Result<Option<PartitionChangeRecord>, Refusal> {
+    let replicas: Vec<BrokerId> = replicas.iter().copied().map(BrokerId).collect();
+    check_assignment(image, &replicas, None)?;
+    let factor = partition.replicas.len() - partition.removing.len();
+    if strict && factor != replicas.len() {
+        let message = format!("The replication factor is changed from {factor} to {}", replicas.len());
+        return refuse(Reason::InvalidReplicationFactor, message);
+    }
+    let directory = |id: &BrokerId| {
+        image.broker(*id).map_or(DirectoryId::UNASSIGNED, |broker| broker.default_directory())
+    };
+    let target: Vec<_> = replicas.iter().map(|id| (*id, directory(id))).collect();
+    let assignment = Assignment::towards(partition, &target, rules.min_isr);
+    let election = if rules.unclean { Election::Unclean } else { Election::Online };
+    let target = with(partition, assignment, election);
+    let may_lead = may_lead(image, &target.assignment);
+    Ok(partition_change::change(topic.key(PartitionIndex(index)), partition, target, rules, &may_lead))
+}
+
+/// Leaves a partition where it was before the move that is going on.
+fn cancel(
+    image: &ClusterImage,
+    topic: &Topic,
+    index: i32,
+    partition: &Partition,
+    rules: Rules,
+) -> Result<Option<PartitionChangeRecord>, Refusal> {
+    if !partition.is_moving() {
+        return refuse(Reason::NoReassignmentInProgress, "No partition reassignment is in progress.");
+    }
+    let before = Assignment::of(partition).cancelled();
+    let enough = before.keeps_enough(partition, rules.min_isr);
+    let election = if rules.unclean { Election::Unclean } else { Election::Online };
+    let mut target = with(partition, before, election);
+    if !enough {
+        // Nothing would be left that says whom to wait for.
+        target.compared = Compared::Best(None);
+    }
+    let may_lead = may_lead(image, &target.assignment);
+    let change =
+        partition_change::change(topic.key(PartitionIndex(index)), partition, target, rules, &may_lead);
+    // Kafka refuses it where nobody would be left who has what is committed. Where losing that is allowed, somebody has to
+    // lead afterwards.
+    let led = change.as_ref().is_some_and(|record| record.leader >= 0);
+    if enough || rules.unclean && led {
+        return Ok(change);
+    }
+    let message = format!(
+        "Unable to revert partition assignment for {}:{index} because too few of the replicas that it had are in sync.",
+        topic.name
+    );
+    refuse(Reason::InvalidReplicaAssignment, message)
+}
+
+/// The partition with another assignment, and in its ISR who has a replica there.
+fn with(partition: &Partition, assignment: Assignment, election: Election) -> Target {
+    let mut target = Target { assignment, ..Target::of(partition, election) };
+    target.isr.retain(|id| target.assignment.replicas.contains(id));
+    target
+}
+
+fn unknown<T>(message: String) -> Result<T, Refusal> {
+    refuse(Reason::UnknownTopicOrPartition, message)
+}
+
+fn refuse<T>(reason: Reason, message: impl Into<String>) -> Result<T, Refusal> {
+    Err(Refusal::new(reason, message))
+}
+
+#[cfg(test)]
+#[path = "reassign_partitions_test.rs"]
+mod tests;

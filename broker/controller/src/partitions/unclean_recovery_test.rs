@@ -1,0 +1,193 @@
+//! Who is elected by which logs. A log is the epochs of its records, one after the other.
+
+use super::*;
+use crate::scene::Scene;
+use crate::topics::create_topics::ReplicaAssignment;
+use crate::{ElectLeaders, ElectionKind};
+use model::PartitionIndex;
+use proptest::prelude::*;
+
+/// A partition on brokers 1 to 3, led by 1, whose leader's epoch is above those of all records here.
+fn scene(configs: &[(&str, &str)]) -> Scene {
+    let mut scene = Scene::with_brokers(&[1, 2, 3]);
+    let mut topic = scene.topic("t");
+    topic.assignments = vec![ReplicaAssignment { partition: 0, brokers: vec![1, 2, 3] }];
+    topic.configs = configs.iter().map(|(name, value)| (name.to_string(), Some(value.to_string()))).collect();
+    scene.create(vec![topic]).unwrap().remove(0).1.unwrap();
+    scene
+}
+
+/// All have lost their power, 3 has led last, and these are available again.
+fn after_a_power_cut(back: &[i32]) -> Scene {
+    let mut scene = scene(&[]);
+    [1, 2, 3].into_iter().for_each(|id| _ = scene.register(id));
+    back.iter().for_each(|id| scene.unfence(*id));
+    scene
+}
+
+fn leader(scene: &Scene) -> Option<i32> {
+    let topic = scene.image().topic_named("t").unwrap();
+    topic.partition(PartitionIndex(0)).unwrap().leader.map(|id| id.0)
+}
+
+/// Those replicas answer all questions that have a log here, the first of which is that of broker 1.
+fn ask(recovery: &mut Recovery, logs: [Option<&[i32]>; 3]) {
+    for _ in 0..2 {
+        let questions: Vec<_> = recovery.questions().map(|(broker, up_to)| (broker.id, up_to)).collect();
+        for (id, up_to) in questions {
+            let Some(log) = logs[id.0 as usize - 1] else { continue };
+            let count = log.partition_point(|epoch| *epoch <= up_to.0);
+            let epoch = log[..count].last().map_or(LeaderEpoch::UNKNOWN, |epoch| LeaderEpoch(*epoch));
+            recovery.told(id, up_to, EpochEnd { epoch, end: Offset(count as i64) });
+        }
+    }
+}
+
+fn recover_by(scene: &mut Scene, logs: [Option<&[i32]>; 3]) -> Option<i32> {
+    let mut due = scene.controller.recoveries();
+    due.iter_mut().for_each(|recovery| ask(recovery, logs));
+    let decision = scene.controller.recover(&due).unwrap();
+    scene.append(decision);
+    leader(scene)
+}
+
+fn elected(logs: [&[i32]; 3]) -> i32 {
+    recover_by(&mut after_a_power_cut(&[1, 2, 3]), logs.map(Some)).unwrap()
+}
+
+#[test]
+fn whoever_has_what_the_last_leader_has_lost_leads_in_its_place() {
+    assert_eq!(elected([&[0, 0], &[0, 0, 0], &[0]]), 2);
+    assert_eq!(elected([&[0, 0, 0, 0], &[0, 1], &[0]]), 2, "the later epoch counts, not the length");
+    assert_eq!(elected([&[0], &[0], &[]]), 1);
+    assert_eq!(elected([&[0, 1], &[0, 1], &[0, 1]]), 3, "it has lost nothing");
+}
+
+/// 3 has committed its second record as the leader of epoch 2, in which nobody wrote. 1 has led before it.
+#[test]
+fn a_later_epoch_does_not_count_in_a_log_that_lacks_what_the_last_leader_has() {
+    assert_eq!(elected([&[0, 1, 1], &[0, 0], &[0, 0]]), 3);
+}
+
+#[test]
+fn a_last_leader_that_tells_nothing_leads() {
+    let mut scene = after_a_power_cut(&[1, 2, 3]);
+    assert_eq!(recover_by(&mut scene, [Some(&[0, 0]), Some(&[0]), None]), Some(3));
+}
+
+#[test]
+fn a_last_leader_whose_records_are_all_deleted_is_compared_with_nobody() {
+    let scene = after_a_power_cut(&[1, 2, 3]);
+    let mut recovery = scene.controller.recoveries().remove(0);
+    ask(&mut recovery, [Some(&[0, 0, 0]), Some(&[]), None]);
+    recovery.told(BrokerId(3), recovery.epoch, EpochEnd { epoch: LeaderEpoch::UNKNOWN, end: Offset(2) });
+    assert_eq!((recovery.questions().count(), recovery.best()), (0, Some(BrokerId(3))));
+}
+
+#[test]
+fn whoever_has_deleted_all_that_the_last_leader_has_is_ahead_of_it() {
+    let best = |start| {
+        let mut recovery = after_a_power_cut(&[1, 2, 3]).controller.recoveries().remove(0);
+        ask(&mut recovery, [Some(&[0, 0, 1, 1]), Some(&[]), Some(&[0, 0])]);
+        recovery.told(
+            BrokerId(1),
+            LeaderEpoch(0),
+            EpochEnd { epoch: LeaderEpoch::UNKNOWN, end: Offset(start) },
+        );
+        recovery.best().map(|id| id.0)
+    };
+    assert_eq!([best(2), best(1)], [Some(1), Some(3)]);
+}
+
+#[test]
+fn whoever_has_become_available_meanwhile_is_asked_too() {
+    let mut scene = after_a_power_cut(&[2, 3]);
+    let mut due = scene.controller.recoveries();
+    ask(&mut due[0], [None, Some(&[0]), Some(&[0])]);
+    scene.unfence(1);
+    assert_eq!(scene.controller.recover(&due).unwrap().records, []);
+}
+
+#[test]
+fn nothing_is_due_without_the_last_leader_and_others_are_worth_waiting_for() {
+    let awaits = |back: &[i32]| {
+        let due = after_a_power_cut(back).controller.recoveries();
+        due.first().map(|recovery| recovery.awaits_others)
+    };
+    assert_eq!([awaits(&[1, 2]), awaits(&[2, 3]), awaits(&[1, 2, 3])], [None, Some(true), Some(false)]);
+}
+
+#[test]
+fn what_an_earlier_incarnation_has_told_elects_nobody() {
+    let mut scene = after_a_power_cut(&[1, 2, 3]);
+    let mut due = scene.controller.recoveries();
+    ask(&mut due[0], [Some(&[0, 0]), Some(&[0]), Some(&[0])]);
+    scene.register(1);
+    scene.unfence(1);
+    assert_eq!(scene.controller.recover(&due).unwrap().records, []);
+    assert_eq!(recover_by(&mut scene, [Some(&[]), Some(&[0]), Some(&[0])]), Some(3));
+}
+
+/// 2 and 3 are out of the ISR and available when 1 goes.
+fn without_the_leader(configs: &[(&str, &str)]) -> Scene {
+    let mut scene = scene(configs);
+    for id in [2, 3] {
+        scene.fence(id);
+        scene.unfence(id);
+    }
+    scene.fence(1);
+    assert_eq!(leader(&scene), None);
+    scene
+}
+
+#[test]
+fn where_unclean_elections_are_allowed_whoever_has_most_leads_and_nobody_is_waited_for() {
+    let mut scene = without_the_leader(&[("unclean.leader.election.enable", "true")]);
+    assert!(!scene.controller.recoveries()[0].awaits_others);
+    assert_eq!(recover_by(&mut scene, [None, Some(&[0]), Some(&[0, 0])]), Some(3));
+}
+
+#[test]
+fn the_first_replica_is_not_passed_over_for_having_told_nothing() {
+    let mut scene = without_the_leader(&[("unclean.leader.election.enable", "true")]);
+    assert_eq!(recover_by(&mut scene, [None, None, Some(&[0])]), Some(2));
+}
+
+#[test]
+fn an_unclean_election_on_request_takes_whoever_has_most() {
+    let mut scene = without_the_leader(&[]);
+    assert_eq!(scene.controller.recoveries(), []);
+    let request = ElectLeaders { kind: ElectionKind::Unclean, partitions: None };
+    let mut recoveries = scene.controller.recoveries_for(&request);
+    ask(&mut recoveries[0], [None, Some(&[0]), Some(&[0, 0])]);
+    let decision = scene.controller.elect_leaders(&request, &recoveries).unwrap();
+    scene.append(decision);
+    assert_eq!(leader(&scene), Some(3));
+}
+
+/// Logs as leaders make them: that of each epoch goes on from a part of an earlier one's, and every replica has a part of one of them.
+fn logs() -> impl Strategy<Value = [Vec<i32>; 3]> {
+    let part = || (any::<prop::sample::Index>(), any::<prop::sample::Index>());
+    ([(part(), 0..4usize), (part(), 0..4usize), (part(), 0..4usize)], [part(), part(), part()]).prop_map(
+        |(leaders, replicas)| {
+            let mut led: Vec<Vec<i32>> = vec![Vec::new()];
+            let take = |led: &[Vec<i32>], (which, length): (prop::sample::Index, prop::sample::Index)| {
+                let log = which.get(led);
+                log[..length.index(log.len() + 1)].to_vec()
+            };
+            for (epoch, (from, written)) in (0..).zip(leaders) {
+                led.push([take(&led, from), vec![epoch; written]].concat());
+            }
+            replicas.map(|part| take(&led, part))
+        },
+    )
+}
+
+proptest! {
+    #[test]
+    fn whoever_is_elected_has_all_that_the_last_leader_has_and_nobody_has_all_that_and_more(logs in logs()) {
+        let leader = &logs[elected([&logs[0], &logs[1], &logs[2]]) as usize - 1];
+        prop_assert!(leader.starts_with(&logs[2]));
+        prop_assert!(!logs.iter().any(|other| other.starts_with(leader) && other.len() > leader.len()));
+    }
+}

@@ -1,0 +1,40 @@
+//! The broker settings that the controller's decisions depend on.
+
+use model::BrokerId;
+use model::config::BrokerSettings;
+use model::config::Overrides;
+use model::time::Duration;
+
+/// What decisions take from the node's own configuration.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Settings {
+    /// Our `node.id`.
+    pub node: BrokerId,
+    /// `num.partitions`.
+    pub num_partitions: u32,
+    /// `default.replication.factor`.
+    pub default_replication_factor: i16,
+    /// `BrokerSettings::given`: the layer below dynamic configs.
+    pub fixed: Overrides,
+    /// `broker.session.timeout.ms`.
+    pub session_timeout: Duration,
+    /// `delete.topic.enable`.
+    pub delete_topics: bool,
+    /// `leader.imbalance.check.interval.seconds`; none where `auto.leader.rebalance.enable` is off.
+    pub leader_balance: Option<Duration>,
+}
+
+impl Settings {
+    /// What matters here of a node's settings.
+    pub fn of(settings: &BrokerSettings) -> Settings {
+        Settings {
+            node: settings.node_id,
+            num_partitions: settings.num_partitions,
+            default_replication_factor: settings.default_replication_factor as i16,
+            fixed: settings.given.clone(),
+            session_timeout: Duration::from_millis(settings.session_timeout_ms),
+            delete_topics: settings.delete_topics,
+            leader_balance: settings.leader_balance_seconds.map(Duration::from_secs),
+        }
+    }
+}

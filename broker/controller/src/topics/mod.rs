@@ -1,0 +1,9 @@
+//! Creation and deletion of topics, replica placement and the mutation quota.
+
+pub(crate) mod assignment;
+pub(crate) mod create_partitions;
+pub(crate) mod create_topics;
+pub(crate) mod delete_topics;
+pub(crate) mod mutation_quota;
+pub(crate) mod placement;
+pub(crate) mod topic_name;

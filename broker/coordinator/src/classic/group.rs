@@ -1,0 +1,450 @@
+//! One group: who is in it, and how it gets from one generation to the next.
+//!
+//! ```text
+//! from                         when                                             to
+//! Empty                        a member joins                                   PreparingRebalance
+//! PreparingRebalance           everybody has joined, or time is up              CompletingRebalance, next generation
+//! PreparingRebalance           nobody is left                                   Empty, next generation
+//! CompletingRebalance          the leader has said who gets what                Stable
+//! CompletingRebalance, Stable  a member joins with something new, leaves,       PreparingRebalance
+//!                              dies, or does not ask for its part in time
+//! ```
+//!
+//! A group without members stays until its last offset has expired, or until it is deleted; Kafka's `Dead` is a group that is not there.
+//!
+//! A generation is written when its assignment is known (`sync.rs`), and when it is empty. So a coordinator that takes over goes
+//! on with the last one that had an assignment, as a stable group; who was in the midst of a later one is told to join again.
+
+use super::members::{Member, Members, Terms};
+use crate::persisted_group::Recorded;
+use crate::step_context::Turn;
+use crate::timers::{Alarm, Whose};
+use crate::{Answer, Client, Joined, Refusal, Token};
+use bytes::Bytes;
+use model::time::Duration;
+use model::{Instant, Timestamp};
+use records::group::{GroupMetadataKey, GroupMetadataValue, GroupRecord, MemberMetadata};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// How long static members are waited for at least, whatever they say themselves, before it is looked again whether one is back.
+const PATIENCE_MIN: Duration = Duration::from_secs(1);
+
+/// Bytes that a group, or a member, takes in a record beside its texts and what it says or gets.
+const FIXED_BYTES: usize = 64;
+
+/// What a group is doing.
+#[derive(Clone, Debug)]
+pub(crate) enum State {
+    /// Nobody is in it.
+    Empty,
+    /// Members join, until `deadline` at the latest.
+    PreparingRebalance {
+        /// The group was empty: members are waited for that are not known yet.
+        initial: Option<Initial>,
+    },
+    /// The leader is to say who gets what.
+    CompletingRebalance,
+    /// Everybody can know what it gets.
+    Stable,
+}
+
+/// The wait for the first members.
+#[derive(Clone, Debug)]
+pub(crate) struct Initial {
+    /// Others have come since it was last extended.
+    pub(crate) grew: bool,
+    /// How much longer it may take in all.
+    left: Duration,
+}
+
+/// An id that was given out for its owner to join with (KIP-394).
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Pending {
+    /// The others wait for its owner.
+    pub(crate) awaited: bool,
+    /// Until when it may be joined with.
+    pub(crate) until: Instant,
+    /// When the others have waited long enough, and then when it is of no use any more.
+    pub(crate) alarm: Alarm,
+}
+
+/// See the module.
+#[derive(Clone, Debug)]
+pub(crate) struct Group {
+    pub(crate) id: String,
+    /// All that another coordinator would know.
+    pub(crate) recorded: Recorded,
+    pub(crate) state: State,
+    /// `consumer`, `connect`, …; empty for a group that only commits offsets.
+    pub(crate) protocol_type: String,
+    /// As its members know it. The log may not have it yet.
+    pub(crate) generation: i32,
+    /// The assignor of this generation. Invariant: some in `CompletingRebalance` and `Stable`.
+    pub(crate) protocol: Option<String>,
+    /// Invariant: a member; some if there are members.
+    pub(crate) leader: Option<String>,
+    pub(crate) members: Members,
+    /// Ids whose owners have not joined with them yet.
+    pub(crate) pending: BTreeMap<String, Pending>,
+    /// Members that have not asked yet what they get in this generation.
+    pub(crate) unsynced: BTreeSet<String>,
+    /// Until when members may join, or ask for what they get.
+    pub(crate) deadline: Alarm,
+    /// The client whose JoinGroup created it; empty if a commit or the log did. Its metadata counts for that client.
+    pub(crate) creator: Client,
+    /// Its bytes in [`Memory`](crate::memory::Memory).
+    pub(crate) counted: usize,
+}
+
+impl Group {
+    /// A group of which nothing is known.
+    pub(crate) fn new(id: &str) -> Group {
+        Group {
+            id: id.to_owned(),
+            recorded: Recorded::default(),
+            state: State::Empty,
+            protocol_type: String::new(),
+            generation: 0,
+            protocol: None,
+            leader: None,
+            members: Members::default(),
+            pending: BTreeMap::new(),
+            unsynced: BTreeSet::new(),
+            deadline: Alarm::default(),
+            creator: Client::default(),
+            counted: 0,
+        }
+    }
+
+    /// Takes up what the log says: whoever is in the group has a session from now on.
+    pub(crate) fn resume(&mut self, turn: &mut Turn) {
+        let Some(value) = self.recorded.generation().cloned() else { return };
+        self.protocol_type = value.protocol_type;
+        self.generation = value.generation;
+        let protocol = value.protocol.unwrap_or_default();
+        for member in value.members {
+            let known = member.group_instance_id.as_ref().and_then(|id| self.members.of_instance(id));
+            // Nobody has no id. Whoever may write to the topic can claim so.
+            if member.member_id.is_empty() || known.is_some() || self.members.get(&member.member_id).is_some()
+            {
+                continue;
+            }
+            let rebalance_timeout_ms = if member.rebalance_timeout == -1 {
+                member.session_timeout
+            } else {
+                member.rebalance_timeout
+            };
+            let terms = Terms {
+                session_timeout_ms: member.session_timeout,
+                rebalance_timeout_ms,
+                protocols: vec![(protocol.clone(), member.subscription)],
+            };
+            let client = Client { id: member.client_id, host: member.client_host };
+            self.members
+                .insert(member.member_id.clone(), Member::new(member.group_instance_id, client, terms));
+            self.hear_of(&member.member_id, turn);
+        }
+        if self.members.is_empty() {
+            return;
+        }
+        let first = self.members.iter().next().map(|(id, _)| id.clone());
+        self.leader = value.leader.filter(|id| self.members.get(id).is_some()).or(first);
+        self.protocol = Some(protocol);
+        self.state = State::Stable;
+        if self.members.len() > turn.settings.size_max {
+            // The limit was lowered. Whoever joins last has no place.
+            self.prepare(turn);
+        }
+    }
+
+    /// Writes a record down: it counts at once.
+    pub(crate) fn decide(&mut self, record: GroupRecord, turn: &mut Turn) {
+        turn.uncommitted.note(&record, &self.recorded);
+        self.recorded.replay(&record);
+        turn.effects.records.push(record);
+    }
+
+    /// Persists this generation and its assignments. Fails if they exceed the record size or the memory limit.
+    pub(crate) fn write(
+        &mut self,
+        since: Timestamp,
+        assignment: impl Fn(&str) -> Bytes,
+        turn: &mut Turn,
+    ) -> Result<(), Refusal> {
+        let value = self.value(since, assignment);
+        let bytes = bytes_of(&value);
+        if bytes > turn.settings.record_bytes_max {
+            return Err(Refusal::RecordTooLarge);
+        }
+        let added = bytes.saturating_sub(self.recorded.generation_bytes());
+        if !turn.memory.admits(&self.creator, added, self.members.len()) {
+            return Err(Refusal::MetadataLimitReached);
+        }
+        self.decide(GroupRecord::Group(self.key(), Some(value)), turn);
+        Ok(())
+    }
+
+    /// A member is alive: its session begins anew.
+    pub(crate) fn hear_of(&mut self, id: &str, turn: &mut Turn) {
+        let member = self.members.get_mut(id).expect("a member is heard of");
+        let until = turn.now + member.session_timeout();
+        turn.timers.set(&mut member.session, &self.id, id, until);
+    }
+
+    /// Members have changed: whoever can be is taken into the next generation.
+    pub(crate) fn rebalance(&mut self, turn: &mut Turn) {
+        match self.state {
+            State::PreparingRebalance { .. } => self.complete_if_joined(turn),
+            _ => self.prepare(turn),
+        }
+    }
+
+    /// Everybody is to join again.
+    fn prepare(&mut self, turn: &mut Turn) {
+        self.refuse_syncs(Refusal::RebalanceInProgress, turn);
+        self.unsynced.clear();
+        let timeout = self.members.rebalance_timeout();
+        if let State::Empty = self.state {
+            let delay = turn.settings.initial_rebalance_delay;
+            let initial = Initial { grew: false, left: timeout.saturating_sub(delay) };
+            self.state = State::PreparingRebalance { initial: Some(initial) };
+            self.wait(delay, turn);
+        } else {
+            self.state = State::PreparingRebalance { initial: None };
+            self.wait(timeout, turn);
+            self.complete_if_joined(turn);
+        }
+    }
+
+    /// Goes on to the next generation if nobody is missing. A group that was empty waits for those that nobody knows yet.
+    pub(crate) fn complete_if_joined(&mut self, turn: &mut Turn) {
+        let State::PreparingRebalance { initial } = &self.state else { return };
+        let joined = self.members.joining() == self.members.len()
+            && !self.pending.values().any(|pending| pending.awaited);
+        if joined && (initial.is_none() || self.members.is_empty()) {
+            self.complete(turn);
+        }
+    }
+
+    /// The next generation: without the dynamic members that are late.
+    fn complete(&mut self, turn: &mut Turn) {
+        for id in self.members.late() {
+            self.remove(&id, turn);
+        }
+        if self.members.is_empty() {
+            return self.become_empty(turn);
+        }
+        let Some(leader) = self.members.next_leader(self.leader.as_ref()) else {
+            // Static members only, and none of them has come back yet: until their sessions are over they may.
+            return self.wait(self.members.rebalance_timeout().max(PATIENCE_MIN), turn);
+        };
+        self.generation = next_generation(self.generation);
+        self.protocol = Some(self.members.vote());
+        self.leader = Some(leader);
+        self.state = State::CompletingRebalance;
+        self.wait(self.members.rebalance_timeout(), turn);
+        let ids: Vec<String> = self.members.iter().map(|(id, _)| id.clone()).collect();
+        for id in &ids {
+            self.hear_of(id, turn);
+            self.members.get_mut(id).expect("still a member").new = false;
+            if let Some(token) = self.members.joined(id) {
+                turn.answer(token, Answer::Joined(Ok(self.joined(id, false))));
+            }
+        }
+        self.unsynced = ids.into_iter().collect();
+    }
+
+    fn become_empty(&mut self, turn: &mut Turn) {
+        turn.timers.clear(&mut self.deadline, &self.id, "");
+        self.generation = next_generation(self.generation);
+        (self.protocol, self.leader, self.state) = (None, None, State::Empty);
+        let value = self.value(turn.wall, |_| Bytes::new());
+        self.decide(GroupRecord::Group(self.key(), Some(value)), turn);
+    }
+
+    /// What a member is told of the group that it has joined.
+    pub(crate) fn joined(&self, member: &str, skip_assignment: bool) -> Joined {
+        let protocol = self.protocol.clone().expect("a generation has an assignor");
+        let leader = self.leader.clone().expect("a generation has a leader");
+        let told = |(id, member): (&String, &Member)| {
+            let metadata = member.terms.metadata(&protocol).expect("all know the assignor");
+            (id.clone(), member.instance.clone(), metadata.clone())
+        };
+        let members = if leader == member { self.members.iter().map(told).collect() } else { Vec::new() };
+        Joined {
+            generation: self.generation,
+            protocol_type: self.protocol_type.clone(),
+            protocol,
+            leader,
+            skip_assignment,
+            member: member.to_owned(),
+            members,
+        }
+    }
+
+    /// One of the group's alarms may ring.
+    pub(crate) fn ring(&mut self, whose: Whose, turn: &mut Turn) {
+        let id = whose.member.clone();
+        let alarm = match (self.pending.get_mut(&id), self.members.get_mut(&id)) {
+            (Some(pending), _) => &mut pending.alarm,
+            (None, Some(member)) => &mut member.session,
+            (None, None) => &mut self.deadline,
+        };
+        match turn.timers.rings(alarm, whose, turn.now) {
+            true if id.is_empty() => self.time_is_up(turn),
+            true => self.session_over(&id, turn),
+            false => {}
+        }
+    }
+
+    /// The time in which members could join, or ask for what they get, is over.
+    fn time_is_up(&mut self, turn: &mut Turn) {
+        match &mut self.state {
+            State::PreparingRebalance { initial: Some(initial) }
+                if initial.grew && !initial.left.is_zero() =>
+            {
+                let delay = turn.settings.initial_rebalance_delay.min(initial.left);
+                *initial = Initial { grew: false, left: initial.left - delay };
+                self.wait(delay, turn);
+            }
+            State::PreparingRebalance { .. } => self.complete(turn),
+            State::CompletingRebalance | State::Stable => {
+                for id in std::mem::take(&mut self.unsynced) {
+                    self.remove(&id, turn);
+                }
+                self.prepare(turn);
+            }
+            State::Empty => unreachable!("an empty group waits for nobody"),
+        }
+    }
+
+    /// A session is over, or the time to join with an id that was given out.
+    fn session_over(&mut self, id: &str, turn: &mut Turn) {
+        if let Some(pending) = self.pending.get_mut(id) {
+            pending.awaited = false;
+            if pending.until > turn.now {
+                turn.timers.set(&mut pending.alarm, &self.id, id, pending.until);
+            } else {
+                self.pending.remove(id);
+            }
+            return self.complete_if_joined(turn);
+        }
+        // A member that waits is given a new session with its answer.
+        if self.members.get(id).is_some_and(|member| !member.waits()) {
+            self.remove(id, turn);
+            self.rebalance(turn);
+        }
+    }
+
+    /// Takes a member out whom nobody knows any more. The group is to be rebalanced then.
+    pub(crate) fn remove(&mut self, id: &str, turn: &mut Turn) {
+        self.dismiss(id, Refusal::UnknownMemberId, turn);
+        if self.leader.as_deref() == Some(id) {
+            self.leader = self.members.iter().next().map(|(id, _)| id.clone());
+        }
+    }
+
+    /// Takes a member out, if it is one. Whatever it waits for is refused.
+    pub(crate) fn dismiss(&mut self, id: &str, refusal: Refusal, turn: &mut Turn) {
+        let Some((mut member, joining)) = self.members.remove(id) else { return };
+        turn.timers.clear(&mut member.session, &self.id, id);
+        if let Some(token) = joining {
+            // Who is not known is to come without an id.
+            let id = if refusal == Refusal::UnknownMemberId { "" } else { id };
+            turn.refuse_join(token, refusal, id.to_owned());
+        }
+        if let Some(token) = member.syncing {
+            turn.answer(token, Answer::Synced(Err(refusal)));
+        }
+        self.unsynced.remove(id);
+    }
+
+    /// Refuses every SyncGroup that waits.
+    pub(crate) fn refuse_syncs(&mut self, refusal: Refusal, turn: &mut Turn) {
+        if !matches!(self.state, State::CompletingRebalance) {
+            return;
+        }
+        let waiting = |(id, member): (&String, &mut Member)| Some((id.clone(), member.syncing.take()?));
+        let tokens: Vec<(String, Token)> = self.members.iter_mut().filter_map(waiting).collect();
+        for (id, token) in tokens {
+            turn.answer(token, Answer::Synced(Err(refusal)));
+            self.hear_of(&id, turn);
+        }
+    }
+
+    pub(crate) fn wait(&mut self, time: Duration, turn: &mut Turn) {
+        turn.timers.set(&mut self.deadline, &self.id, "", turn.now + time);
+    }
+
+    pub(crate) fn key(&self) -> GroupMetadataKey {
+        GroupMetadataKey { group: self.id.clone() }
+    }
+
+    /// This generation as it is written down.
+    fn value(&self, since: Timestamp, assignment: impl Fn(&str) -> Bytes) -> GroupMetadataValue {
+        let protocol = self.protocol.as_deref().unwrap_or_default();
+        let written = |(id, member): (&String, &Member)| MemberMetadata {
+            member_id: id.clone(),
+            group_instance_id: member.instance.clone(),
+            client_id: member.client.id.clone(),
+            client_host: member.client.host.clone(),
+            rebalance_timeout: member.terms.rebalance_timeout_ms,
+            session_timeout: member.terms.session_timeout_ms,
+            subscription: member.terms.metadata(protocol).expect("all know the assignor").clone(),
+            assignment: assignment(id),
+        };
+        GroupMetadataValue {
+            protocol_type: self.protocol_type.clone(),
+            generation: self.generation,
+            protocol: self.protocol.clone(),
+            leader: self.leader.clone(),
+            current_state_timestamp: since.0,
+            members: self.members.iter().map(written).collect(),
+        }
+    }
+
+    /// Checked after everything that is done to the group.
+    pub(crate) fn assert_invariants(&self) {
+        match &self.state {
+            State::Empty => {
+                assert!(self.members.is_empty() && self.leader.is_none(), "nobody is in an empty group");
+                assert!(!self.deadline.is_set(), "an empty group waits for nobody");
+            }
+            State::PreparingRebalance { .. } => {
+                assert!(self.deadline.is_set(), "members can't join for ever");
+                assert!(self.unsynced.is_empty(), "there is nothing to ask for yet");
+            }
+            State::CompletingRebalance | State::Stable => {
+                let leader = self.leader.as_ref().expect("a generation has a leader");
+                assert!(self.members.get(leader).is_some(), "{leader} leads and is a member");
+                assert!(self.protocol.is_some(), "a generation has an assignor");
+                assert_eq!(self.members.joining(), 0, "whoever has joined was told");
+                assert_eq!(self.deadline.is_set(), !self.unsynced.is_empty(), "members have to ask in time");
+            }
+        }
+        if let State::Stable = self.state {
+            let written = self.recorded.generation().expect("a stable generation is written down");
+            assert_eq!(written.generation, self.generation, "the log has the generation that is stable");
+        }
+    }
+}
+
+/// An upper bound of the bytes that a generation takes in a record.
+pub(crate) fn bytes_of(value: &GroupMetadataValue) -> usize {
+    let text = |text: &Option<String>| text.as_ref().map_or(0, String::len);
+    let members = value.members.iter().map(|member| {
+        let texts = member.member_id.len() + member.client_id.len() + member.client_host.len();
+        texts
+            + text(&member.group_instance_id)
+            + member.subscription.len()
+            + member.assignment.len()
+            + FIXED_BYTES
+    });
+    let group = value.protocol_type.len() + text(&value.protocol) + text(&value.leader) + FIXED_BYTES;
+    group + members.sum::<usize>()
+}
+
+/// Generations are counted from 1; none is below zero, which means "none" to clients.
+fn next_generation(generation: i32) -> i32 {
+    generation.checked_add(1).unwrap_or(1)
+}

@@ -1,0 +1,8 @@
+//! The classic rebalance protocol: JoinGroup, SyncGroup, Heartbeat and LeaveGroup.
+
+pub(crate) mod group;
+pub(crate) mod join;
+pub(crate) mod leave;
+pub(crate) mod members;
+pub(crate) mod subscription;
+pub(crate) mod sync;

@@ -1,0 +1,100 @@
+//! What the log says of a group: its last generation, and what it has committed.
+//!
+//! [`Recorded::replay`] is all that changes it, with records that are in the log or about to be. Whatever else is known of a group
+//! is lost with its coordinator.
+
+use crate::classic::group::bytes_of;
+use model::Uuid;
+use records::group::{GroupMetadataValue, GroupRecord, MemberMetadata, OffsetCommitValue};
+use std::collections::BTreeMap;
+
+/// What a group has committed for a topic, by partition.
+pub(crate) type Partitions = BTreeMap<i32, OffsetCommitValue>;
+
+/// See the module.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct Recorded {
+    /// None of a group that only commits offsets. Invariant: members ascend by their ids.
+    generation: Option<GroupMetadataValue>,
+    /// The size of `generation` as a record.
+    generation_bytes: usize,
+    /// By topic. Invariant: none of them is empty.
+    offsets: BTreeMap<String, Partitions>,
+}
+
+impl Recorded {
+    /// Applies a record of this group.
+    pub(crate) fn replay(&mut self, record: &GroupRecord) {
+        match record {
+            GroupRecord::Group(_, value) => {
+                self.generation = value.clone();
+                self.generation_bytes = value.as_ref().map_or(0, bytes_of);
+                if let Some(value) = &mut self.generation {
+                    value.members.sort_by(|a, b| a.member_id.cmp(&b.member_id));
+                }
+            }
+            GroupRecord::Offset(key, Some(value)) => self.commit(&key.topic, key.partition, value.clone()),
+            GroupRecord::Offset(key, None) => self.forget(&key.topic, key.partition),
+            GroupRecord::LegacyOffset(key, Some(value)) => {
+                let value = OffsetCommitValue {
+                    offset: value.offset,
+                    leader_epoch: -1,
+                    metadata: value.metadata.clone(),
+                    commit_timestamp: value.commit_timestamp,
+                    expire_timestamp: -1,
+                    topic_id: Uuid::ZERO,
+                };
+                self.commit(&key.topic, key.partition, value);
+            }
+            GroupRecord::LegacyOffset(key, None) => self.forget(&key.topic, key.partition),
+            GroupRecord::Other { .. } => {}
+        }
+    }
+
+    fn commit(&mut self, topic: &str, partition: i32, value: OffsetCommitValue) {
+        match self.offsets.get_mut(topic) {
+            Some(partitions) => partitions.insert(partition, value),
+            None => self.offsets.entry(topic.to_owned()).or_default().insert(partition, value),
+        };
+    }
+
+    fn forget(&mut self, topic: &str, partition: i32) {
+        let Some(partitions) = self.offsets.get_mut(topic) else { return };
+        partitions.remove(&partition);
+        if partitions.is_empty() {
+            self.offsets.remove(topic);
+        }
+    }
+
+    /// True if nothing of the group is in the log.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.generation.is_none() && self.offsets.is_empty()
+    }
+
+    /// The last generation that was written.
+    pub(crate) fn generation(&self) -> Option<&GroupMetadataValue> {
+        self.generation.as_ref()
+    }
+
+    /// Its size as a record.
+    pub(crate) fn generation_bytes(&self) -> usize {
+        self.generation_bytes
+    }
+
+    /// A member of it.
+    pub(crate) fn member(&self, id: &str) -> Option<&MemberMetadata> {
+        let members = &self.generation.as_ref()?.members;
+        let at = members.binary_search_by(|member| member.member_id.as_str().cmp(id)).ok()?;
+        Some(&members[at])
+    }
+
+    /// Everything that is committed, by topic.
+    pub(crate) fn offsets(&self) -> &BTreeMap<String, Partitions> {
+        &self.offsets
+    }
+
+    /// What is committed for a partition.
+    pub(crate) fn offset(&self, topic: &str, partition: i32) -> Option<&OffsetCommitValue> {
+        self.offsets.get(topic)?.get(&partition)
+    }
+}

@@ -1,0 +1,33 @@
+//! `.tidemark-clock`: what time it was when somebody last ran here, for a start at which the wall clock is wrong (`model::Calendar`).
+
+use crate::checkpoint::{CheckpointError, read_text, replace};
+use bytes::Bytes;
+use model::Timestamp;
+use runtime::{Disk, DiskError};
+use std::path::Path;
+
+/// The file's name in the data directory.
+const FILE: &str = ".tidemark-clock";
+
+/// What the file says; `None` when there is none, or nothing to be made of it.
+pub(crate) async fn read<D: Disk>(disk: &D) -> Result<Option<Timestamp>, DiskError> {
+    match read_text(disk, Path::new(FILE)).await {
+        Ok(text) => Ok(text.and_then(|text| decode(&text))),
+        Err(CheckpointError::Disk(error)) => Err(error),
+        Err(CheckpointError::Malformed { .. }) => Ok(None),
+    }
+}
+
+/// Replaces the file, durably.
+pub(crate) async fn write<D: Disk>(disk: &D, time: Timestamp) -> Result<(), DiskError> {
+    replace(disk, Path::new(""), FILE, Bytes::from(format!("version=1\nms={time}\n"))).await
+}
+
+fn decode(text: &str) -> Option<Timestamp> {
+    let ms = text.strip_prefix("version=1\nms=")?.strip_suffix('\n')?;
+    ms.parse().ok().map(Timestamp)
+}
+
+#[cfg(test)]
+#[path = "clock_file_test.rs"]
+mod tests;

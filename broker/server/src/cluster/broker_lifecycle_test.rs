@@ -1,0 +1,36 @@
+//! What a broker may vouch for when it has started.
+
+use super::*;
+use model::ClusterId;
+use protocol::ErrorCode;
+use records::metadata::{MetadataRecord, RegisterBrokerRecord};
+
+fn image_of(brokers: &[(i32, i64)]) -> ClusterImage {
+    let mut image = ClusterImage::new(ClusterId("c2ltdWxhdGVkY2x1c3RlcQ".into()));
+    for (at, (id, epoch)) in brokers.iter().enumerate() {
+        let record =
+            RegisterBrokerRecord { broker_id: *id, broker_epoch: *epoch, ..RegisterBrokerRecord::default() };
+        image.replay(Offset(at as i64), &MetadataRecord::RegisterBroker(record)).expect("a registration");
+    }
+    image
+}
+
+#[test]
+fn the_only_broker_vouches_for_what_it_has() {
+    assert_eq!(vouched_for(&image_of(&[(1, 5)]), BrokerId(1)), Some(BrokerEpoch(5)));
+    assert_eq!(vouched_for(&image_of(&[]), BrokerId(1)), None);
+}
+
+#[test]
+fn a_broker_that_is_refused_says_why_and_what_to_do() {
+    let why = |code: ErrorCode| check(code as i16).unwrap_err().why();
+    assert!(why(ErrorCode::UnsupportedVersion).contains("kafka-features downgrade"));
+    let refused = "The controller refuses the broker's registration. (InvalidRegistration)";
+    assert_eq!(why(ErrorCode::InvalidRegistration), refused);
+}
+
+#[test]
+fn the_only_voter_does_not_vouch_while_other_brokers_are_registered() {
+    assert_eq!(vouched_for(&image_of(&[(1, 5), (2, 7)]), BrokerId(1)), None);
+    assert_eq!(vouched_for(&image_of(&[(2, 7)]), BrokerId(1)), None);
+}

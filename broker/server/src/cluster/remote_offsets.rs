@@ -1,0 +1,157 @@
+//! How far partitions are committed that have no replica here. Their leaders are asked when somebody wants to know: whoever watches
+//! how far groups are behind, a few times a minute.
+
+use crate::support::node_client::Link;
+use controller::ClusterImage;
+use model::config::BrokerSettings;
+use model::time::Duration;
+use model::{BrokerId, Instant, Offset, PartitionIndex, PartitionKey};
+use protocol::ErrorCode;
+use protocol::messages::list_offsets::{
+    ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic, ListOffsetsTopicResponse,
+};
+use runtime::Runtime;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+use sync::Snapshot;
+use tokio::sync::{mpsc, oneshot};
+use tracing::debug;
+
+/// Versions of ListOffsets.
+const LIST_OFFSETS: RangeInclusive<i16> = 4..=9;
+/// The name of ListOffsets for the end of what is committed.
+const LATEST: i64 = -1;
+/// A consumer asks: a replica would be told of records that may be lost.
+const CONSUMER: BrokerId = BrokerId::NONE;
+/// So long leaders may take. Whoever watches has to be answered though some are gone.
+const ANSWER_MAX: Duration = Duration::from_secs(1);
+/// Those who may wait to be heard; one more waits to be one of them.
+const WAITING_MAX: usize = 16;
+
+/// Where ends are asked for. Cheap to clone.
+#[derive(Clone)]
+pub struct Ends {
+    asks: mpsc::Sender<Ask>,
+}
+
+struct Ask {
+    partitions: BTreeSet<PartitionKey>,
+    reply: oneshot::Sender<BTreeMap<PartitionKey, Offset>>,
+}
+
+impl Ends {
+    /// Starts the task that asks leaders.
+    pub fn start<R: Runtime>(rt: &R, settings: &BrokerSettings, image: Arc<Snapshot<ClusterImage>>) -> Ends {
+        let (asks, asked) = mpsc::channel(WAITING_MAX);
+        let listener = settings.inter_broker_listener.clone();
+        let client_id = format!("broker-{}-ends", settings.node_id);
+        let asker = Asker { rt: rt.clone(), listener, client_id, image };
+        rt.spawn_detached("ends", asker.run(asked));
+        Ends { asks }
+    }
+
+    /// One past the last committed record of each, as far as their leaders tell in time.
+    pub async fn of(&self, partitions: BTreeSet<PartitionKey>) -> BTreeMap<PartitionKey, Offset> {
+        if partitions.is_empty() {
+            return BTreeMap::new();
+        }
+        let (reply, ends) = oneshot::channel();
+        // Nobody is asked any more when the process ends.
+        let _ = self.asks.send(Ask { partitions, reply }).await;
+        ends.await.unwrap_or_default()
+    }
+}
+
+/// The task's state.
+struct Asker<R: Runtime> {
+    rt: R,
+    /// The listener by which brokers reach each other.
+    listener: String,
+    client_id: String,
+    image: Arc<Snapshot<ClusterImage>>,
+}
+
+impl<R: Runtime> Asker<R> {
+    async fn run(self, mut asked: mpsc::Receiver<Ask>) {
+        while let Some(Ask { partitions, reply }) = asked.recv().await {
+            // Whoever asked may have gone.
+            let _ = reply.send(self.ends(&partitions).await);
+        }
+    }
+
+    /// Asks all leaders at once, each over a connection of its own.
+    async fn ends(&self, partitions: &BTreeSet<PartitionKey>) -> BTreeMap<PartitionKey, Offset> {
+        let image = self.image.load();
+        let deadline = self.rt.now() + ANSWER_MAX;
+        let mut asking = Vec::new();
+        for (leader, topics) in by_leader(&image, partitions) {
+            let Some(at) = image.broker(leader).and_then(|broker| broker.endpoint(&self.listener)) else {
+                continue;
+            };
+            let link = Link::new(self.rt.clone(), at.clone(), self.client_id.clone());
+            asking.push(self.rt.spawn("end", ask(link, topics, deadline)));
+        }
+        let mut ends = BTreeMap::new();
+        for asking in asking {
+            let told = asking.await.unwrap_or_default();
+            ends.extend(told.iter().flat_map(|topic| known(&image, topic)));
+        }
+        ends
+    }
+}
+
+async fn ask<R: Runtime>(
+    mut link: Link<R>,
+    topics: Vec<ListOffsetsTopic>,
+    deadline: Instant,
+) -> Vec<ListOffsetsTopicResponse> {
+    let request = ListOffsetsRequest { replica_id: CONSUMER.0, topics, ..ListOffsetsRequest::default() };
+    match link.call(LIST_OFFSETS, deadline, |_| Some(request)).await {
+        Ok((_, response)) => response.topics,
+        Err(error) => {
+            debug!(leader = %link.to().host, ?error, "it does not say where partitions end");
+            Vec::new()
+        }
+    }
+}
+
+/// What each leader is to be asked. Nobody is asked where nobody leads.
+fn by_leader(
+    image: &ClusterImage,
+    partitions: &BTreeSet<PartitionKey>,
+) -> BTreeMap<BrokerId, Vec<ListOffsetsTopic>> {
+    let mut by_leader: BTreeMap<BrokerId, Vec<ListOffsetsTopic>> = BTreeMap::new();
+    for key in partitions {
+        let leader = image.partition(*key).and_then(|partition| partition.leader);
+        let (Some(topic), Some(leader)) = (image.topic(key.topic), leader) else { continue };
+        let topics = by_leader.entry(leader).or_default();
+        // Partitions of a topic come one after the other.
+        if topics.last().is_none_or(|last| last.name.as_str() != &*topic.name) {
+            topics.push(ListOffsetsTopic { name: topic.name.to_string(), partitions: Vec::new() });
+        }
+        let partition = ListOffsetsPartition {
+            partition_index: key.index.0,
+            timestamp: LATEST,
+            ..ListOffsetsPartition::default()
+        };
+        topics.last_mut().expect("just pushed").partitions.push(partition);
+    }
+    by_leader
+}
+
+/// What a leader has told of a topic.
+fn known(image: &ClusterImage, told: &ListOffsetsTopicResponse) -> Vec<(PartitionKey, Offset)> {
+    let Some(topic) = image.topic_named(&told.name) else { return Vec::new() };
+    let mut known = Vec::with_capacity(told.partitions.len());
+    for partition in &told.partitions {
+        if partition.error_code == ErrorCode::None as i16 && partition.offset >= 0 {
+            known.push((topic.key(PartitionIndex(partition.partition_index)), Offset(partition.offset)));
+        }
+    }
+    known
+}
+
+#[cfg(test)]
+#[path = "remote_offsets_test.rs"]
+mod tests;

@@ -1,0 +1,38 @@
+//! Who is asked for what, and what is made of an answer.
+
+use super::*;
+use crate::support::test_image::image;
+use protocol::messages::list_offsets::ListOffsetsPartitionResponse;
+
+/// Broker 1 leads all of a and c, and of b all but partition 1, which nobody leads.
+#[test]
+fn leaders_are_asked_for_what_they_lead() {
+    let image = image();
+    let keys = [("b", 0), ("b", 1), ("b", 2), ("b", 3), ("a", 1)];
+    let key = |(topic, index)| image.topic_named(topic).unwrap().key(PartitionIndex(index));
+    let asked = by_leader(&image, &keys.into_iter().map(key).collect());
+    assert_eq!(asked.keys().collect::<Vec<_>>(), [&BrokerId(1)]);
+    let topics = asked[&BrokerId(1)].iter().map(|topic| {
+        assert!(topic.partitions.iter().all(|partition| partition.timestamp == LATEST));
+        let indexes: Vec<i32> = topic.partitions.iter().map(|partition| partition.partition_index).collect();
+        (topic.name.as_str(), indexes)
+    });
+    assert_eq!(topics.collect::<Vec<_>>(), [("b", vec![0, 2]), ("a", vec![1])]);
+}
+
+#[test]
+fn what_is_refused_or_of_no_topic_is_not_known() {
+    let image = image();
+    let partition = |(index, error, offset): (i32, ErrorCode, i64)| ListOffsetsPartitionResponse {
+        partition_index: index,
+        error_code: error as i16,
+        offset,
+        ..ListOffsetsPartitionResponse::default()
+    };
+    let refused = (1, ErrorCode::NotLeaderOrFollower, -1);
+    let partitions = [(0, ErrorCode::None, 7), refused, (2, ErrorCode::None, -1)].map(partition).to_vec();
+    let told = ListOffsetsTopicResponse { name: "b".to_owned(), partitions };
+    let key = image.topic_named("b").unwrap().key(PartitionIndex(0));
+    assert_eq!(known(&image, &told), [(key, Offset(7))]);
+    assert_eq!(known(&image, &ListOffsetsTopicResponse { name: "gone".to_owned(), ..told }), []);
+}

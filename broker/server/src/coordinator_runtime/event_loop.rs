@@ -1,0 +1,291 @@
+//! The task that runs one coordinator: one partition in one leader epoch.
+//!
+//! ```text
+//!          log is read           an append fails, or its result is unknown
+//! loading ────────────▶ serving ──────────────────────────────────────────▶ loading
+//!    └─ the leadership ends ─▶ stopped ◀─┘
+//! ```
+//!
+//! The loop drains requests in batches and appends the records of a batch together, in the order of the decisions. It
+//! holds responses until their records are committed, and meanwhile handles further requests on the uncommitted state.
+//! After a failed append that state differs from the log, so the loop drops it and loads the log again. The waiting
+//! clients get NOT_COORDINATOR, and writes pause ([`Pause`]).
+//!
+//! While the ISR is too small, the leader appends records but commits none. The loop keeps its state, so group members
+//! stay alive. A response that waits too long becomes an error, although its records may still be committed. Records
+//! above the high watermark at the end of a load count as uncommitted in the same way.
+
+use super::coordinator::{Coordinator, Output, Release, Time, Token};
+use super::partition_log::{Appending, Journal, Lost};
+use super::router::{Inbox, QueuedRequest, Responder};
+use super::write_backoff::Pause;
+use model::time::Duration;
+use model::{Instant, Timestamp};
+use protocol::ErrorCode;
+use runtime::Runtime;
+use std::collections::{BTreeMap, VecDeque};
+use tracing::debug;
+
+/// Maximum requests in one batch.
+const DRAIN_MAX: usize = 256;
+/// Maximum requests that wait for other clients. The loop rejects further ones.
+const WAITING_MAX: usize = 100_000;
+/// Maximum uncommitted appends. At this limit the loop serves only requests that wait for no commit, such as heartbeats.
+const UNCOMMITTED_MAX: usize = 10_000;
+/// Time for which requests wait for a load before they get COORDINATOR_LOAD_IN_PROGRESS. Most loads are shorter.
+const LOAD_GRACE: Duration = Duration::from_millis(200);
+/// Backoff after a failed load. It doubles each time, because the log may be long and permanently corrupt.
+const LOAD_BACKOFF: Duration = Duration::from_millis(50);
+/// Maximum backoff after a failed load.
+const LOAD_BACKOFF_MAX: Duration = Duration::from_secs(5);
+
+/// See the module.
+pub struct EventLoop<R, C> {
+    rt: R,
+    coordinator: C,
+    log: Journal,
+    /// Maximum time for which a response waits for a commit.
+    commit_timeout: Duration,
+    write_backoff: Pause,
+}
+
+/// The leadership has ended, or the broker is shutting down.
+struct Stopped;
+
+/// The requests and appends that are in progress on one loaded state.
+struct InFlight<Response> {
+    /// Requests to which the coordinator has not responded. Bound: [`WAITING_MAX`] plus one batch.
+    waiting: BTreeMap<Token, Responder<Response>>,
+    next_token: Token,
+    /// In commit order. Bound: [`UNCOMMITTED_MAX`], plus the appends that timers cause.
+    uncommitted: VecDeque<UncommittedAppend<Response>>,
+}
+
+struct UncommittedAppend<Response> {
+    append: Appending,
+    /// The responses that wait for this append, oldest first.
+    responses: Vec<HeldResponse<Response>>,
+}
+
+struct HeldResponse<Response> {
+    since: Instant,
+    responder: Responder<Response>,
+    response: Response,
+}
+
+impl<R: Runtime, C: Coordinator> EventLoop<R, C> {
+    /// Creates the task for the partition and leader epoch of `log`.
+    pub fn new(rt: R, coordinator: C, log: Journal, commit_timeout: Duration) -> EventLoop<R, C> {
+        EventLoop { rt, coordinator, log, commit_timeout, write_backoff: Pause::default() }
+    }
+
+    /// Runs until the router closes `inbox` or the shard reports another leader.
+    pub async fn run(mut self, mut inbox: Inbox<C::Request, C::Response>) {
+        loop {
+            let Ok((loader, uncommitted)) = self.load(&mut inbox).await else { return };
+            debug!(partition = %self.log.partition(), "coordinator loaded");
+            if let Err(Stopped) = self.serve(loader, uncommitted, &mut inbox).await {
+                return;
+            }
+            debug!(partition = %self.log.partition(), "an append may have failed; reloading the coordinator");
+        }
+    }
+
+    /// Reads the log. Returns the loader and the records at the end that may be uncommitted.
+    async fn load(
+        &mut self,
+        inbox: &mut Inbox<C::Request, C::Response>,
+    ) -> Result<(C::Loader, Option<Appending>), Stopped> {
+        let (rt, log) = (&self.rt, &self.log);
+        let grace_end = rt.now() + LOAD_GRACE;
+        let (mut backoff, mut delay) = (LOAD_BACKOFF, None);
+        loop {
+            let mut loader = self.coordinator.loader();
+            let attempt = async move {
+                if let Some(delay) = delay {
+                    rt.sleep_until(rt.now() + delay).await;
+                }
+                log.read(rt, &mut loader).await.map(|uncommitted| (loader, uncommitted))
+            };
+            let mut attempt = std::pin::pin!(attempt);
+            let result = loop {
+                tokio::select! { biased;
+                    result = &mut attempt => break result,
+                    queued = async { rt.sleep_until(grace_end).await; inbox.recv().await } => {
+                        let QueuedRequest { request, responder } = queued.ok_or(Stopped)?;
+                        if self.coordinator.defer(request).is_some() {
+                            let _ = responder.send(Err(ErrorCode::CoordinatorLoadInProgress));
+                        }
+                    }
+                }
+            };
+            if let Ok(loaded) = result {
+                return Ok(loaded);
+            }
+            delay = Some(backoff);
+            backoff = (backoff * 2).min(LOAD_BACKOFF_MAX);
+        }
+    }
+
+    /// Serves requests. Returns `Ok` when an append may have failed.
+    async fn serve(
+        &mut self,
+        loader: C::Loader,
+        uncommitted: Option<Appending>,
+        inbox: &mut Inbox<C::Request, C::Response>,
+    ) -> Result<(), Stopped> {
+        let uncommitted = uncommitted.map(UncommittedAppend::new).into_iter().collect();
+        let mut in_flight = InFlight { waiting: BTreeMap::new(), next_token: 0, uncommitted };
+        let (mut state, output) = self.coordinator.loaded(loader, self.time());
+        self.carry_out(&mut in_flight, vec![output]).await?;
+        let mut batch = Vec::with_capacity(DRAIN_MAX);
+        loop {
+            // Timers generate records, so they wait for the end of a write backoff.
+            let timer = self.coordinator.next_deadline(&state).map(|at| at.max(self.write_backoff.over()));
+            let deadline = timer
+                .into_iter()
+                .chain(in_flight.next_timeout(self.commit_timeout))
+                .fold(Instant(u64::MAX), Instant::min);
+            tokio::select! { biased;
+                committed = async { in_flight.uncommitted[0].append.committed(&self.log, &self.rt).await },
+                    if !in_flight.uncommitted.is_empty() =>
+                {
+                    if let Err(Lost) = committed {
+                        self.write_backoff.refused(self.rt.now());
+                        return Ok(());
+                    }
+                    self.write_backoff.taken();
+                    let oldest = in_flight.uncommitted.pop_front().expect("the loop waited for this append");
+                    self.coordinator.committed(&mut state, oldest.append.records);
+                    send_all(oldest.responses);
+                    continue;
+                }
+                received = inbox.recv_many(&mut batch, DRAIN_MAX) => {
+                    if received == 0 {
+                        return Err(Stopped);
+                    }
+                }
+                () = self.rt.sleep_until(deadline) => {}
+            }
+            let time = self.time();
+            let outputs = self.decide(&mut state, &mut in_flight, &mut batch, time);
+            self.carry_out(&mut in_flight, outputs).await?;
+            in_flight.time_out(time.now, self.commit_timeout);
+        }
+    }
+
+    /// Passes a batch of requests and the expired timers to the coordinator.
+    fn decide(
+        &mut self,
+        state: &mut C::State,
+        in_flight: &mut InFlight<C::Response>,
+        batch: &mut Vec<QueuedRequest<C::Request, C::Response>>,
+        time: Time,
+    ) -> Vec<Output<C::Response>> {
+        let may_write = time.now >= self.write_backoff.over();
+        let mut outputs = Vec::with_capacity(batch.len() + 2);
+        if may_write {
+            outputs.push(self.coordinator.apply_deferred(state, in_flight.token(), time));
+        }
+        for QueuedRequest { request, responder } in batch.drain(..) {
+            let Some(request) = (if may_write { Some(request) } else { self.coordinator.defer(request) })
+            else {
+                continue;
+            };
+            let class = C::classify(&request);
+            let rejected = (class.writes && !may_write)
+                || (class.waits_for_commit && in_flight.uncommitted.len() >= UNCOMMITTED_MAX)
+                // Only requests that wait count here, so a flood of joins does not block heartbeats.
+                || (class.waits_for_clients && in_flight.waiting.len() >= WAITING_MAX);
+            if rejected {
+                let _ = responder.send(Err(ErrorCode::CoordinatorNotAvailable));
+                continue;
+            }
+            let token = in_flight.token();
+            in_flight.waiting.insert(token, responder);
+            outputs.push(self.coordinator.handle(state, token, request, time));
+        }
+        if may_write {
+            outputs.push(self.coordinator.tick(state, time));
+        }
+        outputs
+    }
+
+    /// Appends the records of `outputs`, and sends or holds their responses.
+    async fn carry_out(
+        &self,
+        in_flight: &mut InFlight<C::Response>,
+        outputs: Vec<Output<C::Response>>,
+    ) -> Result<(), Stopped> {
+        let check_leader = outputs
+            .iter()
+            .flat_map(|output| &output.responses)
+            .any(|(.., response)| C::needs_current_leader(response));
+        if check_leader && !self.log.leads().await {
+            // A new leader may have acknowledged writes before this broker publishes the image that names it.
+            return Err(Stopped);
+        }
+        let Time { now, wall } = self.time();
+        let (mut records, mut held) = (Vec::new(), Vec::new());
+        for output in outputs {
+            records.extend(output.records);
+            for (token, release, response) in output.responses {
+                let Some(responder) = in_flight.waiting.remove(&token) else { continue };
+                match release {
+                    Release::Now => drop(responder.send(Ok(response))),
+                    Release::OnCommit => held.push(HeldResponse { since: now, responder, response }),
+                }
+            }
+        }
+        let appends = self.log.append(records, wall).await;
+        in_flight.uncommitted.extend(appends.into_iter().map(UncommittedAppend::new));
+        match in_flight.uncommitted.back_mut() {
+            Some(last) => last.responses.append(&mut held),
+            None => send_all(held),
+        }
+        Ok(())
+    }
+
+    fn time(&self) -> Time {
+        Time { now: self.rt.now(), wall: Timestamp(self.rt.wall_ms()) }
+    }
+}
+
+impl<Response> InFlight<Response> {
+    fn token(&mut self) -> Token {
+        self.next_token += 1;
+        self.next_token - 1
+    }
+
+    /// The time at which the oldest held response times out.
+    fn next_timeout(&self, timeout: Duration) -> Option<Instant> {
+        let oldest = self.uncommitted.iter().find_map(|append| append.responses.first())?;
+        Some(oldest.since + timeout)
+    }
+
+    /// Fails the responses that have timed out. Their records may still be committed.
+    fn time_out(&mut self, now: Instant, timeout: Duration) {
+        for append in &mut self.uncommitted {
+            let expired = append.responses.partition_point(|held| held.since + timeout <= now);
+            for held in append.responses.drain(..expired) {
+                let _ = held.responder.send(Err(ErrorCode::CoordinatorNotAvailable));
+            }
+            if !append.responses.is_empty() {
+                return;
+            }
+        }
+    }
+}
+
+impl<Response> UncommittedAppend<Response> {
+    fn new(append: Appending) -> UncommittedAppend<Response> {
+        UncommittedAppend { append, responses: Vec::new() }
+    }
+}
+
+fn send_all<Response>(responses: Vec<HeldResponse<Response>>) {
+    for held in responses {
+        // The client may have disconnected.
+        let _ = held.responder.send(Ok(held.response));
+    }
+}

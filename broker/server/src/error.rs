@@ -1,0 +1,39 @@
+//! The reasons for which a broker cannot start.
+
+use log::DirectoryError;
+use std::fmt;
+use std::io;
+use std::net::SocketAddr;
+
+/// Why a broker can't start.
+#[derive(Debug)]
+pub enum StartError {
+    /// The settings ask for what there is not.
+    Settings(String),
+    /// The address can't be listened on.
+    Listen {
+        /// Which one.
+        addr: SocketAddr,
+        /// Why not.
+        error: io::Error,
+    },
+    /// The data directory is in use, unreadable, or another node's.
+    Directory(DirectoryError),
+    /// The data directory belongs to another node or cluster.
+    Identity(String),
+    /// The metadata can't be recovered.
+    Metadata(String),
+}
+
+impl fmt::Display for StartError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            StartError::Settings(why) => f.write_str(why),
+            StartError::Listen { addr, error } => write!(f, "can't listen on {addr}: {error}"),
+            StartError::Directory(error) => error.fmt(f),
+            StartError::Identity(why) | StartError::Metadata(why) => f.write_str(why),
+        }
+    }
+}
+
+impl std::error::Error for StartError {}

@@ -1,0 +1,36 @@
+//! Topics that go, and others that have their names.
+
+use super::*;
+use crate::support::test_image::{add, image, with_topic};
+use records::metadata::RemoveTopicRecord;
+
+const A: TopicId = TopicId(Uuid([11; 16]));
+const B: TopicId = TopicId(Uuid([10; 16]));
+const NEW: TopicId = TopicId(Uuid([99; 16]));
+const UNKNOWN: TopicId = TopicId(Uuid::ZERO);
+
+/// An image in which a is another topic than before, and b is none.
+fn later() -> ClusterImage {
+    let mut image = image();
+    for topic in [A, B] {
+        add(&mut image, RemoveTopicRecord { topic_id: topic.0 }.into());
+    }
+    with_topic(image, "a", 1)
+}
+
+fn topics(of: &[(&str, TopicId)]) -> Topics {
+    of.iter().map(|(name, id)| (name.to_string(), *id)).collect()
+}
+
+#[test]
+fn whoever_is_there_is_told_of_topics_that_go_with_their_ids_and_without() {
+    let told = deleted(&image(), &later());
+    assert_eq!(told, topics(&[("a", A), ("a", UNKNOWN), ("b", B), ("b", UNKNOWN)]));
+    assert_eq!(deleted(&later(), &later()), topics(&[]));
+}
+
+#[test]
+fn whoever_looks_finds_what_is_gone_and_leaves_alone_what_a_later_topic_may_have() {
+    let known = topics(&[("a", A), ("a", NEW), ("a", UNKNOWN), ("b", B), ("b", UNKNOWN), ("c", UNKNOWN)]);
+    assert_eq!(gone(&later(), known), topics(&[("a", A), ("b", B), ("b", UNKNOWN)]));
+}

@@ -1,0 +1,115 @@
+//! The handle to this broker's group coordinators, and the task that starts and stops them.
+
+use super::coordinator::GroupCoordinator;
+use super::deleted_topics::deleted;
+use super::memory::GroupMemory;
+use super::{OFFSETS_TOPIC, partition_of};
+use crate::coordinator_runtime::{EventLoop, Inbox, Journal, PendingResponse, Router};
+use crate::shard::handle::Shards;
+use ::coordinator::{Answer, Question, Topics};
+use controller::ClusterImage;
+use model::config::BrokerSettings;
+use model::time::Duration;
+use model::{Calendar, LeaderEpoch, PartitionKey};
+use records::batch::Compression;
+use runtime::Runtime;
+use std::sync::Arc;
+use sync::Snapshot;
+use tokio::sync::Notify;
+
+/// The group coordinators of this broker. Cheap to clone.
+#[derive(Clone)]
+pub struct Coordinators {
+    memory: Arc<GroupMemory>,
+    router: Arc<Router<Question, Answer>>,
+}
+
+impl Coordinators {
+    /// The memory that their group metadata takes together.
+    pub fn memory(&self) -> &GroupMemory {
+        &self.memory
+    }
+
+    /// Sends a request to the coordinator of `group`.
+    pub async fn send(&self, group: &str, request: Question) -> PendingResponse<Answer> {
+        self.router.send(|partitions| partition_of(group, partitions), request).await
+    }
+
+    /// Sends a request to every coordinator.
+    pub async fn broadcast(&self, request: &Question) -> Vec<PendingResponse<Answer>> {
+        self.router.broadcast(request).await
+    }
+}
+
+/// The task that applies each published image to the coordinators.
+struct Manager<R> {
+    rt: R,
+    settings: BrokerSettings,
+    /// The retention clock as of the broker's start.
+    calendar: Calendar,
+    shards: Shards,
+    image: Arc<Snapshot<ClusterImage>>,
+    previous_image: Option<Arc<ClusterImage>>,
+    coordinators: Coordinators,
+}
+
+/// Starts the task. `image_changed` wakes it whenever `image` has a new value.
+pub fn start<R: Runtime>(
+    rt: &R,
+    settings: &BrokerSettings,
+    calendar: Calendar,
+    shards: Shards,
+    image: Arc<Snapshot<ClusterImage>>,
+    image_changed: Arc<Notify>,
+) -> Coordinators {
+    let memory = Arc::new(GroupMemory::new(settings.group_metadata_bytes_max as usize));
+    let coordinators = Coordinators { memory, router: Arc::new(Router::new(OFFSETS_TOPIC)) };
+    let mut manager = Manager {
+        rt: rt.clone(),
+        settings: settings.clone(),
+        calendar,
+        shards,
+        image,
+        previous_image: None,
+        coordinators: coordinators.clone(),
+    };
+    rt.spawn_detached("groups", async move {
+        loop {
+            image_changed.notified().await;
+            manager.apply_image().await;
+        }
+    });
+    coordinators
+}
+
+impl<R: Runtime> Manager<R> {
+    async fn apply_image(&mut self) {
+        let image = self.image.load();
+        let previous = self.previous_image.replace(image.clone());
+        let topics = previous.map_or(Topics::new(), |previous| deleted(&previous, &image));
+        if !topics.is_empty() {
+            // Coordinators that start with this image find the deleted topics when they load. The responses are unused.
+            self.coordinators.broadcast(&Question::TopicsDeleted(topics)).await;
+        }
+        self.coordinators.router.reconcile(&image, self.settings.node_id, |partition, epoch, inbox| {
+            self.start_coordinator(partition, epoch, inbox)
+        });
+    }
+
+    fn start_coordinator(&self, partition: PartitionKey, epoch: LeaderEpoch, inbox: Inbox<Question, Answer>) {
+        let groups = &self.settings.groups;
+        let compression = Compression::from_id(groups.topic_compression).expect("the setting was validated");
+        let log = Journal::new(self.shards.clone(), partition, epoch, compression);
+        let (image, memory) = (self.image.clone(), self.coordinators.memory.clone());
+        let coordinator = GroupCoordinator::new(
+            self.rt.clone(),
+            partition,
+            super::settings(groups, self.calendar),
+            image,
+            memory,
+        );
+        let commit_timeout = Duration::from_millis(groups.commit_timeout_ms);
+        let event_loop = EventLoop::new(self.rt.clone(), coordinator, log, commit_timeout);
+        self.rt.spawn_detached("coordinator", event_loop.run(inbox));
+    }
+}

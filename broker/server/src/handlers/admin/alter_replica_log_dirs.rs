@@ -1,0 +1,91 @@
+//! AlterReplicaLogDirs (key 34): moves this broker's replicas between its own directories (KIP-113). kafka-reassign-partitions
+//! asks for it where a plan names `log_dirs`.
+//!
+//! * Versions 1 and 2. A broker has one directory: what is to be in it is there, and there is no other one
+//!   (LOG_DIR_NOT_FOUND).
+//! * A partition that is named twice is to be where it was named last.
+
+use super::describe_log_dirs;
+use crate::context::Context;
+use crate::handlers::common::RequestContext;
+use crate::handlers::common::RequestError;
+use crate::handlers::common::check_named;
+use crate::handlers::common::{Outcome, encode};
+use controller::ClusterImage;
+use model::{BrokerId, PartitionIndex};
+use protocol::ErrorCode;
+use protocol::messages::alter_replica_log_dirs::{
+    AlterReplicaLogDirPartitionResult, AlterReplicaLogDirTopicResult, AlterReplicaLogDirsRequest,
+    AlterReplicaLogDirsResponse,
+};
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::Arc;
+
+/// How much longer than the partition's name the directory of a replica is that comes from another one: `.`, a uuid in hex and
+/// `-future`.
+const FUTURE_SUFFIX_LEN: usize = 1 + 32 + 7;
+
+/// Longest name that a file may have, in bytes.
+const FILE_NAME_MAX: usize = 255;
+
+pub(crate) fn apply(
+    context: &Arc<Context>,
+    asked: RequestContext,
+    request: AlterReplicaLogDirsRequest,
+) -> Result<Outcome, RequestError> {
+    let named = request.dirs.iter().flat_map(|dir| &dir.topics);
+    check_named(named.map(|topic| topic.partitions.len()))?;
+    let own = describe_log_dirs::absolute(&context.settings.log_dirs[0]);
+    let results = results(&context.image(), context.settings.node_id, &own, &request);
+    let response = AlterReplicaLogDirsResponse { results, ..AlterReplicaLogDirsResponse::default() };
+    Ok(Outcome::Ready(encode(&asked, &response, Vec::new())))
+}
+
+/// What becomes of each replica that broker `me` is to have elsewhere than in its directory `own`.
+fn results(
+    image: &ClusterImage,
+    me: BrokerId,
+    own: &str,
+    request: &AlterReplicaLogDirsRequest,
+) -> Vec<AlterReplicaLogDirTopicResult> {
+    let mut by_topic: BTreeMap<&str, BTreeMap<i32, ErrorCode>> = BTreeMap::new();
+    for dir in &request.dirs {
+        let is_own = Path::new(&dir.path) == Path::new(own);
+        for topic in dir.topics.iter().filter(|topic| !topic.partitions.is_empty()) {
+            let partitions = by_topic.entry(&topic.name).or_default();
+            for index in &topic.partitions {
+                partitions.insert(*index, result(image, me, is_own, &topic.name, *index));
+            }
+        }
+    }
+    let partition = |(partition_index, error): (i32, ErrorCode)| AlterReplicaLogDirPartitionResult {
+        partition_index,
+        error_code: error as i16,
+    };
+    let topic = |(name, partitions): (&str, BTreeMap<i32, ErrorCode>)| AlterReplicaLogDirTopicResult {
+        topic_name: name.to_owned(),
+        partitions: partitions.into_iter().map(partition).collect(),
+    };
+    by_topic.into_iter().map(topic).collect()
+}
+
+/// What becomes of one replica. `is_own`: it is to be in this broker's directory.
+fn result(image: &ClusterImage, me: BrokerId, is_own: bool, topic: &str, index: i32) -> ErrorCode {
+    if format!("{topic}-{index}").len() + FUTURE_SUFFIX_LEN > FILE_NAME_MAX {
+        return ErrorCode::InvalidTopicException;
+    }
+    if !is_own {
+        return ErrorCode::LogDirNotFound;
+    }
+    let known = image.topic_named(topic);
+    match known.and_then(|topic| topic.partitions.get(&PartitionIndex(index))) {
+        None => ErrorCode::UnknownTopicOrPartition,
+        Some(partition) if !partition.is_replica(me) => ErrorCode::ReplicaNotAvailable,
+        Some(_) => ErrorCode::None,
+    }
+}
+
+#[cfg(test)]
+#[path = "alter_replica_log_dirs_test.rs"]
+mod tests;

@@ -1,0 +1,197 @@
+//! Loggers, which DescribeConfigs and IncrementalAlterConfigs know as resources of a type of their own: how much this node
+//! writes of what it does, by module (KIP-412).
+//!
+//! * Each node tells and changes its own, for as long as its process lives. Whoever means another has to ask that one.
+//! * A name stands for every module whose path begins so, unless a longer name says otherwise, and `root` for all. It has dots, as
+//!   Java's have, because kafka-configs takes no colons. The level that holds is told, wherever it comes from.
+//! * What is asked of a node is done as a whole. Levels are log4j's; FATAL leaves why the process ends.
+
+use crate::context::Context;
+use crate::handlers::common::RequestContext;
+use crate::handlers::common::RequestError;
+use crate::handlers::common::check_named;
+use crate::handlers::common::{Outcome, encode};
+use model::BrokerId;
+use protocol::ErrorCode;
+use protocol::messages::describe_configs::DescribeConfigsResourceResult;
+use protocol::messages::incremental_alter_configs::{
+    AlterConfigsResource, AlterConfigsResourceResponse, AlterableConfig, IncrementalAlterConfigsRequest,
+    IncrementalAlterConfigsResponse,
+};
+use runtime::{LogLevel, Loggers};
+use tracing::warn;
+
+/// `ConfigResource.Type` of loggers.
+pub(crate) const KIND: i8 = 8;
+/// `ConfigSource` of their levels.
+const SOURCE: i8 = 6;
+const ROOT: &str = "root";
+
+/// By name: the binary, this crate, and its modules that write something.
+const NAMES: [&str; 24] = [
+    ROOT,
+    "tidemark",
+    "tidemark_server",
+    "tidemark_server.alterations",
+    "tidemark_server.aside",
+    "tidemark_server.broker",
+    "tidemark_server.checkpoints",
+    "tidemark_server.cleaner",
+    "tidemark_server.connection",
+    "tidemark_server.damage",
+    "tidemark_server.doors",
+    "tidemark_server.ends",
+    "tidemark_server.fetcher",
+    "tidemark_server.format",
+    "tidemark_server.groups",
+    "tidemark_server.handlers",
+    "tidemark_server.ignored_configs",
+    "tidemark_server.metadata",
+    "tidemark_server.producer_ids",
+    "tidemark_server.refusal",
+    "tidemark_server.removals",
+    "tidemark_server.shard",
+    "tidemark_server.space",
+    "tidemark_server.transactions",
+];
+
+const LEVELS: [(&str, LogLevel); 6] = [
+    ("DEBUG", LogLevel::Debug),
+    ("ERROR", LogLevel::Error),
+    ("FATAL", LogLevel::Fatal),
+    ("INFO", LogLevel::Info),
+    ("TRACE", LogLevel::Trace),
+    ("WARN", LogLevel::Warn),
+];
+
+/// Why something is refused, in Kafka's words.
+type Refused = (ErrorCode, String);
+
+/// The path of modules, and the level that they are to have; none of their own, if it is `None`.
+type Wanted = (String, Option<LogLevel>);
+
+/// The levels of the loggers that are wanted. `name` has to mean this node, `me`.
+pub(crate) fn describe(
+    loggers: Option<&dyn Loggers>,
+    me: BrokerId,
+    name: &str,
+    is_wanted: &dyn Fn(&str) -> bool,
+) -> Result<Vec<DescribeConfigsResourceResult>, Refused> {
+    let why = match name.parse::<i32>() {
+        Ok(id) if id == me.0 => {
+            let loggers = loggers.ok_or_else(none)?;
+            let wanted = NAMES.into_iter().filter(|name| is_wanted(name));
+            return Ok(wanted.map(|name| tell(loggers, name)).collect());
+        }
+        Ok(_) => format!("Unexpected broker id, expected {me} but received {name}"),
+        Err(_) if name.is_empty() => "Broker id must not be empty".to_owned(),
+        Err(_) => format!("Broker id must be an integer, but it is: {name}"),
+    };
+    Err((ErrorCode::InvalidRequest, why))
+}
+
+fn tell(loggers: &dyn Loggers, name: &str) -> DescribeConfigsResourceResult {
+    let holds = loggers.level(&path(name));
+    let (level, _) = LEVELS.iter().find(|(_, level)| *level == holds).expect("all levels have names");
+    DescribeConfigsResourceResult {
+        name: name.to_owned(),
+        value: Some((*level).to_owned()),
+        config_source: SOURCE,
+        documentation: None,
+        ..DescribeConfigsResourceResult::default()
+    }
+}
+
+/// Whether a request is about loggers, and so for whoever is asked and not for the controller.
+pub(crate) fn are_meant(request: &IncrementalAlterConfigsRequest) -> bool {
+    let resources = &request.resources;
+    !resources.is_empty() && resources.iter().all(|resource| resource.resource_type == KIND)
+}
+
+pub(crate) fn alter(
+    context: &Context,
+    asked: &RequestContext,
+    request: IncrementalAlterConfigsRequest,
+) -> Result<Outcome, RequestError> {
+    check_named(request.resources.iter().map(|resource| resource.configs.len()))?;
+    let response = respond(context.loggers().as_deref(), context.settings.node_id, request);
+    Ok(Outcome::Ready(encode(asked, &response, Vec::new())))
+}
+
+fn respond(
+    loggers: Option<&dyn Loggers>,
+    me: BrokerId,
+    request: IncrementalAlterConfigsRequest,
+) -> IncrementalAlterConfigsResponse {
+    let validate_only = request.validate_only;
+    let answer = |resource: AlterConfigsResource| {
+        let done = levels(&resource, me).and_then(|levels| {
+            let loggers = loggers.ok_or_else(none)?;
+            if !validate_only {
+                // Before it counts: after it this may be nothing that is written.
+                warn!(?levels, "loggers are given other levels");
+                loggers.set(&levels.iter().map(|(path, level)| (&path[..], *level)).collect::<Vec<_>>());
+            }
+            Ok(())
+        });
+        let (error, error_message) = match done {
+            Ok(()) => (ErrorCode::None, None),
+            Err((code, message)) => (code, Some(message)),
+        };
+        let AlterConfigsResource { resource_type, resource_name, .. } = resource;
+        AlterConfigsResourceResponse { error_code: error as i16, error_message, resource_type, resource_name }
+    };
+    let responses = request.resources.into_iter().map(answer).collect();
+    IncrementalAlterConfigsResponse { responses, ..IncrementalAlterConfigsResponse::default() }
+}
+
+/// What loggers are to be given.
+fn levels(resource: &AlterConfigsResource, me: BrokerId) -> Result<Vec<Wanted>, Refused> {
+    let name = &resource.resource_name;
+    let why = match name.parse::<i32>() {
+        Ok(id) if id == me.0 => return resource.configs.iter().map(level).collect(),
+        Ok(id) => format!("Unexpected node id. Expected {me}, but received {id}"),
+        Err(_) => format!("Node id must be an integer, but it is: {name}"),
+    };
+    Err((ErrorCode::InvalidRequest, why))
+}
+
+/// What one logger is to be given.
+fn level(config: &AlterableConfig) -> Result<Wanted, Refused> {
+    let AlterableConfig { name, config_operation, value } = config;
+    let not_here = "is not allowed for the BROKER_LOGGER resource";
+    let why = match *config_operation {
+        0 | 1 if !NAMES.contains(&name.as_str()) => {
+            return Err((ErrorCode::InvalidConfig, format!("Logger {name} does not exist!")));
+        }
+        0 => {
+            let value = value.as_deref().unwrap_or("null");
+            if let Some((_, level)) = LEVELS.iter().find(|(known, _)| *known == value) {
+                return Ok((path(name), Some(*level)));
+            }
+            let known = LEVELS.map(|(known, _)| known).join(", ");
+            let why = format!("as it is not a supported log level. Valid log levels are {known}");
+            let message = format!("Cannot set the log level of {name} to {value} {why}");
+            return Err((ErrorCode::InvalidConfig, message));
+        }
+        1 if name == ROOT => "Removing the log level of the root logger is not allowed".to_owned(),
+        1 => return Ok((path(name), None)),
+        2 => format!("APPEND operation {not_here}"),
+        3 => format!("SUBTRACT operation {not_here}"),
+        other => format!("Unknown operation type {other} {not_here}"),
+    };
+    Err((ErrorCode::InvalidRequest, why))
+}
+
+/// How [`Loggers`] call what is `name` here.
+fn path(name: &str) -> String {
+    if name == ROOT { String::new() } else { name.replace('.', "::") }
+}
+
+fn none() -> Refused {
+    (ErrorCode::InvalidRequest, "This node has no loggers".to_owned())
+}
+
+#[cfg(test)]
+#[path = "broker_loggers_test.rs"]
+mod tests;

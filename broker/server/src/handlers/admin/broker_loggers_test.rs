@@ -1,0 +1,124 @@
+//! Levels as they are told and changed, and what is refused.
+
+use super::*;
+use std::collections::BTreeMap;
+use sync::Snapshot;
+
+/// Loggers that have the levels that they were given, and no others than INFO.
+struct Given(Snapshot<BTreeMap<String, LogLevel>>);
+
+impl Loggers for Given {
+    fn level(&self, name: &str) -> LogLevel {
+        self.0.load().get(name).copied().unwrap_or(LogLevel::Info)
+    }
+
+    fn set(&self, levels: &[(&str, Option<LogLevel>)]) {
+        let mut given = BTreeMap::clone(&self.0.load());
+        for (name, level) in levels {
+            match level {
+                Some(level) => _ = given.insert(name.to_string(), *level),
+                None => _ = given.remove(*name),
+            }
+        }
+        self.0.publish(given);
+    }
+}
+
+fn given() -> Given {
+    Given(Snapshot::new(BTreeMap::new()))
+}
+
+/// What holds for a logger, as it is told.
+fn told(loggers: &Given, name: &str) -> String {
+    let configs = describe(Some(loggers), BrokerId(1), "1", &|other| other == name).unwrap();
+    assert_eq!((configs.len(), configs[0].config_source, configs[0].read_only), (1, 6, false));
+    configs[0].value.clone().unwrap()
+}
+
+/// Asks node 1 to change loggers of `node`: by name, operation and value.
+fn ask(
+    loggers: &Given,
+    node: &str,
+    configs: &[(&str, i8, Option<&str>)],
+    validate_only: bool,
+) -> (i16, String) {
+    let config = |(name, config_operation, value): &(&str, i8, Option<&str>)| AlterableConfig {
+        name: name.to_string(),
+        config_operation: *config_operation,
+        value: value.map(str::to_owned),
+    };
+    let configs = configs.iter().map(config).collect();
+    let resource = AlterConfigsResource { resource_type: KIND, resource_name: node.to_owned(), configs };
+    let request = IncrementalAlterConfigsRequest { resources: vec![resource], validate_only };
+    assert!(are_meant(&request));
+    let answer = respond(Some(loggers), BrokerId(1), request).responses.remove(0);
+    (answer.error_code, answer.error_message.unwrap_or_default())
+}
+
+#[test]
+fn levels_are_set_told_and_taken_away() {
+    let loggers = given();
+    let done = (0, String::new());
+    let wanted = [("root", 0, Some("WARN")), ("tidemark_server.shard", 0, Some("TRACE"))];
+    assert_eq!(ask(&loggers, "1", &wanted, true), done);
+    assert_eq!(told(&loggers, "root"), "INFO", "it was only asked for");
+    assert_eq!(ask(&loggers, "1", &wanted, false), done);
+    assert_eq!(["root", "tidemark_server.shard"].map(|name| told(&loggers, name)), ["WARN", "TRACE"]);
+    assert_eq!(loggers.level(""), LogLevel::Warn, "the root has no name of its own");
+    assert_eq!(ask(&loggers, "1", &[("tidemark_server.shard", 1, None)], false), done);
+    assert_eq!(told(&loggers, "tidemark_server.shard"), "INFO");
+    let all = describe(Some(&loggers), BrokerId(1), "1", &|_| true).unwrap();
+    assert_eq!(all.len(), NAMES.len());
+}
+
+/// The messages are Kafka's.
+#[test]
+fn what_cannot_be_is_refused_with_all_that_was_asked_for_besides() {
+    let loggers = given();
+    let of_kafka = "kafka.controller.KafkaController";
+    let cases = [
+        ("root", 0, Some("trace"), 40, "Valid log levels are DEBUG, ERROR, FATAL, INFO, TRACE, WARN"),
+        ("root", 0, None, 40, "Cannot set the log level of root to null as"),
+        (of_kafka, 0, Some("INFO"), 40, "Logger kafka.controller.KafkaController does not exist!"),
+        ("root", 1, None, 42, "Removing the log level of the root logger is not allowed"),
+        ("root", 2, Some("INFO"), 42, "APPEND operation is not allowed for the BROKER_LOGGER resource"),
+        ("root", 3, Some("INFO"), 42, "SUBTRACT operation is not allowed for the BROKER_LOGGER resource"),
+        ("root", 4, Some("INFO"), 42, "Unknown operation type 4 is not allowed for the BROKER_LOGGER"),
+    ];
+    for (name, operation, value, code, why) in cases {
+        let configs = [("tidemark", 0, Some("ERROR")), (name, operation, value)];
+        let (told, message) = ask(&loggers, "1", &configs, false);
+        assert!(told == code && message.contains(why), "{told} {message:?} for {why:?}");
+    }
+    let expected = "Unexpected node id. Expected 1, but received 2".to_owned();
+    assert_eq!(ask(&loggers, "2", &[], false), (42, expected));
+    assert_eq!(ask(&loggers, "", &[], false).0, 42);
+    for other in ["2", "", "one"] {
+        assert_eq!(describe(Some(&loggers), BrokerId(1), other, &|_| true).unwrap_err().0 as i16, 42);
+    }
+    assert!(loggers.0.load().is_empty());
+}
+
+/// Whether the file, or any file below the directory, writes to the log.
+#[allow(clippy::disallowed_methods, reason = "reads this crate's source")]
+fn writes_log(path: &std::path::Path) -> bool {
+    match std::fs::read_dir(path) {
+        Ok(mut entries) => entries.any(|entry| writes_log(&entry.unwrap().path())),
+        Err(_) => std::fs::read_to_string(path).is_ok_and(|text| text.contains("use tracing::")),
+    }
+}
+
+#[test]
+fn loggers_are_the_modules_that_write_to_the_log() {
+    let source = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
+    let modules =
+        include_str!("../../lib.rs").lines().filter_map(|line| line.strip_prefix("mod ")?.strip_suffix(';'));
+    let logging: Vec<&str> = modules
+        .filter(|name| writes_log(&source.join(name)) || writes_log(&source.join(format!("{name}.rs"))))
+        .collect();
+    let named: Vec<&str> = NAMES.iter().filter_map(|name| name.strip_prefix("tidemark_server.")).collect();
+    assert!(!named.is_empty());
+    assert_eq!(named, logging);
+    assert!(NAMES[1..].is_sorted());
+    assert!(module_path!().starts_with("tidemark_server::handlers"));
+}

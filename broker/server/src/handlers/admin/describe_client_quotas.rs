@@ -1,0 +1,98 @@
+//! DescribeClientQuotas (key 48): the quotas that there are, as this broker knows them (KIP-546).
+//!
+//! * A filter has a component for each kind of entity: this name, the default one, or any. `strict`: an entity has no other parts.
+//! * Addresses are not asked for together with users or client ids.
+
+use crate::context::Context;
+use crate::handlers::common::RequestContext;
+use crate::handlers::common::RequestError;
+use crate::handlers::common::{Outcome, encode};
+use controller::{ClusterImage, EntityKind, QuotaEntity};
+use protocol::ErrorCode;
+use protocol::messages::describe_client_quotas::{
+    ComponentData, DescribeClientQuotasRequest, DescribeClientQuotasResponse, EntityData, EntryData,
+    ValueData,
+};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// Which names a component means.
+#[derive(Debug, PartialEq, Eq)]
+enum Match {
+    /// This one; `None`: the default.
+    Exactly(Option<Arc<str>>),
+    Any,
+}
+
+pub(crate) fn apply(
+    context: &Arc<Context>,
+    asked: RequestContext,
+    request: DescribeClientQuotasRequest,
+) -> Result<Outcome, RequestError> {
+    let response = match filter(request.components) {
+        Ok(filter) => DescribeClientQuotasResponse {
+            entries: Some(entries(&context.image(), &filter, request.strict)),
+            ..DescribeClientQuotasResponse::default()
+        },
+        Err((code, message)) => DescribeClientQuotasResponse {
+            error_code: code as i16,
+            error_message: Some(message),
+            entries: None,
+            ..DescribeClientQuotasResponse::default()
+        },
+    };
+    Ok(Outcome::Ready(encode(&asked, &response, Vec::new())))
+}
+
+fn filter(components: Vec<ComponentData>) -> Result<BTreeMap<EntityKind, Match>, (ErrorCode, String)> {
+    let invalid = |message: String| Err((ErrorCode::InvalidRequest, message));
+    let mut filter = BTreeMap::new();
+    for ComponentData { entity_type, match_type, match_: name } in components {
+        if entity_type.is_empty() {
+            return invalid("Invalid empty entity type.".to_owned());
+        }
+        let Some(kind) = EntityKind::from_name(&entity_type) else {
+            return Err((ErrorCode::UnsupportedVersion, format!("Unsupported entity type {entity_type}")));
+        };
+        let wanted = match (match_type, name) {
+            (0, Some(name)) => Match::Exactly(Some(kind.known_as(&name))),
+            (1, None) => Match::Exactly(None),
+            (2, None) => Match::Any,
+            (0..=2, _) => return invalid(format!("The match of {entity_type} does not fit its type.")),
+            (other, _) => return invalid(format!("Unknown match type {other}")),
+        };
+        if filter.insert(kind, wanted).is_some() {
+            return invalid(format!("Entity type {entity_type} cannot appear more than once in the filter."));
+        }
+    }
+    if filter.contains_key(&EntityKind::Ip) && filter.len() > 1 {
+        let why = "IP filter component should not be used with user or clientId filter component.";
+        return invalid(format!("Invalid entity filter component combination. {why}"));
+    }
+    Ok(filter)
+}
+
+fn entries(image: &ClusterImage, filter: &BTreeMap<EntityKind, Match>, strict: bool) -> Vec<EntryData> {
+    let is_meant = |entity: &QuotaEntity| {
+        let fits = |(kind, wanted): (&EntityKind, &Match)| match (entity.get(kind), wanted) {
+            (None, _) => false,
+            (Some(_), Match::Any) => true,
+            (Some(name), Match::Exactly(wanted)) => name == wanted,
+        };
+        filter.iter().all(fits) && (!strict || entity.len() == filter.len())
+    };
+    let part = |(kind, name): (&EntityKind, &Option<Arc<str>>)| EntityData {
+        entity_type: kind.name().to_owned(),
+        entity_name: name.as_deref().map(str::to_owned),
+    };
+    let meant = image.quotas().filter(|(entity, _)| is_meant(entity));
+    let entry = meant.map(|(entity, quotas)| EntryData {
+        entity: entity.iter().map(part).collect(),
+        values: quotas.iter().map(|(key, value)| ValueData { key: key.to_string(), value: *value }).collect(),
+    });
+    entry.collect()
+}
+
+#[cfg(test)]
+#[path = "describe_client_quotas_test.rs"]
+mod tests;

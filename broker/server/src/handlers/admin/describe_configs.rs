@@ -1,0 +1,196 @@
+//! DescribeConfigs (key 32): the configs of topics, groups, subscriptions to clients' metrics and of this broker, and where
+//! each comes from; and its `loggers`.
+//!
+//! * Versions 1 to 4. Types from version 3 on (KIP-569), and documentation for those who ask for it.
+//! * This broker by its number, and by the empty name what is set for all brokers while they run. Another broker describes
+//!   itself: it is an INVALID_REQUEST here, as in Kafka.
+//! * A group or a subscription that nobody has configured has the defaults, whether there is one or not.
+//! * No keys, as null or as an empty list, means all of them; keys that are not configs are left out.
+//! * As in Kafka, a value is printed from its parsed form (` +05` as `5`), except the cluster-wide defaults and
+//!   the synonyms from a broker's layers, which are returned as they were set. Unknown names in a broker's file
+//!   are left out.
+//! * Synonyms, for those who ask for them, are all that say something about a config, what counts first; the first says
+//!   where the value comes from. As in Kafka hours and minutes are left out where milliseconds are not set, and what was
+//!   made of them seems to be a default.
+//! * Something that is named twice is answered once, as it was named first.
+
+use super::broker_loggers;
+use crate::context::Context;
+use crate::handlers::common::RequestContext;
+use crate::handlers::common::RequestError;
+use crate::handlers::common::check_named;
+use crate::handlers::common::{Outcome, when_leaving};
+use controller::{ClusterImage, ConfigResource, ResourceKind, check_topic_name};
+use model::config::{
+    BrokerSettings, ConfigEntry, ConfigSynonym, Layers, Lookup, Scope, Source, documentation, lookup,
+};
+use protocol::ErrorCode;
+use protocol::messages::describe_configs::{
+    DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResourceResult, DescribeConfigsResponse,
+    DescribeConfigsResult, DescribeConfigsSynonym,
+};
+use runtime::Loggers;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+pub(crate) fn apply(
+    context: &Arc<Context>,
+    asked: RequestContext,
+    request: DescribeConfigsRequest,
+) -> Result<Outcome, RequestError> {
+    let keys = |resource: &DescribeConfigsResource| resource.configuration_keys.as_ref().map_or(0, Vec::len);
+    check_named(request.resources.iter().map(keys))?;
+    Ok(when_leaving(context, asked, move |context| {
+        respond(&context.image(), &context.settings, context.loggers().as_deref(), request)
+    }))
+}
+
+/// What is told of each config.
+#[derive(Clone, Copy)]
+struct Include {
+    synonyms: bool,
+    documentation: bool,
+}
+
+fn respond(
+    image: &ClusterImage,
+    settings: &BrokerSettings,
+    loggers: Option<&dyn Loggers>,
+    request: DescribeConfigsRequest,
+) -> DescribeConfigsResponse {
+    let include =
+        Include { synonyms: request.include_synonyms, documentation: request.include_documentation };
+    let mut seen = BTreeSet::new();
+    let mut results = Vec::new();
+    for resource in request.resources {
+        let DescribeConfigsResource { resource_type, resource_name, configuration_keys } = resource;
+        if !seen.insert((resource_type, resource_name.clone())) {
+            continue;
+        }
+        let keys: BTreeSet<String> = configuration_keys.into_iter().flatten().collect();
+        let is_wanted = |name: &str| keys.is_empty() || keys.contains(name);
+        let described = match resource_type {
+            broker_loggers::KIND => {
+                broker_loggers::describe(loggers, settings.node_id, &resource_name, &is_wanted)
+            }
+            kind => describe(image, settings, kind, &resource_name).map(|described| {
+                let wanted = described.entries.iter().filter(|entry| is_wanted(entry.name));
+                wanted.map(|entry| tell(&described, entry, include)).collect()
+            }),
+        };
+        let (error_code, error_message, configs) = match described {
+            Ok(configs) => (ErrorCode::None, None, configs),
+            Err((code, message)) => (code, Some(message), Vec::new()),
+        };
+        let error_code = error_code as i16;
+        results.push(DescribeConfigsResult {
+            error_code,
+            error_message,
+            resource_type,
+            resource_name,
+            configs,
+        });
+    }
+    DescribeConfigsResponse { results, ..DescribeConfigsResponse::default() }
+}
+
+/// The configs of one thing, and what they come from.
+struct Described<'a> {
+    layers: Layers<'a>,
+    scope: Scope,
+    entries: Vec<ConfigEntry>,
+    /// The only layer that is told of; none for all.
+    only: Option<Source>,
+}
+
+impl<'a> Described<'a> {
+    fn of_broker(layers: Layers<'a>, entries: Vec<ConfigEntry>, only: Option<Source>) -> Described<'a> {
+        Described { layers, scope: Scope::Broker, entries, only }
+    }
+
+    /// Of what has configs of its own.
+    fn own(layers: Layers<'a>, scope: Scope) -> Described<'a> {
+        Described { layers, scope, entries: layers.own_entries(scope), only: None }
+    }
+}
+
+fn describe<'a>(
+    image: &'a ClusterImage,
+    settings: &'a BrokerSettings,
+    kind: i8,
+    name: &str,
+) -> Result<Described<'a>, (ErrorCode, String)> {
+    let BrokerSettings { node_id: me, given, .. } = settings;
+    let invalid = |message: String| Err((ErrorCode::InvalidRequest, message));
+    let Some(kind) = ResourceKind::from_code(kind) else {
+        return invalid(format!("Unsupported resource type: {kind}"));
+    };
+    let resource = ConfigResource { kind, name: Arc::from(name) };
+    match kind {
+        ResourceKind::Topic => {
+            check_topic_name(name).map_err(|error| (ErrorCode::InvalidTopicException, error.message))?;
+            if image.topic_named(name).is_none() {
+                let code = ErrorCode::UnknownTopicOrPartition;
+                return Err((code, code.description().to_owned()));
+            }
+        }
+        ResourceKind::Broker => {
+            let layers = image.layers_below(*me, given);
+            if name.is_empty() {
+                return Ok(Described::of_broker(layers, layers.cluster_entries(), Some(Source::Cluster)));
+            }
+            check_broker(name, me.0).map_err(|message| (ErrorCode::InvalidRequest, message))?;
+            return Ok(Described::of_broker(layers, layers.broker_entries(), None));
+        }
+        ResourceKind::ClientMetrics if name.is_empty() => {
+            return invalid("Client metrics subscription name must not be empty".to_owned());
+        }
+        ResourceKind::Group if name.is_empty() => {
+            return invalid("Group name must not be empty".to_owned());
+        }
+        ResourceKind::ClientMetrics | ResourceKind::Group => {}
+    }
+    Ok(Described::own(image.layers_of(&resource, *me, given), kind.scope()))
+}
+
+fn check_broker(name: &str, me: i32) -> Result<(), String> {
+    let id: i32 = name.parse().map_err(|_| format!("Broker id must be an integer, but it is: {name}"))?;
+    if id != me {
+        return Err(format!("Unexpected broker id, expected {me} or empty string, but received {name}"));
+    }
+    Ok(())
+}
+
+fn tell(described: &Described<'_>, config: &ConfigEntry, include: Include) -> DescribeConfigsResourceResult {
+    let Described { layers, scope, only, .. } = described;
+    let Lookup::Known(entry) = lookup(*scope, config.name) else { unreachable!("listed from the table") };
+    let mut synonyms = layers.synonyms(entry);
+    synonyms.retain(|synonym| only.is_none_or(|only| synonym.source == only));
+    let source = synonyms.first().map_or(Source::Default, |synonym| synonym.source);
+    let synonym = |synonym: ConfigSynonym| DescribeConfigsSynonym {
+        name: synonym.name.to_owned(),
+        value: Some(match synonym.source {
+            Source::Topic | Source::Group | Source::ClientMetrics => entry.described(&synonym.value),
+            Source::Broker | Source::Cluster | Source::Static | Source::Default => synonym.value,
+        }),
+        source: synonym.source.code(),
+    };
+    let synonyms = if include.synonyms { synonyms.into_iter().map(synonym).collect() } else { Vec::new() };
+    DescribeConfigsResourceResult {
+        name: config.name.to_owned(),
+        value: config
+            .value
+            .as_ref()
+            .map(|text| if only.is_some() { text.clone() } else { entry.described(text) }),
+        read_only: config.read_only,
+        config_source: source.code(),
+        is_sensitive: config.sensitive,
+        synonyms,
+        config_type: config.kind.code(),
+        documentation: include.documentation.then(|| documentation(entry)),
+    }
+}
+
+#[cfg(test)]
+#[path = "describe_configs_test.rs"]
+mod tests;

@@ -1,0 +1,75 @@
+//! ListConfigResources (key 74): what can be configured, from the image that this broker has applied (KIP-1142).
+//!
+//! * Version 0 lists subscriptions to clients' metrics and nothing else (KIP-714); from 1 on the kinds that are asked for,
+//!   none meaning all of them.
+//! * Of groups and subscriptions those are listed that something is set on. Each broker has `loggers`.
+
+use super::broker_loggers;
+use crate::context::Context;
+use crate::handlers::common::RequestContext;
+use crate::handlers::common::RequestError;
+use crate::handlers::common::{Outcome, when_leaving};
+use controller::{ClusterImage, ResourceKind};
+use protocol::ErrorCode;
+use protocol::messages::list_config_resources::{
+    ConfigResource, ListConfigResourcesRequest, ListConfigResourcesResponse,
+};
+use std::sync::Arc;
+
+/// The first version that can be asked for other kinds.
+const HAS_KINDS: i16 = 1;
+
+pub(crate) fn apply(
+    context: &Arc<Context>,
+    asked: RequestContext,
+    request: ListConfigResourcesRequest,
+) -> Result<Outcome, RequestError> {
+    let version = asked.version;
+    Ok(when_leaving(context, asked, move |context| respond(&context.image(), version, &request)))
+}
+
+fn respond(
+    image: &ClusterImage,
+    version: i16,
+    request: &ListConfigResourcesRequest,
+) -> ListConfigResourcesResponse {
+    let asked = &request.resource_types;
+    // In Kafka's order.
+    let kinds = [
+        ResourceKind::Group.code(),
+        ResourceKind::ClientMetrics.code(),
+        broker_loggers::KIND,
+        ResourceKind::Broker.code(),
+        ResourceKind::Topic.code(),
+    ];
+    if !asked.iter().all(|kind| kinds.contains(kind)) {
+        let error_code = ErrorCode::UnsupportedVersion as i16;
+        return ListConfigResourcesResponse { error_code, ..ListConfigResourcesResponse::default() };
+    }
+    let wanted = |kind: &i8| match version {
+        HAS_KINDS.. => asked.is_empty() || asked.contains(kind),
+        _ => *kind == ResourceKind::ClientMetrics.code(),
+    };
+    let of_kind = |resource_type| {
+        let resource = move |resource_name| ConfigResource { resource_name, resource_type };
+        names(image, resource_type).into_iter().map(resource)
+    };
+    let config_resources = kinds.into_iter().filter(wanted).flat_map(of_kind).collect();
+    ListConfigResourcesResponse { config_resources, ..ListConfigResourcesResponse::default() }
+}
+
+fn names(image: &ClusterImage, kind: i8) -> Vec<String> {
+    match ResourceKind::from_code(kind) {
+        Some(ResourceKind::Topic) => image.topics().map(|topic| topic.name.to_string()).collect(),
+        // No configs of anybody's: loggers.
+        Some(ResourceKind::Broker) | None => image.brokers().map(|broker| broker.id.to_string()).collect(),
+        Some(kind @ (ResourceKind::ClientMetrics | ResourceKind::Group)) => {
+            let configured = image.configured().filter(|resource| resource.kind == kind);
+            configured.map(|resource| resource.name.to_string()).collect()
+        }
+    }
+}
+
+#[cfg(test)]
+#[path = "list_config_resources_test.rs"]
+mod tests;

@@ -1,0 +1,76 @@
+//! ListPartitionReassignments (key 46): partitions that are being moved, from the image this broker has applied.
+//!
+//! * Version 0. No topics, as null, means all of them; an empty list means none.
+//! * Topics and partitions that are not there, or not being moved, are left out, as in Kafka.
+//! * Kafka passes the request on to its controller; what this broker has applied is the same, a moment later.
+
+use crate::context::Context;
+use crate::handlers::common::RequestContext;
+use crate::handlers::common::RequestError;
+use crate::handlers::common::check_named;
+use crate::handlers::common::metadata_view;
+use crate::handlers::common::{Outcome, when_leaving};
+use controller::{ClusterImage, Topic};
+use model::{PartitionIndex, TopicId};
+use protocol::messages::list_partition_reassignments::{
+    ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse, ListPartitionReassignmentsTopics,
+    OngoingPartitionReassignment, OngoingTopicReassignment,
+};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+pub(crate) fn apply(
+    context: &Arc<Context>,
+    asked: RequestContext,
+    request: ListPartitionReassignmentsRequest,
+) -> Result<Outcome, RequestError> {
+    let named = request.topics.as_deref().unwrap_or_default();
+    check_named(named.iter().map(|topic| topic.partition_indexes.len()))?;
+    Ok(when_leaving(context, asked, move |context| respond(&context.image(), request.topics.as_deref())))
+}
+
+fn respond(
+    image: &ClusterImage,
+    wanted: Option<&[ListPartitionReassignmentsTopics]>,
+) -> ListPartitionReassignmentsResponse {
+    let topics = match wanted {
+        None => {
+            let mut by_topic: BTreeMap<TopicId, Vec<PartitionIndex>> = BTreeMap::new();
+            for key in image.partitions_moving() {
+                by_topic.entry(key.topic).or_default().push(key.index);
+            }
+            let of_topic = |(id, indexes): (TopicId, Vec<_>)| moving(image.topic(id)?, indexes.into_iter());
+            by_topic.into_iter().filter_map(of_topic).collect()
+        }
+        Some(wanted) => {
+            let known = |wanted: &ListPartitionReassignmentsTopics| {
+                let indexes = wanted.partition_indexes.iter().map(|index| PartitionIndex(*index));
+                moving(image.topic_named(&wanted.name)?, indexes)
+            };
+            wanted.iter().filter_map(known).collect()
+        }
+    };
+    ListPartitionReassignmentsResponse {
+        topics,
+        error_message: None,
+        ..ListPartitionReassignmentsResponse::default()
+    }
+}
+
+/// Those of a topic's partitions that are being moved, if any is.
+fn moving(topic: &Topic, wanted: impl Iterator<Item = PartitionIndex>) -> Option<OngoingTopicReassignment> {
+    let partitions: Vec<_> = wanted
+        .filter_map(|index| Some((index, topic.partition(index).filter(|partition| partition.is_moving())?)))
+        .map(|(index, partition)| OngoingPartitionReassignment {
+            partition_index: index.0,
+            replicas: metadata_view::ids(&partition.replicas),
+            adding_replicas: metadata_view::ids(&partition.adding),
+            removing_replicas: metadata_view::ids(&partition.removing),
+        })
+        .collect();
+    (!partitions.is_empty()).then(|| OngoingTopicReassignment { name: topic.name.to_string(), partitions })
+}
+
+#[cfg(test)]
+#[path = "list_partition_reassignments_test.rs"]
+mod tests;

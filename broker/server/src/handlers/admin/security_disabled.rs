@@ -1,0 +1,96 @@
+//! DescribeAcls, CreateAcls, DeleteAcls (keys 29 to 31) and DescribeUserScramCredentials (50): as Kafka answers where there is no
+//! authorizer and nobody has a password. Tools that see to topics and rules together go on with the topics.
+
+use crate::context::Context;
+use crate::handlers::common::RequestContext;
+use crate::handlers::common::RequestError;
+use crate::handlers::common::check_named;
+use crate::handlers::common::{Outcome, encode};
+use protocol::ErrorCode;
+use protocol::messages::create_acls::{AclCreationResult, CreateAclsRequest, CreateAclsResponse};
+use protocol::messages::delete_acls::{DeleteAclsFilterResult, DeleteAclsRequest, DeleteAclsResponse};
+use protocol::messages::describe_acls::DescribeAclsRequest;
+use protocol::messages::describe_acls::DescribeAclsResponse;
+use protocol::messages::describe_user_scram_credentials::{
+    DescribeUserScramCredentialsRequest, DescribeUserScramCredentialsResponse,
+    DescribeUserScramCredentialsResult,
+};
+use std::collections::BTreeMap;
+
+const DISABLED: i16 = ErrorCode::SecurityDisabled as i16;
+
+fn why() -> Option<String> {
+    Some("No Authorizer is configured.".to_owned())
+}
+
+pub(crate) fn describe_acls(
+    _: &Context,
+    asked: RequestContext,
+    _: DescribeAclsRequest,
+) -> Result<Outcome, RequestError> {
+    let response = DescribeAclsResponse {
+        error_code: DISABLED,
+        error_message: why(),
+        ..DescribeAclsResponse::default()
+    };
+    Ok(Outcome::Ready(encode(&asked, &response, Vec::new())))
+}
+
+pub(crate) fn create_acls(
+    _: &Context,
+    asked: RequestContext,
+    request: CreateAclsRequest,
+) -> Result<Outcome, RequestError> {
+    check_named(request.creations.iter().map(|_| 0))?;
+    let refused = |_| AclCreationResult { error_code: DISABLED, error_message: why() };
+    let results = request.creations.iter().map(refused).collect();
+    let response = CreateAclsResponse { results, ..CreateAclsResponse::default() };
+    Ok(Outcome::Ready(encode(&asked, &response, Vec::new())))
+}
+
+pub(crate) fn delete_acls(
+    _: &Context,
+    asked: RequestContext,
+    request: DeleteAclsRequest,
+) -> Result<Outcome, RequestError> {
+    check_named(request.filters.iter().map(|_| 0))?;
+    let refused = |_| DeleteAclsFilterResult {
+        error_code: DISABLED,
+        error_message: why(),
+        ..DeleteAclsFilterResult::default()
+    };
+    let filter_results = request.filters.iter().map(refused).collect();
+    let response = DeleteAclsResponse { filter_results, ..DeleteAclsResponse::default() };
+    Ok(Outcome::Ready(encode(&asked, &response, Vec::new())))
+}
+
+pub(crate) fn describe_user_scram_credentials(
+    _: &Context,
+    asked: RequestContext,
+    request: DescribeUserScramCredentialsRequest,
+) -> Result<Outcome, RequestError> {
+    let users = request.users.unwrap_or_default();
+    check_named(users.iter().map(|_| 0))?;
+    let mut is_repeated = BTreeMap::new();
+    for user in users {
+        is_repeated.entry(user.name).and_modify(|repeated| *repeated = true).or_insert(false);
+    }
+    let result = |(user, repeated): (String, bool)| {
+        let (error, why) = match repeated {
+            true => (ErrorCode::DuplicateResource, "The request names this user more than once"),
+            false => {
+                (ErrorCode::ResourceNotFound, "Attempt to describe a user credential that does not exist")
+            }
+        };
+        DescribeUserScramCredentialsResult {
+            error_code: error as i16,
+            error_message: Some(format!("{why}: {user}")),
+            user,
+            ..DescribeUserScramCredentialsResult::default()
+        }
+    };
+    let results = is_repeated.into_iter().map(result).collect();
+    let response =
+        DescribeUserScramCredentialsResponse { results, ..DescribeUserScramCredentialsResponse::default() };
+    Ok(Outcome::Ready(encode(&asked, &response, Vec::new())))
+}

@@ -1,0 +1,163 @@
+//! The description of one API: the columns of `api_table`.
+
+use super::common::{Outcome, RequestContext, RequestError, Side};
+use super::connection_state::Conversation;
+use crate::context::Context;
+use crate::kraft::Handle;
+use crate::support::request_memory::Kind;
+use bytes::Bytes;
+use protocol::ApiKey;
+use std::pin::Pin;
+use std::sync::Arc;
+
+/// A running handler. It is boxed, so that an idle connection's task does not reserve memory for the largest one.
+pub type HandlerFuture<'a> = Pin<Box<dyn Future<Output = Result<Outcome, RequestError>> + Send + 'a>>;
+
+/// Decodes a request body and applies it.
+pub type Handler = for<'a> fn(&'a Arc<Context>, RequestContext, Bytes) -> HandlerFuture<'a>;
+
+/// A [`Handler`] that also uses the state of the connection.
+pub type StatefulHandler =
+    for<'a> fn(&'a Arc<Context>, &'a mut Conversation, RequestContext, Bytes) -> HandlerFuture<'a>;
+
+/// A [`Handler`] that changes the cluster metadata, and needs only the controller.
+pub type WriteHandler = for<'a> fn(&'a Handle, RequestContext, Bytes) -> HandlerFuture<'a>;
+
+/// Everything that the dispatcher knows about an API. The versions are in `protocol::supported`.
+pub struct ApiSpec {
+    pub key: ApiKey,
+    /// The ACL that a Kafka authorizer requires for the API.
+    #[allow(dead_code, reason = "there is no authorizer; docs/apis.md shows the column")]
+    pub acl: Acl,
+    pub broker: BrokerRoute,
+    pub controller: ControllerRoute,
+    /// Whether the controller accepts the request inside an Envelope.
+    pub forwardable: bool,
+    pub pending_memory: PendingMemory,
+}
+
+/// How a broker listener serves an API.
+#[derive(Clone, Copy)]
+pub enum BrokerRoute {
+    /// The listener does not advertise the API.
+    None,
+    /// The dispatcher responds, before it checks the version.
+    Dispatcher,
+    /// This node's handler responds.
+    Local(Handler),
+    /// This node's handler responds, and uses the state of the connection.
+    Stateful(StatefulHandler),
+    /// The broker forwards the request to the active controller.
+    Forwarded,
+}
+
+/// How a controller listener serves an API.
+#[derive(Clone, Copy)]
+pub enum ControllerRoute {
+    /// The listener does not advertise the API.
+    None,
+    /// The dispatcher responds, before it checks the version.
+    Dispatcher,
+    /// This node's handler responds.
+    Local(Handler),
+    /// As `Local`, for a request that the quorum or a broker's session depends on. It has its own memory pool.
+    Quorum(Handler),
+    /// An admin client's change to the metadata. A broker never sends it twice, because a late copy could undo a
+    /// later change.
+    Write(WriteHandler),
+}
+
+/// The memory that a request holds while its response waits in the connection's queue.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum PendingMemory {
+    /// None: the records are in a log by then.
+    None,
+    /// The request frame.
+    Request,
+    /// The request frame, and a response of any size that a coordinator has already built.
+    RequestAndResponse,
+}
+
+/// An operation on a type of resource. Where Kafka checks several, this is the one that every request needs.
+#[derive(Clone, Copy, Debug)]
+#[allow(dead_code, reason = "see `ApiSpec::acl`")]
+pub enum Acl {
+    /// Any client may send the request.
+    None,
+    Topic(Operation),
+    Group(Operation),
+    Cluster(Operation),
+    /// Each resource in the request names its own type.
+    Resource(Operation),
+}
+
+/// Kafka's `AclOperation`.
+#[derive(Clone, Copy, Debug)]
+pub enum Operation {
+    Read,
+    Write,
+    Create,
+    Delete,
+    Alter,
+    Describe,
+    ClusterAction,
+    DescribeConfigs,
+    AlterConfigs,
+    IdempotentWrite,
+}
+
+/// Starts a row for an API that no listener serves yet. The ACL has no default.
+pub const fn api(key: ApiKey, acl: Acl) -> ApiSpec {
+    ApiSpec {
+        key,
+        acl,
+        broker: BrokerRoute::None,
+        controller: ControllerRoute::None,
+        forwardable: false,
+        pending_memory: PendingMemory::Request,
+    }
+}
+
+impl ApiSpec {
+    /// Serves the API on broker listeners.
+    pub const fn on_broker(self, broker: BrokerRoute) -> ApiSpec {
+        ApiSpec { broker, ..self }
+    }
+
+    /// Serves the API on controller listeners.
+    pub const fn on_controller(self, controller: ControllerRoute) -> ApiSpec {
+        ApiSpec { controller, ..self }
+    }
+
+    /// Serves the API on controller listeners, and makes brokers forward it.
+    pub const fn forwarded(self, controller: ControllerRoute) -> ApiSpec {
+        ApiSpec { broker: BrokerRoute::Forwarded, controller, forwardable: true, ..self }
+    }
+
+    /// Accepts the API in an Envelope, because Kafka's brokers forward it although Tidemark's do not.
+    pub const fn forwarded_by_kafka(self) -> ApiSpec {
+        ApiSpec { forwardable: true, ..self }
+    }
+
+    /// Sets the memory that a pending request holds.
+    pub const fn holding(self, pending_memory: PendingMemory) -> ApiSpec {
+        ApiSpec { pending_memory, ..self }
+    }
+
+    /// Whether the API is an admin client's change to the metadata.
+    pub fn is_metadata_write(&self) -> bool {
+        matches!(self.controller, ControllerRoute::Write(_))
+    }
+
+    /// The pool from which a request takes its memory until it is applied.
+    pub fn memory_pool(&self, listener_type: Side) -> Kind {
+        match (listener_type, self.broker, self.controller) {
+            // Voters probe their leader with ApiVersions.
+            (_, _, ControllerRoute::Dispatcher) | (Side::Controller, _, ControllerRoute::Quorum(_)) => {
+                Kind::Quorum
+            }
+            (Side::Controller, ..) | (Side::Broker, BrokerRoute::Forwarded, _) => Kind::Changes,
+            (Side::Broker, ..) => Kind::Data,
+        }
+    }
+}

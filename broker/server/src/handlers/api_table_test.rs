@@ -1,0 +1,99 @@
+//! Compares the API table with the advertised versions and with `docs/apis.md`.
+
+use super::*;
+use crate::handlers::Side;
+use crate::support::request_memory::Kind;
+use std::fmt::Write as _;
+
+const PLACEHOLDERS: [(ApiKey, &str); 5] = [
+    (ApiKey::DescribeAcls, "Returns `SECURITY_DISABLED`."),
+    (ApiKey::CreateAcls, "Returns `SECURITY_DISABLED`."),
+    (ApiKey::DeleteAcls, "Returns `SECURITY_DISABLED`."),
+    (ApiKey::DescribeUserScramCredentials, "Finds no user."),
+    (ApiKey::AlterReplicaLogDirs, "Moves no replica, because a broker has one log directory."),
+];
+
+fn rows() -> impl Iterator<Item = &'static ApiSpec> {
+    BY_KEY.into_iter().flatten()
+}
+
+fn advertised(listener_type: Side) -> Vec<ApiKey> {
+    listener_type.offers().iter().map(|versions| versions.key).collect()
+}
+
+#[test]
+fn each_listener_has_handlers_for_exactly_the_apis_that_it_advertises() {
+    let on_broker = rows().filter(|api| !matches!(api.broker, BrokerRoute::None));
+    assert_eq!(on_broker.map(|api| api.key).collect::<Vec<_>>(), advertised(Side::Broker));
+    let on_controller = rows().filter(|api| !matches!(api.controller, ControllerRoute::None));
+    assert_eq!(on_controller.map(|api| api.key).collect::<Vec<_>>(), advertised(Side::Controller));
+}
+
+#[test]
+fn quorum_requests_and_metadata_writes_do_not_share_memory_with_data() {
+    let pool = |key: ApiKey, listener_type| find(key as i16).unwrap().memory_pool(listener_type);
+    assert_eq!(pool(ApiKey::Fetch, Side::Broker), Kind::Data);
+    assert_eq!(pool(ApiKey::Fetch, Side::Controller), Kind::Quorum);
+    assert_eq!(pool(ApiKey::ApiVersions, Side::Broker), Kind::Quorum);
+    assert_eq!(pool(ApiKey::BrokerHeartbeat, Side::Controller), Kind::Quorum);
+    assert_eq!(pool(ApiKey::CreateTopics, Side::Broker), Kind::Changes);
+    assert_eq!(pool(ApiKey::Envelope, Side::Controller), Kind::Changes);
+}
+
+#[test]
+fn key_outside_the_table_has_no_row() {
+    assert!([-1, 4, 127, 128, i16::MAX].into_iter().all(|key| find(key).is_none()));
+}
+
+fn versions(key: ApiKey, listener_type: Side) -> String {
+    match listener_type.offers().iter().find(|versions| versions.key == key) {
+        None => String::new(),
+        Some(versions) if versions.served_min == versions.max => versions.max.to_string(),
+        Some(versions) => format!("{}–{}", versions.served_min, versions.max),
+    }
+}
+
+fn page() -> String {
+    let mut page = String::from(
+        "# APIs\n\n<!-- Generated from broker/server/src/handlers/api_table.rs by `cargo xtask docs`. -->\n\n\
+         The tables give the versions that each type of listener serves. A broker sends a *forwarded* request to the\n\
+         active controller. Tidemark has no authorizer: the last column is the main ACL that Kafka would require.\n\
+         [Compatibility](compatibility.md) lists the differences from Kafka.\n\n\
+         | key | API | broker listener | controller listener | ACL |\n|---:|---|---|---|---|\n",
+    );
+    for api in rows().filter(|api| PLACEHOLDERS.iter().all(|(key, _)| *key != api.key)) {
+        let (key, acl) = (api.key, api.acl);
+        let forwarded = if matches!(api.broker, BrokerRoute::Forwarded) { ", forwarded" } else { "" };
+        let (broker, controller) = (versions(key, Side::Broker), versions(key, Side::Controller));
+        let acl = match acl {
+            Acl::None => String::new(),
+            Topic(operation) => format!("{operation:?} on the topic"),
+            Group(operation) => format!("{operation:?} on the group"),
+            Cluster(operation) => format!("{operation:?} on the cluster"),
+            Resource(operation) => format!("{operation:?} on each resource"),
+        };
+        writeln!(page, "| {} | {key:?} | {broker}{forwarded} | {controller} | {acl} |", key as i16).unwrap();
+    }
+    page.push_str(
+        "\n## Placeholders\n\nTools depend on these APIs, so brokers advertise them. They have no effect.\n\n\
+         | key | API | broker listener | behaviour |\n|---:|---|---|---|\n",
+    );
+    for (key, behaviour) in PLACEHOLDERS {
+        writeln!(page, "| {} | {key:?} | {} | {behaviour} |", key as i16, versions(key, Side::Broker))
+            .unwrap();
+    }
+    page
+}
+
+#[test]
+#[allow(clippy::disallowed_methods, reason = "reads and writes a page of the manual")]
+fn generated_page_of_apis_is_current() {
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/apis.md");
+    if std::env::var_os("TIDEMARK_UPDATE_DOCS").is_some() {
+        std::fs::write(path, page()).unwrap();
+    }
+    assert!(
+        std::fs::read_to_string(path).unwrap() == page(),
+        "docs/apis.md is stale: run `cargo xtask docs`"
+    );
+}

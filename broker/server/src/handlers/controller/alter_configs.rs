@@ -1,0 +1,83 @@
+//! AlterConfigs (key 33): all configs of a topic, a broker, a group or a subscription at once, through the controller.
+//!
+//! * What is not named goes back to its default. Deprecated for that: `incremental_alter_configs`.
+//! * What is named twice is refused each time. The answer is in the request's order.
+
+use crate::handlers::common::RequestContext;
+use crate::handlers::common::RequestError;
+use crate::handlers::common::check_named;
+use crate::handlers::common::{Outcome, encode_of_controller};
+use crate::kraft::Handle;
+use crate::kraft::error_codes;
+use controller::{AlterConfigs, AlteredConfig, AlteredResource};
+use protocol::ErrorCode;
+use protocol::messages::alter_configs::{
+    AlterConfigsRequest, AlterConfigsResource, AlterConfigsResourceResponse, AlterConfigsResponse,
+    AlterableConfig,
+};
+
+pub(crate) async fn apply(
+    metadata: &Handle,
+    asked: RequestContext,
+    request: AlterConfigsRequest,
+) -> Result<Outcome, RequestError> {
+    check_named(request.resources.iter().map(|resource| resource.configs.len()))?;
+    let Decided { resources, not_controller } = decide(metadata, wanted(request)).await;
+    let response = |resource: DecidedResource| AlterConfigsResourceResponse {
+        error_code: resource.error as i16,
+        error_message: resource.message,
+        resource_type: resource.kind,
+        resource_name: resource.name,
+    };
+    let responses = resources.into_iter().map(response).collect();
+    let response = AlterConfigsResponse { responses, ..AlterConfigsResponse::default() };
+    Ok(Outcome::Ready(encode_of_controller(&asked, &response, not_controller)))
+}
+
+fn wanted(request: AlterConfigsRequest) -> AlterConfigs {
+    let set = |AlterableConfig { name, value }| AlteredConfig { name, operation: AlteredConfig::SET, value };
+    let resource = |AlterConfigsResource { resource_type, resource_name, configs }| AlteredResource {
+        kind: resource_type,
+        name: resource_name,
+        configs: configs.into_iter().map(set).collect(),
+    };
+    let resources = request.resources.into_iter().map(resource).collect();
+    AlterConfigs { resources, replaces: true, validate_only: request.validate_only }
+}
+
+/// What became of a request.
+pub(crate) struct Decided {
+    /// In the request's order.
+    pub(crate) resources: Vec<DecidedResource>,
+    /// It only says that another controller has to be asked.
+    pub(crate) not_controller: bool,
+}
+
+/// What became of one thing that was to be configured.
+pub(crate) struct DecidedResource {
+    pub(crate) kind: i8,
+    pub(crate) name: String,
+    pub(crate) error: ErrorCode,
+    pub(crate) message: Option<String>,
+}
+
+/// Has the controller decide, for either API.
+pub(crate) async fn decide(metadata: &Handle, request: AlterConfigs) -> Decided {
+    let named: Vec<_> =
+        request.resources.iter().map(|resource| (resource.kind, resource.name.clone())).collect();
+    let outcome = metadata.alter_configs(request).await;
+    let not_controller = error_codes::is_not_controller(&outcome);
+    let outcomes = outcome.unwrap_or_else(|refusal| vec![Err(refusal); named.len()]);
+    let decided = |((kind, name), outcome): ((i8, String), Result<(), controller::Refusal>)| {
+        let (error, message) = match outcome {
+            Ok(()) => (ErrorCode::None, None),
+            Err(refusal) => (error_codes::controller(refusal.reason), Some(refusal.message)),
+        };
+        DecidedResource { kind, name, error, message }
+    };
+    Decided { resources: named.into_iter().zip(outcomes).map(decided).collect(), not_controller }
+}
+
+#[cfg(test)]
+#[path = "alter_configs_test.rs"]
+mod tests;

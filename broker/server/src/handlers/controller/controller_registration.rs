@@ -1,0 +1,58 @@
+//! ControllerRegistration (key 70): a controller that has started makes itself known to the active one (KIP-919).
+
+use crate::context::Context;
+use crate::handlers::common::RequestContext;
+use crate::handlers::common::RequestError;
+use crate::handlers::common::check_named;
+use crate::handlers::common::{Outcome, encode_of_controller};
+use crate::kraft::error_codes;
+use controller::{ControllerRegistration, FeatureRange, NodeEndpoint, Reason, Refusal};
+use model::BrokerId;
+use protocol::messages::controller_registration::{
+    ControllerRegistrationRequest, ControllerRegistrationResponse, Feature, Listener,
+};
+use std::sync::Arc;
+
+pub(crate) async fn apply(
+    context: &Arc<Context>,
+    asked: RequestContext,
+    request: ControllerRegistrationRequest,
+) -> Result<Outcome, RequestError> {
+    check_named(request.listeners.iter().map(|_| 0).chain(request.features.iter().map(|_| 0)))?;
+    let request = read(request);
+    // Nobody takes one out of the metadata again.
+    let outcome = match context.replicas.voters.contains_key(&request.id) {
+        true => context.metadata.register_controller(request).await,
+        false => Err(Refusal {
+            reason: Reason::InvalidRegistration,
+            message: format!("{} is not among the controllers (controller.quorum.voters).", request.id),
+        }),
+    };
+    let not_controller = error_codes::is_not_controller(&outcome);
+    let response = match outcome {
+        Ok(()) => ControllerRegistrationResponse::default(),
+        Err(refused) => ControllerRegistrationResponse {
+            error_code: error_codes::controller(refused.reason) as i16,
+            error_message: Some(refused.message),
+            ..ControllerRegistrationResponse::default()
+        },
+    };
+    Ok(Outcome::Ready(encode_of_controller(&asked, &response, not_controller)))
+}
+
+fn read(request: ControllerRegistrationRequest) -> ControllerRegistration {
+    let endpoint = |at: Listener| {
+        let Listener { name, host, port, security_protocol } = at;
+        NodeEndpoint { name, host, port, security_protocol }
+    };
+    let feature = |feature: Feature| {
+        let Feature { name, min_supported_version, max_supported_version } = feature;
+        (name, FeatureRange { min: min_supported_version, max: max_supported_version })
+    };
+    ControllerRegistration {
+        id: BrokerId(request.controller_id),
+        incarnation: request.incarnation_id,
+        endpoints: request.listeners.into_iter().map(endpoint).collect(),
+        features: request.features.into_iter().map(feature).collect(),
+    }
+}

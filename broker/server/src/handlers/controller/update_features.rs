@@ -1,0 +1,68 @@
+//! UpdateFeatures (key 57): the levels of features that the whole cluster agrees on, through the controller (KIP-584).
+//!
+//! * All features of a request or none: one error says why. Up to version 1 each has a line of its own when that is done.
+//! * Version 0 says only that a level may go down, later ones whether metadata may be lost by it (KIP-778). None is here.
+
+use crate::handlers::common::RequestContext;
+use crate::handlers::common::RequestError;
+use crate::handlers::common::check_named;
+use crate::handlers::common::{Outcome, encode_of_controller};
+use crate::kraft::Handle;
+use crate::kraft::error_codes;
+use controller::{Direction, FeatureUpdate, Reason, Refusal, UpdateFeatures};
+use protocol::messages::update_features::{
+    FeatureUpdateKey, UpdatableFeatureResult, UpdateFeaturesRequest, UpdateFeaturesResponse,
+};
+
+pub(crate) async fn apply(
+    metadata: &Handle,
+    asked: RequestContext,
+    request: UpdateFeaturesRequest,
+) -> Result<Outcome, RequestError> {
+    check_named(request.feature_updates.iter().map(|_| 0))?;
+    let names: Vec<String> = request.feature_updates.iter().map(|update| update.feature.clone()).collect();
+    let update = |update: FeatureUpdateKey| FeatureUpdate {
+        direction: direction(asked.version, &update),
+        name: update.feature,
+        level: update.max_version_level,
+    };
+    let updates = request.feature_updates.into_iter().map(update).collect();
+    let wanted = UpdateFeatures { updates, validate_only: request.validate_only };
+    let outcome = metadata.update_features(wanted).await;
+    let not_controller = error_codes::is_not_controller(&outcome);
+    let response = response(asked.version, names, outcome);
+    Ok(Outcome::Ready(encode_of_controller(&asked, &response, not_controller)))
+}
+
+/// Where whoever asks in this version believes a level to go; none when he does not say it.
+fn direction(version: i16, update: &FeatureUpdateKey) -> Option<Direction> {
+    match (version, update.allow_downgrade, update.upgrade_type) {
+        (0, true, _) | (1.., _, 2 | 3) => Some(Direction::Down),
+        (0, false, _) | (_, _, 1) => Some(Direction::Up),
+        _ => None,
+    }
+}
+
+/// The answer for features of these names.
+fn response(version: i16, names: Vec<String>, outcome: Result<(), Refusal>) -> UpdateFeaturesResponse {
+    let (error_code, error_message, done) = match outcome {
+        Ok(()) if version > 1 => (0, None, Vec::new()),
+        Ok(()) => (0, None, names),
+        Err(Refusal { reason, message }) => {
+            let message = match reason {
+                Reason::NotController => message,
+                _ => format!(
+                    "The update failed for all features since the following feature had an error: {message}"
+                ),
+            };
+            (error_codes::controller(reason) as i16, Some(message), Vec::new())
+        }
+    };
+    let result = |feature| UpdatableFeatureResult { feature, error_code: 0, error_message: None };
+    let results = done.into_iter().map(result).collect();
+    UpdateFeaturesResponse { error_code, error_message, results, ..UpdateFeaturesResponse::default() }
+}
+
+#[cfg(test)]
+#[path = "update_features_test.rs"]
+mod tests;

@@ -1,0 +1,122 @@
+//! DeleteRecords (key 21): partitions begin later, on all replicas (KIP-107).
+//!
+//! * All versions. -1 means the high watermark: everything that can be read goes. What is above it does not
+//!   (OFFSET_OUT_OF_RANGE), nor what is below already, which is no error.
+//! * The answer tells the lowest first offset of the replicas that live. It leaves when all of them begin as asked, or with
+//!   REQUEST_TIMED_OUT; the records go in any case. However short the client's time is, it is a second at least.
+//! * A topic that is only compacted keeps the last record of every key: POLICY_VIOLATION. Internal topics are their
+//!   coordinators': INVALID_TOPIC_EXCEPTION.
+//! * If a request names a partition twice, the last offset counts, as in Kafka.
+
+use crate::context::Context;
+use crate::handlers::common::RequestContext;
+use crate::handlers::common::RequestError;
+use crate::handlers::common::check_named;
+use crate::handlers::common::decode;
+use crate::handlers::common::find_topic;
+use crate::handlers::common::{Outcome, encode};
+use crate::handlers::connection_state::Conversation;
+use crate::shard::cleanup::messages::{DeletePart, DeleteRecords, Deleted};
+use crate::shard::messages::Message;
+use bytes::Bytes;
+use controller::INTERNAL_TOPICS;
+use model::time::Duration;
+use model::{Offset, PartitionIndex, PartitionKey, Uuid};
+use protocol::ErrorCode;
+use protocol::messages::delete_records::{
+    DeleteRecordsPartitionResult, DeleteRecordsRequest, DeleteRecordsResponse, DeleteRecordsTopicResult,
+};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use tokio::sync::oneshot;
+
+/// The offset that stands for the high watermark.
+const HIGH_WATERMARK: i64 = -1;
+
+/// How long at least replicas have. A leader notes on disk where its log is to begin before it does; Kafka's does not, so that whoever
+/// doesn't want to wait there for other replicas, and so gives no time at all, is told of success where there are none.
+const REPLICAS_MIN: Duration = Duration::from_secs(1);
+
+/// Waits for the connection's own acks=0 writes, then applies the request.
+pub(crate) async fn handle(
+    context: &Arc<Context>,
+    connection: &mut Conversation,
+    asked: RequestContext,
+    body: Bytes,
+) -> Result<Outcome, RequestError> {
+    connection.produces.own_writes.wait(context).await;
+    let request = decode(body, asked.version)?;
+    apply(context, asked, request).await
+}
+
+async fn apply(
+    context: &Arc<Context>,
+    asked: RequestContext,
+    request: DeleteRecordsRequest,
+) -> Result<Outcome, RequestError> {
+    check_named(request.topics.iter().map(|topic| topic.partitions.len()))?;
+    let timeout = Duration::from_millis(u64::try_from(request.timeout_ms).unwrap_or(0));
+    let deadline = asked.arrived + timeout.max(REPLICAS_MIN);
+    let image = context.image();
+    let mut topics = Vec::with_capacity(request.topics.len());
+    // Where the answer has each partition that a shard is asked about.
+    let mut slots: Vec<(usize, usize)> = Vec::new();
+    let mut by_shard: Vec<Vec<DeletePart>> = (0..context.shards.count()).map(|_| Vec::new()).collect();
+    for (name, offsets) in last_offsets(request) {
+        let known = find_topic(&image, &name, Uuid::ZERO);
+        let mut partitions = Vec::with_capacity(offsets.len());
+        for (index, offset) in offsets {
+            let error = match known.filter(|topic| topic.partitions.contains_key(&index)) {
+                None => ErrorCode::UnknownTopicOrPartition,
+                Some(_) if INTERNAL_TOPICS.contains(&&*name) => ErrorCode::InvalidTopicException,
+                Some(topic) => {
+                    let key = PartitionKey { topic: topic.id, index };
+                    let to = Some(offset).filter(|to| to.0 != HIGH_WATERMARK);
+                    by_shard[context.shards.of(key)].push(DeletePart {
+                        slot: slots.len(),
+                        partition: key,
+                        to,
+                    });
+                    slots.push((topics.len(), partitions.len()));
+                    // Stands only if the shard is gone.
+                    ErrorCode::KafkaStorageError
+                }
+            };
+            partitions.push(DeleteRecordsPartitionResult {
+                partition_index: index.0,
+                low_watermark: -1,
+                error_code: error as i16,
+            });
+        }
+        topics.push(DeleteRecordsTopicResult { name, partitions });
+    }
+    let mut waiting = Vec::new();
+    for (shard, parts) in by_shard.into_iter().enumerate().filter(|(_, parts)| !parts.is_empty()) {
+        let (done, answer) = oneshot::channel();
+        let delete = DeleteRecords { parts, deadline, done };
+        context.shards.send(shard, Message::DeleteRecords(delete)).await;
+        waiting.push(answer);
+    }
+    Ok(Outcome::Later(Box::pin(async move {
+        for answer in waiting {
+            for Deleted { slot, result } in answer.await.unwrap_or_default() {
+                let (topic, partition) = slots[slot];
+                let told = &mut topics[topic].partitions[partition];
+                told.low_watermark = result.map_or(-1, |start| start.0);
+                told.error_code = result.err().unwrap_or(ErrorCode::None) as i16;
+            }
+        }
+        encode(&asked, &DeleteRecordsResponse { topics, ..DeleteRecordsResponse::default() }, Vec::new())
+    })))
+}
+
+/// The last offset that the request gives for each partition, by topic. Topics without partitions are left out.
+fn last_offsets(request: DeleteRecordsRequest) -> BTreeMap<String, BTreeMap<PartitionIndex, Offset>> {
+    let mut topics: BTreeMap<_, BTreeMap<_, _>> = BTreeMap::new();
+    for topic in request.topics.into_iter().filter(|topic| !topic.partitions.is_empty()) {
+        let offsets =
+            topic.partitions.iter().map(|it| (PartitionIndex(it.partition_index), Offset(it.offset)));
+        topics.entry(topic.name).or_default().extend(offsets);
+    }
+    topics
+}

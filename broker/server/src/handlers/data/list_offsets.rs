@@ -1,0 +1,189 @@
+//! ListOffsets (key 2): offsets by time, and the ends of the log.
+//!
+//! * Versions 1 and up (KIP-896). Which special timestamps a version knows: -1 latest and -2 earliest all of
+//!   them, -3 max timestamp from 7 on (KIP-734), -4 earliest local from 8 on, -5 latest tiered from 9 on
+//!   (KIP-1005), -6 earliest pending upload from 11 on (KIP-1023). Others are refused for their partition.
+//! * A partition that is named twice is answered once, with INVALID_REQUEST; that comes before a timestamp that the
+//!   version does not know (UNSUPPORTED_VERSION), and that before a partition that does not exist.
+//! * Without tiered storage the earliest local offset is the earliest, and the tiered ones do not exist.
+//! * A batch that cannot be read (an earlier release may have stored one) yields its first offset and its max timestamp.
+//! * Nothing at or above the high watermark is told to a client. A new leader that may not know yet how much earlier ones have
+//!   committed says OFFSET_NOT_AVAILABLE, LEADER_NOT_AVAILABLE below version 5 (KIP-207). Replicas are told of the whole log; and
+//!   whoever asks as replica -2 (`DEBUGGING_REPLICA_ID`) of that of any replica.
+
+use super::offset_queries::OffsetQueries;
+use crate::context::Context;
+use crate::handlers::common::RequestContext;
+use crate::handlers::common::RequestError;
+use crate::handlers::common::check_named;
+use crate::handlers::common::decode;
+use crate::handlers::common::find_topic;
+use crate::handlers::common::{Outcome, encode};
+use crate::handlers::connection_state::Conversation;
+use crate::shard::fetch::offset_messages::{Asker, FoundOffset, Listing, OffsetSearch, Target};
+use crate::support::decompression::SizeClass;
+use crate::support::request_memory::Reservation;
+use bytes::Bytes;
+use model::{LeaderEpoch, PartitionIndex, PartitionKey, Timestamp};
+use protocol::ErrorCode;
+use protocol::messages::list_offsets::{
+    ListOffsetsPartitionResponse, ListOffsetsRequest, ListOffsetsResponse, ListOffsetsTopic,
+    ListOffsetsTopicResponse,
+};
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
+use std::sync::Arc;
+
+/// Waits for the connection's own acks=0 writes, then applies the request.
+pub(crate) async fn handle(
+    context: &Arc<Context>,
+    connection: &mut Conversation,
+    asked: RequestContext,
+    body: Bytes,
+) -> Result<Outcome, RequestError> {
+    connection.produces.own_writes.wait(context).await;
+    let request = decode(body, asked.version)?;
+    apply(context, &mut connection.memory, asked, request).await
+}
+
+async fn apply(
+    context: &Arc<Context>,
+    memory: &mut Reservation,
+    asked: RequestContext,
+    request: ListOffsetsRequest,
+) -> Result<Outcome, RequestError> {
+    check_named(request.topics.iter().map(|topic| topic.partitions.len()))?;
+    let twice = twice(&request.topics);
+    let image = context.image();
+    let mut topics: Vec<ListOffsetsTopicResponse> = Vec::with_capacity(request.topics.len());
+    let mut queries = OffsetQueries::new(context, asker(request.replica_id));
+    for (at, topic) in request.topics.into_iter().enumerate() {
+        let known = find_topic(&image, &topic.name, model::Uuid::ZERO);
+        let mut partitions = Vec::with_capacity(topic.partitions.len());
+        for (place, partition) in topic.partitions.into_iter().enumerate() {
+            let index = PartitionIndex(partition.partition_index);
+            let known = known.filter(|topic| topic.partitions.contains_key(&index));
+            let error = match (twice.get(&(at, place)), target(partition.timestamp, asked.version), known) {
+                (Some(Mention::Again), ..) => continue,
+                (Some(Mention::First), ..) => ErrorCode::InvalidRequest,
+                (None, Err(code), _) => code,
+                (None, Ok(_), None) => ErrorCode::UnknownTopicOrPartition,
+                (None, Ok(target), Some(topic)) => {
+                    let key = PartitionKey { topic: topic.id, index };
+                    let place = (topics.len(), partitions.len());
+                    queries.push(context, place, key, LeaderEpoch(partition.current_leader_epoch), target);
+                    // Stands only if the shard is gone.
+                    ErrorCode::KafkaStorageError
+                }
+            };
+            partitions.push(ListOffsetsPartitionResponse {
+                partition_index: index.0,
+                error_code: error as i16,
+                ..ListOffsetsPartitionResponse::default()
+            });
+        }
+        topics.push(ListOffsetsTopicResponse { name: topic.name, partitions });
+    }
+    for ((topic, partition), result) in queries.ask(context).await {
+        let response = &mut topics[topic].partitions[partition];
+        response.error_code = ErrorCode::None as i16;
+        let result = match result {
+            Ok(Listing::Known(known)) => Ok(known),
+            Ok(Listing::Search(search)) => run(context, memory, &search).await,
+            Err(code) => Err(code),
+        };
+        match result {
+            Ok(Some(found)) => {
+                response.offset = found.offset.0;
+                response.timestamp = found.timestamp.0;
+                // The field came with version 4, and older clients can't be told to ignore it.
+                if asked.version >= 4 {
+                    response.leader_epoch = found.epoch.0;
+                }
+            }
+            // No such record: the defaults, -1, say so.
+            Ok(None) => {}
+            // Older clients don't know that code.
+            Err(ErrorCode::OffsetNotAvailable) if asked.version < 5 => {
+                response.error_code = ErrorCode::LeaderNotAvailable as i16;
+            }
+            Err(code) => response.error_code = code as i16,
+        }
+    }
+    let response = ListOffsetsResponse { topics, ..ListOffsetsResponse::default() };
+    Ok(Outcome::Ready(encode(&asked, &response, Vec::new())))
+}
+
+/// Runs a search in the smallest size class that is large enough for it.
+async fn run(
+    context: &Context,
+    memory: &mut Reservation,
+    search: &OffsetSearch,
+) -> Result<Option<FoundOffset>, ErrorCode> {
+    for class in SizeClass::ALL {
+        if !context.request_memory.move_to_slow(memory) && class != SizeClass::Small {
+            return Err(ErrorCode::RequestTimedOut);
+        }
+        let _slot =
+            if class == SizeClass::Small { None } else { Some(context.decompression.slot(class).await) };
+        let _open = context.cold_reads.place().await;
+        if let Some(found) = search((class != SizeClass::Large).then(|| class.limits())).await {
+            return found;
+        }
+    }
+    unreachable!("a search without limits has a result")
+}
+
+/// How a partition is named that is named more than once.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Mention {
+    /// Here it is answered.
+    First,
+    /// It was answered before.
+    Again,
+}
+
+/// Where a request names partitions that it names more than once: by place among the topics, and in the topic.
+fn twice(topics: &[ListOffsetsTopic]) -> BTreeMap<(usize, usize), Mention> {
+    let mut seen = BTreeMap::new();
+    let mut twice = BTreeMap::new();
+    for (at, topic) in topics.iter().enumerate() {
+        for (place, partition) in topic.partitions.iter().enumerate() {
+            match seen.entry((topic.name.as_str(), partition.partition_index)) {
+                Entry::Vacant(entry) => drop(entry.insert((at, place))),
+                Entry::Occupied(first) => {
+                    twice.insert(*first.get(), Mention::First);
+                    twice.insert((at, place), Mention::Again);
+                }
+            }
+        }
+    }
+    twice
+}
+
+/// Who asks, by the request's `replica_id`.
+fn asker(replica_id: i32) -> Asker {
+    match replica_id {
+        0.. => Asker::Replica,
+        -2 => Asker::Debugger,
+        _ => Asker::Consumer,
+    }
+}
+
+/// What a timestamp asks for. The negative ones are names; each came with a version.
+fn target(timestamp: i64, version: i16) -> Result<Target, ErrorCode> {
+    match timestamp {
+        0.. => Ok(Target::At(Timestamp(timestamp))),
+        -1 => Ok(Target::Latest),
+        -2 => Ok(Target::Earliest),
+        -3 if version >= 7 => Ok(Target::MaxTimestamp),
+        -4 if version >= 8 => Ok(Target::Earliest),
+        -5 if version >= 9 => Ok(Target::LatestTiered),
+        -6 if version >= 11 => Ok(Target::LatestTiered),
+        _ => Err(ErrorCode::UnsupportedVersion),
+    }
+}
+
+#[cfg(test)]
+#[path = "list_offsets_test.rs"]
+mod tests;

@@ -1,0 +1,333 @@
+//! Produce (key 0): appends batches, and answers when they have reached what `acks` asks for.
+//!
+//! * Versions 3 and up (KIP-896); older ones are advertised, because clients infer from the range which
+//!   compression they may use, and refused.
+//! * At most one batch for each partition, of format 2, as Kafka demands from version 3 on.
+//! * `acks` other than 0, 1 and -1 is refused for every partition there is; acks=0 gets no answer, and a failure then
+//!   ends the connection, which is the only way to tell the client.
+//! * Internal topics are INVALID_TOPIC_EXCEPTION: what is in them is believed. Kafka lets clients named `__admin_client` write there, which
+//!   anybody may call himself.
+//! * Idempotent producers' batches follow each other by their sequence numbers (KIP-98): one of the last five that comes again
+//!   is answered as the first time, with its timestamp, when it is committed as `acks` asks, and an older one that is known
+//!   to be in the log with DUPLICATE_SEQUENCE_NUMBER, as late; OUT_OF_ORDER_SEQUENCE_NUMBER and INVALID_PRODUCER_EPOCH
+//!   otherwise. A producer that is unknown begins anywhere (KIP-360). Whoever comes before what has been refused in passing, or is
+//!   owed an answer elsewhere, has to come again with it: see `shard/early.rs`.
+//! * There are no transactions yet: a transactional id is INVALID_TXN_STATE. A batch of a transaction without one is
+//!   TRANSACTIONAL_ID_AUTHORIZATION_FAILED, as in Kafka.
+//! * A batch of formats 0 or 1, one cut short and one that breaks a rule are INVALID_RECORD; from version 8 on the
+//!   response points at the records at fault (KIP-467). `validation` checks compressed batches, and the shard the others.
+//! * `timeout_ms` limits the wait for followers, not the leader's own fsync.
+//! * From version 13 on topics are named by id (KIP-516).
+//! * A topic that this broker has heard of, and is still opening, is waited for: another one may have told the client of it already, and not
+//!   all clients come again. Apache Kafka refuses it.
+//! * `throttle`: how long its client has to wait for having sent it. `appending`: where it is to be added how long shards were busy with it.
+
+mod own_writes;
+mod validation;
+
+use super::leader_hints::{LeaderHints, Node};
+use crate::context::Context;
+use crate::handlers::common::RequestContext;
+use crate::handlers::common::RequestError;
+use crate::handlers::common::check_named;
+use crate::handlers::common::client_quota::Account;
+use crate::handlers::common::decode;
+use crate::handlers::common::find_topic;
+use crate::handlers::common::{Outcome, encode};
+use crate::handlers::connection_state::Conversation;
+use crate::quotas;
+use crate::quotas::Limited;
+use crate::shard::error_codes;
+use crate::shard::messages::{Message, Placed, Produce, ProducePart, Produced, Refused};
+use crate::support::request_memory::Reservation;
+use bytes::Bytes;
+use controller::{ClusterImage, INTERNAL_TOPICS};
+use model::time::Duration;
+use model::{Instant, PartitionIndex, PartitionKey};
+use own_writes::OwnWrites;
+use protocol::ErrorCode;
+use protocol::messages::produce::{
+    BatchIndexAndErrorMessage, LeaderIdAndEpoch, NodeEndpoint, PartitionProduceResponse, ProduceRequest,
+    ProduceResponse, TopicProduceResponse,
+};
+use records::batch::ProduceRefusal;
+use runtime::{Acks, Event};
+use std::sync::Arc;
+use tokio::sync::oneshot;
+use validation::{RulesCache, Validator};
+
+/// From this version on an answer tells who leads instead (KIP-951).
+const HINTS_FROM: i16 = 10;
+
+/// Records at fault that one answer points at, besides the first one of each partition. Few bytes can stand for millions of them, and an
+/// answer may wait for other partitions.
+const FAULTS_MAX: usize = 1000;
+
+/// One partition of the request, in request order.
+struct Slot {
+    /// Its topic's index in the request, and so in the answer.
+    topic: usize,
+    index: i32,
+    /// Known if the partition is.
+    partition: Option<PartitionKey>,
+    result: Result<Placed, Refused>,
+}
+
+/// What the produce requests of one connection leave for its later requests.
+#[derive(Default)]
+pub struct Session {
+    rules: RulesCache,
+    /// What it wrote with acks=0.
+    pub(crate) own_writes: OwnWrites,
+}
+
+/// Hands the parts of one request to their shards.
+struct Appends<'a> {
+    context: &'a Context,
+    acks: Acks,
+    deadline: Instant,
+    /// Where to add the time that shards spend on the request.
+    appending: Option<&'a mut Duration>,
+    by_shard: Vec<Vec<ProducePart>>,
+    /// The results of the parts that were sent.
+    results: Vec<oneshot::Receiver<Vec<Produced>>>,
+}
+
+impl Appends<'_> {
+    /// Sends the parts collected so far, and waits until each is appended or rejected.
+    async fn flush(&mut self) {
+        let mut applied = Vec::new();
+        for (shard, parts) in self.by_shard.iter_mut().enumerate().filter(|(_, parts)| !parts.is_empty()) {
+            let (applied_tx, applied_rx) = oneshot::channel();
+            let (done, result) = oneshot::channel();
+            let (parts, acks, deadline) = (std::mem::take(parts), self.acks, self.deadline);
+            // An acks=0 request is not charged: its batches are appended together with other clients'.
+            let timed = self.appending.is_some() && acks != Acks::None;
+            let produce = Produce { parts, acks, timed, deadline, applied: applied_tx, done };
+            self.context.shards.send(shard, Message::Produce(produce)).await;
+            applied.push(applied_rx);
+            self.results.push(result);
+        }
+        for applied in applied {
+            // A shard that has stopped does not respond, and its slots keep their error.
+            let took = applied.await.unwrap_or_default();
+            if let Some(appending) = &mut self.appending {
+                **appending += took;
+            }
+        }
+    }
+}
+
+/// Charges the client's produce quota, then applies the request.
+pub(crate) async fn handle(
+    context: &Arc<Context>,
+    connection: &mut Conversation,
+    asked: RequestContext,
+    body: Bytes,
+) -> Result<Outcome, RequestError> {
+    let throttle = match Account::of(context, &asked, Limited::Produced) {
+        Some(account) => account.charge(context, asked.frame_len).await,
+        None => Duration::ZERO,
+    };
+    connection.mute(context.now(), throttle);
+    let throttle = throttle.max(asked.throttle);
+    let appending = connection.meter.as_mut().map(|meter| &mut meter.appending);
+    let request = decode(body, asked.version)?;
+    // No pool accounts for a pending produce response, so it must not keep a client id of up to 32 KiB.
+    let asked = RequestContext { client_id: None, ..asked };
+    apply(context, (&mut connection.produces, &mut connection.memory), asked, throttle, appending, request)
+        .await
+}
+
+async fn apply(
+    context: &Arc<Context>,
+    (session, memory): (&mut Session, &mut Reservation),
+    asked: RequestContext,
+    throttle: Duration,
+    appending: Option<&mut Duration>,
+    request: ProduceRequest,
+) -> Result<Outcome, RequestError> {
+    check_named(request.topic_data.iter().map(|topic| topic.partition_data.len()))?;
+    let partitions: usize = request.topic_data.iter().map(|topic| topic.partition_data.len()).sum();
+    let faults_max = 1 + FAULTS_MAX / partitions.max(1);
+    let acks = match request.acks {
+        0 => Ok(Acks::None),
+        1 => Ok(Acks::Leader),
+        -1 => Ok(Acks::All),
+        _ => Err(ErrorCode::InvalidRequiredAcks),
+    };
+    let transactional = request.transactional_id.is_some();
+    let timeout = Duration::from_millis(u64::try_from(request.timeout_ms).unwrap_or(0));
+    let mut answer = Vec::with_capacity(request.topic_data.len());
+    let mut slots = Vec::new();
+    let mut appends = Appends {
+        context,
+        acks: acks.unwrap_or(Acks::Leader),
+        deadline: asked.arrived + timeout,
+        appending,
+        by_shard: (0..context.shards.count()).map(|_| Vec::new()).collect(),
+        results: Vec::new(),
+    };
+    let image = cluster(context, &request).await;
+    let mut validator = Validator::new(context, &image, &mut session.rules, memory, asked.frame_len);
+    for (at, topic) in request.topic_data.into_iter().enumerate() {
+        let known = find_topic(&image, &topic.name, topic.topic_id);
+        let reserved = known.is_some_and(|topic| INTERNAL_TOPICS.contains(&&*topic.name));
+        for data in topic.partition_data {
+            let slot = slots.len();
+            let partition = known
+                .filter(|topic| topic.partitions.contains_key(&PartitionIndex(data.index)))
+                .map(|topic| PartitionKey { topic: topic.id, index: PartitionIndex(data.index) });
+            let unknown = if asked.version >= 13 {
+                ErrorCode::UnknownTopicId
+            } else {
+                ErrorCode::UnknownTopicOrPartition
+            };
+            let part: Result<ProducePart, Refused> = match (partition, acks) {
+                (None, _) if known.is_some() => Err(ErrorCode::UnknownTopicOrPartition.into()),
+                (None, _) => Err(unknown.into()),
+                (Some(_), Err(code)) => {
+                    let batch = data.records.unwrap_or_default();
+                    let topic = known.expect("the partition's topic");
+                    Err(validator.framing_error(topic, &batch, asked.version >= 7).unwrap_or(code.into()))
+                }
+                (Some(_), Ok(_)) if reserved => Err(ErrorCode::InvalidTopicException.into()),
+                (Some(_), Ok(_)) if transactional => Err(ErrorCode::InvalidTxnState.into()),
+                (Some(partition), Ok(_)) => Ok(ProducePart {
+                    slot,
+                    partition,
+                    batch: data.records.unwrap_or_default(),
+                    keeps_alive: asked.frame_len,
+                    zstd: asked.version >= 7,
+                    validated: None,
+                    faults_max,
+                    led_in: None,
+                }),
+            };
+            // Overwritten by the shard's answer; stands if there is none.
+            let mut result = Err(ErrorCode::KafkaStorageError.into());
+            match part {
+                Ok(mut part) => {
+                    let held = validator.validate(known.expect("the partition's topic"), &mut part).await;
+                    appends.by_shard[context.shards.of(part.partition)].push(part);
+                    if held.is_some() {
+                        appends.flush().await;
+                    }
+                }
+                Err(refused) => result = Err(refused),
+            }
+            slots.push(Slot { topic: at, index: data.index, partition, result });
+        }
+        answer.push(TopicProduceResponse {
+            name: topic.name,
+            topic_id: topic.topic_id,
+            ..TopicProduceResponse::default()
+        });
+    }
+    appends.flush().await;
+    let Appends { acks, results, .. } = appends;
+    let complete = async move {
+        for done in results {
+            for Produced { slot, result } in done.await.unwrap_or_default() {
+                slots[slot].result = result;
+            }
+        }
+        slots
+    };
+    if acks == Acks::None {
+        let slots = complete.await;
+        let ends = slots.iter().filter_map(|slot| Some((slot.partition?, slot.result.as_ref().ok()?.end)));
+        session.own_writes.add(ends, context.now());
+        return match slots.iter().find_map(|slot| slot.result.as_ref().err()) {
+            Some(refused) => Err(RequestError::UnacknowledgedProduce(refused.code)),
+            None => Ok(Outcome::Silent(Box::pin(async {}))),
+        };
+    }
+    let context = context.clone();
+    Ok(Outcome::Later(Box::pin(async move {
+        let slots = complete.await;
+        let events = acknowledged(&slots, acks);
+        let throttle_time_ms = quotas::throttle_ms(throttle);
+        let response = ProduceResponse { throttle_time_ms, ..respond(&context, &asked, answer, slots) };
+        encode(&asked, &response, events)
+    })))
+}
+
+/// The cluster, with the request's partitions in it if there are such.
+async fn cluster(context: &Context, request: &ProduceRequest) -> Arc<ClusterImage> {
+    let image = context.image();
+    let all_known = request.topic_data.iter().all(|topic| {
+        let known = find_topic(&image, &topic.name, topic.topic_id);
+        let mut indexes = topic.partition_data.iter().map(|data| PartitionIndex(data.index));
+        known.is_some_and(|known| indexes.all(|index| known.partitions.contains_key(&index)))
+    });
+    if all_known {
+        return image;
+    }
+    context.catch_up().await;
+    context.image()
+}
+
+fn respond(
+    context: &Context,
+    asked: &RequestContext,
+    mut topics: Vec<TopicProduceResponse>,
+    slots: Vec<Slot>,
+) -> ProduceResponse {
+    let image = context.image();
+    let mut hints = LeaderHints::new(&image, asked.listener_name(context));
+    for Slot { topic, index, partition, result } in slots {
+        let mut response = PartitionProduceResponse { index, ..PartitionProduceResponse::default() };
+        match result {
+            Ok(Placed { base: None, .. }) => {
+                // Clients take it for success without an offset, and without it they would send the batch until its
+                // time is over.
+                response.error_code = ErrorCode::DuplicateSequenceNumber as i16;
+                response.base_offset = -1;
+            }
+            Ok(placed @ Placed { base: Some(base), .. }) => {
+                response.base_offset = base.0;
+                response.log_append_time_ms = placed.log_append_time.0;
+                response.log_start_offset = placed.log_start.0;
+            }
+            Err(refused) => {
+                response.error_code = refused.code as i16;
+                response.error_message = refused.why.map(|why| why.to_string());
+                response.record_errors = refused.faults.into_iter().filter_map(record_error).collect();
+                response.base_offset = -1;
+                response.log_start_offset = refused.log_start.map_or(-1, |start| start.0);
+                if refused.code == ErrorCode::NotLeaderOrFollower
+                    && asked.version >= HINTS_FROM
+                    && let Some((leader, epoch)) = partition.and_then(|partition| hints.leader(partition))
+                {
+                    response.current_leader = LeaderIdAndEpoch { leader_id: leader.0, leader_epoch: epoch.0 };
+                }
+            }
+        }
+        topics[topic].partition_responses.push(response);
+    }
+    let endpoint = |node: Node| NodeEndpoint {
+        node_id: node.id.0,
+        host: node.host,
+        port: i32::from(node.port),
+        rack: node.rack,
+    };
+    let node_endpoints = hints.nodes().map(endpoint).collect();
+    ProduceResponse { responses: topics, node_endpoints, ..ProduceResponse::default() }
+}
+
+/// One of the records for whose sake the batch was refused.
+fn record_error(why: ProduceRefusal) -> Option<BatchIndexAndErrorMessage> {
+    let batch_index = error_codes::record(why)?;
+    Some(BatchIndexAndErrorMessage { batch_index, batch_index_error_message: Some(why.to_string()) })
+}
+
+fn acknowledged(slots: &[Slot], acks: Acks) -> Vec<Event> {
+    let event = |slot: &Slot| {
+        let (partition, placed) = (slot.partition?, slot.result.as_ref().ok()?);
+        // Of one whose place is forgotten: that all up to there is what `acks` asks for.
+        let base = placed.base.unwrap_or(placed.end);
+        Some(Event::Acknowledged { partition, base, end: placed.end, acks })
+    };
+    slots.iter().filter_map(event).collect()
+}

@@ -1,0 +1,247 @@
+//! Validates and recompresses batches in the connection's task, so that decompression never delays a shard.
+//!
+//! `records::batch::Validation` has the rules. An uncompressed batch that stays uncompressed is left to the shard. A
+//! rejection also travels to the shard, which first checks that it is the leader, as Kafka does.
+
+use crate::context::Context;
+use crate::shard::error_codes;
+use crate::shard::messages::{ProducePart, Refused};
+use crate::shard::produce_rules;
+use crate::support::decompression::SizeClass;
+use crate::support::request_memory::Reservation;
+use bytes::Bytes;
+use controller::{ClusterImage, Topic};
+use model::config::{BrokerSettings, CompressionType};
+use model::{Offset, Timestamp, TopicId};
+use protocol::ErrorCode;
+use records::batch::{
+    BatchError, BatchHeader, Compression, ProduceRefusal, ProduceRules, Produced, Recompression, Rejection,
+    Rewrite, Validated, Validation, check_envelope,
+};
+use records::compression::CompressionError;
+use runtime::{YIELD_BYTES, yield_now};
+use std::collections::BTreeMap;
+use tokio::sync::SemaphorePermit;
+
+/// Once a request has made the broker process this much, its remaining compressed batches are rejected.
+const REQUEST_BYTES_MAX: usize = 2 << 30;
+
+/// A request that has processed this much moves to the memory pool for slow requests.
+const SLOW_FROM_BYTES: usize = 4 << 20;
+/// If that pool is full, the request's batches beyond this much get a retriable error.
+const FAST_BYTES_MAX: usize = 32 << 20;
+
+/// Bytes to recompress between two yields: about a millisecond of gzip.
+const REWRITE_YIELD_BYTES: usize = 32 * 1024;
+
+/// Topics whose rules one connection caches.
+const CACHED_TOPICS_MAX: usize = 64;
+
+/// The rules of the topics that a connection produces to. Resolving them costs as much as a small request.
+#[derive(Default)]
+pub(super) struct RulesCache {
+    /// The end offset of the image that they come from.
+    image: Offset,
+    rules: BTreeMap<TopicId, ProduceRules>,
+}
+
+/// Validates the batches of one request.
+pub(super) struct Validator<'a> {
+    context: &'a Context,
+    image: &'a ClusterImage,
+    cache: &'a mut RulesCache,
+    memory: &'a mut Reservation,
+    /// Compressed and decompressed bytes processed for this request, in total and at the last yield.
+    processed: usize,
+    yielded_at: usize,
+    /// Bytes of rewritten batches that the request may still keep without a slot: at first, its own size.
+    allowance: usize,
+}
+
+impl<'a> Validator<'a> {
+    pub(super) fn new(
+        context: &'a Context,
+        image: &'a ClusterImage,
+        cache: &'a mut RulesCache,
+        memory: &'a mut Reservation,
+        request_bytes: usize,
+    ) -> Validator<'a> {
+        Validator { context, image, cache, memory, processed: 0, yielded_at: 0, allowance: request_bytes }
+    }
+
+    /// Sets `part.validated`, and replaces `part.batch` if it has to be rewritten.
+    ///
+    /// A returned slot pays for the memory of the rewritten batch. The caller must have the batch appended and drop the
+    /// slot before it validates another part.
+    pub(super) async fn validate(
+        &mut self,
+        topic: &Topic,
+        part: &mut ProducePart,
+    ) -> Option<SemaphorePermit<'a>> {
+        // The shard rejects a malformed header.
+        let sent = BatchHeader::parse(&part.batch).ok()?.compression();
+        let (settings, overrides) = (self.context.request_settings(), self.image.overrides_of(topic));
+        let wanted = settings.compression(overrides);
+        let to = codec(wanted).unwrap_or(sent);
+        if sent == Compression::None && to == Compression::None {
+            return None;
+        }
+        let level = settings.compression_level(overrides, wanted);
+        let rules = ProduceRules { now: self.context.wall(), zstd: part.zstd, ..self.rules(topic) };
+        // Boxed, to keep the future of an uncompressed request small.
+        let checked = Box::pin(self.check(part, &rules, to, level)).await;
+        let (header, slot) = match checked {
+            Ok((header, slot)) => (Ok(header), slot),
+            Err(refused) => (Err(refused), None),
+        };
+        part.validated = Some(header);
+        slot
+    }
+
+    /// The error for data that is not exactly one batch in a format that the request's version allows. Kafka reports
+    /// this error in preference to an invalid `acks`.
+    pub(super) fn framing_error(&mut self, topic: &Topic, batch: &Bytes, zstd: bool) -> Option<Refused> {
+        use ProduceRefusal::{Corrupt, Magic, MoreThanOneBatch, NoBatch, ZstdTooEarly};
+        let why = check_envelope(batch, &ProduceRules { zstd, ..self.rules(topic) }).err()?;
+        matches!(
+            why,
+            NoBatch
+                | MoreThanOneBatch
+                | Magic(_)
+                | ZstdTooEarly
+                | Corrupt(BatchError::Truncated { .. } | BatchError::TrailingBytes { .. })
+        )
+        .then(|| error_codes::produce(why))
+    }
+
+    fn rules(&mut self, topic: &Topic) -> ProduceRules {
+        let cache = &mut *self.cache;
+        if cache.image != self.image.end() || cache.rules.len() > CACHED_TOPICS_MAX {
+            *cache = RulesCache { image: self.image.end(), rules: BTreeMap::new() };
+        }
+        *cache.rules.entry(topic.id).or_insert_with(|| {
+            let BrokerSettings { node_id, given, .. } = &self.context.settings;
+            produce_rules(&self.image.topic_config(&topic.name, *node_id, given), true, Timestamp::NONE)
+        })
+    }
+
+    async fn check(
+        &mut self,
+        part: &mut ProducePart,
+        rules: &ProduceRules,
+        to: Compression,
+        level: Option<i32>,
+    ) -> Result<(BatchHeader, Option<SemaphorePermit<'a>>), Refused> {
+        if self.processed >= REQUEST_BYTES_MAX {
+            let too_large = CompressionError::TooLarge { cap_bytes: REQUEST_BYTES_MAX };
+            return Err(error_codes::rejected(BatchError::Compression(too_large).into()));
+        }
+        if self.processed >= SLOW_FROM_BYTES && !self.move_to_slow() && self.processed >= FAST_BYTES_MAX {
+            return Err(ErrorCode::RequestTimedOut.into());
+        }
+        if self.processed - self.yielded_at >= YIELD_BYTES {
+            self.yielded_at = self.processed;
+            yield_now().await;
+        }
+        // A payload takes time even if it decompresses to nothing.
+        self.processed += part.batch.len();
+        let produced = check_envelope(&part.batch, rules).map_err(error_codes::produce)?;
+        let (validated, class) = self.scan(&produced, rules, part.faults_max).await?;
+        let Some(rewrite) = validated.rewrite(to, level).map_err(error_codes::rejected)? else {
+            part.batch = produced.batch;
+            return Ok((validated.header, None));
+        };
+        // A small batch is rewritten even if the pool is full: ordinary load gets back-pressure, not errors.
+        self.move_to_slow();
+        let slot = self.context.decompression.slot(class).await;
+        let source = Produced { header: validated.header, batch: produced.batch };
+        let rewritten = recompress(&source, rewrite, class, rules.batch_bytes_max).await;
+        let Produced { header, batch } = rewritten.map_err(error_codes::rejected)?;
+        let allowance = self.allowance.checked_sub(batch.len());
+        self.allowance = allowance.unwrap_or(self.allowance);
+        (part.keeps_alive, part.batch) = (batch.len(), batch);
+        Ok((header, allowance.is_none().then_some(slot)))
+    }
+
+    fn move_to_slow(&mut self) -> bool {
+        self.context.request_memory.move_to_slow(self.memory)
+    }
+
+    /// Validates the records in the smallest size class that is large enough for them.
+    async fn scan(
+        &mut self,
+        produced: &Produced,
+        rules: &ProduceRules,
+        faults_max: usize,
+    ) -> Result<(Validated, SizeClass), Refused> {
+        for class in SizeClass::ALL {
+            if class != SizeClass::Small && !self.move_to_slow() {
+                return Err(ErrorCode::RequestTimedOut.into());
+            }
+            match self.scan_in(class, produced, rules, faults_max).await {
+                Err(rejection) if class != SizeClass::Large && is_too_large(&rejection) => {}
+                result => return result.map(|validated| (validated, class)).map_err(error_codes::rejected),
+            }
+        }
+        unreachable!("the largest class gives a result")
+    }
+
+    async fn scan_in(
+        &mut self,
+        class: SizeClass,
+        produced: &Produced,
+        rules: &ProduceRules,
+        faults_max: usize,
+    ) -> Result<Validated, Rejection> {
+        let (_slot, step_bytes) = match class {
+            SizeClass::Small => (None, usize::MAX),
+            _ => (Some(self.context.decompression.slot(class).await), YIELD_BYTES),
+        };
+        let mut validation = Validation::new(produced, rules, class.limits(), faults_max)?;
+        let result = loop {
+            match validation.step(step_bytes).transpose() {
+                Some(result) => break result,
+                None => yield_now().await,
+            }
+        };
+        // A failed decoder may have decompressed more than the validation has read.
+        self.processed +=
+            if result.is_ok() { validation.read_bytes() } else { validation.read_bytes().max(YIELD_BYTES) };
+        result
+    }
+}
+
+async fn recompress(
+    source: &Produced,
+    rewrite: Rewrite,
+    class: SizeClass,
+    max: usize,
+) -> Result<Produced, Rejection> {
+    let mut recompression = Recompression::with(source.header, &source.batch, rewrite, class.limits())?;
+    while !recompression.take_over(REWRITE_YIELD_BYTES)? {
+        if recompression.batch_len() > max {
+            return Err(ProduceRefusal::TooLarge { bytes: recompression.batch_len(), max }.into());
+        }
+        yield_now().await;
+    }
+    Ok(recompression.finish_within(max)?)
+}
+
+fn is_too_large(rejection: &Rejection) -> bool {
+    matches!(
+        rejection.why,
+        ProduceRefusal::Corrupt(BatchError::Compression(CompressionError::TooLarge { .. }))
+    )
+}
+
+/// The codec that `compression.type` demands, or `None` for `producer`.
+fn codec(wanted: CompressionType) -> Option<Compression> {
+    match wanted {
+        CompressionType::Producer => None,
+        CompressionType::Uncompressed => Some(Compression::None),
+        CompressionType::Gzip => Some(Compression::Gzip),
+        CompressionType::Snappy => Some(Compression::Snappy),
+        CompressionType::Lz4 => Some(Compression::Lz4),
+        CompressionType::Zstd => Some(Compression::Zstd),
+    }
+}

@@ -1,0 +1,57 @@
+//! Who coordinates a group, as clients are told.
+
+use super::*;
+use crate::support::test_image::{image, with_topic};
+
+#[test]
+fn the_leader_of_a_groups_partition_coordinates_it() {
+    let with_offsets = with_topic(image(), OFFSETS_TOPIC, 50);
+    let found = find(&with_offsets, "PLAINTEXT", "g");
+    assert_eq!((found.node_id, found.host.as_str(), found.port), (1, "host1", 9092));
+    assert_eq!((found.key.as_str(), found.error_code, found.error_message), ("g", 0, None));
+}
+
+#[test]
+fn nobody_coordinates_where_no_leader_can_be_reached() {
+    let unavailable = ErrorCode::CoordinatorNotAvailable as i16;
+    let with_offsets = with_topic(image(), OFFSETS_TOPIC, 50);
+    for (image, listener) in [(image(), "PLAINTEXT"), (with_offsets, "OTHER")] {
+        let found = find(&image, listener, "g");
+        assert_eq!((found.node_id, found.port, found.error_code), (-1, -1, unavailable));
+        assert!(found.error_message.is_some());
+    }
+}
+
+#[test]
+fn committed_offsets_have_three_replicas_unless_there_are_fewer_brokers_for_good() {
+    let settings = |pairs: &[(&str, &str)]| {
+        let pairs = pairs.iter().map(|(key, value)| (key.to_string(), value.to_string()));
+        BrokerSettings::from_pairs(pairs).unwrap().0
+    };
+    let (soon, late) = (Duration::from_secs(1), GATHERING);
+    assert_eq!(replicas(&settings(&[]), 1, soon), Some(1), "nobody can join it");
+    let others = [
+        ("node.id", "4"),
+        ("process.roles", "broker"),
+        ("controller.listener.names", "CONTROLLER"),
+        ("controller.quorum.voters", "1@h:1,2@h:2,3@h:3"),
+    ];
+    let dedicated = settings(&others);
+    let told =
+        [(1, soon), (2, late), (3, soon), (9, soon)].map(|(n, uptime)| replicas(&dedicated, n, uptime));
+    assert_eq!(told, [None, Some(2), Some(3), Some(3)]);
+    let local = [
+        ("node.id", "1"),
+        ("listeners", "PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093"),
+        ("controller.listener.names", "CONTROLLER"),
+        ("controller.quorum.voters", "1@127.0.0.1:9093,2@127.0.0.1:9094"),
+    ];
+    assert_eq!(replicas(&settings(&local), 1, soon), Some(2), "tidemark local");
+    let own = [
+        ("node.id", "1"),
+        ("listeners", "PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093"),
+        ("controller.listener.names", "CONTROLLER"),
+        ("controller.quorum.voters", "1@h:1,2@h:2,3@h:3"),
+    ];
+    assert_eq!(replicas(&settings(&own), 1, late), Some(3), "the others are brokers, too");
+}

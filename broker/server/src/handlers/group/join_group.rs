@@ -1,0 +1,83 @@
+//! JoinGroup (key 11): a client becomes a member of a group, and waits until all others have.
+//!
+//! * Versions 0 to 9. Version 0 knows one timeout for everything. From 4 on a new dynamic member is first told its id, and
+//!   joins with that (KIP-394). From 9 on a static leader that comes back is told to assign nothing (KIP-814).
+//! * The answer leaves when the generation begins. A connection's next request is taken meanwhile.
+
+use super::error_codes;
+use super::routing;
+use crate::context::Context;
+use crate::handlers::common::Outcome;
+use crate::handlers::common::RequestContext;
+use crate::handlers::common::RequestError;
+use coordinator::{Answer, Client, Join, JoinRefused, Joined, Question};
+use protocol::ErrorCode;
+use protocol::messages::join_group::{JoinGroupRequest, JoinGroupResponse, JoinGroupResponseMember};
+use std::sync::Arc;
+
+/// From this version on a member has to join with the id that it was given.
+const ID_FIRST_FROM: i16 = 4;
+/// From this version on there is a null name of an assignor.
+const NULL_FROM: i16 = 7;
+/// From this version on a leader may be told to assign nothing.
+const SKIP_FROM: i16 = 9;
+
+pub(crate) async fn apply(
+    context: &Arc<Context>,
+    asked: RequestContext,
+
+    request: JoinGroupRequest,
+) -> Result<Outcome, RequestError> {
+    let version = asked.version;
+    let client = Client { id: asked.client_id.clone().unwrap_or_default(), host: format!("/{}", asked.peer) };
+    let rebalance_timeout_ms =
+        if version == 0 { request.session_timeout_ms } else { request.rebalance_timeout_ms };
+    let join = Join {
+        group: request.group_id.clone(),
+        member: request.member_id.clone(),
+        instance: request.group_instance_id,
+        client,
+        session_timeout_ms: request.session_timeout_ms,
+        rebalance_timeout_ms,
+        protocol_type: request.protocol_type,
+        protocols: request.protocols.into_iter().map(|known| (known.name, known.metadata)).collect(),
+        id_first: version >= ID_FIRST_FROM,
+        can_skip_assignment: version >= SKIP_FROM,
+    };
+    let question = Question::Join(join);
+    Ok(routing::ask(context, asked, &request.group_id, question, move |answer| {
+        let response = match answer {
+            Ok(Answer::Joined(Ok(joined))) => return joined_response(joined),
+            Ok(Answer::Joined(Err(JoinRefused { refusal, member }))) => {
+                refused(error_codes::group(refusal), member)
+            }
+            Ok(other) => routing::other(&other),
+            Err(code) => refused(code, request.member_id),
+        };
+        JoinGroupResponse { protocol_name: (version < NULL_FROM).then(String::new), ..response }
+    })
+    .await)
+}
+
+fn joined_response(joined: Joined) -> JoinGroupResponse {
+    let member = |(member_id, group_instance_id, metadata)| JoinGroupResponseMember {
+        member_id,
+        group_instance_id,
+        metadata,
+    };
+    JoinGroupResponse {
+        throttle_time_ms: 0,
+        error_code: ErrorCode::None as i16,
+        generation_id: joined.generation,
+        protocol_type: Some(joined.protocol_type),
+        protocol_name: Some(joined.protocol),
+        leader: joined.leader,
+        skip_assignment: joined.skip_assignment,
+        member_id: joined.member,
+        members: joined.members.into_iter().map(member).collect(),
+    }
+}
+
+fn refused(code: ErrorCode, member: String) -> JoinGroupResponse {
+    JoinGroupResponse { error_code: code as i16, member_id: member, ..JoinGroupResponse::default() }
+}

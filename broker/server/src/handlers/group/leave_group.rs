@@ -1,0 +1,62 @@
+//! LeaveGroup (key 13): members leave a group, which rebalances at once.
+//!
+//! Versions 0 to 5. Up to 2 one member leaves, and what becomes of it is the answer's own error; from 3 on many may, static
+//! ones by their instance ids alone (KIP-345), each with an error of its own.
+
+use super::error_codes;
+use super::routing;
+use crate::context::Context;
+use crate::handlers::common::Outcome;
+use crate::handlers::common::RequestContext;
+use crate::handlers::common::RequestError;
+use crate::handlers::common::check_named;
+use coordinator::{Answer, Leave, Question};
+use protocol::ErrorCode;
+use protocol::messages::leave_group::{LeaveGroupRequest, LeaveGroupResponse, MemberResponse};
+use std::sync::Arc;
+
+/// From this version on many leave at once.
+const MANY_FROM: i16 = 3;
+
+pub(crate) async fn apply(
+    context: &Arc<Context>,
+    asked: RequestContext,
+    request: LeaveGroupRequest,
+) -> Result<Outcome, RequestError> {
+    check_named(request.members.iter().map(|_| 0))?;
+    let group = request.group_id;
+    let many = asked.version >= MANY_FROM;
+    let members: Vec<_> = if many {
+        request.members.into_iter().map(|member| (member.member_id, member.group_instance_id)).collect()
+    } else {
+        vec![(request.member_id, None)]
+    };
+    let question = Question::Leave(Leave { group: group.clone(), members: members.clone() });
+    Ok(routing::ask(context, asked, &group, question, move |answer| {
+        let left = match answer {
+            Ok(Answer::Left(left)) => left.map_err(error_codes::group),
+            Ok(other) => routing::other(&other),
+            Err(code) => Err(code),
+        };
+        let codes = left.map(|left| {
+            left.into_iter().map(|left| left.map_or_else(error_codes::group, |()| ErrorCode::None) as i16)
+        });
+        match codes {
+            Err(code) => LeaveGroupResponse { error_code: code as i16, ..LeaveGroupResponse::default() },
+            Ok(mut codes) if !many => {
+                let error_code = codes.next().expect("one answer for each member");
+                LeaveGroupResponse { error_code, ..LeaveGroupResponse::default() }
+            }
+            Ok(codes) => {
+                let member = |((member_id, group_instance_id), error_code)| MemberResponse {
+                    member_id,
+                    group_instance_id,
+                    error_code,
+                };
+                let members = members.into_iter().zip(codes).map(member).collect();
+                LeaveGroupResponse { members, ..LeaveGroupResponse::default() }
+            }
+        }
+    })
+    .await)
+}

@@ -1,0 +1,102 @@
+//! OffsetCommit (key 8): a group says how far it has read.
+//!
+//! * Versions 2 to 10. Up to 4 the client may say how long offsets are kept; from 10 on topics are named by id.
+//! * A topic or partition that there is not is refused by itself: UNKNOWN_TOPIC_OR_PARTITION, or UNKNOWN_TOPIC_ID.
+//! * The answer leaves when the offsets are committed; after `offsets.commit.timeout.ms` it is COORDINATOR_NOT_AVAILABLE, and
+//!   clients commit again.
+
+use super::error_codes;
+use super::routing;
+use crate::context::Context;
+use crate::handlers::common::RequestContext;
+use crate::handlers::common::RequestError;
+use crate::handlers::common::check_named;
+use crate::handlers::common::find_topic;
+use crate::handlers::common::{Outcome, encode};
+use coordinator::{Answer, Commit, CommitOffset, Question};
+use model::{LeaderEpoch, Offset, PartitionIndex};
+use protocol::ErrorCode;
+use protocol::messages::offset_commit::{
+    OffsetCommitRequest, OffsetCommitResponse, OffsetCommitResponsePartition, OffsetCommitResponseTopic,
+};
+use std::sync::Arc;
+
+/// From this version on there is a code for a group that is not there.
+const NOT_FOUND_FROM: i16 = 9;
+/// From this version on topics are named by id.
+const IDS_FROM: i16 = 10;
+
+pub(crate) async fn apply(
+    context: &Arc<Context>,
+    asked: RequestContext,
+    request: OffsetCommitRequest,
+) -> Result<Outcome, RequestError> {
+    check_named(request.topics.iter().map(|topic| topic.partitions.len()))?;
+    let (image, version) = (context.image(), asked.version);
+    let group = request.group_id;
+    let mut topics = Vec::with_capacity(request.topics.len());
+    // Offsets to commit, and the places of their answers.
+    let (mut offsets, mut places) = (Vec::new(), Vec::new());
+    for topic in request.topics {
+        let known = find_topic(&image, &topic.name, topic.topic_id);
+        let unknown = if known.is_none() && version >= IDS_FROM {
+            ErrorCode::UnknownTopicId
+        } else {
+            ErrorCode::UnknownTopicOrPartition
+        };
+        let mut partitions = Vec::with_capacity(topic.partitions.len());
+        for partition in topic.partitions {
+            let index = PartitionIndex(partition.partition_index);
+            let known = known.filter(|topic| topic.partitions.contains_key(&index));
+            if let Some(known) = known {
+                places.push((topics.len(), partitions.len()));
+                offsets.push(CommitOffset {
+                    topic: known.name.to_string(),
+                    topic_id: known.id,
+                    partition: index,
+                    offset: Offset(partition.committed_offset),
+                    epoch: LeaderEpoch(partition.committed_leader_epoch),
+                    metadata: partition.committed_metadata.unwrap_or_default(),
+                });
+            }
+            partitions.push(OffsetCommitResponsePartition {
+                partition_index: index.0,
+                error_code: if known.is_some() { ErrorCode::None } else { unknown } as i16,
+            });
+        }
+        topics.push(OffsetCommitResponseTopic { name: topic.name, topic_id: topic.topic_id, partitions });
+    }
+    if offsets.is_empty() {
+        // Of what is not there nobody commits anything: no group comes of a topic that is misspelt.
+        let response = OffsetCommitResponse { topics, ..OffsetCommitResponse::default() };
+        return Ok(Outcome::Ready(encode(&asked, &response, Vec::new())));
+    }
+    let commit = Commit {
+        group: group.clone(),
+        member: request.member_id,
+        instance: request.group_instance_id,
+        generation: request.generation_id_or_member_epoch,
+        retention_ms: u64::try_from(request.retention_time_ms).ok().map(|ms| ms as i64),
+        offsets,
+    };
+    Ok(routing::ask(context, asked, &group, Question::Commit(commit), move |answer| {
+        let codes: Vec<ErrorCode> = match answer {
+            Ok(Answer::Committed(committed)) => {
+                let refused = |why| match error_codes::group(why) {
+                    // Older clients know that one only for a group that is gone.
+                    ErrorCode::GroupIdNotFound if version < NOT_FOUND_FROM => ErrorCode::IllegalGeneration,
+                    code => code,
+                };
+                let code = |committed: Result<(), _>| committed.map_or_else(refused, |()| ErrorCode::None);
+                committed.into_iter().map(code).collect()
+            }
+            Ok(other) => routing::other(&other),
+            Err(code) => vec![code; places.len()],
+        };
+        for ((topic, partition), code) in places.into_iter().zip(codes) {
+            topics[topic].partitions[partition].error_code = code as i16;
+        }
+        OffsetCommitResponse { topics, ..OffsetCommitResponse::default() }
+    })
+    .await)
+}

@@ -1,0 +1,66 @@
+//! OffsetDelete (key 47): a group forgets what it has committed for partitions that it no longer reads (KIP-496).
+//!
+//! A topic that members still subscribe to is refused with GROUP_SUBSCRIBED_TO_TOPIC, one that there is not with
+//! UNKNOWN_TOPIC_OR_PARTITION, each by itself.
+
+use super::error_codes;
+use super::routing;
+use crate::context::Context;
+use crate::handlers::common::Outcome;
+use crate::handlers::common::RequestContext;
+use crate::handlers::common::RequestError;
+use crate::handlers::common::check_named;
+use coordinator::{Answer, DeleteOffsets, Question};
+use model::PartitionIndex;
+use protocol::ErrorCode;
+use protocol::messages::offset_delete::{
+    OffsetDeleteRequest, OffsetDeleteResponse, OffsetDeleteResponsePartition, OffsetDeleteResponseTopic,
+};
+use std::sync::Arc;
+
+pub(crate) async fn apply(
+    context: &Arc<Context>,
+    asked: RequestContext,
+    request: OffsetDeleteRequest,
+) -> Result<Outcome, RequestError> {
+    check_named(request.topics.iter().map(|topic| topic.partitions.len()))?;
+    let image = context.image();
+    let group = request.group_id;
+    let mut topics = Vec::with_capacity(request.topics.len());
+    let (mut wanted, mut places) = (Vec::new(), Vec::new());
+    for topic in request.topics {
+        let known = image.topic_named(&topic.name);
+        let mut partitions = Vec::with_capacity(topic.partitions.len());
+        for partition in topic.partitions {
+            let index = PartitionIndex(partition.partition_index);
+            let exists = known.is_some_and(|topic| topic.partitions.contains_key(&index));
+            if exists {
+                places.push((topics.len(), partitions.len()));
+                wanted.push((topic.name.clone(), index));
+            }
+            let code = if exists { ErrorCode::None } else { ErrorCode::UnknownTopicOrPartition };
+            partitions
+                .push(OffsetDeleteResponsePartition { partition_index: index.0, error_code: code as i16 });
+        }
+        topics.push(OffsetDeleteResponseTopic { name: topic.name, partitions });
+    }
+    let question = Question::DeleteOffsets(DeleteOffsets { group: group.clone(), partitions: wanted });
+    Ok(routing::ask(context, asked, &group, question, move |answer| {
+        let deleted = match answer {
+            Ok(Answer::OffsetsDeleted(deleted)) => deleted.map_err(error_codes::group),
+            Ok(other) => routing::other(&other),
+            Err(code) => Err(code),
+        };
+        match deleted {
+            Ok(deleted) => {
+                for ((topic, partition), deleted) in places.into_iter().zip(deleted) {
+                    let code = deleted.map_or_else(error_codes::group, |()| ErrorCode::None);
+                    topics[topic].partitions[partition].error_code = code as i16;
+                }
+                OffsetDeleteResponse { topics, ..OffsetDeleteResponse::default() }
+            }
+            Err(code) => OffsetDeleteResponse { error_code: code as i16, ..OffsetDeleteResponse::default() },
+        }
+    })
+    .await)
+}

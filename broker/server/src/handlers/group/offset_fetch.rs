@@ -1,0 +1,259 @@
+//! OffsetFetch (key 9): where groups go on reading.
+//!
+//! * Versions 1 to 10. One group up to 7, many from 8 on; null asks for all that a group has committed, from 2 on; from 10 on
+//!   topics are named by id.
+//! * A partition without a committed offset has -1, which is no error; nor is a group that there is not.
+//! * What was committed for an earlier topic of the same name is not told. Apache Kafka tells it, unless the topic is named by its id.
+//! * An error concerns a whole group. Version 1 has room for it with each partition only.
+//! * With `require_stable` (version 7 on) what was committed last is told, and the answer leaves when the log has that for good. Without it
+//!   the answer leaves at once, and tells what the log has for good by now. Only a new coordinator may not know that yet, while too few
+//!   replicas are in sync: then it waits, where Apache Kafka may tell an older offset.
+
+use super::error_codes;
+use super::routing;
+use crate::context::Context;
+use crate::handlers::common::RequestContext;
+use crate::handlers::common::RequestError;
+use crate::handlers::common::check_named;
+use crate::handlers::common::{Outcome, encode};
+use controller::ClusterImage;
+use coordinator::{Answer, CommittedOffset, FetchOffsets, Offsets, Question};
+use model::{PartitionIndex, TopicId, Uuid};
+use protocol::ErrorCode;
+use protocol::messages::offset_fetch::{
+    OffsetFetchRequest, OffsetFetchRequestGroup, OffsetFetchRequestTopics, OffsetFetchResponse,
+    OffsetFetchResponseGroup, OffsetFetchResponsePartition, OffsetFetchResponsePartitions,
+    OffsetFetchResponseTopic, OffsetFetchResponseTopics,
+};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+/// From this version on many groups are asked for at once.
+const MANY_FROM: i16 = 8;
+/// From this version on topics are named by id.
+const IDS_FROM: i16 = 10;
+
+pub(crate) async fn apply(
+    context: &Arc<Context>,
+    asked: RequestContext,
+    request: OffsetFetchRequest,
+) -> Result<Outcome, RequestError> {
+    let (version, stable) = (asked.version, request.require_stable);
+    let mut groups = if version >= MANY_FROM { request.groups } else { vec![only(request)] };
+    let named = groups.iter().flat_map(|group| group.topics.iter().flatten());
+    check_named(named.map(|topic| topic.partition_indexes.len()).chain(groups.iter().map(|_| 0)))?;
+    // Answers may be much longer than what asks for them: each group, and each partition of it, is answered for once.
+    let mut named = BTreeSet::new();
+    groups.retain(|group| named.insert(group.group_id.clone()));
+    groups.iter_mut().filter_map(|group| group.topics.as_deref_mut()).for_each(once);
+    let mut asking = Vec::with_capacity(groups.len());
+    for group in groups {
+        let wanted = Wanted::of(&context.image(), group, version);
+        let fetch = FetchOffsets {
+            group: wanted.group.clone(),
+            member: wanted.member.clone(),
+            topics: wanted.topics.as_ref().map(|topics| topics.iter().filter_map(Topic::question).collect()),
+            stable,
+        };
+        let answer = context.coordinators.send(&wanted.group, Question::Fetch(fetch)).await;
+        asking.push((wanted, answer));
+    }
+    let context = context.clone();
+    Ok(Outcome::Later(Box::pin(async move {
+        let mut groups = Vec::with_capacity(asking.len());
+        for (wanted, asking) in asking {
+            let found = match routing::answer(&context, asking).await {
+                Ok(Answer::Offsets(offsets)) => offsets.map_err(error_codes::group),
+                Ok(other) => routing::other(&other),
+                // Java's consumers before 3.9 give up for the other one, which stands for a coordinator that is slow here.
+                Err(ErrorCode::CoordinatorNotAvailable) => Err(ErrorCode::NotCoordinator),
+                Err(code) => Err(code),
+            };
+            groups.push(wanted.answer(&context.image(), found, version));
+        }
+        let response = if version >= MANY_FROM {
+            OffsetFetchResponse { groups, ..OffsetFetchResponse::default() }
+        } else {
+            of_one(groups.pop().expect("the one that was asked for"))
+        };
+        encode(&asked, &response, Vec::new())
+    })))
+}
+
+/// Leaves one mention of each partition.
+fn once(topics: &mut [OffsetFetchRequestTopics]) {
+    let mut numbers = BTreeMap::new();
+    let mut named = BTreeSet::new();
+    for topic in topics {
+        let next = numbers.len();
+        let number = *numbers.entry((topic.name.clone(), topic.topic_id)).or_insert(next);
+        topic.partition_indexes.retain(|partition| named.insert((number, *partition)));
+    }
+}
+
+/// The group of a request that has room for one.
+fn only(request: OffsetFetchRequest) -> OffsetFetchRequestGroup {
+    let topic = |topic: protocol::messages::offset_fetch::OffsetFetchRequestTopic| OffsetFetchRequestTopics {
+        name: topic.name,
+        partition_indexes: topic.partition_indexes,
+        ..OffsetFetchRequestTopics::default()
+    };
+    OffsetFetchRequestGroup {
+        group_id: request.group_id,
+        topics: request.topics.map(|topics| topics.into_iter().map(topic).collect()),
+        ..OffsetFetchRequestGroup::default()
+    }
+}
+
+/// What is asked for of a group.
+struct Wanted {
+    group: String,
+    member: Option<(String, i32)>,
+    topics: Option<Vec<Topic>>,
+}
+
+/// A topic that is asked for, as it was named.
+struct Topic {
+    /// None of an id that no topic has.
+    name: Option<String>,
+    /// Zero of a name that no topic has.
+    id: Uuid,
+    partitions: Vec<i32>,
+}
+
+impl Topic {
+    fn question(&self) -> Option<(String, TopicId, Vec<PartitionIndex>)> {
+        let partitions = self.partitions.iter().copied().map(PartitionIndex).collect();
+        Some((self.name.clone()?, TopicId(self.id), partitions))
+    }
+}
+
+impl Wanted {
+    fn of(image: &ClusterImage, group: OffsetFetchRequestGroup, version: i16) -> Wanted {
+        let topic = |topic: OffsetFetchRequestTopics| {
+            let OffsetFetchRequestTopics { name, topic_id, partition_indexes: partitions } = topic;
+            if version >= IDS_FROM {
+                let known = image.topic(TopicId(topic_id));
+                Topic { name: known.map(|known| known.name.to_string()), id: topic_id, partitions }
+            } else {
+                let id = image.topic_named(&name).map_or(Uuid::ZERO, |known| known.id.0);
+                Topic { name: Some(name), id, partitions }
+            }
+        };
+        Wanted {
+            group: group.group_id,
+            member: group.member_id.map(|member| (member, group.member_epoch)),
+            topics: group.topics.map(|topics| topics.into_iter().map(topic).collect()),
+        }
+    }
+
+    fn answer(
+        self,
+        image: &ClusterImage,
+        found: Result<Offsets, ErrorCode>,
+        version: i16,
+    ) -> OffsetFetchResponseGroup {
+        let group_id = self.group;
+        let found = match found {
+            Ok(found) if self.topics.is_none() => present(image, found),
+            Ok(found) => found,
+            Err(code) => {
+                let error_code = code as i16;
+                let unknown = |topic: Topic| {
+                    let none = |index| partition(index, None, code);
+                    topics(topic.name, topic.id, topic.partitions.into_iter().map(none).collect())
+                };
+                // Only version 1 tells the error there.
+                let asked = self.topics.filter(|_| version < 2).unwrap_or_default();
+                return OffsetFetchResponseGroup {
+                    group_id,
+                    topics: asked.into_iter().map(unknown).collect(),
+                    error_code,
+                };
+            }
+        };
+        let mut found = found.into_iter().map(|(name, offsets)| {
+            let told = offsets.into_iter().map(|(index, offset)| partition(index.0, offset, ErrorCode::None));
+            (name, told.collect::<Vec<_>>())
+        });
+        let topics = match self.topics {
+            // In the order in which they were asked for, those among them that there are not.
+            Some(asked) => asked
+                .into_iter()
+                .map(|topic| match topic.name {
+                    Some(name) => {
+                        let (_, partitions) = found.next().expect("an answer for each topic asked for");
+                        topics(Some(name), topic.id, partitions)
+                    }
+                    None => {
+                        let none = |index| partition(index, None, ErrorCode::UnknownTopicId);
+                        topics(None, topic.id, topic.partitions.into_iter().map(none).collect())
+                    }
+                })
+                .collect(),
+            None if version >= IDS_FROM => found
+                .filter_map(|(name, partitions)| {
+                    let id = image.topic_named(&name)?.id;
+                    Some(topics(None, id.0, partitions))
+                })
+                .collect(),
+            None => found.map(|(name, partitions)| topics(Some(name), Uuid::ZERO, partitions)).collect(),
+        };
+        OffsetFetchResponseGroup { group_id, topics, error_code: ErrorCode::None as i16 }
+    }
+}
+
+/// All that a group has committed, but for what was for earlier topics of the same names.
+fn present(image: &ClusterImage, mut all: Offsets) -> Offsets {
+    for (name, partitions) in &mut all {
+        let Some(topic) = image.topic_named(name) else { continue };
+        let is_its = |offset: &CommittedOffset| [TopicId(Uuid::ZERO), topic.id].contains(&offset.topic_id);
+        partitions.retain(|(_, offset)| offset.as_ref().is_some_and(is_its));
+    }
+    all.retain(|(_, partitions)| !partitions.is_empty());
+    all
+}
+
+fn topics(
+    name: Option<String>,
+    topic_id: Uuid,
+    partitions: Vec<OffsetFetchResponsePartitions>,
+) -> OffsetFetchResponseTopics {
+    OffsetFetchResponseTopics { name: name.unwrap_or_default(), topic_id, partitions }
+}
+
+fn partition(index: i32, offset: Option<CommittedOffset>, code: ErrorCode) -> OffsetFetchResponsePartitions {
+    let (committed_offset, committed_leader_epoch, metadata) =
+        offset.map_or((-1, -1, String::new()), |found| (found.offset.0, found.epoch.0, found.metadata));
+    OffsetFetchResponsePartitions {
+        partition_index: index,
+        committed_offset,
+        committed_leader_epoch,
+        metadata: Some(metadata),
+        error_code: code as i16,
+    }
+}
+
+/// The answer of the versions that have room for one group.
+fn of_one(group: OffsetFetchResponseGroup) -> OffsetFetchResponse {
+    let partition = |of: OffsetFetchResponsePartitions| OffsetFetchResponsePartition {
+        partition_index: of.partition_index,
+        committed_offset: of.committed_offset,
+        committed_leader_epoch: of.committed_leader_epoch,
+        metadata: of.metadata,
+        error_code: of.error_code,
+    };
+    let topic = |topic: OffsetFetchResponseTopics| OffsetFetchResponseTopic {
+        name: topic.name,
+        partitions: topic.partitions.into_iter().map(partition).collect(),
+    };
+    OffsetFetchResponse {
+        topics: group.topics.into_iter().map(topic).collect(),
+        error_code: group.error_code,
+        ..OffsetFetchResponse::default()
+    }
+}
+
+#[cfg(test)]
+#[path = "offset_fetch_test.rs"]
+mod tests;

@@ -1,0 +1,68 @@
+//! SyncGroup (key 14): a member learns what it gets; the leader says what everybody gets.
+//!
+//! Versions 0 to 5. From 5 on the client names the assignor and the kind of group, and is refused with INCONSISTENT_GROUP_PROTOCOL if
+//! it does not, or if they are others (KIP-559). The answer leaves when the assignment is committed.
+
+use super::error_codes;
+use super::routing;
+use crate::context::Context;
+use crate::handlers::common::RequestContext;
+use crate::handlers::common::RequestError;
+use crate::handlers::common::{Outcome, encode};
+use coordinator::{Answer, Member, Question, Sync, Synced};
+use protocol::ErrorCode;
+use protocol::messages::sync_group::{SyncGroupRequest, SyncGroupResponse};
+use std::sync::Arc;
+
+/// From this version on the client has to name the assignor.
+const NAMED_FROM: i16 = 5;
+
+pub(crate) async fn apply(
+    context: &Arc<Context>,
+    asked: RequestContext,
+    request: SyncGroupRequest,
+) -> Result<Outcome, RequestError> {
+    if !is_named(&request, asked.version) {
+        let refused = refused_with(ErrorCode::InconsistentGroupProtocol);
+        return Ok(Outcome::Ready(encode(&asked, &refused, Vec::new())));
+    }
+    let group = request.group_id;
+    let who = Member {
+        group: group.clone(),
+        member: request.member_id,
+        instance: request.group_instance_id,
+        generation: request.generation_id,
+    };
+    let assignments = request.assignments.into_iter().map(|given| (given.member_id, given.assignment));
+    let sync = Sync {
+        who,
+        protocol_type: request.protocol_type,
+        protocol: request.protocol_name,
+        assignments: assignments.collect(),
+    };
+    Ok(routing::ask(context, asked, &group, Question::Sync(sync), |answer| match answer {
+        Ok(Answer::Synced(Ok(Synced { protocol_type, protocol, assignment }))) => SyncGroupResponse {
+            protocol_type: Some(protocol_type),
+            protocol_name: Some(protocol),
+            assignment,
+            ..SyncGroupResponse::default()
+        },
+        Ok(Answer::Synced(Err(refused))) => refused_with(error_codes::group(refused)),
+        Ok(other) => routing::other(&other),
+        Err(code) => refused_with(code),
+    })
+    .await)
+}
+
+/// Whether the client says what it takes the group for, if it has to.
+fn is_named(request: &SyncGroupRequest, version: i16) -> bool {
+    version < NAMED_FROM || (request.protocol_type.is_some() && request.protocol_name.is_some())
+}
+
+fn refused_with(code: ErrorCode) -> SyncGroupResponse {
+    SyncGroupResponse { error_code: code as i16, ..SyncGroupResponse::default() }
+}
+
+#[cfg(test)]
+#[path = "sync_group_test.rs"]
+mod tests;

@@ -1,0 +1,108 @@
+//! A request whose header has been parsed, and the memory that it needs.
+
+use super::api_spec::PendingMemory;
+use super::api_table;
+use super::common::Side;
+use super::common::{RequestContext, RequestError};
+use crate::handlers::controller::broker_heartbeat;
+use crate::support::principal::Principal;
+use crate::support::request_memory::Kind;
+use bytes::Bytes;
+use model::BrokerId;
+use model::Instant;
+use model::time::Duration;
+use protocol::ApiKey;
+use protocol::RequestHeader;
+use std::net::IpAddr;
+
+/// A request whose header has been read.
+#[derive(Clone)]
+pub struct Parsed {
+    /// Its API key, known or not.
+    pub api: i16,
+    /// Its version, supported or not.
+    pub version: i16,
+    header: RequestHeader,
+    body: Bytes,
+    /// The whole frame: what a slice of it keeps allocated, and what is passed on.
+    frame: Bytes,
+}
+
+/// The sender of a request: the client of a connection or of an envelope, or the broker itself.
+#[derive(Clone)]
+pub(super) struct Origin {
+    pub(super) principal: Principal,
+    pub(super) peer: IpAddr,
+    pub(super) listener_type: Side,
+    pub(super) listener: usize,
+}
+
+/// A request with its context, ready for a handler.
+#[derive(Clone)]
+pub(super) struct Request {
+    pub(super) context: RequestContext,
+    pub(super) body: Bytes,
+    /// The header and the body, for forwarding.
+    pub(super) frame: Bytes,
+}
+
+impl Parsed {
+    /// Adds what the request's bytes do not contain.
+    pub(super) fn into_request(self, origin: Origin, arrived: Instant) -> Request {
+        let Origin { principal, peer, listener_type, listener } = origin;
+        let context = RequestContext {
+            version: self.version,
+            correlation: self.header.correlation_id,
+            client_id: self.header.client_id,
+            principal,
+            peer,
+            listener_type,
+            listener,
+            arrived,
+            frame_len: self.frame.len(),
+            throttle: Duration::ZERO,
+        };
+        Request { context, body: self.body, frame: self.frame }
+    }
+
+    /// The memory pool of the request on this type of listener.
+    pub fn kind(&self, listener_type: Side) -> Kind {
+        match (api_table::find(self.api), listener_type) {
+            (Some(api), _) => api.memory_pool(listener_type),
+            (None, Side::Broker) => Kind::Data,
+            (None, Side::Controller) => Kind::Changes,
+        }
+    }
+
+    /// The bytes of the request that stay allocated until its response is written.
+    pub fn kept(&self) -> usize {
+        if self.pending_memory() == PendingMemory::None { 0 } else { self.frame.len() }
+    }
+
+    /// Whether a coordinator builds a response, of any size, before the connection is ready to write it.
+    pub fn prepares_response(&self) -> bool {
+        self.pending_memory() == PendingMemory::RequestAndResponse
+    }
+
+    fn pending_memory(&self) -> PendingMemory {
+        api_table::find(self.api).map_or(PendingMemory::Request, |api| api.pending_memory)
+    }
+
+    /// Bytes that the request may take until it has taken effect: its frame, and what decoding may make of it.
+    pub fn memory(&self) -> usize {
+        let decoding = ApiKey::from_key(self.api).map_or(0, |api| api.decoding_bytes_max(self.body.len()));
+        self.frame.len().saturating_add(decoding)
+    }
+}
+
+/// Reads a request's header. An error ends the connection: nothing after it can be trusted.
+pub fn parse(frame: Bytes) -> Result<Parsed, RequestError> {
+    let (header, body) = RequestHeader::decode(frame.clone())?;
+    Ok(Parsed { api: header.api_key, version: header.api_version, header, body, frame })
+}
+
+/// The broker whose heartbeat this is, if it is one.
+pub fn heartbeat_of(side: Side, parsed: &Parsed) -> Option<BrokerId> {
+    let heartbeat = side == Side::Controller && parsed.api == ApiKey::BrokerHeartbeat as i16;
+    heartbeat.then(|| broker_heartbeat::sender(parsed.body.clone(), parsed.version)).flatten()
+}

@@ -1,0 +1,33 @@
+//! What counts as work.
+
+use super::*;
+use model::Instant;
+use std::cell::Cell;
+use std::future::poll_fn;
+use std::pin::pin;
+use std::task::{Poll, Waker};
+
+/// What is measured of work that takes three polls of five nanoseconds each, and waits for a hundred between them.
+fn measure(is_wanted: bool) -> Duration {
+    let (clock, polls, mut taken) = (Cell::new(0), Cell::new(0), Duration::ZERO);
+    let work = poll_fn(|_| {
+        clock.set(clock.get() + 5);
+        polls.set(polls.get() + 1);
+        if polls.get() == 3 { Poll::Ready("done") } else { Poll::Pending }
+    });
+    {
+        let mut measuring = pin!(measured(work, is_wanted.then_some(&mut taken), || Instant(clock.get())));
+        let mut at = std::task::Context::from_waker(Waker::noop());
+        while measuring.as_mut().poll(&mut at) != Poll::Ready("done") {
+            clock.set(clock.get() + 100);
+        }
+    }
+    assert_eq!((polls.get(), clock.get()), (3, 215));
+    taken
+}
+
+#[test]
+fn work_counts_and_waits_do_not() {
+    assert_eq!(measure(true), Duration::from_nanos(15));
+    assert_eq!(measure(false), Duration::ZERO);
+}

@@ -1,0 +1,38 @@
+//! KRaft on this node: the Raft quorum, the controller and the metadata log.
+//!
+//! ```text
+//! handlers ─▶ Handle ─▶ driver (one task): decide ─▶ append ─▶ fsync ─▶ commit ─▶ response
+//!                                                                          └▶ committed image ─▶ cluster::metadata_publisher
+//! ```
+//!
+//! - `driver` owns the quorum, the controller and the log. It carries out `raft_effects` and `controller_writes`.
+//! - `peers` sends requests to the other voters, and `wire` converts them to and from Kafka's RPCs.
+//! - `failure_detector` probes brokers that may be dead, and fences those that are.
+//! - `unclean_recovery` compares the logs of replicas when none is known to have all committed records.
+//! - `snapshot` takes, serves, fetches and restores metadata snapshots.
+//! - `inspection` reads the metadata before a start writes anything. `startup` then opens the log and starts the tasks.
+
+pub(crate) mod committed_image;
+mod controller_writes;
+mod driver;
+pub(crate) mod error_codes;
+mod failure_detector;
+#[cfg(test)]
+mod fixture_test;
+mod handle;
+mod inspection;
+mod log_replay;
+mod no_controller_warning;
+mod peers;
+mod raft_effects;
+mod snapshot;
+mod startup;
+mod timestamps;
+mod unclean_recovery;
+pub mod wire;
+
+pub use driver::Told;
+pub use handle::{Handle, Seen, UNDRAWN};
+pub use inspection::{Inspection, inspect};
+pub use peers::Replicas;
+pub use startup::open;

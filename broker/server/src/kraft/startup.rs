@@ -1,0 +1,259 @@
+//! From a directory to the tasks of the metadata.
+//!
+//! ```text
+//! open the log ─▶ restore a snapshot ─▶ read quorum-state ─▶ start the driver ─▶ start the controller's tasks
+//! ```
+
+use super::committed_image::Applied;
+use super::controller_writes::Pending;
+use super::driver::{HEARD_MAX, Leadership, METADATA, Node};
+use super::failure_detector::Alarm;
+use super::failure_detector::{ALARMS_MAX, Probes};
+use super::handle::{Handle, INBOX_MAX};
+use super::inspection::Inspection;
+use super::no_controller_warning::Vacancy;
+use super::peers::{Peers, Replicas};
+use super::snapshot::policy::Shelf;
+use super::snapshot::restore::{Restored, restore};
+use super::timestamps::Purge;
+use super::unclean_recovery::Requested;
+use super::unclean_recovery::{REQUESTED_MAX, Recoveries};
+use super::wire::{Local, Portions};
+use crate::quotas::Mutations;
+use crate::storage::checkpoints::Checkpoints;
+use crate::storage::dir_failure::Fences;
+use crate::storage::disk_full::Full;
+use crate::storage::recovery_report;
+use crate::support::fd_budget::Descriptors;
+use controller::{Controller, METADATA_TOPIC, NodeEndpoint};
+use log::{CheckpointError, Log, LogConfig, MetaProperties, PartitionName, Recovery};
+use model::config::{BrokerSettings, Endpoint, QuorumSettings};
+use model::time::Duration;
+use model::{BrokerId, PartitionIndex};
+use raft::{Config, ELECTION_FILE_NAME, ElectionState, Quorum, ReplicaKey, Timeouts, Voters};
+use runtime::{Disk, Runtime};
+use std::collections::{BTreeMap, VecDeque};
+use std::path::Path;
+use std::sync::Arc;
+use sync::Snapshot;
+use tokio::sync::{Notify, mpsc};
+use tracing::warn;
+
+/// The metadata log and the quorum state, recovered from disk. No task runs yet.
+pub struct RecoveredQuorum<R: Runtime> {
+    name: PartitionName,
+    log: Log<R::Disk>,
+    quorum: Quorum,
+    controller: Controller,
+    snapshots: log::snapshot::Snapshots<R::Disk>,
+    shelf: Shelf,
+    purge: Option<Purge>,
+    /// This replica of the metadata log, and the voters.
+    pub replicas: Replicas,
+}
+
+/// The inputs of the tasks that only a controller runs.
+pub struct ControllerTasks {
+    handle: Handle,
+    leaderless: Arc<Notify>,
+    requested: mpsc::Receiver<Requested>,
+    alarmed: mpsc::Receiver<Alarm>,
+}
+
+/// Opens the metadata log, and restores the latest snapshot and the election state.
+pub async fn open<R: Runtime>(
+    rt: &R,
+    settings: &BrokerSettings,
+    meta: &MetaProperties,
+    inspection: &Inspection,
+    checkpoints: &Checkpoints,
+) -> Result<RecoveredQuorum<R>, BootError> {
+    let name = PartitionName::new(METADATA_TOPIC, PartitionIndex(0));
+    let replicas = replicas(settings, meta);
+    let me = replicas.local.me;
+    let votes = replicas.voters.is_empty() || replicas.voters.contains_key(&me.id);
+    let known = checkpoints.known(name.clone()).await.recovery;
+    // Nobody counts on the log of one that does not vote: whatever is cut off is fetched again.
+    let how = Recovery { killed: known.killed && votes, ..known };
+    let opened = Log::open(rt.disk().clone(), name.dir(), log_config(settings), how).await;
+    let (mut log, recovered) = opened.map_err(|error| BootError(error.to_string()))?;
+    recovery_report::announce(rt, METADATA, &log, &recovered);
+    let Restored { snapshots, kept, image, view } =
+        restore(rt, &mut log, &name, checkpoints, &meta.cluster).await?;
+    let state = election_state(rt.disk(), &name.dir(), votes).await?;
+    let voters = match replicas.voters.len() {
+        0 => Voters::new([me]),
+        // Voters that are configured are known by their ids alone (`kraft.version` 0).
+        _ => Voters::new(replicas.voters.keys().map(|id| ReplicaKey { id: *id, directory: None })),
+    };
+    let config = Config { me, voters, timeouts: timeouts(&settings.quorum) };
+    let quorum = Quorum::new(config, state, view);
+    let mut controller = Controller::new(meta.cluster.clone(), controller::Settings::of(settings));
+    if let Some(image) = image {
+        controller.load(image);
+    }
+    let shelf = Shelf::new(settings.snapshots, kept);
+    let purge = inspection.timestamp_deltas_end.map(Purge::below);
+    Ok(RecoveredQuorum { name, log, quorum, controller, snapshots, shelf, purge, replicas })
+}
+
+impl<R: Runtime> RecoveredQuorum<R> {
+    /// Starts the driver and its connections to the other voters. The driver sends committed images to `applied`.
+    pub fn start(
+        self,
+        rt: &R,
+        settings: &BrokerSettings,
+        applied: Applied,
+        checkpoints: &Checkpoints,
+        fences: &Fences,
+        descriptors: Descriptors,
+    ) -> (Handle, ControllerTasks) {
+        let RecoveredQuorum { name, log, quorum, controller, snapshots, shelf, purge, replicas } = self;
+        let (requests, inbox) = mpsc::channel(INBOX_MAX);
+        let (heard, hearing) = mpsc::channel(HEARD_MAX);
+        let patience = Duration::from_millis(settings.quorum.request_timeout_ms);
+        let (alarms, alarmed) = mpsc::channel(ALARMS_MAX);
+        let peers = Peers::start(rt, &replicas, patience, &heard, &alarms);
+        let leadership = Arc::new(Snapshot::new(Leadership::default()));
+        let stopping = Arc::new(Notify::new());
+        let stuck = Arc::new(Snapshot::new(None));
+        let leaderless = Arc::new(Notify::new());
+        let node = Node {
+            rt: rt.clone(),
+            settings: settings.clone(),
+            name,
+            log,
+            quorum,
+            controller,
+            snapshots,
+            shelf,
+            taking: None,
+            incoming: None,
+            purge,
+            applied: applied.clone(),
+            checkpoints: checkpoints.clone(),
+            fences: fences.clone(),
+            descriptors,
+            mutations: Mutations::new(Duration::from_secs(settings.mutation_window_seconds)),
+            pending: Pending::default(),
+            activation: VecDeque::new(),
+            requests: inbox,
+            stopping: stopping.clone(),
+            full: Full::default(),
+            stuck: stuck.clone(),
+            heard: hearing,
+            peers,
+            alarms: alarms.clone(),
+            leaderless: leaderless.clone(),
+            asked: BTreeMap::new(),
+            next_token: 0,
+            leadership: leadership.clone(),
+            vacancy: Vacancy::default(),
+        };
+        checkpoints.note(node.points());
+        rt.spawn_detached("metadata", node.run());
+        let (recoveries, requested) = mpsc::channel(REQUESTED_MAX);
+        let handle = Handle {
+            requests,
+            stopping,
+            stuck,
+            heard,
+            applied,
+            leadership,
+            alarms,
+            recoveries,
+            refuses: false,
+        };
+        (handle.clone(), ControllerTasks { handle, leaderless, requested, alarmed })
+    }
+}
+
+impl ControllerTasks {
+    /// Starts unclean recovery and the failure detector, if this node is a controller.
+    pub fn start<R: Runtime>(self, rt: &R, settings: &BrokerSettings) {
+        if !settings.roles.controller {
+            return;
+        }
+        let recoveries = Recoveries::new(rt.clone(), settings, self.handle.clone());
+        rt.spawn_detached("recoveries", recoveries.run(self.leaderless, self.requested));
+        // Without a controller listener no other broker can register, so there is none to probe.
+        if !settings.controller_listeners.is_empty() {
+            let probes = Probes::new(rt.clone(), settings, self.handle, self.alarmed);
+            rt.spawn_detached("probes", probes.run());
+        }
+    }
+}
+
+/// This replica and the voters, as the settings have them.
+fn replicas(settings: &BrokerSettings, meta: &MetaProperties) -> Replicas {
+    let name = settings.controller_listeners.first().map_or("CONTROLLER", |listener| &listener.name);
+    let endpoint = |at: &Endpoint| NodeEndpoint {
+        name: name.to_owned(),
+        host: at.host.clone(),
+        port: at.port,
+        security_protocol: 0,
+    };
+    let voters: BTreeMap<BrokerId, NodeEndpoint> =
+        settings.quorum_voters.iter().map(|voter| (voter.id, endpoint(&voter.endpoint))).collect();
+    let local = Local {
+        cluster: meta.cluster.clone(),
+        me: ReplicaKey { id: settings.node_id, directory: meta.directory },
+        endpoints: voters.get(&settings.node_id).cloned().into_iter().collect(),
+        portions: Portions {
+            log: portion(settings.quorum.fetch_bytes_max),
+            snapshot: portion(settings.quorum.fetch_snapshot_bytes_max),
+        },
+    };
+    Replicas { local, voters }
+}
+
+fn portion(bytes: u32) -> i32 {
+    i32::try_from(bytes).unwrap_or(i32::MAX)
+}
+
+/// The node can't take part in the quorum: the text says why.
+#[derive(Debug)]
+pub struct BootError(pub String);
+
+fn timeouts(quorum: &QuorumSettings) -> Timeouts {
+    Timeouts {
+        election: Duration::from_millis(quorum.election_timeout_ms),
+        fetch: Duration::from_millis(quorum.fetch_timeout_ms),
+        election_backoff_max: Duration::from_millis(quorum.election_backoff_ms_max),
+        backoff: Duration::from_millis(quorum.retry_backoff_ms),
+        ..Timeouts::DEFAULT
+    }
+}
+
+/// What the node remembers of elections. Without that a voter could vote twice: it does not start where that can't be read.
+/// Of one that does not vote nothing depends on it.
+pub(super) async fn election_state<D: Disk>(
+    disk: &D,
+    dir: &Path,
+    votes: bool,
+) -> Result<Option<ElectionState>, BootError> {
+    let path = dir.join(ELECTION_FILE_NAME);
+    let damage = match log::read_text(disk, &path).await {
+        Ok(text) => match text.as_deref().map(ElectionState::decode).transpose() {
+            Ok(state) => return Ok(state),
+            Err(error) => format!("{}: {error}", path.display()),
+        },
+        Err(error @ CheckpointError::Malformed { .. }) => error.to_string(),
+        Err(error @ CheckpointError::Disk(_)) => return Err(BootError(error.to_string())),
+    };
+    if votes {
+        return Err(BootError(damage));
+    }
+    warn!(damage, "this node does not vote, and does without");
+    Ok(None)
+}
+
+fn log_config(settings: &BrokerSettings) -> LogConfig {
+    let forever = |ms| i64::try_from(ms).unwrap_or(i64::MAX);
+    LogConfig {
+        segment_bytes: settings.metadata_segment_bytes,
+        segment_ms: settings.metadata_segment_ms.map_or(i64::MAX, forever),
+        producers: false,
+        ..LogConfig::default()
+    }
+}

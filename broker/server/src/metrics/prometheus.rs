@@ -1,0 +1,76 @@
+//! Prometheus' text format, version 0.0.4: families of samples, each with its kind and what it means.
+
+use model::text::needs_escape;
+use std::fmt::{Display, Write};
+
+/// What a family's samples are.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Kind {
+    /// Totals.
+    Counter,
+    /// Values that go up and down.
+    Gauge,
+    /// Counts below bounds.
+    Histogram,
+}
+
+/// A page that is being written.
+#[derive(Debug, Default)]
+pub(super) struct Text(String);
+
+impl Text {
+    /// Begins a family: its samples come next.
+    pub(super) fn family(&mut self, name: &str, kind: Kind, help: &str) {
+        let kind = match kind {
+            Kind::Counter => "counter",
+            Kind::Gauge => "gauge",
+            Kind::Histogram => "histogram",
+        };
+        self.line(format_args!("# HELP {name} {help}"));
+        self.line(format_args!("# TYPE {name} {kind}"));
+    }
+
+    /// One sample of the family.
+    pub(super) fn sample(&mut self, name: &str, labels: &[(&str, &str)], value: impl Display) {
+        self.0.push_str(name);
+        for (n, (label, of)) in labels.iter().enumerate() {
+            self.0.push(if n == 0 { '{' } else { ',' });
+            self.0.push_str(label);
+            self.0.push_str("=\"");
+            for (at, c) in of.char_indices() {
+                match c {
+                    // A literal `\u{` is escaped too, so that two different values never share a label.
+                    '\\' if of[at + 1..].starts_with("u{") => self.0.push_str("\\\\u{5c}"),
+                    '\\' => self.0.push_str("\\\\"),
+                    '"' => self.0.push_str("\\\""),
+                    '\n' => self.0.push_str("\\n"),
+                    // The format has no escape for these, so the label's value contains the text `\u{1b}`.
+                    c if needs_escape(c) => self.0.push_str(&format!("\\{}", c.escape_unicode())),
+                    c => self.0.push(c),
+                }
+            }
+            self.0.push('"');
+        }
+        let end = if labels.is_empty() { "" } else { "}" };
+        self.line(format_args!("{end} {value}"));
+    }
+
+    /// A family of one sample.
+    pub(super) fn single(&mut self, name: &str, kind: Kind, help: &str, value: impl Display) {
+        self.family(name, kind, help);
+        self.sample(name, &[], value);
+    }
+
+    /// The page.
+    pub(super) fn done(self) -> String {
+        self.0
+    }
+
+    fn line(&mut self, line: std::fmt::Arguments<'_>) {
+        writeln!(self.0, "{line}").expect("a string takes everything");
+    }
+}
+
+#[cfg(test)]
+#[path = "prometheus_test.rs"]
+mod tests;

@@ -1,0 +1,195 @@
+//! The listeners of one side of a node, and whom they let in.
+//!
+//! Who is too many for the broker waits (`max.connections`, `max.connection.creation.rate`). Who is too many for its address is sent away
+//! (`max.connections.per.ip` and its overrides, the quota `connection_creation_rate`). All of these may change while the broker runs, and
+//! bind those who come after. The controllers' listeners know none of them, and one that brokers have for each other lets nobody wait for the
+//! first two, as in Kafka.
+
+use super::connection;
+use super::connection_quota;
+use super::connections_per_ip::{Guest, Guests};
+use crate::context::Context;
+use crate::handlers::Side;
+use model::config::ConnectionLimits;
+use model::time::Duration;
+use runtime::{Event, Listener, Runtime, Task};
+use std::collections::BTreeMap;
+use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
+use tokio::sync::{Semaphore, SetOnce};
+use tracing::{debug, warn};
+
+/// How long accepting pauses when the system has no descriptors left, or the broker no place.
+const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
+/// How long the hosts that have numbers of their own may take to be resolved, together.
+const RESOLVE_MAX: Duration = Duration::from_secs(5);
+
+/// Listeners, and who came in by them.
+pub struct Doors<R: Runtime> {
+    accepting: Vec<R::Task<()>>,
+    /// One for each descriptor that was set aside at the start. A listener takes it before it accepts.
+    places: Arc<Semaphore>,
+    places_max: u32,
+}
+
+impl<R: Runtime> Doors<R> {
+    /// Lets in whoever comes by these, so many at once together. Once `cut` is set, connections end where they stand.
+    pub fn open(
+        rt: &R,
+        listeners: impl Iterator<Item = R::Listener>,
+        side: Side,
+        places_max: u32,
+        context: &Arc<Context>,
+        cut: &Arc<SetOnce<()>>,
+    ) -> Doors<R> {
+        let (places, inside) = (Arc::new(Semaphore::new(places_max as usize)), Arc::new(()));
+        let listeners: Vec<R::Listener> = listeners.collect();
+        let doors = listeners.len();
+        let open = |(number, listener)| {
+            let door = Door {
+                rt: rt.clone(),
+                name: (side, number),
+                context: context.clone(),
+                cut: cut.clone(),
+                places: places.clone(),
+                inside: inside.clone(),
+                doors,
+                guests: Guests::default(),
+                overrides: Overrides::default(),
+            };
+            rt.spawn("accept", door.accept(listener))
+        };
+        Doors { accepting: listeners.into_iter().enumerate().map(open).collect(), places, places_max }
+    }
+
+    /// Lets nobody else in.
+    pub fn close(&self) {
+        self.accepting.iter().for_each(Task::abort);
+    }
+
+    /// Waits until all have left, of doors that are closed.
+    pub async fn all_gone(&self) {
+        let _ = self.places.acquire_many(self.places_max).await;
+    }
+}
+
+/// The task of one listener.
+struct Door<R: Runtime> {
+    rt: R,
+    /// Its side, and its number there.
+    name: (Side, usize),
+    context: Arc<Context>,
+    cut: Arc<SetOnce<()>>,
+    places: Arc<Semaphore>,
+    /// Held once by each connection of this side, and by each of its `doors`.
+    inside: Arc<()>,
+    doors: usize,
+    guests: Guests,
+    overrides: Overrides,
+}
+
+/// `max.connections.per.ip.overrides`. As in Kafka, names are resolved when they are set.
+#[derive(Default)]
+struct Overrides {
+    told: Vec<(String, usize)>,
+    by_ip: BTreeMap<IpAddr, usize>,
+}
+
+impl<R: Runtime> Door<R> {
+    /// Accepts connections for as long as it is let live.
+    async fn accept(mut self, mut listener: R::Listener) {
+        loop {
+            let place = self.places.clone().acquire_owned().await.expect("nobody closes this semaphore");
+            let (stream, peer) = match listener.accept().await {
+                Ok(accepted) => accepted,
+                Err(error) => {
+                    debug!(%error, "a connection could not be accepted");
+                    self.rt.sleep_until(self.rt.now() + ACCEPT_PAUSE).await;
+                    continue;
+                }
+            };
+            let Some((guest, throttle)) = self.admit(peer).await else {
+                debug!(%peer, "closed: as many connections as max.connections.per.ip allows");
+                continue;
+            };
+            let held = (place, guest, self.inside.clone());
+            let (rt, context, cut, name) =
+                (self.rt.clone(), self.context.clone(), self.cut.clone(), self.name);
+            if !throttle.is_zero() {
+                debug!(%peer, "closed in a while: more connections than connection_creation_rate allows");
+                self.rt.spawn_detached("throttled", async move {
+                    // Whoever is sent away at once is back at once.
+                    tokio::select! { biased;
+                        () = context.closing() => {}
+                        () = rt.sleep_until(rt.now() + throttle) => {}
+                    }
+                    drop((stream, held));
+                });
+                continue;
+            }
+            self.rt.spawn_detached("connection", async move {
+                tokio::select! { biased;
+                    () = connection::serve(rt.clone(), stream, peer, context, name) => {}
+                    // What it was to be told besides goes on in its own task, and ends with the process.
+                    () = cut.wait() => rt.observe(Event::Disconnected),
+                }
+                drop(held);
+            });
+        }
+    }
+
+    /// Waits until the broker takes one more. Its share of its address, if there is one, and how long it has to stay away if it has come
+    /// too often.
+    async fn admit(&mut self, peer: SocketAddr) -> Option<(Guest, Duration)> {
+        let ip = peer.ip().to_canonical();
+        if let (Side::Controller, _) = self.name {
+            return Some((self.guests.admit(ip, usize::MAX)?, Duration::ZERO));
+        }
+        if !self.is_of_brokers() {
+            self.wait_for_a_place().await;
+        }
+        let limits = self.limits();
+        if limits.overrides != self.overrides.told {
+            self.overrides = resolve(&self.rt, limits.overrides).await;
+        }
+        let guest = self.guests.admit(ip, self.overrides.by_ip.get(&ip).copied().unwrap_or(limits.per_ip))?;
+        Some((guest, connection_quota::connect(&self.context, ip).await))
+    }
+
+    /// Whether this is a listener that brokers have for each other, beside that of clients.
+    fn is_of_brokers(&self) -> bool {
+        let (settings, (_, number)) = (&self.context.settings, self.name);
+        settings.listeners.len() > 1 && settings.listeners[number].name == settings.inter_broker_listener
+    }
+
+    async fn wait_for_a_place(&self) {
+        if let Some(per_second) = self.limits().per_second {
+            let wait = connection_quota::accept(&self.context, per_second).await;
+            self.rt.sleep_until(self.rt.now() + wait).await;
+        }
+        // There is always one: whoever has set none can still come and set more.
+        while Arc::strong_count(&self.inside).saturating_sub(self.doors) >= self.limits().max.max(1) {
+            self.rt.sleep_until(self.rt.now() + ACCEPT_PAUSE).await;
+        }
+    }
+
+    fn limits(&self) -> ConnectionLimits {
+        let settings = &self.context.settings;
+        ConnectionLimits::of(&self.context.image().layers_below(settings.node_id, &settings.given))
+    }
+}
+
+async fn resolve<R: Runtime>(rt: &R, told: Vec<(String, usize)>) -> Overrides {
+    let (mut by_ip, deadline) = (BTreeMap::new(), rt.now() + RESOLVE_MAX);
+    for (host, count) in &told {
+        let found = tokio::select! { biased;
+            found = rt.resolve(host, 0) => found.unwrap_or_default(),
+            () = rt.sleep_until(deadline) => Vec::new(),
+        };
+        if found.is_empty() {
+            warn!(host, "a host of max.connections.per.ip.overrides has no address, and is passed over");
+        }
+        by_ip.extend(found.iter().map(|addr| (addr.ip().to_canonical(), *count)));
+    }
+    Overrides { told, by_ip }
+}

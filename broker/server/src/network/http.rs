@@ -1,0 +1,147 @@
+//! HTTP on the port of Kafka's protocol, for those who watch a node: `/metrics`, `/health` and `/ready`.
+//!
+//! The first four bytes of an HTTP method, read as a frame length, exceed a gigabyte. A client that begins with
+//! them speaks HTTP, so HTTP needs no port of its own. The broker responds once and closes the connection.
+//! The routes support GET, HEAD and OPTIONS.
+//!
+//! `/health` says that the process lives, from the moment on at which its metadata are open; `/ready` whether it is of use, and what is in
+//! the way. Whoever restarts a node that is merely not ready keeps it from ever being.
+
+use super::connection::{FrameError, FrameReader};
+use crate::context::Context;
+use crate::metrics;
+use bytes::Bytes;
+use protocol::FrameLengthError;
+use runtime::Figures;
+use tokio::io::AsyncRead;
+
+/// Stands for HTTP where the number of an API is told.
+pub(crate) const NO_API: i16 = -1;
+
+/// Bytes of a request: its line and its headers. Browsers send more than monitors, and less than this.
+const HEAD_MAX: usize = 16 * 1024;
+
+/// The methods of RFC 9110 and RFC 5789, each with the space that follows it in a request line.
+const METHODS: [&str; 9] =
+    ["GET ", "HEAD ", "POST ", "PUT ", "DELETE ", "CONNECT ", "OPTIONS ", "TRACE ", "PATCH "];
+
+/// The header that lists the methods which the routes support.
+const ALLOW: &str = "Allow: GET, HEAD, OPTIONS\r\n";
+
+/// Whether an invalid frame length is the beginning of an HTTP request.
+pub(crate) fn is_request(length: &FrameLengthError) -> bool {
+    METHODS.iter().any(|method| method.as_bytes().starts_with(&length.claimed.to_be_bytes()))
+}
+
+/// Reads the request and returns the response.
+pub(crate) async fn answer<S: AsyncRead + Unpin>(
+    reader: &mut FrameReader<S>,
+    context: &Context,
+    figures: impl FnOnce() -> Figures,
+) -> Result<Vec<Bytes>, FrameError> {
+    let Some(head) = reader.until(b"\r\n\r\n", HEAD_MAX).await? else {
+        return Ok(response("431 Request Header Fields Too Large", "", "too long\n".to_owned()));
+    };
+    let mut parts = match route(&head) {
+        Ok(Route::Metrics) => response("200 OK", "", metrics::page(context, &figures()).await),
+        Ok(Route::Health) => response("200 OK", "", "alive\n".to_owned()),
+        Ok(Route::Ready) => match Standing::of(context).lacks() {
+            None => response("200 OK", "", "ready\n".to_owned()),
+            Some(why) => response("503 Service Unavailable", "", format!("{why}\n")),
+        },
+        Err(response) => response,
+    };
+    if head.starts_with(b"HEAD ") {
+        parts.truncate(1);
+    }
+    Ok(parts)
+}
+
+/// A page that GET and HEAD return.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Route {
+    Metrics,
+    Health,
+    Ready,
+}
+
+/// The page that a request names, or the complete response for a request that returns no page.
+fn route(head: &[u8]) -> Result<Route, Vec<Bytes>> {
+    let Some(method) = METHODS.into_iter().find(|method| head.starts_with(method.as_bytes())) else {
+        return Err(response("501 Not Implemented", "", "unknown method\n".to_owned()));
+    };
+    let route = match path(head) {
+        Some(b"/metrics") => Some(Route::Metrics),
+        Some(b"/health") => Some(Route::Health),
+        Some(b"/ready") => Some(Route::Ready),
+        Some(b"*") if method == "OPTIONS " => None,
+        _ => {
+            return Err(response("404 Not Found", "", "there are /metrics, /health and /ready\n".to_owned()));
+        }
+    };
+    match (method, route) {
+        ("GET " | "HEAD ", Some(route)) => Ok(route),
+        ("OPTIONS ", _) => Err(response("200 OK", ALLOW, String::new())),
+        _ => Err(response("405 Method Not Allowed", ALLOW, "use GET or HEAD\n".to_owned())),
+    }
+}
+
+/// What a node has of what it needs to be of use.
+#[derive(Clone, Copy, Debug)]
+struct Standing {
+    /// Whether it is a broker.
+    is_broker: bool,
+    /// It knows of an active controller.
+    has_controller: bool,
+    /// It has had its place in the cluster since it started: clients are let in.
+    is_open: bool,
+    /// The controller counts on it, as far as it knows.
+    is_active: bool,
+}
+
+impl Standing {
+    fn of(context: &Context) -> Standing {
+        let me = context.settings.node_id;
+        Standing {
+            is_broker: context.settings.roles.broker,
+            has_controller: context.metadata.leadership().active().is_some(),
+            is_open: context.is_open(),
+            is_active: context.image().broker(me).is_some_and(|broker| broker.is_active()),
+        }
+    }
+
+    /// Why the node is not ready. A broker that has its place keeps it while there is no controller: what it leads can be written and
+    /// read, and whoever sent clients elsewhere then would make an outage of that.
+    fn lacks(self) -> Option<&'static str> {
+        match self {
+            Standing { is_broker: true, is_open: true, is_active: true, .. }
+            | Standing { is_broker: false, has_controller: true, .. } => None,
+            Standing { has_controller: false, .. } => Some(
+                "no active controller: a majority of the controllers has to run, and to reach each other",
+            ),
+            Standing { is_open: false, .. } => Some("starting: it registers, or recovers its logs"),
+            Standing { .. } => Some("fenced: the controller does not count on this broker"),
+        }
+    }
+}
+
+/// What is asked for, without what follows a question mark.
+fn path(head: &[u8]) -> Option<&[u8]> {
+    let target = head.split(|byte| *byte == b' ').nth(1)?;
+    target.split(|byte| *byte == b'?').next()
+}
+
+/// The head and the body of a response. Each line of `headers` ends in CRLF.
+fn response(status: &str, headers: &str, body: String) -> Vec<Bytes> {
+    let kind = "text/plain; version=0.0.4; charset=utf-8";
+    let length = body.len();
+    let head = format!(
+        "HTTP/1.1 {status}\r\n{headers}Content-Type: {kind}\r\nContent-Length: {length}\r\n\
+         Connection: close\r\n\r\n"
+    );
+    vec![head.into(), body.into()]
+}
+
+#[cfg(test)]
+#[path = "http_test.rs"]
+mod tests;

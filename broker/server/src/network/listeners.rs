@@ -1,0 +1,113 @@
+//! Where the broker listens, and where it tells clients to find it: `listeners` against `advertised.listeners`.
+//!
+//! ```text
+//! listeners     advertised.listeners   clients are told
+//! any           NAME://host:port       host:port; NAME must be a listener's, as in Kafka
+//! host or ip    unset                  the address that is bound
+//! 0.0.0.0, ::   unset                  refused, as in Kafka: nobody can connect to it
+//! empty         unset                  the machine's name, as in Kafka; the binary fills it in
+//! unset         unset                  127.0.0.1; refused where a controller is on another machine
+//! ```
+//!
+//! There may be several, for clients within a network and outside of it: whoever comes by one is told where all brokers are on that one.
+
+use controller::NodeEndpoint;
+use model::config::{BrokerSettings, Endpoint, Listener};
+use runtime::Runtime;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+
+/// Why the listeners of `settings` can't be served, or told to clients.
+pub fn check(settings: &BrokerSettings) -> Result<(), String> {
+    let chosen = settings.given.contains_key("listeners") || !settings.advertised_listeners.is_empty();
+    if !chosen && let Some(listener) = hidden(settings) {
+        return Err(format!(
+            "listeners is not set, and other machines can't connect to {listener}: name an address that they reach"
+        ));
+    }
+    if settings.advertised_listeners.is_empty() {
+        let wildcard = settings.listeners.iter().find(|listener| listener.endpoint.is_wildcard());
+        return match wildcard {
+            Some(listener) => Err(format!(
+                "listeners: {listener} is every interface, to which no client can connect: set advertised.listeners"
+            )),
+            None => Ok(()),
+        };
+    }
+    if let Some(wildcard) = advertised(settings).find(|advertised| advertised.endpoint.is_wildcard()) {
+        return Err(format!(
+            "advertised.listeners: {wildcard} is every interface, to which no client can connect"
+        ));
+    }
+    let known = |name: &str| settings.listeners.iter().any(|listener| listener.name == name);
+    if let Some(Listener { name, .. }) = advertised(settings).find(|advertised| !known(&advertised.name)) {
+        return Err(format!("advertised.listeners names {name}, which listeners does not"));
+    }
+    // Other brokers come by it, and whoever asks a controller.
+    let inner = &settings.inter_broker_listener;
+    if advertised(settings).all(|advertised| advertised.name != *inner) {
+        return Err(format!("advertised.listeners does not say where {inner} is"));
+    }
+    Ok(())
+}
+
+/// Where other brokers are told to find this one, if that is loopback though a controller is not: on another machine they would
+/// connect to themselves.
+pub fn hidden(settings: &BrokerSettings) -> Option<&Listener> {
+    let mut others = settings.quorum_voters.iter().filter(|voter| voter.id != settings.node_id);
+    if others.all(|voter| voter.endpoint.is_loopback()) {
+        return None;
+    }
+    let told = match settings.advertised_listeners.is_empty() {
+        true => &settings.listeners,
+        false => &settings.advertised_listeners,
+    };
+    let inner = told.iter().find(|listener| listener.name == settings.inter_broker_listener)?;
+    inner.endpoint.is_loopback().then_some(inner)
+}
+
+/// The addresses to listen on, the first that can be had. A name stands for what it is resolved to.
+pub async fn to_bind<R: Runtime>(rt: &R, endpoint: &Endpoint) -> Result<Vec<SocketAddr>, String> {
+    let Endpoint { host, port } = endpoint;
+    let ips = match host.as_str() {
+        // One socket for both families, where the machine has both.
+        "" => vec![Ipv6Addr::UNSPECIFIED.into(), Ipv4Addr::UNSPECIFIED.into()],
+        "localhost" => vec![Ipv4Addr::LOCALHOST.into()],
+        host => match host.parse::<IpAddr>() {
+            Ok(ip) => vec![ip],
+            Err(_) => {
+                let found = rt.resolve(host, *port).await;
+                return found.map_err(|why| format!("listeners: {host} is no address to listen on: {why}"));
+            }
+        },
+    };
+    Ok(ips.into_iter().map(|ip| SocketAddr::new(ip, *port)).collect())
+}
+
+/// What clients are told by a broker whose listeners are bound to `bound`, in their order: `advertised.listeners`, or what is
+/// bound. Port 0 is the port that was found.
+pub fn told(settings: &BrokerSettings, bound: &[SocketAddr]) -> Vec<NodeEndpoint> {
+    let endpoint = |(listener, bound): (&Listener, &SocketAddr)| {
+        let said = advertised(settings).find(|said| said.name == listener.name);
+        let (host, port) = match said {
+            Some(said) => (said.endpoint.host.clone(), said.endpoint.port),
+            None if settings.advertised_listeners.is_empty() => (bound.ip().to_string(), bound.port()),
+            // It is for whoever knows of it.
+            None => return None,
+        };
+        let port = if port == 0 { bound.port() } else { port };
+        Some(NodeEndpoint { name: listener.name.clone(), host, port, security_protocol: 0 })
+    };
+    settings.listeners.iter().zip(bound).filter_map(endpoint).collect()
+}
+
+/// What `advertised.listeners` says of listeners for clients. Kafka's own server.properties names the controller's too.
+fn advertised(settings: &BrokerSettings) -> impl Iterator<Item = &Listener> {
+    let controllers = &settings.controller_listeners;
+    let for_clients =
+        |listener: &&Listener| controllers.iter().all(|controller| controller.name != listener.name);
+    settings.advertised_listeners.iter().filter(for_clients)
+}
+
+#[cfg(test)]
+#[path = "listeners_test.rs"]
+mod tests;

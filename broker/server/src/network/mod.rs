@@ -1,0 +1,12 @@
+//! Listeners, connection limits, framing, and the task that serves one connection.
+
+pub(crate) mod acceptor;
+pub(crate) mod connection;
+pub(crate) mod connection_quota;
+pub(crate) mod connections_per_ip;
+pub(crate) mod frame_reader;
+pub(crate) mod http;
+pub(crate) mod listeners;
+pub(crate) mod progress;
+pub(crate) mod response_queue;
+pub(crate) mod vectored_write;

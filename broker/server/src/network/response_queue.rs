@@ -1,0 +1,153 @@
+//! The task of a connection that awaits responses and writes them, in the order of the requests.
+//!
+//! It also ends the connection when a pool evicts one of its leases. The task that reads requests then finds the queue
+//! closed, so a request is never cancelled while it takes effect.
+
+use super::progress::{Peer, Progress};
+use super::vectored_write::Unwritten;
+use crate::context::Context;
+use crate::handlers::Side;
+use crate::handlers::measured;
+use crate::handlers::{Answer, Outcome};
+use crate::support::client_pools::{ReadHistory, UNPOOLED_BYTES};
+use bytes::Bytes;
+use model::Instant;
+use model::time::Duration;
+use runtime::{Event, Runtime, Stream};
+use std::pin::pin;
+use std::sync::Arc;
+use sync::{Lease, Snapshot};
+use tokio::sync::{OwnedSemaphorePermit, mpsc};
+use tracing::warn;
+
+/// A response that is not written after this long is copied, so that it holds exactly the memory that it leases.
+const DETACH_AFTER: Duration = Duration::from_millis(500);
+
+/// A request that has taken effect. Boxed, because the queue allocates dozens of slots even while it is empty.
+pub(crate) type InFlight = Box<Applied>;
+
+/// See [`InFlight`].
+pub(crate) struct Applied {
+    pub api: i16,
+    pub version: i16,
+    pub arrived: Instant,
+    pub outcome: Outcome,
+    /// Its part of the connection's limit on pending requests.
+    pub kept: Option<OwnedSemaphorePermit>,
+    /// Its part of the pool of pending requests, if it needs one.
+    pub pending: Option<Lease>,
+}
+
+/// See the module.
+pub(crate) struct Responder<R: Runtime> {
+    pub rt: R,
+    pub writer: <R::Stream as Stream>::Writer,
+    pub context: Arc<Context>,
+    pub peer: Peer,
+    /// Responses of a controller listener share the followers' pool: clients must not close the quorum's connections.
+    pub side: Side,
+    /// Published for the connection's fetches.
+    pub history: Arc<Snapshot<ReadHistory>>,
+    /// How long one response may take: `connections.max.idle.ms`.
+    pub idle_max: Duration,
+}
+
+impl<R: Runtime> Responder<R> {
+    /// Runs until the queue is closed and empty, a write fails, or the connection is evicted. In the last case it
+    /// returns the socket, which is still open.
+    pub(crate) async fn run(
+        mut self,
+        queue: mpsc::Receiver<InFlight>,
+    ) -> Option<<R::Stream as Stream>::Writer> {
+        let holder = self.peer.holder.clone();
+        let pool = tokio::select! { biased;
+            pool = holder.evicted() => pool,
+            () = self.respond(queue) => return None,
+        };
+        if let Some(total) = self.context.incidents.evicted.count(self.rt.now()) {
+            let peer = self.peer.addr;
+            warn!(%peer, pool, total, "closing a stalled connection: other clients need its memory");
+        }
+        Some(self.writer)
+    }
+
+    async fn respond(&mut self, mut queue: mpsc::Receiver<InFlight>) {
+        let rt = self.rt.clone();
+        while let Some(applied) = queue.recv().await.map(|in_flight| *in_flight) {
+            let Applied { api, version, arrived, outcome, kept, pending } = applied;
+            let answer = match outcome {
+                Outcome::Ready(answered) => Some(answered),
+                Outcome::Later(answered) => Some(answered.await),
+                Outcome::Silent(done) => {
+                    done.await;
+                    None
+                }
+            };
+            drop((kept, pending));
+            if let Some(answered) = answer {
+                let Answer { parts, events, holds, mut bill, .. } = match answered {
+                    Ok(answer) => answer,
+                    Err(why) => {
+                        warn!(api, version, %why, "a request can't be answered");
+                        return;
+                    }
+                };
+                for event in events {
+                    rt.observe(event);
+                }
+                let taken = bill.as_mut().map(|bill| &mut bill.taken);
+                if !measured(pin!(self.write(parts, holds)), taken, || rt.now()).await {
+                    return;
+                }
+                if let Some(bill) = bill {
+                    // Boxed: few connections have a bill, and the future would enlarge every connection's task.
+                    Box::pin(bill.pay()).await;
+                }
+            }
+            let nanos = u64::try_from(rt.now().since(arrived).as_nanos()).unwrap_or(u64::MAX);
+            rt.observe(Event::Answered(runtime::Answer { api, version, nanos }));
+        }
+    }
+
+    /// Writes one response, and returns whether the socket has taken all of it. A fetch brings its `lease`; any other long
+    /// response is charged here.
+    async fn write(&mut self, parts: Vec<Bytes>, mut lease: Option<Lease>) -> bool {
+        let Responder { rt, writer, context, peer, side, history, idle_max } = self;
+        let mut rest = Unwritten::new(parts);
+        let bytes = rest.bytes();
+        match &mut lease {
+            Some(lease) => lease.resize(bytes),
+            None if bytes > UNPOOLED_BYTES => {
+                lease = Some(context.pools.of_fetch(*side == Side::Controller).responses.charge(bytes))
+            }
+            None => {}
+        }
+        let (before, began) = (*history.load(), rt.now());
+        let problem = "the client does not read its response";
+        let mut progress = Progress::new(&*rt, peer, &context.incidents, before.class, problem);
+        let give_up_at = began + *idle_max;
+        let mut deadline = give_up_at.min(began + DETACH_AFTER);
+        while rest.bytes() > 0 {
+            tokio::select! { biased;
+                written = rest.write(writer) => match written {
+                    Ok(written) => progress.moved(written, lease.as_mut()),
+                    Err(_) => return false,
+                },
+                never = progress.watch(lease.as_mut()) => match never {},
+                () = async { rt.sleep_until(deadline).await } => {
+                    if deadline == give_up_at {
+                        return false;
+                    }
+                    rest.detach();
+                    lease.iter_mut().for_each(|lease| lease.resize(rest.bytes()));
+                    deadline = give_up_at;
+                }
+            }
+        }
+        let after = before.after(bytes, progress.has_stalled());
+        if after != before {
+            history.publish(after);
+        }
+        true
+    }
+}

@@ -1,0 +1,6 @@
+//! Durability of a shard's logs: group commit, scheduled flushes and checkpoint updates.
+
+pub(crate) mod group_commit;
+pub(crate) mod high_watermarks;
+pub(crate) mod recovery_points;
+pub(crate) mod scheduled;

@@ -1,0 +1,60 @@
+//! Closing a shard's logs when the broker stops: several at a time, as each waits for the device now and then.
+
+use crate::shard::Shard;
+use crate::shard::partition::Partition;
+use crate::storage::checkpoints::Points;
+use log::PartitionName;
+use model::{DurableEnd, Offset, PartitionKey};
+use runtime::{DiskError, DiskErrorKind, Event, Fence, Runtime};
+use std::collections::VecDeque;
+use tracing::{error, warn};
+
+/// Logs that one shard closes at once: as many as it opens.
+const AT_ONCE_MAX: usize = 16;
+
+/// A log that a task is closing.
+struct Closing<R: Runtime> {
+    key: PartitionKey,
+    name: PartitionName,
+    log_start: Offset,
+    /// Gives the log's recovery point.
+    task: R::Task<Result<Offset, DiskError>>,
+}
+
+impl<R: Runtime> Shard<R> {
+    /// Syncs and closes every log. How many are left for the next start to recover; behind a fence, it has to look at all of them.
+    pub(crate) async fn close_logs(&mut self) -> usize {
+        let mut open = std::mem::take(&mut self.partitions).into_iter();
+        let mut under_way: VecDeque<Closing<R>> = VecDeque::with_capacity(AT_ONCE_MAX);
+        let mut restless = 0;
+        loop {
+            while under_way.len() < AT_ONCE_MAX
+                && !self.fences.is_fenced()
+                && let Some((key, partition)) = open.next()
+            {
+                // After a stop in order nothing would be suspected.
+                let before_loss = partition.start_before_loss();
+                restless += usize::from(before_loss.is_some());
+                let Partition { name, log, .. } = *partition;
+                let log_start = before_loss.unwrap_or(log.start());
+                let task = self.rt.spawn("closing", log.close());
+                under_way.push_back(Closing { key, name, log_start, task });
+            }
+            let Some(Closing { key, name, log_start, task }) = under_way.pop_front() else { return restless };
+            match task.await.expect("nobody aborts a closing") {
+                Ok(recovery_point) => {
+                    self.rt.observe(Event::Synced { partition: key, end: DurableEnd(recovery_point) });
+                    self.checkpoints.note_closed(Points { name, recovery_point, log_start }).await;
+                }
+                Err(error) if error.kind == DiskErrorKind::NoSpace => {
+                    warn!(partition = %key, %error, "the disk is full: a log is left for the next start to recover");
+                    restless += 1;
+                }
+                Err(error) => {
+                    error!(partition = %key, %error, "a log can't be closed");
+                    self.fence(Fence::SyncFailed);
+                }
+            }
+        }
+    }
+}

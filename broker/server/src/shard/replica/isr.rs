@@ -1,0 +1,125 @@
+//! Who is in sync with the partitions that a shard leads: followers that are behind for too long, brokers that come and go,
+//! and what the controller says of it.
+//!
+//! Most partitions are at rest, and cost nothing while they are: time passes for the *restless* ones alone, where a follower in sync lacks
+//! something, or one that is not is about to join.
+
+use super::messages::Altered;
+use crate::shard::purgatory::Line;
+use crate::shard::{Shard, TICK_EVERY};
+use model::time::Duration;
+use model::{BrokerEpoch, BrokerId, Instant, PartitionKey};
+use protocol::ErrorCode;
+use runtime::Runtime;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// So long after their fetches should have come, followers of which nothing is heard are waited for.
+const ALONE_AFTER: Duration = Duration::from_secs(3);
+
+impl<R: Runtime> Shard<R> {
+    /// When to look for followers that are behind; never, while there may be none and nobody waits for any.
+    pub(crate) fn tick_due(&self) -> Option<Instant> {
+        (!self.restless.is_empty() || self.waiters.parked() > 0).then_some(self.next_tick)
+    }
+
+    /// Tells who is in sync in a partition that is led here, if that has not been told.
+    pub(crate) fn tell_in_sync(&mut self, key: PartitionKey) {
+        let news = self.partitions.get_mut(&key).and_then(|partition| partition.in_sync_news());
+        if let Some(news) = news {
+            self.rt.observe(news);
+        }
+    }
+
+    pub(crate) fn tick(&mut self, now: Instant) {
+        if now < self.next_tick {
+            return;
+        }
+        self.next_tick = now + TICK_EVERY;
+        for key in std::mem::take(&mut self.restless) {
+            let Some(partition) = self.partitions.get_mut(&key) else { continue };
+            let Ok(leader) = partition.leader_mut() else { continue };
+            let step = leader.tick(now);
+            if !leader.is_at_rest() {
+                self.restless.insert(key);
+            }
+            if step != replica::Step::default() {
+                self.moved(key, step);
+            }
+        }
+        self.give_up_alone();
+    }
+
+    /// Answers whoever waits for followers of which nothing has been heard for long: another leader may have been elected behind
+    /// this one's back, and clients that wait here would not look for it. What they sent may yet be committed, as when a leader
+    /// is deposed.
+    fn give_up_alone(&mut self) {
+        let is_alone = |key: &PartitionKey| self.is_alone(*key);
+        for key in self.waiters.waited_for(Line::Committed).filter(is_alone).collect::<Vec<_>>() {
+            self.evict_from(key, &[Line::Committed], ErrorCode::NotLeaderOrFollower);
+        }
+    }
+
+    /// Whether a partition is led here, and nothing has been heard for long of the others that are in sync.
+    pub(crate) fn is_alone(&self, key: PartitionKey) -> bool {
+        let leader = self.partitions.get(&key).and_then(|partition| partition.leader().ok());
+        leader.is_some_and(|leader| leader.is_alone(self.rt.now(), self.silent_after()))
+    }
+
+    /// Followers that were last heard of before then are out of touch.
+    pub(crate) fn silent_before(&self, now: Instant) -> Instant {
+        let after = u64::try_from(self.silent_after().as_nanos()).unwrap_or(u64::MAX);
+        Instant(now.0.saturating_sub(after))
+    }
+
+    fn silent_after(&self) -> Duration {
+        ALONE_AFTER + Duration::from_millis(self.settings.fetch_wait_ms.into())
+    }
+
+    /// The brokers that may be in an ISR, as the latest image has them.
+    pub(crate) fn know(&mut self, brokers: Arc<BTreeMap<BrokerId, BrokerEpoch>>) {
+        self.brokers = brokers.clone();
+        let now = self.rt.now();
+        self.lead(|leader| {
+            let eligible = |id, heard: Option<BrokerEpoch>| is_eligible(&brokers, id, heard);
+            leader.brokers_changed(eligible, now)
+        });
+        let restless = self.partitions.iter().filter(|(_, partition)| partition.is_restless());
+        self.restless.extend(restless.map(|(key, _)| *key));
+        if self.deleting_until.is_some() {
+            // Nobody waits for a broker that is gone.
+            let all: Vec<PartitionKey> = self.partitions.keys().copied().collect();
+            all.into_iter().for_each(|key| self.moved(key, replica::Step::default()));
+        }
+    }
+
+    pub(crate) fn altered(&mut self, altered: &Altered) {
+        let now = self.rt.now();
+        let Some(partition) = self.partitions.get_mut(&altered.partition) else { return };
+        let Ok(leader) = partition.leader_mut() else { return };
+        let step = leader.proposal_answered(altered.of, &altered.verdict, now);
+        self.moved(altered.partition, step);
+    }
+
+    /// Lets every partition that is led take an input.
+    fn lead(&mut self, input: impl Fn(&mut replica::Leader) -> replica::Step) {
+        let led = self.partitions.iter_mut().filter_map(|(key, partition)| {
+            let step = input(partition.leader_mut().ok()?);
+            Some((*key, step))
+        });
+        let steps: Vec<(PartitionKey, replica::Step)> =
+            led.filter(|(_, step)| *step != replica::Step::default()).collect();
+        for (key, step) in steps {
+            self.moved(key, step);
+        }
+    }
+}
+
+/// Whether a broker, in the incarnation that was heard of, may be in an ISR.
+pub(crate) fn is_eligible(
+    brokers: &BTreeMap<BrokerId, BrokerEpoch>,
+    id: BrokerId,
+    heard: Option<BrokerEpoch>,
+) -> bool {
+    brokers.get(&id).is_some_and(|known| heard.is_none_or(|heard| heard == *known))
+}

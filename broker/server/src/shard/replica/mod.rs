@@ -1,0 +1,10 @@
+//! The life of a replica: opening and closing its log, its role, follower appends and the ISR.
+
+pub(crate) mod close;
+pub(crate) mod follower;
+pub(crate) mod isr;
+pub(crate) mod messages;
+pub(crate) mod missing_prefix;
+pub(crate) mod open_log;
+pub(crate) mod open_queue;
+pub(crate) mod roles;

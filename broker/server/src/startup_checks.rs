@@ -1,0 +1,82 @@
+//! The checks that can refuse a start. They run before anything is written, so a refused start leaves the
+//! data directory byte for byte as it was, and its error names every reason.
+
+use crate::error::StartError;
+use crate::kraft;
+use crate::kraft::Inspection;
+use crate::network::listeners;
+use crate::storage::format;
+use model::config::{BrokerSettings, Endpoint};
+use runtime::Runtime;
+
+/// Checks the data directory. `refused_settings` is the result of [`refused_settings`]: any of those fails
+/// the check too, and is reported first.
+pub async fn check<R: Runtime>(
+    rt: &R,
+    settings: &BrokerSettings,
+    refused_settings: Vec<String>,
+) -> Result<Inspection, StartError> {
+    let mut errors: Vec<StartError> = refused_settings.into_iter().map(StartError::Settings).collect();
+    let mut inspection = Inspection::default();
+    match log::lock_existing(rt.disk()).await {
+        Ok(_lock) => {
+            errors.extend(format::check_identity(rt.disk(), settings).await.err());
+            inspection = kraft::inspect(rt, settings).await;
+            errors.extend(inspection.refusals.drain(..).map(StartError::Metadata));
+        }
+        Err(error) => errors.push(StartError::Directory(error)),
+    }
+    combined(errors).map_or(Ok(inspection), Err)
+}
+
+/// One error that lists all of `errors`. The first one decides the kind, and with it the exit code.
+fn combined(mut errors: Vec<StartError>) -> Option<StartError> {
+    if errors.len() <= 1 {
+        return errors.pop();
+    }
+    let numbered = errors.iter().zip(1..).map(|(error, number)| format!("({number}) {error}"));
+    let text = format!("{} reasons not to start: {}", errors.len(), numbered.collect::<Vec<_>>().join("; "));
+    Some(match errors[0] {
+        StartError::Settings(_) => StartError::Settings(text),
+        StartError::Identity(_) => StartError::Identity(text),
+        _ => StartError::Metadata(text),
+    })
+}
+
+/// Why no node can run with these settings, whatever its directory holds.
+pub fn refused_settings(settings: &BrokerSettings) -> Vec<String> {
+    let (voters, roles) = (&settings.quorum_voters, &settings.roles);
+    // Kafka's own server.properties names the node's controller listener here: that is a quorum of one too.
+    let known = |server: &Endpoint| {
+        let own = settings.controller_listeners.iter().map(|listener| &listener.endpoint);
+        own.chain(voters.iter().map(|voter| &voter.endpoint)).any(|at| at.port == server.port)
+    };
+    let unnamed_voters = voters.is_empty() && settings.quorum_bootstrap_servers.len() > 1;
+    let rules = [
+        (settings.shards == 0, "tidemark.shards must be at least 1"),
+        (
+            voters.is_empty() && !roles.controller,
+            "controller.quorum.voters must name the controllers of a node that is none itself",
+        ),
+        (
+            roles.controller
+                && settings.controller_listeners.is_empty()
+                && (voters.len() > 1 || !roles.broker),
+            "controller.listener.names must name a listener for the other nodes",
+        ),
+        (
+            unnamed_voters,
+            "controller.quorum.bootstrap.servers names several controllers: controller.quorum.voters has to say which node each of them is",
+        ),
+        (
+            !unnamed_voters && !settings.quorum_bootstrap_servers.iter().all(known),
+            "controller.quorum.bootstrap.servers must be among controller.quorum.voters: the voters are configured",
+        ),
+    ];
+    let mut refused: Vec<String> =
+        rules.iter().filter(|(broken, _)| *broken).map(|(_, why)| why.to_string()).collect();
+    if roles.broker {
+        refused.extend(listeners::check(settings).err());
+    }
+    refused
+}

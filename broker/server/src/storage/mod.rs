@@ -1,0 +1,12 @@
+//! The log directory: its format, checkpoints and deletions, and full, stalled or failed disks.
+
+pub(crate) mod checkpoints;
+pub(crate) mod dir_deletion;
+pub(crate) mod dir_failure;
+pub(crate) mod dir_rename;
+pub(crate) mod disk_full;
+pub(crate) mod disk_space;
+pub(crate) mod disk_stall;
+pub(crate) mod format;
+pub(crate) mod open_transactions;
+pub(crate) mod recovery_report;

@@ -1,0 +1,26 @@
+//! Logs, and reports as events, what the recovery of a log changed.
+
+use super::open_transactions;
+use log::Log;
+use log::Recovered;
+use model::PartitionKey;
+use runtime::Event;
+use runtime::Runtime;
+use tracing::info;
+
+/// Tells what opening a log has found.
+pub fn announce<R: Runtime>(rt: &R, partition: PartitionKey, log: &Log<R::Disk>, recovered: &Recovered) {
+    let (start, end) = (log.start(), log.end());
+    if recovered.truncated_bytes > 0 {
+        info!(dir = %log.dir().display(), bytes = recovered.truncated_bytes, %end, "recovery cut off a torn tail");
+    }
+    open_transactions::warn_if_open(log);
+    rt.observe(Event::Recovered {
+        partition,
+        start,
+        end,
+        truncated_bytes: recovered.truncated_bytes,
+        clean: recovered.clean,
+    });
+    rt.observe(Event::Synced { partition, end: log.durable_end() });
+}

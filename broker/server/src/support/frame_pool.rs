@@ -1,0 +1,78 @@
+//! Memory for request frames that are still arriving, and the buffers that connections reuse for them.
+
+use crate::support::client_pools::ORDINARY_BYTES_MAX;
+use crate::support::client_pools::UNPOOLED_BYTES;
+use bytes::Bytes;
+use std::sync::Arc;
+use sync::Pool;
+use sync::Spares;
+
+/// Frames from this length on have their buffers from each other. Those are multiples of [`UNPOOLED_BYTES`], so that one frame's is the next
+/// one's: a quarter longer than the frame at most.
+const SHARED_FROM: usize = 4 * UNPOOLED_BYTES;
+
+/// Buffers that are kept while no frame needs them.
+const SPARES_MAX: usize = 4;
+
+/// Memory for the frames that are still arriving, of all connections together.
+#[derive(Clone)]
+pub struct FrameMemory {
+    pub ordinary: Pool,
+    large: Pool,
+    /// Empty buffers of large frames.
+    spares: Arc<Spares<Vec<u8>>>,
+}
+
+impl FrameMemory {
+    /// Frames of up to [`ORDINARY_BYTES_MAX`] lease from `ordinary`, and longer ones from `large`.
+    pub fn new(ordinary: Pool, large: Pool) -> FrameMemory {
+        FrameMemory { ordinary, large, spares: Arc::new(Spares::new(SPARES_MAX)) }
+    }
+
+    pub fn pool(&self, length: usize) -> &Pool {
+        if length <= ORDINARY_BYTES_MAX { &self.ordinary } else { &self.large }
+    }
+
+    /// An empty buffer of so many bytes.
+    pub fn buffer(&self, bytes: usize) -> Vec<u8> {
+        let spare = match bytes {
+            SHARED_FROM.. => self.spares.take(|spare| spare.capacity() == bytes),
+            _ => None,
+        };
+        spare.unwrap_or_else(|| Vec::with_capacity(bytes))
+    }
+
+    /// A whole frame. Its buffer is left to others when nobody needs it any more, if it is one that they could use.
+    pub fn share(&self, frame: Vec<u8>) -> Bytes {
+        let bytes = frame.capacity();
+        if !(SHARED_FROM..=ORDINARY_BYTES_MAX).contains(&bytes) || rounded(bytes) != bytes {
+            return Bytes::from(frame);
+        }
+        Bytes::from_owner(Shared { frame, spares: self.spares.clone() })
+    }
+}
+
+/// How long the buffer of a frame is.
+pub(crate) fn rounded(bytes: usize) -> usize {
+    if bytes < SHARED_FROM { bytes } else { bytes.next_multiple_of(UNPOOLED_BYTES) }
+}
+
+/// A frame whose buffer goes to others with the last that needs it.
+struct Shared {
+    frame: Vec<u8>,
+    spares: Arc<Spares<Vec<u8>>>,
+}
+
+impl AsRef<[u8]> for Shared {
+    fn as_ref(&self) -> &[u8] {
+        &self.frame
+    }
+}
+
+impl Drop for Shared {
+    fn drop(&mut self) {
+        let mut buffer = std::mem::take(&mut self.frame);
+        buffer.clear();
+        self.spares.leave(buffer);
+    }
+}

@@ -1,0 +1,15 @@
+//! Memory pools, counters, timers and other parts that depend on no other folder of this crate.
+
+pub(crate) mod client_pools;
+pub(crate) mod deadline_timer;
+pub(crate) mod decompression;
+pub(crate) mod fd_budget;
+pub(crate) mod frame_pool;
+pub(crate) mod incidents;
+pub(crate) mod node_client;
+pub(crate) mod principal;
+pub(crate) mod request_memory;
+#[cfg(test)]
+#[path = "image_test.rs"]
+pub(crate) mod test_image;
+pub(crate) mod topic_stats;

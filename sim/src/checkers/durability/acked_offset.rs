@@ -1,0 +1,80 @@
+//! I3: the offset acknowledged is the offset stored; and a value, sent once, is stored once.
+//!
+//! Producers without idempotence never send a value again, and those with it send it again under the same sequence: so a value
+//! at two places is a duplicate made by a broker, or by a client that lost count.
+
+use crate::checkers::context::{Context, Place};
+use crate::checkers::support::dense::ByValue;
+use crate::checkers::{Checker, Outcome, Report, Seen};
+use crate::history::{Call, Reply, Value};
+use std::collections::BTreeMap;
+
+/// See the file's header.
+#[derive(Default)]
+pub struct AckedOffset {
+    /// The partition's number, the offset, and how that was told first.
+    places: ByValue<(usize, i64, &'static str)>,
+    /// Numbers of partitions.
+    partitions: BTreeMap<Place, usize>,
+}
+
+impl Checker for AckedOffset {
+    fn name(&self) -> &'static str {
+        "acked_offset"
+    }
+
+    fn invariant(&self) -> &'static str {
+        "I3"
+    }
+
+    fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {
+        let Seen::Done(operation, Outcome::Ok(reply)) = seen else { return };
+        match (&operation.call, reply) {
+            (Call::Produce { topic, partition, values, .. }, Reply::Produced { base }) if *base >= 0 => {
+                let partition = self.number(topic, *partition);
+                for (offset, value) in (*base..).zip(values) {
+                    self.place(*value, partition, offset, "acknowledged", report);
+                }
+            }
+            (Call::Fetch { topic, partition, .. }, Reply::Fetched { records, .. }) => {
+                let partition = self.number(topic, *partition);
+                for (offset, value) in records {
+                    self.place(*value, partition, *offset, "read", report);
+                }
+            }
+            _ => {}
+        }
+    }
+}
+
+impl AckedOffset {
+    fn place(&mut self, value: Value, partition: usize, offset: i64, how: &'static str, report: &mut Report) {
+        let Some((partition_before, offset_before, how_before)) = self.places.get(value).copied() else {
+            self.places.insert(value, (partition, offset, how));
+            return;
+        };
+        if (partition_before, offset_before) != (partition, offset) {
+            let (before, now) = (self.name_of(partition_before), self.name_of(partition));
+            report.violation(format!(
+                "{value} was {how_before} at {before} offset {offset_before} and {how} at {now} \
+                 offset {offset}"
+            ));
+        }
+    }
+
+    /// The number of a partition: it is compared with those of many values.
+    fn number(&mut self, topic: &str, partition: i32) -> usize {
+        let next = self.partitions.len();
+        *self.partitions.entry((topic.to_string(), partition)).or_insert(next)
+    }
+
+    /// A partition for people.
+    fn name_of(&self, number: usize) -> String {
+        let known = self.partitions.iter().find(|(_, known)| **known == number);
+        known.map_or(String::new(), |((topic, partition), _)| format!("{topic}-{partition}"))
+    }
+}
+
+#[cfg(test)]
+#[path = "acked_offset_test.rs"]
+mod tests;

@@ -1,0 +1,8 @@
+//! Invariants on acknowledged records and on what a disk holds after a crash.
+
+pub(crate) mod acked_durable;
+pub(crate) mod acked_offset;
+pub(crate) mod acked_synced;
+pub(crate) mod definite_error;
+pub(crate) mod recovered;
+pub(crate) mod sound_disks;

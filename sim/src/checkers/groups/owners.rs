@@ -1,0 +1,104 @@
+//! I16: in a generation of a group each partition has one owner at most, and whoever's time is over commits nothing.
+//!
+//! A member's time is over for a partition when another one was told that it reads it in a later generation; and for all of them
+//! when it has left. What it commits from then on must be refused: it would take the group back, or past what the other one
+//! reads.
+
+use crate::checkers::context::{Context, Place};
+use crate::checkers::{Checker, Outcome, Report, Seen};
+use crate::history::Call;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// See the file's header.
+#[derive(Default)]
+pub struct Owners {
+    /// By group, generation and partition.
+    given: BTreeMap<(String, i32, Place), String>,
+    /// By group and partition: the latest generation in which somebody was given it, and who.
+    latest: BTreeMap<(String, Place), (i32, String)>,
+    /// By group: who has left it, in which generation.
+    left: BTreeSet<(String, String, i32)>,
+    /// Commits under way that must be refused, and why.
+    late: BTreeMap<u64, String>,
+}
+
+impl Checker for Owners {
+    fn name(&self) -> &'static str {
+        "owners"
+    }
+
+    fn invariant(&self) -> &'static str {
+        "I16"
+    }
+
+    fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {
+        match seen {
+            Seen::Invoked(operation) => {
+                if let Call::CommitOffsets { group, generation, offsets } = &operation.call
+                    && let Some(why) = self.why_late(&operation.client, group, *generation, offsets)
+                {
+                    self.late.insert(operation.id, why);
+                }
+            }
+            Seen::Done(operation, outcome) => match (&operation.call, outcome) {
+                (Call::JoinGroup { group, generation, partitions }, Outcome::Ok(_)) => {
+                    for place in partitions {
+                        self.give(group, *generation, place, &operation.client, report);
+                    }
+                }
+                (Call::LeaveGroup { group, generation }, Outcome::Ok(_)) => {
+                    self.left.insert((group.clone(), operation.client.clone(), *generation));
+                }
+                (Call::CommitOffsets { group, generation, .. }, outcome) => {
+                    if let (Some(why), Outcome::Ok(_)) = (self.late.remove(&operation.id), outcome) {
+                        report.violation(format!(
+                            "{group}: {} has committed in generation {generation}, though {why}",
+                            operation.client
+                        ));
+                    }
+                }
+                _ => {}
+            },
+            _ => {}
+        }
+    }
+}
+
+impl Owners {
+    fn give(&mut self, group: &str, generation: i32, place: &Place, to: &str, report: &mut Report) {
+        let (topic, partition) = place;
+        let key = (group.to_string(), generation, place.clone());
+        let owner = self.given.entry(key).or_insert_with(|| to.to_string());
+        if owner != to {
+            report.violation(format!(
+                "{group}: in generation {generation} {topic}-{partition} is read by {owner} and by {to}"
+            ));
+        }
+        let latest = self.latest.entry((group.to_string(), place.clone())).or_insert((-1, String::new()));
+        if generation >= latest.0 {
+            *latest = (generation, to.to_string());
+        }
+    }
+
+    /// Why a commit that begins now comes too late, if it does.
+    fn why_late(
+        &self,
+        who: &str,
+        group: &str,
+        generation: i32,
+        offsets: &[(String, i32, i64)],
+    ) -> Option<String> {
+        if self.left.contains(&(group.to_string(), who.to_string(), generation)) {
+            return Some("it had left".to_string());
+        }
+        offsets.iter().find_map(|(topic, partition, _)| {
+            let (given, to) = self.latest.get(&(group.to_string(), (topic.clone(), *partition)))?;
+            let others = *given > generation && to != who;
+            others.then(|| format!("{topic}-{partition} is read by {to} since generation {given}"))
+        })
+    }
+}
+
+#[cfg(test)]
+#[path = "owners_test.rs"]
+mod tests;

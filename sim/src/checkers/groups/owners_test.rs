@@ -1,0 +1,50 @@
+//! Two owners, and members who commit though their time is over, must be noticed.
+
+use crate::checkers::support::history_builder::{Forge, commit, given};
+use crate::history::{Call, Reply, Step};
+
+fn done() -> Step {
+    Step::Ok { reply: Reply::Done }
+}
+
+#[test]
+fn a_partition_may_pass_from_one_member_to_another() {
+    Forge::topic(true)
+        .done("m1", given(1, &[0, 1]), done())
+        .done("m1", commit(1, 0), done())
+        .done("m1", given(2, &[0]), done())
+        .done("m2", given(2, &[1]), done())
+        .fires(&[]);
+}
+
+#[test]
+fn two_owners_in_one_generation_are_noticed() {
+    let forge = Forge::topic(true).done("m1", given(1, &[0]), done());
+    forge.done("m2", given(1, &[0, 1]), done()).fires(&["owners"]);
+}
+
+#[test]
+fn a_commit_of_what_is_somebody_elses_by_now_is_noticed() {
+    let zombie = || {
+        let forge = Forge::topic(true).done("m1", given(1, &[0]), done());
+        forge.done("m2", given(2, &[0]), done())
+    };
+    zombie().done("m1", commit(1, 0), done()).fires(&["owners"]);
+    zombie().done("m1", commit(1, 0), Step::Fail { error: "ILLEGAL_GENERATION".into() }).fires(&[]);
+    // Nobody knows whether it came in time.
+    zombie().done("m1", commit(1, 0), Step::Info { error: "no answer".into() }).fires(&[]);
+}
+
+#[test]
+fn one_that_was_under_way_before_may_count() {
+    let mut forge = Forge::topic(true).done("m1", given(1, &[0]), done());
+    let op = forge.begin("m1", commit(1, 0));
+    forge.done("m2", given(2, &[0]), done()).finish("m1", op, done()).fires(&[]);
+}
+
+#[test]
+fn whoever_has_left_commits_nothing() {
+    let leave = Call::LeaveGroup { group: "g".into(), generation: 1 };
+    let left = Forge::topic(true).done("m1", given(1, &[0]), done()).done("m1", leave, done());
+    left.done("m1", commit(1, 0), done()).fires(&["owners"]);
+}

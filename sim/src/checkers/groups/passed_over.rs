@@ -1,0 +1,61 @@
+//! I17, from the records' side: a group passes over nothing, whoever reads for it, and whatever becomes of them.
+//!
+//! Members commit what they have dealt with. So wherever one of them begins, the group has read everything before that: nothing
+//! was compacted, and nothing of a topic that promises durability is lost. Twice is allowed.
+
+use crate::checkers::context::{Context, Place};
+use crate::checkers::{Checker, Outcome, Report, Seen};
+use crate::history::{Call, Reply};
+use std::collections::BTreeMap;
+
+/// See the file's header.
+#[derive(Default)]
+pub struct PassedOver {
+    /// By member and partition: for which group it reads.
+    reads_for: BTreeMap<(String, Place), String>,
+    /// By group and partition: everything below was read.
+    read: BTreeMap<(String, Place), i64>,
+}
+
+impl Checker for PassedOver {
+    fn name(&self) -> &'static str {
+        "passed_over"
+    }
+
+    fn invariant(&self) -> &'static str {
+        "I17"
+    }
+
+    fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {
+        let Seen::Done(operation, Outcome::Ok(reply)) = seen else { return };
+        match (&operation.call, reply) {
+            (Call::FetchOffsets { group, generation: 0.. }, Reply::Offsets { offsets }) => {
+                for (topic, partition, offset) in offsets {
+                    let place = (topic.clone(), *partition);
+                    let read = self.read.entry((group.clone(), place.clone())).or_default();
+                    if *offset > *read {
+                        report.violation(format!(
+                            "{group}: {} goes on at {offset} in {topic}-{partition}, of which the group has read {read}",
+                            operation.client
+                        ));
+                    }
+                    self.reads_for.insert((operation.client.clone(), place), group.clone());
+                }
+            }
+            (Call::Fetch { topic, partition, from }, Reply::Fetched { records, .. }) => {
+                let place = (topic.clone(), *partition);
+                let key = (operation.client.clone(), place.clone());
+                let Some(group) = self.reads_for.get(&key) else { return };
+                let next = records.last().map_or(*from, |(offset, _)| offset + 1);
+                let read = self.read.entry((group.clone(), place)).or_default();
+                // That it begins where something was read before is for `polls` to see.
+                *read = (*read).max(next);
+            }
+            _ => {}
+        }
+    }
+}
+
+#[cfg(test)]
+#[path = "passed_over_test.rs"]
+mod tests;

@@ -1,0 +1,43 @@
+//! Who is told of nothing where there is something must be noticed, and nobody else.
+
+use crate::checkers::support::history_builder::{Forge, fetch};
+use crate::history::{Call, Step};
+
+fn refused(forge: Forge, from: i64) -> Forge {
+    forge.done("c2", fetch(from), Step::Fail { error: "OffsetOutOfRange (1)".into() })
+}
+
+fn read() -> Forge {
+    Forge::topic(true).acked(1, &[1, 2, 3], 0).read("c1", 0, &[(0, 1), (1, 2)], 3)
+}
+
+#[test]
+fn whoever_is_sent_away_from_what_is_committed_is_noticed() {
+    refused(read(), 3).fires(&["in_range"]);
+    refused(read(), 0).fires(&["in_range"]);
+}
+
+#[test]
+fn what_nobody_has_seen_need_not_be_there() {
+    refused(read(), 4).fires(&[]);
+    refused(Forge::topic(true).acked(1, &[1, 2, 3], 0), 1).fires(&[]);
+}
+
+#[test]
+fn other_refusals_send_nobody_away() {
+    read().done("c2", fetch(1), Step::Info { error: "NotLeaderOrFollower (6)".into() }).fires(&[]);
+}
+
+#[test]
+fn what_a_power_cut_takes_need_not_be_there() {
+    let page_cache = || Forge::topic(false).acked(1, &[1, 2, 3], 0).read("c1", 0, &[(0, 1), (1, 2)], 3);
+    refused(page_cache(), 2).fires(&["in_range"]);
+    refused(page_cache().power_lost(), 2).fires(&[]);
+}
+
+#[test]
+fn a_deleted_topic_may_come_again_without_it() {
+    let deleted =
+        read().done("admin", Call::DeleteTopic { topic: "t".into() }, Step::Info { error: "?".into() });
+    refused(deleted, 1).fires(&[]);
+}

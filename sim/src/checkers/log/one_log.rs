@@ -1,0 +1,97 @@
+//! I21, where a log may lose its end: whoever names the epochs of its leaders reads on in the log that it has read before (KIP-320).
+//!
+//! From one assignment to the next each record lies right behind the one before. Whether it did shows when everything is read: a
+//! record that is still there has had the same before it ever since it was written.
+
+use crate::checkers::context::{Context, Place};
+use crate::checkers::{Checker, Outcome, Report, Seen};
+use crate::history::{Call, Note, Reply, Value};
+use std::collections::BTreeMap;
+
+/// A record and its offset.
+type Record = (i64, Value);
+
+/// What one poll ended with, and the next one began with.
+struct Joint {
+    client: String,
+    before: Record,
+    behind: Record,
+}
+
+/// See the file's header.
+#[derive(Default)]
+pub struct OneLog {
+    /// Who names epochs where, and the last record that it has read there since it was assigned.
+    last: BTreeMap<(String, Place), Option<Record>>,
+    joints: BTreeMap<Place, Vec<Joint>>,
+    /// What the present round of reading everything has found where there are joints.
+    found: BTreeMap<Place, BTreeMap<i64, Value>>,
+}
+
+impl Checker for OneLog {
+    fn name(&self) -> &'static str {
+        "one_log"
+    }
+
+    fn invariant(&self) -> &'static str {
+        "I21"
+    }
+
+    fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {
+        match seen {
+            Seen::Done(operation, Outcome::Ok(reply)) => match (&operation.call, reply) {
+                (Call::Assign { topic, partition, in_epochs, .. }, _) => {
+                    let key = (operation.client.clone(), (topic.clone(), *partition));
+                    self.last.remove(&key);
+                    if *in_epochs {
+                        self.last.insert(key, None);
+                    }
+                }
+                (Call::Fetch { topic, partition, .. }, Reply::Fetched { records, .. }) => {
+                    self.read(&operation.client, (topic.clone(), *partition), records);
+                }
+                _ => {}
+            },
+            Seen::Note(Note::ReadAll { .. }) => self.found.clear(),
+            Seen::Note(Note::ReadDone { .. }) => self.judge(report),
+            _ => {}
+        }
+    }
+}
+
+impl OneLog {
+    fn read(&mut self, client: &str, place: Place, records: &[Record]) {
+        if client.starts_with("reader-") {
+            if self.joints.contains_key(&place) {
+                self.found.entry(place).or_default().extend(records.iter().copied());
+            }
+            return;
+        }
+        let (Some(behind), Some(end)) = (records.first(), records.last()) else { return };
+        let Some(last) = self.last.get_mut(&(client.to_string(), place.clone())) else { return };
+        if let Some(before) = last.replace(*end) {
+            let joint = Joint { client: client.to_string(), before, behind: *behind };
+            self.joints.entry(place).or_default().push(joint);
+        }
+    }
+
+    fn judge(&self, report: &mut Report) {
+        for ((topic, partition), found) in &self.found {
+            let joints = self.joints.get(&(topic.clone(), *partition)).into_iter().flatten();
+            let is_there = |(offset, value): Record| found.get(&offset) == Some(&value);
+            for Joint { client, before, behind } in joints.filter(|joint| is_there(joint.behind)) {
+                if let Some(other) = found.get(&before.0).filter(|other| **other != before.1) {
+                    report.violation(format!(
+                        "{topic}-{partition}: {client} got {} at offset {} and went on with {} at {}; what lies \
+                         there before it is {other}",
+                        before.1, before.0, behind.1, behind.0
+                    ));
+                }
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+#[path = "one_log_test.rs"]
+mod tests;

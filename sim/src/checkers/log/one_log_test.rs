@@ -1,0 +1,33 @@
+//! Whoever reads on in a log that is another one by now must be noticed, if it could have known.
+
+use crate::checkers::support::history_builder::Forge;
+
+/// The power takes the second of two records, and others come. `e1` has read both.
+fn cut(in_epochs: bool) -> Forge {
+    let read = Forge::topic(false).acked(1, &[1, 2], 0).assigned("e1", 0, in_epochs);
+    read.read("e1", 0, &[(0, 1), (1, 2)], 2).power_lost().acked(1, &[3, 4], 1)
+}
+
+const LEFT: [(i64, u64); 3] = [(0, 1), (1, 3), (2, 4)];
+
+#[test]
+fn to_read_on_behind_what_is_gone_is_noticed() {
+    cut(true).read("e1", 2, &[(2, 4)], 3).read_all(1, &LEFT).fires(&["one_log"]);
+}
+
+#[test]
+fn to_begin_anew_where_the_log_was_cut_is_fine() {
+    let read = cut(true).assigned("e1", 1, true).read("e1", 1, &[(1, 3)], 3);
+    read.read("e1", 2, &[(2, 4)], 3).read_all(1, &LEFT).fires(&[]);
+}
+
+#[test]
+fn whoever_names_no_epochs_can_not_know() {
+    cut(false).read("e1", 2, &[(2, 4)], 3).read_all(1, &LEFT).fires(&[]);
+}
+
+#[test]
+fn what_was_read_on_is_gone_as_well() {
+    let read = cut(true).read("e1", 2, &[(2, 4)], 3);
+    read.power_lost().acked(1, &[5], 1).read_all(1, &[(0, 1), (1, 5)]).fires(&[]);
+}

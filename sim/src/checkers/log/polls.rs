@@ -1,0 +1,79 @@
+//! I21: what a consumer polls is contiguous and ascends, and its bytes match their checksums.
+//!
+//! A consumer by assignment asks for the offset after the last one it got. But for topics that are compacted a gap is a
+//! violation of its own: records that exist were skipped. `Assign` starts anew.
+
+use crate::checkers::context::{Context, Place};
+use crate::checkers::{Checker, Outcome, Report, Seen};
+use crate::history::{COMPACTED, Call, Reply};
+use std::collections::BTreeMap;
+
+/// See the file's header.
+#[derive(Default)]
+pub struct Polls {
+    next: BTreeMap<(String, Place), i64>,
+}
+
+impl Checker for Polls {
+    fn name(&self) -> &'static str {
+        "polls"
+    }
+
+    fn invariant(&self) -> &'static str {
+        "I21"
+    }
+
+    fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {
+        match seen {
+            Seen::Invoked(operation) => match &operation.call {
+                Call::Assign { topic, partition, from, .. } => {
+                    self.next.insert((operation.client.clone(), (topic.clone(), *partition)), *from);
+                }
+                Call::Fetch { topic, partition, from } => {
+                    let key = (operation.client.clone(), (topic.clone(), *partition));
+                    if let Some(next) = self.next.get(&key).filter(|next| is_wrong(topic, **next, *from)) {
+                        report.violation(format!(
+                            "{topic}-{partition}: {} asks for {from} though it got everything below {next}",
+                            operation.client
+                        ));
+                    }
+                }
+                _ => {}
+            },
+            Seen::Done(operation, Outcome::Ok(reply)) => {
+                let Call::Fetch { topic, partition, from } = &operation.call else { return };
+                match reply {
+                    Reply::Fetched { records, .. } => {
+                        let mut next = *from;
+                        for (offset, value) in records {
+                            if is_wrong(topic, next, *offset) {
+                                report.violation(format!(
+                                    "{topic}-{partition}: {} asked for {from} and got {value} at offset {offset} \
+                                     where {next} was due",
+                                    operation.client
+                                ));
+                            }
+                            next = offset + 1;
+                        }
+                        self.next.insert((operation.client.clone(), (topic.clone(), *partition)), next);
+                    }
+                    Reply::Corrupt { from, why } => report.violation(format!(
+                        "{topic}-{partition}: {} asked for {from} and got bytes that are not records: {why}",
+                        operation.client
+                    )),
+                    _ => {}
+                }
+            }
+            _ => {}
+        }
+    }
+}
+
+/// Whether whoever has everything below `next` can't go on at `at`.
+fn is_wrong(topic: &str, next: i64, at: i64) -> bool {
+    at < next || at > next && !topic.starts_with(COMPACTED)
+}
+
+#[cfg(test)]
+#[path = "polls_test.rs"]
+mod tests;

@@ -1,0 +1,136 @@
+//! I18: a tombstone stays for `delete.retention.ms`, and what it has deleted does not outlive it. A key goes for no other reason.
+//!
+//! Judged each time everything is read back, of the keys that are written once and then deleted ([`Value::tombstone`]). That the last record
+//! of all other keys stays is a part of I1 (`acked_durable`).
+
+use crate::checkers::context::{Context, Place};
+use crate::checkers::support::reading::Reading;
+use crate::checkers::{Checker, Outcome, Report, Seen};
+use crate::history::{COMPACTED, Call, Note, Reply, Value};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// See the file's header.
+#[derive(Default)]
+pub struct Tombstones {
+    /// `delete.retention.ms` in nanoseconds, of topics that set it.
+    retention: BTreeMap<String, u64>,
+    /// By the tombstone that names them.
+    keys: BTreeMap<(Place, Value), Key>,
+    /// The round under way, and when it began.
+    reading: Option<(Reading, u64)>,
+}
+
+/// What is known of a key in one partition.
+#[derive(Default)]
+struct Key {
+    /// Its value, and where it was acknowledged: nowhere, if it came a second time when its place was forgotten.
+    written: Option<(Value, Option<i64>)>,
+    /// When its tombstone was sent: no horizon is reckoned from an earlier time.
+    sent_at: Option<u64>,
+    /// Whether the tombstone was acknowledged, and where.
+    deleted: Option<Option<i64>>,
+}
+
+impl Checker for Tombstones {
+    fn name(&self) -> &'static str {
+        "tombstones"
+    }
+
+    fn invariant(&self) -> &'static str {
+        "I18"
+    }
+
+    fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
+        match seen {
+            Seen::Invoked(operation) => match &operation.call {
+                Call::CreateTopic { topic, delete_retention_ms: Some(ms), .. } => {
+                    self.retention.insert(topic.clone(), ms.saturating_mul(1_000_000));
+                }
+                Call::Produce { topic, partition, values, .. } if topic.starts_with(COMPACTED) => {
+                    for value in values.iter().filter(|value| value.tombstone() == Some(**value)) {
+                        let key = self.keys.entry(((topic.clone(), *partition), *value)).or_default();
+                        key.sent_at.get_or_insert(context.now);
+                    }
+                }
+                _ => {}
+            },
+            Seen::Done(operation, Outcome::Ok(reply)) => match (&operation.call, reply) {
+                (Call::Produce { topic, partition, values, .. }, Reply::Produced { base })
+                    if topic.starts_with(COMPACTED) && context.durable(topic) =>
+                {
+                    for (n, value) in (0..).zip(values).filter(|_| context.binding(operation, topic)) {
+                        self.acked((topic.clone(), *partition), *value, (*base >= 0).then(|| base + n));
+                    }
+                }
+                (Call::Fetch { topic, partition, .. }, Reply::Fetched { records, .. }) => {
+                    if let Some((reading, _)) = &mut self.reading
+                        && topic.starts_with(COMPACTED)
+                        && reading.is_by(&operation.client)
+                    {
+                        reading
+                            .found
+                            .entry((topic.clone(), *partition))
+                            .or_default()
+                            .extend(records.iter().copied());
+                    }
+                }
+                _ => {}
+            },
+            Seen::Note(Note::ReadAll { round }) => self.reading = Some((Reading::new(*round), context.now)),
+            Seen::Note(Note::ReadDone { .. }) => {
+                if let Some((reading, began)) = self.reading.take() {
+                    self.judge(&reading, began, context, report);
+                }
+            }
+            _ => {}
+        }
+    }
+}
+
+impl Tombstones {
+    fn acked(&mut self, place: Place, value: Value, offset: Option<i64>) {
+        let Some(tombstone) = value.tombstone() else { return };
+        let key = self.keys.entry((place, tombstone)).or_default();
+        match value == tombstone {
+            true => key.deleted = Some(offset),
+            false => key.written = Some((value, offset)),
+        }
+    }
+
+    fn judge(&self, reading: &Reading, began: u64, context: &Context, report: &mut Report) {
+        let found: BTreeSet<(&Place, Value)> =
+            reading.found.iter().flat_map(|(place, all)| all.values().map(move |it| (place, *it))).collect();
+        for ((place, tombstone), key) in &self.keys {
+            let (topic, partition) = place;
+            let retention = self.retention.get(topic).copied().unwrap_or(u64::MAX);
+            let is_over = |since: u64| context.now - since >= retention;
+            let is_kept = |offset: Option<i64>| offset.unwrap_or(0) >= context.may_begin_at(place).0;
+            if found.contains(&(place, *tombstone)) {
+                continue;
+            }
+            let may_have_expired = key.sent_at.is_some_and(is_over);
+            let wrong = match (key.written, key.deleted) {
+                (_, Some(at)) if !may_have_expired && is_kept(at) => {
+                    format!("its tombstone at {at:?} is gone before its time")
+                }
+                // Whoever takes longer to read the log may get the one and miss the other: that is what the time is for.
+                (Some((value, Some(at))), Some(Some(deleted)))
+                    if found.contains(&(place, value)) && at < deleted && !is_over(began) =>
+                {
+                    format!("it is back at offset {at}, and its tombstone at {deleted} is gone")
+                }
+                (Some((value, at)), _)
+                    if !found.contains(&(place, value)) && !may_have_expired && is_kept(at) =>
+                {
+                    format!("its value at {at:?} is gone, and nothing has deleted it")
+                }
+                _ => continue,
+            };
+            report.violation(format!("{topic}-{partition}, key {tombstone}: {wrong}"));
+        }
+    }
+}
+
+#[cfg(test)]
+#[path = "tombstones_test.rs"]
+mod tests;

@@ -1,0 +1,51 @@
+//! Tombstones that go too early, keys that come back, and keys that go by themselves.
+
+use crate::checkers::support::history_builder::Forge;
+use crate::history::{COMPACTED, Call, Note, Reply, Step, Value};
+
+const WRITTEN: (i64, Value) = (0, Value { client: 1, counter: 7 });
+const DELETED: (i64, Value) = (1, Value { client: 1, counter: 15 });
+
+/// These records are acknowledged in a topic that keeps tombstones for ten seconds, and so many seconds later those are there.
+fn history(acked: &[(i64, Value)], seconds: u64, there: &[(i64, Value)]) -> Forge {
+    let topic = || COMPACTED.to_owned();
+    let create = Call::CreateTopic {
+        topic: topic(),
+        partitions: 1,
+        durable: true,
+        replicas: 1,
+        min_insync: 1,
+        retention_bytes: None,
+        retention_ms: None,
+        delete_retention_ms: Some(10_000),
+    };
+    let values = acked.iter().map(|(_, value)| *value).collect();
+    let produce = Call::Produce { topic: topic(), partition: 0, acks: -1, values };
+    let read = Reply::Fetched { high_watermark: acked.len() as i64, log_start: 0, records: there.to_vec() };
+    Forge::on_disks(true)
+        .done("admin", create, Step::Ok { reply: Reply::Done })
+        .done("p1", produce, Step::Ok { reply: Reply::Produced { base: 0 } })
+        .later(seconds)
+        .note(Note::ReadAll { round: 1 })
+        .done("reader-1", Call::Fetch { topic: topic(), partition: 0, from: 0 }, Step::Ok { reply: read })
+        .note(Note::ReadDone { round: 1 })
+}
+
+#[test]
+fn a_tombstone_stays_for_its_time() {
+    history(&[WRITTEN, DELETED], 9, &[WRITTEN, DELETED]).fires(&[]);
+    history(&[WRITTEN, DELETED], 9, &[DELETED]).fires(&[]);
+    history(&[WRITTEN, DELETED], 9, &[]).fires(&["tombstones"]);
+    history(&[WRITTEN, DELETED], 11, &[]).fires(&[]);
+}
+
+#[test]
+fn what_is_deleted_does_not_outlive_its_tombstone() {
+    history(&[WRITTEN, DELETED], 11, &[WRITTEN]).fires(&["tombstones"]);
+}
+
+#[test]
+fn what_nobody_has_deleted_stays() {
+    history(&[WRITTEN], 11, &[WRITTEN]).fires(&[]);
+    history(&[WRITTEN], 11, &[]).fires(&["tombstones"]);
+}

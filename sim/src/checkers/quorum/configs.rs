@@ -1,0 +1,107 @@
+//! I29: a topic's config is what was set last: told by whoever knows everything that was answered before, it has a value that no
+//! later change, acknowledged by then, has replaced.
+//!
+//! What a topic was created with is not known here: it explains anything until a change has been acknowledged.
+
+use crate::checkers::context::Context;
+use crate::checkers::{Checker, Outcome, Report, Seen};
+use crate::history::{Call, Reply};
+use std::collections::BTreeMap;
+
+/// A change of one config.
+#[derive(Clone, Debug)]
+struct Change {
+    operation: u64,
+    value: Option<String>,
+    begun: u64,
+    /// When it was acknowledged, if it was.
+    acknowledged: Option<u64>,
+}
+
+/// See the file's header.
+#[derive(Debug, Default)]
+pub struct Configs {
+    /// By topic and name. Those that were refused are gone.
+    changes: BTreeMap<(String, String), Vec<Change>>,
+    /// Readings under way, and when they began.
+    readings: BTreeMap<u64, u64>,
+    /// Counts what is seen: two things at one time have an order, too.
+    seen: u64,
+}
+
+impl Checker for Configs {
+    fn name(&self) -> &'static str {
+        "configs"
+    }
+
+    fn invariant(&self) -> &'static str {
+        "I29"
+    }
+
+    fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {
+        self.seen += 1;
+        match seen {
+            Seen::Invoked(operation) => match &operation.call {
+                Call::SetConfig { topic, name, value } => {
+                    let changes = self.changes.entry((topic.clone(), name.clone())).or_default();
+                    changes.push(Change {
+                        operation: operation.id,
+                        value: value.clone(),
+                        begun: self.seen,
+                        acknowledged: None,
+                    });
+                }
+                Call::Configs { .. } => _ = self.readings.insert(operation.id, self.seen),
+                _ => {}
+            },
+            Seen::Done(operation, outcome) => match (&operation.call, outcome) {
+                (Call::SetConfig { topic, name, .. }, outcome) => {
+                    let key = (topic.clone(), name.clone());
+                    let Some(changes) = self.changes.get_mut(&key) else { return };
+                    let Some(at) = changes.iter().rposition(|change| change.operation == operation.id) else {
+                        return;
+                    };
+                    match outcome {
+                        Outcome::Ok(_) => changes[at].acknowledged = Some(self.seen),
+                        Outcome::Fail(_) => _ = changes.remove(at),
+                        Outcome::Info(_) => {}
+                    }
+                }
+                (Call::Configs { topic }, outcome) => {
+                    let begun = self.readings.remove(&operation.id).unwrap_or_default();
+                    if let Outcome::Ok(Reply::Configs { configs }) = outcome {
+                        self.judge(topic, configs, begun, report);
+                    }
+                }
+                _ => {}
+            },
+            _ => {}
+        }
+    }
+}
+
+impl Configs {
+    /// Judges what somebody is told who began to ask at `begun`.
+    fn judge(&self, topic: &str, told: &[(String, String)], begun: u64, report: &mut Report) {
+        for ((_, name), changes) in self.changes.iter().filter(|((of, _), _)| of == topic) {
+            let value = told.iter().find(|(told, _)| told == name).map(|(_, value)| value);
+            let heard = |change: &&Change| change.acknowledged.is_some_and(|at| at < begun);
+            let heard: Vec<&Change> = changes.iter().filter(heard).collect();
+            let replaced = |change: &Change| {
+                let ended = change.acknowledged.unwrap_or(u64::MAX);
+                heard.iter().any(|later| later.begun > ended)
+            };
+            let explained = heard.is_empty()
+                || changes.iter().any(|change| change.value.as_ref() == value && !replaced(change));
+            if !explained {
+                let value = value.map_or("none of its own".to_owned(), |value| format!("{value:?}"));
+                let last = heard.last().and_then(|change| change.value.clone());
+                report.violation(format!("{topic}: {name} is told to be {value}; {last:?} was set last"));
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+#[path = "configs_test.rs"]
+mod tests;

@@ -1,0 +1,26 @@
+//! A topic that is another one by now must be noticed, unless somebody wanted that.
+
+use crate::checkers::support::history_builder::Forge;
+use crate::history::{Call, Reply, Step};
+use model::{TopicId, Uuid};
+
+const OTHER: TopicId = TopicId(Uuid([8; 16]));
+
+#[test]
+fn a_topic_that_came_to_nothing_is_noticed() {
+    Forge::topic(true).told_of(OTHER).fires(&["one_topic"]);
+}
+
+#[test]
+fn whoever_is_told_the_same_again_notices_nothing() {
+    Forge::topic(true).created(true, 1).fires(&[]);
+}
+
+#[test]
+fn a_topic_that_somebody_wants_to_delete_may_be_followed_by_another() {
+    let delete = || Call::DeleteTopic { topic: "t".into() };
+    let unknown = Step::Info { error: "timeout".into() };
+    for step in [Step::Ok { reply: Reply::Done }, unknown] {
+        Forge::topic(true).done("n1", delete(), step).told_of(OTHER).fires(&[]);
+    }
+}

@@ -1,0 +1,72 @@
+//! Which power cuts count: a topic that has two replicas in sync survives one at a time.
+
+use super::*;
+use crate::checkers::support::history_builder::T0;
+
+/// Words of the leader, which names itself first, and power cuts of single brokers, in order: how often the last copy was lost.
+#[track_caller]
+fn losses(steps: &[Result<&[i32], i32>], expected: u32) {
+    let mut exposure = Exposure::default();
+    for (step, at) in steps.iter().zip(0..) {
+        match step {
+            Ok(members) => {
+                let leader = (members[0], LeaderEpoch(1));
+                exposure.in_sync(T0, leader, PartitionEpoch(at), members.iter().copied());
+            }
+            Err(broker) => exposure.cache_lost(*broker, |_| 2),
+        }
+    }
+    assert_eq!(exposure.losses(T0.topic), expected, "{steps:?}");
+}
+
+#[test]
+fn the_last_copy_counts() {
+    losses(&[Err(1)], 0);
+    losses(&[Ok(&[1, 2]), Err(1)], 0);
+    losses(&[Ok(&[1, 2]), Err(1), Err(2)], 1);
+    losses(&[Ok(&[1]), Err(2)], 0);
+    losses(&[Ok(&[1]), Err(1)], 1);
+    losses(&[Ok(&[1, 2, 3]), Err(1), Err(3)], 1);
+}
+
+#[test]
+fn who_was_taken_in_anew_has_a_copy() {
+    losses(&[Ok(&[1, 2]), Err(1), Ok(&[2]), Ok(&[2, 1]), Err(2)], 0);
+    losses(&[Ok(&[1, 2, 3]), Err(1), Ok(&[2, 1, 3]), Err(2)], 1);
+}
+
+#[test]
+fn after_a_loss_what_is_left_counts() {
+    losses(&[Ok(&[1]), Err(1), Ok(&[1, 2]), Err(2), Ok(&[1]), Err(1)], 2);
+}
+
+/// The power goes almost everywhere, and everywhere a moment later: power_cut_of_all_replicas 30327 and 31394.
+#[test]
+fn who_has_lost_something_is_no_copy_after_a_loss_either() {
+    losses(&[Ok(&[3, 1, 4]), Err(1), Err(4), Ok(&[3, 1]), Err(3)], 2);
+    losses(&[Ok(&[1, 2, 3]), Err(2), Err(3), Err(1)], 2);
+}
+
+#[test]
+fn who_led_in_an_earlier_epoch_is_not_heard() {
+    for (late, expected) in [(LeaderEpoch(0), 1), (LeaderEpoch(1), 0), (LeaderEpoch(2), 0)] {
+        let mut exposure = Exposure::default();
+        exposure.in_sync(T0, (1, LeaderEpoch(1)), PartitionEpoch(0), [1].into_iter());
+        exposure.in_sync(T0, (2, late), PartitionEpoch(1), [2].into_iter());
+        exposure.cache_lost(1, |_| 1);
+        assert_eq!(exposure.losses(T0.topic), expected, "{late:?}");
+    }
+}
+
+#[test]
+fn what_was_decided_before_a_loss_says_nothing_of_what_is_left() {
+    for (decided, expected) in [(PartitionEpoch(1), 1), (PartitionEpoch(2), 0)] {
+        let mut exposure = Exposure::default();
+        exposure.in_sync(T0, (1, LeaderEpoch(1)), PartitionEpoch(0), [1].into_iter());
+        exposure.decided(T0, PartitionEpoch(1));
+        exposure.cache_lost(2, |_| 2);
+        exposure.in_sync(T0, (1, LeaderEpoch(1)), decided, [1, 2].into_iter());
+        exposure.cache_lost(1, |_| 2);
+        assert_eq!(exposure.losses(T0.topic), expected, "{decided:?}");
+    }
+}

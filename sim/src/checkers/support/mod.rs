@@ -1,0 +1,8 @@
+//! State and test helpers that several checkers share.
+
+pub(crate) mod dense;
+pub(crate) mod exposure;
+#[cfg(test)]
+pub(crate) mod history_builder;
+pub(crate) mod reading;
+pub(crate) mod starts;

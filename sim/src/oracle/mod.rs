@@ -1,0 +1,6 @@
+//! An independent reader of the on-disk formats. It shares no code with the broker's log, so both would have
+//! to be wrong to hide a bug.
+
+pub mod data_dir;
+pub(crate) mod metadata;
+pub(crate) mod producers;

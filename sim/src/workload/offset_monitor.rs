@@ -1,0 +1,66 @@
+//! Overseers: they ask groups' coordinators how far the groups have read, as tools do that watch for lag.
+
+use super::coordinators;
+use super::group_consumer::{durable, group_name};
+use super::{Client, Session};
+use crate::history::{Call, Reply};
+use crate::scenario::TopicSpec;
+
+/// How often one coordinator is asked before the next one is looked for, at most.
+const LOOKS_MAX: u64 = 10;
+/// Whoever asks is no member.
+const NO_MEMBER: i32 = -1;
+
+pub(super) async fn run(mut client: Client, groups: u32) {
+    let topics = durable(&client);
+    while !client.over() && !topics.is_empty() {
+        client.next_operation().await;
+        let group = group_name(client.stream.between(1, u64::from(groups.max(1))) as u32);
+        let Some(mut session) = coordinators::session(&mut client, &group).await else { continue };
+        for _ in 0..client.stream.between(1, LOOKS_MAX) {
+            if !ask(&client, &mut session, &group, &topics).await {
+                break;
+            }
+            client.next_operation().await;
+            if client.over() {
+                return;
+            }
+        }
+    }
+}
+
+/// Asks how far a group has read these topics, written down. Whether there was an answer to rely on.
+pub(super) async fn ask(client: &Client, session: &mut Session, group: &str, topics: &[TopicSpec]) -> bool {
+    let op = begin(client, group);
+    let told = coordinators::fetch_offsets(client, session, group, topics).await;
+    end(client, op, told)
+}
+
+/// Asks for all that a group has committed, also for topics that there are not any more, until there is an answer to rely on, written down.
+/// False when the client's time was over before.
+pub(crate) async fn ask_all(client: &mut Client, group: &str) -> bool {
+    while !client.over() {
+        if let Some(mut session) = coordinators::session(client, group).await {
+            let op = begin(client, group);
+            let told = coordinators::fetch_all(client, &mut session, group).await;
+            if end(client, op, told) {
+                return true;
+            }
+        }
+        client.rest_ms(100).await;
+    }
+    false
+}
+
+fn begin(client: &Client, group: &str) -> u64 {
+    client.invoke(Call::FetchOffsets { group: group.to_string(), generation: NO_MEMBER })
+}
+
+fn end(client: &Client, op: u64, told: Option<Vec<(String, i32, i64)>>) -> bool {
+    let Some(offsets) = told else {
+        client.info(op, "no answer to rely on");
+        return false;
+    };
+    client.ok(op, Reply::Offsets { offsets });
+    true
+}

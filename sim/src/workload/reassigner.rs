@@ -1,0 +1,88 @@
+//! Clients that move partitions from broker to broker while everything else goes on, think better of it, or send them
+//! somewhere else before they have arrived.
+
+use super::{Client, Session, code};
+use crate::history::{Call, Reply};
+use crate::recorder::Hub;
+use protocol::messages::alter_partition_reassignments::{
+    AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse, ReassignablePartition,
+    ReassignableTopic,
+};
+use protocol::messages::list_partition_reassignments::ListPartitionReassignmentsRequest;
+
+/// How long the controller may take to begin a move, in milliseconds.
+const BEGIN_MS: u64 = 5_000;
+
+pub(super) async fn run(mut client: Client, cancels_percent: u32) {
+    while let Some(mut session) = Session::open(&mut client).await {
+        while !client.over() {
+            client.next_operation().await;
+            if !operate(&mut client, &mut session, cancels_percent).await {
+                break;
+            }
+        }
+    }
+}
+
+/// One operation. Whether the connection is of further use.
+async fn operate(client: &mut Client, session: &mut Session, cancels_percent: u32) -> bool {
+    let Some(topic) = client.stream.pick(&client.around.topics).cloned() else { return true };
+    let partition = client.stream.below(topic.partitions.max(1) as u64) as i32;
+    let cancels = client.stream.chance(10_000 * cancels_percent);
+    let replicas = (!cancels).then(|| some_brokers(client, topic.replicas as usize));
+    let call = Call::MovePartition { topic: topic.name.clone(), partition, brokers: replicas.clone() };
+    let op = client.invoke(call);
+    let partitions = vec![ReassignablePartition { partition_index: partition, replicas }];
+    let topics = vec![ReassignableTopic { name: topic.name, partitions }];
+    let version = session.version::<AlterPartitionReassignmentsRequest>();
+    let request = AlterPartitionReassignmentsRequest {
+        topics,
+        timeout_ms: BEGIN_MS as i32,
+        allow_replication_factor_change: version == 0,
+    };
+    let told = session.connection.call(version, &request, client.after_ms(BEGIN_MS + 500)).await;
+    match &told {
+        Ok(response) => match answered(response) {
+            0 => client.ok(op, Reply::Done),
+            error => client.info(op, code(error)),
+        },
+        Err(e) => client.info(op, e.to_string()),
+    }
+    told.is_ok()
+}
+
+/// So many different brokers, in any order.
+fn some_brokers(client: &mut Client, count: usize) -> Vec<i32> {
+    let mut left = client.around.ids.to_vec();
+    let mut brokers = Vec::new();
+    while brokers.len() < count && !left.is_empty() {
+        brokers.push(left.swap_remove(client.stream.index(left.len())));
+    }
+    brokers
+}
+
+/// What became of the one partition that was asked for.
+fn answered(response: &AlterPartitionReassignmentsResponse) -> i16 {
+    let of_partition = response.responses.first().and_then(|topic| topic.partitions.first());
+    of_partition.map_or(response.error_code, |partition| partition.error_code)
+}
+
+/// Waits until no partition is on its way any more. False when the client's time is over before that.
+pub(crate) async fn all_arrived(mut client: Client, hub: &Hub) -> bool {
+    while let Some(mut session) = Session::open(&mut client).await {
+        loop {
+            let request = ListPartitionReassignmentsRequest { topics: None, ..Default::default() };
+            let told = session.connection.call(0, &request, client.after_ms(BEGIN_MS)).await;
+            match told {
+                Ok(response) if response.error_code == 0 && response.topics.is_empty() => return true,
+                Ok(response) if client.over() => {
+                    hub.stuck(&format!("partitions have not arrived: {:?}", response.topics));
+                    return false;
+                }
+                Ok(_) => client.rest_ms(200).await,
+                Err(_) => break,
+            }
+        }
+    }
+    false
+}

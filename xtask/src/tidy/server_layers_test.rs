@@ -1,0 +1,28 @@
+//! Tests of the layer rule for `broker/server`.
+
+use super::*;
+
+fn violations(path: &str, text: &str) -> Vec<usize> {
+    let file = File { path: format!("{SOURCE}{path}"), text: text.to_owned() };
+    check(&file).iter().map(|violation| violation.line).collect()
+}
+
+#[test]
+fn import_of_a_lower_or_the_same_layer_is_accepted() {
+    let text =
+        "use crate::storage::format;\nuse crate::shard::handle;\nuse super::partition;\n// crate::broker";
+    assert_eq!(violations("shard/fetch/read.rs", text), [0; 0]);
+}
+
+#[test]
+fn import_of_a_higher_layer_is_rejected_in_every_form() {
+    let text = "use crate::handlers::Outcome;\nlet x = crate::context::new();\nuse super::super::network;\nuse crate::{broker, error};";
+    assert_eq!(violations("shard/handle.rs", text), [1, 2, 3, 4]);
+    assert_eq!(violations("shard/mod.rs", "use super::network;"), [1]);
+    assert_eq!(violations("context_test.rs", "use super::*;\nuse crate::handlers;"), [2]);
+}
+
+#[test]
+fn module_without_a_layer_is_rejected() {
+    assert_eq!(violations("tiered/mod.rs", ""), [0]);
+}
