@@ -1,6 +1,7 @@
-//! What every connection shares: settings, the published metadata, and the ways to the tasks that own state.
+//! The state that all connections share: settings, the published metadata image, and handles to the tasks
+//! that own state.
 //!
-//! Nothing here can be changed by a handler. The image is a snapshot, the rest are senders and bounds.
+//! Handlers cannot modify any of it. The image is a snapshot; the rest are channel senders and limits.
 
 use crate::cluster::forwarding::Forwarder;
 use crate::cluster::producer_id_manager::ProducerIds;
@@ -27,88 +28,90 @@ use std::sync::Arc;
 use sync::Snapshot;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, SemaphorePermit, SetOnce};
 
-/// Reads of segments at once: a fourth of the descriptors that are kept back.
+/// Maximum concurrent segment reads: a quarter of the reserved file descriptors.
 const COLD_READS_MAX: usize = 64;
 
-/// So long it may take to find out that this broker knows what was decided by now: its next question to the controllers may have to
-/// wait for the one before, and each waits for news.
+/// Timeout for confirming that this broker's metadata is current. Its next fetch from the controllers may
+/// have to wait for the previous one, and each fetch is a long poll.
 const CURRENT_WITHIN: Duration = Duration::from_millis(1500);
-/// How often it is looked.
+/// Interval between checks of whether the metadata is current.
 const LOOK_EVERY: Duration = Duration::from_millis(25);
 
-/// So long a request may wait for what this broker has heard of and is not yet. A log takes some syncs to be opened.
+/// Maximum time a request waits for this broker to apply metadata that it has already fetched. Opening a new
+/// log takes several fsyncs.
 const CATCH_UP_WITHIN: Duration = Duration::from_millis(300);
 
-/// What every connection shares.
+/// The state that all connections share.
 pub struct Context {
     /// The configuration.
     pub settings: BrokerSettings,
-    /// Where partitions live.
+    /// The shards, which own the partitions.
     pub shards: Shards,
-    /// Where metadata changes are asked for.
+    /// The handle for metadata queries and changes.
     pub metadata: kraft::Handle,
     /// Memory for frames that are still arriving.
     pub frames: FrameMemory,
-    /// This replica of the metadata, and the voters.
+    /// This node's replica of the metadata log, and the voters.
     pub replicas: Replicas,
-    /// The way to the active controller where that is another node.
+    /// Forwards requests to the active controller when that is another node.
     pub forwarder: Forwarder,
-    /// Where ids for producers are asked for.
+    /// The source of producer IDs.
     pub producer_ids: ProducerIds,
-    /// The coordinators of groups that are here.
+    /// The group coordinators on this broker.
     pub coordinators: Coordinators,
-    /// Leaders that may be dead.
+    /// Leaders that are suspected to have failed.
     pub doubts: Doubts,
-    /// What clients have left of their quotas.
+    /// The clients' quota balances.
     pub quotas: Quotas,
-    /// Where partitions end that are elsewhere.
+    /// The high watermarks of partitions on other brokers.
     pub ends: Ends,
     image: Arc<Snapshot<ClusterImage>>,
     request_settings: Arc<Snapshot<RequestSettings>>,
     world: Box<dyn World>,
-    /// When clients were let in.
+    /// The time at which the broker began to serve clients.
     opened: SetOnce<Instant>,
-    /// What requests hold until they have taken effect.
+    /// Memory that requests hold until they have been applied.
     pub request_memory: RequestMemory,
     /// Memory whose release depends on clients.
     pub pools: Pools,
     /// Stalled and evicted connections.
     pub incidents: Incidents,
-    /// Places for reads of segments.
+    /// Permits for segment reads.
     pub cold_reads: ColdReads,
     /// Slots for decompressing large batches, and for recompressing any.
     pub decompression: DecompressionPool,
-    /// Places for fetch sessions.
+    /// Fetch session slots.
     fetch_sessions: Arc<Semaphore>,
-    /// One turn, to tell of a client that does not speak Kafka's protocol: such clients come back at once.
+    /// A single permit that rate-limits the log message about invalid requests, because such clients
+    /// reconnect immediately.
     pub strangers: Arc<Semaphore>,
-    /// Has no permits; closed when connections are to end. Not a `watch`: that wakes its waiters in an order drawn from
-    /// a generator of tokio's own, which differs from process to process.
+    /// Has no permits, and is closed when connections must end. A `watch` channel would not be deterministic:
+    /// it wakes its receivers in an order that tokio's own random generator chooses.
     closing: Semaphore,
 }
 
-/// The ways to the tasks that own state.
+/// Handles to the tasks that own state.
 pub struct Ways {
-    /// To partitions.
+    /// The shards, which own the partitions.
     pub shards: Shards,
-    /// To the metadata.
+    /// The metadata task.
     pub metadata: kraft::Handle,
-    /// To the active controller where that is another node.
+    /// Forwards requests to the active controller when that is another node.
     pub forwarder: Forwarder,
-    /// To ids for producers.
+    /// The source of producer IDs.
     pub producer_ids: ProducerIds,
-    /// To the coordinators of groups.
+    /// The group coordinators.
     pub coordinators: Coordinators,
-    /// From the fetchers: leaders that may be dead.
+    /// Leaders that the replica fetchers suspect to have failed.
     pub doubts: Doubts,
-    /// To the accounts of clients that have quotas.
+    /// The clients' quota balances.
     pub quotas: Quotas,
-    /// To the ends of partitions that are elsewhere.
+    /// The high watermarks of partitions on other brokers.
     pub ends: Ends,
 }
 
 impl Context {
-    /// A context around the tasks that have been started.
+    /// Creates the context from the handles of the started tasks.
     pub fn new(
         settings: BrokerSettings,
         ways: Ways,
@@ -155,13 +158,13 @@ impl Context {
         self.image.load()
     }
 
-    /// What requests go by of what that cluster says.
+    /// The dynamic settings that request handlers use, resolved from the current image.
     pub fn request_settings(&self) -> RequestSettings {
         *self.request_settings.load()
     }
 
-    /// Waits until this broker is what the controllers had decided at `since` that it is. False when that does not come soon: others
-    /// may lead what it takes itself to lead.
+    /// Waits until this broker has applied all metadata that the controllers had committed at `since`.
+    /// Returns false on timeout: other brokers may then lead partitions that this broker believes it leads.
     pub async fn is_current(&self, since: Instant) -> bool {
         let found_out = async {
             loop {
@@ -176,15 +179,15 @@ impl Context {
                 }
             }
         };
-        // Nobody answers while there is no space to follow what is decided.
+        // The metadata task does not respond while the disk is too full to replicate the metadata log.
         tokio::select! { biased;
             is_current = found_out => is_current,
             () = self.sleep_until(self.now() + CURRENT_WITHIN) => false,
         }
     }
 
-    /// Waits until this broker shows what its copy of the metadata log has by now, but not for long. Whoever has heard of a new topic
-    /// from another broker may be here before it.
+    /// Waits briefly until this broker has applied everything in its copy of the metadata log. A client may
+    /// learn of a new topic from another broker before this broker has applied it.
     pub async fn catch_up(&self) {
         let shown = async {
             let end = self.metadata.look(|seen| seen.quorum.log().end().0).await;
@@ -203,28 +206,28 @@ impl Context {
         self.world.now()
     }
 
-    /// The wall clock, by which records are judged.
+    /// The wall clock, against which record timestamps are validated.
     pub fn wall(&self) -> Timestamp {
         self.world.wall()
     }
 
-    /// Clients are let in from now on.
+    /// Starts serving clients.
     pub fn open(&self) {
         let first = self.opened.set(self.now()).is_ok();
         assert!(first, "a broker opens once");
     }
 
-    /// Whether clients are let in.
+    /// Whether the broker serves clients.
     pub fn is_open(&self) -> bool {
         self.opened.initialized()
     }
 
-    /// Waits until clients are let in.
+    /// Waits until the broker serves clients.
     pub async fn opened(&self) {
         self.opened.wait().await;
     }
 
-    /// How long clients have been let in.
+    /// How long the broker has been serving clients.
     pub fn uptime(&self) -> Duration {
         self.opened.get().map_or(Duration::ZERO, |opened| self.now().since(*opened))
     }
@@ -234,8 +237,7 @@ impl Context {
         self.world.sleep_until(deadline).await;
     }
 
-    /// How many bytes the disk has on which the data directory is, and how many of them are free; `u64::MAX` where that
-    /// can't be told.
+    /// The total and free bytes of the disk that holds the data directory; `u64::MAX` if unknown.
     pub async fn disk_bytes(&self) -> (u64, u64) {
         self.world.disk_bytes().await
     }
@@ -245,24 +247,24 @@ impl Context {
         self.world.loggers()
     }
 
-    /// Tells every connection to take no further request.
+    /// Makes every connection stop reading requests.
     pub fn close(&self) {
         self.closing.close();
     }
 
-    /// Completes when connections are told to take no further request.
+    /// Completes when connections must stop reading requests.
     pub async fn closing(&self) {
         let refused = self.closing.acquire().await.is_err();
         assert!(refused, "a semaphore without permits gave one");
     }
 
-    /// A place for a fetch session, if there is one.
+    /// Takes a fetch session slot, if one is free.
     pub fn fetch_session(&self) -> Option<OwnedSemaphorePermit> {
         self.fetch_sessions.clone().try_acquire_owned().ok()
     }
 }
 
-/// Segments that may be open at once to be read: each takes descriptors of the reserve.
+/// Limits the segments that are open for reading at once, since each uses reserved file descriptors.
 pub struct ColdReads(Semaphore);
 
 impl Default for ColdReads {
@@ -272,13 +274,13 @@ impl Default for ColdReads {
 }
 
 impl ColdReads {
-    /// Waits until one more may be opened.
+    /// Waits for a permit to open one more segment.
     pub async fn place(&self) -> SemaphorePermit<'_> {
         self.0.acquire().await.expect("nobody closes this semaphore")
     }
 }
 
-/// What handlers, which don't know the runtime, ask of it.
+/// An object-safe subset of the runtime, for handlers, which are not generic over it.
 pub trait World: Send + Sync + 'static {
     /// The monotonic clock.
     fn now(&self) -> Instant;
@@ -292,7 +294,7 @@ pub trait World: Send + Sync + 'static {
     fn loggers(&self) -> Option<Arc<dyn Loggers>>;
 }
 
-/// The world of a runtime.
+/// Implements [`DynRuntime`] for a runtime.
 pub struct WorldOf<R>(pub R);
 
 impl<R: Runtime> World for WorldOf<R> {

@@ -1,8 +1,9 @@
-//! The way to the active controller for what clients ask of it, where that is another node: a connection to each voter,
-//! opened when there is something to pass on, and one request at a time on it.
+//! Forwards client requests to the active controller when that is another node. There is one connection to
+//! each voter, opened on demand, with one request in flight.
 //!
-//! Whoever brings a request may give up waiting, because another node leads or its client has gone: what stands in line is
-//! then never sent, and what is under way ends with its connection, so that a late answer is nobody's.
+//! The caller may stop waiting because the leader changed or its client disconnected. A queued request is
+//! then never sent. For a request in flight the connection is closed, so a late response cannot reach another
+//! caller.
 
 use crate::kraft::{Handle, Replicas};
 use crate::support::node_client::{Link, LinkError};
@@ -23,11 +24,12 @@ use std::net::IpAddr;
 use std::pin::pin;
 use tokio::sync::{mpsc, oneshot};
 
-/// Requests that may wait to be passed on to one node; whoever brings one more waits.
+/// Maximum requests queued for one node. Further callers wait.
 const LINE_MAX: usize = 256;
-/// How long a controller may take. One that is cut off must not hold up what another could answer.
+/// Timeout for a controller's response. An unreachable controller must not delay requests that another one
+/// could serve.
 const ANSWER_MAX: Duration = Duration::from_secs(5);
-/// Between two looks at who leads.
+/// Interval between checks for a new leader.
 const LOOK_EVERY: Duration = Duration::from_millis(20);
 
 /// Wraps `request`, header included, of the client at `host`. A Kafka controller rejects an envelope
@@ -41,7 +43,7 @@ pub fn envelope(request: Bytes, principal: &Principal, host: IpAddr) -> Envelope
     EnvelopeRequest { request_data: request, request_principal, client_host_address }
 }
 
-/// The way. Cheap to clone.
+/// The handle for forwarding requests. Cheap to clone.
 #[derive(Clone)]
 pub struct Forwarder {
     lines: BTreeMap<BrokerId, mpsc::Sender<Passed>>,
@@ -49,27 +51,28 @@ pub struct Forwarder {
 
 struct Passed {
     request: EnvelopeRequest,
-    /// Whether it is asked how much is committed once the request is answered.
+    /// Whether the request changes metadata. If so, the high watermark is queried after the response.
     changes: bool,
     deadline: Instant,
     reply: oneshot::Sender<Forwarded>,
 }
 
-/// What came of it.
+/// The result of forwarding a request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Forwarded {
-    /// The request has been answered.
+    /// The controller responded.
     Answer {
-        /// The answer, with its header.
+        /// The response, including its header.
         answer: Bytes,
-        /// Of a change: everything that it did lies below this offset of the metadata log, as far as that could be learnt.
+        /// For a metadata change, an offset of the metadata log above all of its records, if that could be
+        /// determined.
         committed: Option<Offset>,
     },
-    /// The node asked is not the active controller, or could not be asked.
+    /// The node is not the active controller, or is unreachable.
     Elsewhere,
-    /// It was asked and has not answered: it may have carried the request out, or may yet.
+    /// The request was sent but got no response. The controller may have executed it, or may still do so.
     Unanswered,
-    /// It does not take such a request.
+    /// The controller rejected the envelope.
     Refused(ErrorCode),
 }
 
@@ -88,8 +91,8 @@ impl Forwarder {
         Forwarder { lines: lines.collect() }
     }
 
-    /// Passes an [`envelope`] on to `to`. `changes`: it changes metadata. Dropped before it is done: the request
-    /// may have been carried out, or be yet.
+    /// Sends an [`envelope`] to node `to`. `changes_metadata` is true if the request changes metadata. If the
+    /// future is dropped, the controller may still execute the request.
     pub async fn pass_on(
         &self,
         to: BrokerId,
@@ -106,7 +109,7 @@ impl Forwarder {
     }
 }
 
-/// One node's line.
+/// The task that forwards requests to one node.
 struct Line<R: Runtime> {
     rt: R,
     to: BrokerId,
@@ -136,14 +139,14 @@ impl<R: Runtime> Line<R> {
                     Err(_) => Forwarded::Elsewhere,
                 },
             };
-            // Whoever asked may have gone just now.
+            // The caller may have just stopped waiting.
             let _ = reply.send(forwarded);
         }
     }
 }
 
-/// Puts a request; once a change is answered, asks how much is committed. Another leader ends either wait: but what has
-/// been answered stays answered, whoever leads by now.
+/// Sends a request and, after a metadata change, queries the high watermark. A leader change ends either
+/// wait, but a response that has arrived is still returned.
 async fn exchange<L>(
     link: &mut L,
     changes: bool,
@@ -168,7 +171,8 @@ async fn exchange<L>(
     }
 }
 
-/// Waits until another node leads than `before`. While nobody does, that one may lead on.
+/// Waits until a node other than `before` is the leader. While there is no known leader, `before` may still
+/// lead.
 async fn succeeded<R: Runtime>(rt: &R, metadata: &Handle, before: BrokerId) {
     while metadata.leadership().leader.is_none_or(|leader| leader == before) {
         rt.sleep_until(rt.now() + LOOK_EVERY).await;
@@ -189,7 +193,7 @@ async fn put<R: Runtime>(link: &mut Link<R>, request: EnvelopeRequest, deadline:
     }
 }
 
-/// How much of the metadata log is committed, as its leader knows. An envelope has no room to say it.
+/// Queries the metadata log's high watermark from its leader. An envelope response has no field for it.
 async fn committed<R: Runtime>(link: &mut Link<R>, deadline: Instant) -> Option<Offset> {
     let partition = RequestedPartitionData { partition_index: 0 };
     let topic = RequestedTopicData { topic_name: METADATA_TOPIC.to_owned(), partitions: vec![partition] };

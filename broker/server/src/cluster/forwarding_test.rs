@@ -1,4 +1,4 @@
-//! What becomes of a change, whatever its controller still says when another node leads.
+//! Tests for forwarding during a leader change, and for the envelope's contents.
 
 use super::*;
 use std::future::{pending, ready};
@@ -9,7 +9,7 @@ fn answered() -> Forwarded {
     Forwarded::Answer { answer: Bytes::from_static(b"done"), committed: None }
 }
 
-/// What `exchange` comes to before and after another node leads.
+/// The result of polling `exchange` before and after a leader change.
 fn around_a_succession(
     changes: bool,
     put: impl AsyncFnOnce(&mut ()) -> Forwarded,

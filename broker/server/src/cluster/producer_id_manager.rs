@@ -1,13 +1,13 @@
-//! Ids for idempotent producers: a broker gives out those of blocks that the active controller has given to it and to
-//! nobody else, ever (KIP-730).
+//! Allocates IDs for idempotent producers, from blocks that the active controller assigns to this broker
+//! alone (KIP-730).
 //!
 //! ```text
-//! InitProducerId ──ask──▶ the task ──▶ an id of the block at hand
-//!                            └─AllocateProducerIds─▶ active controller   when a tenth of it is left, so that nobody waits
+//! InitProducerId ──▶ task ──▶ next ID of the current block
+//!                     └─AllocateProducerIds─▶ active controller   (prefetched when a tenth is left)
 //! ```
 //!
-//! What is left of a block when the broker stops is nobody's. The controller may be this very node: then it is asked
-//! without a connection.
+//! The rest of a block is discarded when the broker stops. If this node is the active controller, the task
+//! calls it directly.
 
 use super::controller_channel::{Controller, Way};
 use controller::ProducerIdBlock;
@@ -22,22 +22,22 @@ use sync::Snapshot;
 use tokio::sync::{mpsc, oneshot};
 use tracing::debug;
 
-/// Producers that may wait for an id; whoever brings one more waits to be heard.
+/// Maximum producers that wait for an ID. Further callers wait in the channel.
 const WAITING_MAX: usize = 256;
-/// How long the controller may take.
+/// Timeout for the controller's response.
 const ANSWER_MAX: Duration = Duration::from_secs(5);
-/// After a block was not to be had (Kafka's `RETRY_BACKOFF_MS`).
+/// Backoff after a failed block request (Kafka's `RETRY_BACKOFF_MS`).
 const PAUSE: Duration = Duration::from_millis(50);
-/// Of a block, the share that is left when the next one is asked for: one part of so many.
+/// The next block is requested when the remaining IDs are at most the block size divided by this.
 const LEFT_SHARE: i64 = 10;
 
-/// Where ids are asked for. Cheap to clone.
+/// The handle for requesting producer IDs. Cheap to clone.
 #[derive(Clone)]
 pub struct ProducerIds {
     asks: mpsc::Sender<Ask>,
 }
 
-/// The other end, until the task begins.
+/// The receiving end of [`ProducerIds`], held until the task starts.
 pub struct Asked {
     asks: mpsc::Receiver<Ask>,
 }
@@ -45,22 +45,23 @@ pub struct Asked {
 type Ask = oneshot::Sender<Option<ProducerId>>;
 
 impl ProducerIds {
-    /// Both ends.
+    /// Creates the handle and its receiver.
     pub fn new() -> (ProducerIds, Asked) {
         let (sender, receiver) = mpsc::channel(WAITING_MAX);
         (ProducerIds { asks: sender }, Asked { asks: receiver })
     }
 
-    /// An id that no producer has had. `None` when the controller gives none: later it may.
+    /// Returns an unused producer ID, or `None` if the controller cannot allocate a block now. A retry may
+    /// succeed.
     pub async fn next(&self) -> Option<ProducerId> {
         let (reply, id) = oneshot::channel();
-        // Nobody gives any on a node that is no broker, or one that stops.
+        // The task does not run on a controller-only node or during shutdown.
         self.asks.send(reply).await.ok()?;
         id.await.ok().flatten()
     }
 }
 
-/// Where blocks come from.
+/// Requests blocks from the active controller.
 struct Source<R: Runtime> {
     rt: R,
     me: BrokerId,
@@ -68,13 +69,13 @@ struct Source<R: Runtime> {
     way: Way<R>,
 }
 
-/// Gives out ids until nobody can ask any more.
+/// Starts the task that allocates IDs. It ends when all handles are dropped.
 pub fn start<R: Runtime>(rt: &R, me: BrokerId, epoch: Arc<Snapshot<BrokerEpoch>>, way: Way<R>, asked: Asked) {
     let source = Source { rt: rt.clone(), me, epoch, way };
     rt.spawn_detached("producer-ids", run(rt.clone(), source, asked.asks));
 }
 
-/// A source that comes back, with a block or without.
+/// The result of a block request: the source, for reuse, and the block if one was allocated.
 type Gone<R> = (Source<R>, Option<ProducerIdBlock>);
 
 async fn run<R: Runtime>(rt: R, source: Source<R>, mut asks: mpsc::Receiver<Ask>) {
@@ -103,7 +104,7 @@ async fn run<R: Runtime>(rt: R, source: Source<R>, mut asks: mpsc::Receiver<Ask>
                 waiting.push_front(ask);
                 break;
             };
-            // Whoever asked may have gone; the id is lost then.
+            // If the caller has stopped waiting, the ID is never used.
             let _ = ask.send(Some(id));
         }
         if (!waiting.is_empty() || stock.is_short())
@@ -114,16 +115,16 @@ async fn run<R: Runtime>(rt: R, source: Source<R>, mut asks: mpsc::Receiver<Ask>
     }
 }
 
-/// Ids at hand.
+/// The IDs that this broker can still allocate.
 #[derive(Debug, Default)]
 struct Stock {
-    /// The first that has not been given out.
+    /// The next ID to allocate.
     next: i64,
     /// One past the last of the block that `next` is in.
     end: i64,
-    /// How many the block had.
+    /// The size of the current block.
     size: i64,
-    /// The block after this one.
+    /// The prefetched next block.
     later: Option<ProducerIdBlock>,
 }
 
@@ -138,12 +139,13 @@ impl Stock {
         Some(ProducerId(self.next - 1))
     }
 
-    /// Whether the next block is to be asked for: not before there has been a first one.
+    /// Whether to prefetch the next block. False until the first block is in use.
     fn is_short(&self) -> bool {
         self.size > 0 && self.later.is_none() && (self.end - self.next) * LEFT_SHARE <= self.size
     }
 
-    /// Takes a block, unless it is none that can be: ids are given once.
+    /// Adds a block and returns true, unless it is invalid, could repeat earlier IDs, or another block is
+    /// already prefetched.
     fn add(&mut self, block: ProducerIdBlock) -> bool {
         let whole = block.size > 0 && block.first.0.checked_add(i64::from(block.size)).is_some();
         let new = whole && block.first.0 >= self.end && self.later.is_none();
@@ -155,7 +157,7 @@ impl Stock {
 }
 
 impl<R: Runtime> Source<R> {
-    /// Asks once; after a failure it comes back when it may be asked again.
+    /// Requests one block. After a failure it returns only when the backoff has passed.
     async fn ask(mut self) -> Gone<R> {
         let block = self.block().await;
         if block.is_none() {

@@ -1,4 +1,4 @@
-//! Ids at hand: each is given once, and the next block is asked for in time.
+//! Tests that each producer ID is allocated once, and that the next block is prefetched in time.
 
 use super::*;
 

@@ -19,49 +19,49 @@ use std::pin::Pin;
 use tokio::sync::{mpsc, oneshot};
 use tracing::{debug, error};
 
-/// Bytes of the log that are read at once.
+/// Maximum bytes of one read.
 const READ_BYTES: usize = 1024 * 1024;
-/// Bytes of records that go into one batch, but for a record that is longer.
+/// Maximum bytes of records in one batch, unless a single record is longer.
 const BATCH_BYTES_MAX: usize = 512 * 1024;
-/// So often in a row may nothing be read where there are records: the log may have been compacted just then.
+/// Maximum consecutive empty reads below the log end. A read can be empty because of concurrent compaction.
 const IN_VAIN_MAX: u32 = 10;
-/// How long to wait for a commit before looking again.
+/// Maximum wait for a commit before checking the high watermark again.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 
-/// What the log says, or will say, is not known: it has to be read anew.
+/// The log's current or future contents are unknown, so the coordinator must reload it.
 #[derive(Debug)]
 pub(super) struct Lost;
 
-/// See the file's header.
+/// One partition of `__consumer_offsets` in one leader epoch.
 #[derive(Clone)]
 pub struct Journal {
     shards: Shards,
     key: PartitionKey,
-    /// The leadership in which it is written. In a later one, others may have written meanwhile.
+    /// The coordinator's leader epoch. In a later epoch, other brokers may have written to the log.
     epoch: LeaderEpoch,
     compression: Compression,
 }
 
-/// Records on their way to being committed.
+/// Records that await their commit.
 pub(super) struct Appending {
-    /// How many there are.
+    /// The number of records.
     pub(super) records: usize,
     fate: Fate,
 }
 
-/// How it is heard that records are committed.
+/// How the coordinator learns that records are committed.
 enum Fate {
-    /// The shard tells, which appends them.
+    /// The shard that appends them reports the result.
     Told(oneshot::Receiver<Vec<Produced>>),
-    /// They are in the log, and it is looked how far that is committed.
+    /// They are already in the log, and the coordinator watches the high watermark.
     Watched(Watch),
 }
 
-/// Completes when the log is committed up to somewhere.
+/// Completes when the high watermark reaches a given offset.
 type Watch = Pin<Box<dyn Future<Output = Result<(), Lost>> + Send>>;
 
 impl Appending {
-    /// Waits until they are committed. May be dropped and called again, until it has said so.
+    /// Waits until the records are committed. Safe to drop and call again until it has completed.
     pub(super) async fn committed<R: Runtime>(&mut self, journal: &Journal, rt: &R) -> Result<(), Lost> {
         loop {
             let produced = match &mut self.fate {
@@ -70,7 +70,8 @@ impl Appending {
             };
             let Err(refused) = produced.result else { return Ok(()) };
             debug!(code = %refused.code, "the coordinator's records are not known to be committed");
-            // A leader that hears nothing of its followers has nobody wait for them. What is in its log may be committed yet.
+            // A leader that has lost contact with its followers fails waiting produces. The records in its
+            // log may still be committed.
             self.fate = Fate::Watched(journal.watch(rt, refused.appended.ok_or(Lost)?));
         }
     }
@@ -82,7 +83,8 @@ impl Journal {
         Journal { shards, key, epoch, compression }
     }
 
-    /// Sends records to the log, as few batches in order. What becomes of each of them is to be waited for.
+    /// Appends records in order, in as few batches as possible. The caller must await the commit of each
+    /// batch.
     pub(super) async fn append(
         &self,
         records: Vec<(Bytes, Option<Bytes>)>,
@@ -123,15 +125,15 @@ impl Journal {
             faults_max: 1,
             led_in: Some(self.epoch),
         };
-        // It is waited for as long as this broker leads: who asked for it may be sent away sooner.
+        // Wait for as long as this broker leads. The client's request may time out sooner.
         let deadline = Instant(u64::MAX);
         let produce = Produce { parts: vec![part], acks: Acks::All, timed: false, deadline, applied, done };
         self.shards.send(self.shards.of(self.key), Message::Produce(produce)).await;
         Appending { records, fate: Fate::Told(told) }
     }
 
-    /// Reads everything that is in the log now. Another leader could lack the last records: those that are not known to be committed are
-    /// given back, to be waited for.
+    /// Replays the whole log into `groups`. Returns the last records if they are not known to be committed:
+    /// another leader could lack them, so the caller must await their commit.
     pub(super) async fn read<R: Runtime>(
         &self,
         rt: &R,
@@ -154,7 +156,7 @@ impl Journal {
                 let header = BatchHeader::parse(&batch).map_err(|error| self.unreadable(&error))?;
                 next = header.next_offset();
 
-                // What follows a record that may be lost is lost with it.
+                // If an uncommitted record is lost, all later records are lost too.
                 let committed = uncommitted == 0 && next <= found.high_watermark;
                 let applied =
                     loader.replay(&header, &batch, committed).map_err(|error| self.unreadable(&error))?;
@@ -176,7 +178,8 @@ impl Journal {
         Lost
     }
 
-    /// Whether this broker leads on in this epoch, as far as it knows. Its shards hear before all others when it does not.
+    /// Whether this broker still leads in this epoch, as far as it knows. The shards learn of a leader change
+    /// before any other task.
     pub(super) async fn leads(&self) -> bool {
         self.offset(Target::Earliest).await.is_ok()
     }
@@ -227,14 +230,14 @@ impl Journal {
         })
     }
 
-    /// Waits until more than `line` is committed, or for a moment.
+    /// Waits until the high watermark exceeds `threshold`, for at most [`POLL_INTERVAL`].
     async fn wait_beyond<R: Runtime>(&self, rt: &R, line: Offset) {
         let (wake, mut woken) = mpsc::channel(1);
         let deadline = rt.now() + LOOK_EVERY;
         let park = Park { line: Line::Committed, beyond: vec![(self.key, line)], deadline, wake };
         self.shards.send(self.shards.of(self.key), Message::Park(park)).await;
         if woken.recv().await == Some(Wake::GiveUp) {
-            // Nothing more may wait there now.
+            // The purgatory cannot take the wait now, so sleep instead.
             rt.sleep_until(deadline).await;
         }
     }

@@ -1,4 +1,4 @@
-//! What a coordinator hears of its own leadership.
+//! Tests for the coordinator's leadership check.
 
 use super::*;
 use model::{PartitionIndex, TopicId, Uuid};
@@ -6,7 +6,7 @@ use protocol::ErrorCode;
 use std::pin::pin;
 use std::task::{Context, Poll, Waker};
 
-/// Whether it leads, when the shard answers so.
+/// The result of the leadership check when the shard responds with `result`.
 fn leads(result: Result<Listing, ErrorCode>) -> Poll<bool> {
     let (sender, mut inbox) = mpsc::channel(1);
     let key = PartitionKey { topic: TopicId(Uuid::ZERO), index: PartitionIndex(0) };

@@ -1,17 +1,17 @@
-//! How long a coordinator leaves its log alone that has taken nothing, most probably because the disk is full.
+//! Exponential backoff for a coordinator's writes after a failed append, most likely due to a full disk.
 //!
-//! Whatever is decided then is forgotten, and the log read anew. A disk that is full stays so for long: if each commit tried its luck, the
-//! coordinator would do nothing but read, and serve nobody.
+//! After a failed append the coordinator discards its state and reloads the log. A disk stays full for a long
+//! time, so without a backoff every commit would cause a reload and the coordinator would serve no requests.
 
 use model::Instant;
 use model::time::Duration;
 
-/// After the first refusal; doubled with each one that follows.
+/// The backoff after the first failure. It doubles with each further failure.
 const PAUSE_MIN: Duration = Duration::from_millis(100);
-/// The longest pause.
+/// The maximum backoff.
 const PAUSE_MAX: Duration = Duration::from_secs(5);
 
-/// See the file's header.
+/// The write backoff of one coordinator.
 #[derive(Debug, Default)]
 pub(crate) struct Pause {
     until: Instant,
@@ -19,18 +19,18 @@ pub(crate) struct Pause {
 }
 
 impl Pause {
-    /// When something may be written again.
+    /// The time at which writes may resume.
     pub(crate) fn over(&self) -> Instant {
         self.until
     }
 
-    /// The log has taken nothing.
+    /// Records a failed append.
     pub(crate) fn refused(&mut self, now: Instant) {
         self.length = (self.length * 2).clamp(PAUSE_MIN, PAUSE_MAX);
         self.until = now + self.length;
     }
 
-    /// The log takes what is written.
+    /// Records a successful append, which resets the backoff.
     pub(crate) fn taken(&mut self) {
         self.length = Duration::ZERO;
     }

@@ -1,4 +1,4 @@
-//! Pauses grow while nothing is taken.
+//! Tests for the write backoff.
 
 use super::*;
 

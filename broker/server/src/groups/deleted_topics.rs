@@ -1,15 +1,17 @@
-//! Topics that are gone: what groups have committed for them goes, too.
+//! Finds deleted topics, so that coordinators can remove the offsets committed for them.
 //!
-//! A coordinator is told when topics go while it is there. It also looks by itself, when it has read its log and from time to time: a topic
-//! may have gone before it took over, while nothing could be written, or so soon after it came that no look at the image has shown it; and
-//! what was on its way then may be committed later. Only the first way helps where an offset does not say which topic it is of, and there is
-//! another one of that name by now.
+//! A running coordinator is notified of each deletion. It also checks for itself, after loading its log and
+//! periodically. A topic may have been deleted before the coordinator took over, while the log was not
+//! writable, or so soon after creation that no observed image contained it; and a commit in flight at that
+//! time may complete later. Only the notification covers an offset without a topic ID whose topic has been
+//! recreated under the same name.
 
 use ::coordinator::Topics;
 use controller::ClusterImage;
 use model::{TopicId, Uuid};
 
-/// The topics that were there before and are not any more, and what was committed for them without an id.
+/// The topics in `before` that are not in `now`. Each is also listed with a zero ID, to match offsets
+/// committed without an ID.
 pub(super) fn deleted(before: &ClusterImage, now: &ClusterImage) -> Topics {
     let mut deleted = Topics::new();
     for topic in now.changes_since(before).topics_removed.into_iter().filter_map(|id| before.topic(id)) {
@@ -18,10 +20,11 @@ pub(super) fn deleted(before: &ClusterImage, now: &ClusterImage) -> Topics {
     deleted
 }
 
-/// Those of the topics that there are not.
+/// Returns those of `topics` that do not exist in `image`.
 ///
-/// A coordinator may ask this of all that its log names, with the image that has made it one, or a later one: whoever has led the partition
-/// before had stopped when it saw such an image, and wrote about topics that it had seen. So none of them is yet to come.
+/// A coordinator may pass every topic in its log, with the image that made it the leader or a later one. The
+/// previous leader stopped when it saw such an image, and wrote only about topics that it had seen. So no
+/// missing topic can be one that is yet to be created.
 pub(super) fn gone(image: &ClusterImage, mut topics: Topics) -> Topics {
     topics.retain(|(name, id)| match *id {
         TopicId(Uuid::ZERO) => image.topic_named(name).is_none(),

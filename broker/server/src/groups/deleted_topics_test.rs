@@ -1,4 +1,4 @@
-//! Topics that go, and others that have their names.
+//! Tests for deleted and recreated topics.
 
 use super::*;
 use crate::support::test_image::{add, image, with_topic};
@@ -9,7 +9,7 @@ const B: TopicId = TopicId(Uuid([10; 16]));
 const NEW: TopicId = TopicId(Uuid([99; 16]));
 const UNKNOWN: TopicId = TopicId(Uuid::ZERO);
 
-/// An image in which a is another topic than before, and b is none.
+/// An image in which topic a has been recreated and topic b has been deleted.
 fn later() -> ClusterImage {
     let mut image = image();
     for topic in [A, B] {

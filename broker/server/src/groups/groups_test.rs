@@ -1,4 +1,4 @@
-//! Where groups belong.
+//! Tests for mapping groups to partitions.
 
 use super::partition_of;
 

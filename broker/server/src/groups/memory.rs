@@ -9,7 +9,7 @@ use std::sync::Arc;
 use sync::Budget;
 use tracing::warn;
 
-/// See the module.
+/// The limit on group metadata, and the total that all coordinators hold.
 pub struct GroupMemory {
     limit: usize,
     /// The sum over all coordinators. It has no limit of its own: what a coordinator loads from its log always counts.

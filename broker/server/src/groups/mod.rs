@@ -17,14 +17,15 @@ use model::Calendar;
 use model::config::GroupSettings;
 use model::time::Duration;
 
-/// The topic that holds groups and what they have committed.
+/// The topic that stores group metadata and committed offsets.
 pub const OFFSETS_TOPIC: &str = "__consumer_offsets";
 
-/// Bytes of one record. `max.message.bytes` does not bind coordinators: with Kafka's default, a group of a thousand members
-/// that read many topics can't be written down.
+/// Maximum bytes of one record. `max.message.bytes` does not apply to coordinators: Kafka's default is too
+/// small for a group of a thousand members that subscribe to many topics.
 const RECORD_BYTES_MAX: usize = 16 * 1024 * 1024;
 
-/// Which partition of `__consumer_offsets` a group belongs to: Kafka's rule, the hash of Java's strings.
+/// The partition of `__consumer_offsets` that a group belongs to. As in Kafka, it follows from Java's string
+/// hash.
 pub fn partition_of(group: &str, partitions: u32) -> i32 {
     assert!(partitions > 0, "a topic without partitions");
     let hash = group.encode_utf16().fold(0i32, |hash, unit| hash.wrapping_mul(31).wrapping_add(unit.into()));
@@ -33,7 +34,7 @@ pub fn partition_of(group: &str, partitions: u32) -> i32 {
     (hash as u32 % partitions) as i32
 }
 
-/// What the core is to obey.
+/// The settings for the coordinator core.
 fn settings(of: &GroupSettings, calendar: Calendar) -> Settings {
     Settings {
         session_timeout_min_ms: of.session_timeout_ms_min,

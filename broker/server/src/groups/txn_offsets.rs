@@ -1,8 +1,9 @@
-//! Offsets that were committed in transactions: they count when the transaction is committed.
+//! Replays transactional offset commits, which take effect when their transaction commits.
 //!
-//! This broker has no transactions, but its directory may have been Kafka's. There the offsets stand first, and the marker that says
-//! what becomes of them comes later in the same log. Of all records of a key that count, the last one in the log decides, wherever
-//! their markers stand: that is the one that compaction leaves.
+//! Tidemark has no transactions, but Apache Kafka may have written its data directory. There the offsets come
+//! first, and the commit or abort marker follows later in the same log. Among the effective records of a key,
+//! the last one in the log wins regardless of the order of the markers, because that is the one that
+//! compaction keeps.
 
 use bytes::Bytes;
 use model::{Offset, ProducerId};
@@ -11,25 +12,26 @@ use records::control::ControlRecord;
 use records::group::GroupRecord;
 use std::collections::BTreeMap;
 
-/// Offsets that are held at once, of all transactions that are open at some place in the log: some tens of megabytes.
+/// Maximum offsets buffered for all open transactions together: some tens of megabytes.
 const HELD_MAX: usize = 100_000;
 
-/// What is held while a log is read.
+/// The offsets of open transactions, buffered while a log is read.
 #[derive(Default)]
 pub(super) struct Transactions {
-    /// Of each producer whose transaction is open: the last record of each key, and where it stands.
+    /// For each producer with an open transaction: the last record of each key, and its offset.
     open: BTreeMap<ProducerId, BTreeMap<Bytes, (Offset, GroupRecord)>>,
-    /// Where the last record stands that counts, of each key that was held; none if it stands before those. Empty when nothing is
-    /// open.
+    /// For each key that has been buffered: the offset of its last effective record, or `None` if that
+    /// precedes the buffered ones. Empty when no transaction is open.
     counting: BTreeMap<Bytes, Option<Offset>>,
-    /// How many records are in `open`. Bound: [`HELD_MAX`].
+    /// The number of records in `open`. Bound: [`BUFFERED_MAX`].
     held: usize,
-    /// How many there was no room for.
+    /// The number of records that were skipped because the buffer was full.
     pub(super) passed_over: usize,
 }
 
 impl Transactions {
-    /// Takes the next record of the log, and the producer whose transaction it belongs to. Gives it back if it counts at once.
+    /// Processes the next record of the log. `producer` is set if the record is transactional. Returns the
+    /// record if it takes effect immediately.
     pub(super) fn pass(
         &mut self,
         producer: Option<ProducerId>,
@@ -37,7 +39,7 @@ impl Transactions {
         key: &Bytes,
         record: GroupRecord,
     ) -> Option<GroupRecord> {
-        // Nothing but offsets waits for a transaction's end.
+        // Only offsets wait for the end of a transaction.
         let (Some(producer), GroupRecord::Offset(..)) = (producer, &record) else {
             if let Some(last) = self.counting.get_mut(key) {
                 *last = Some(at);
@@ -49,7 +51,7 @@ impl Transactions {
             self.passed_over += 1;
             return None;
         }
-        // Copied: it must not hold on to the batch.
+        // Copy the key, so that it does not keep the batch allocated.
         let key = Bytes::copy_from_slice(key);
         self.counting.entry(key.clone()).or_default();
         let before = self.open.entry(producer).or_default().insert(key, (at, record));
@@ -57,13 +59,14 @@ impl Transactions {
         None
     }
 
-    /// Takes a control batch: a producer's transaction may end with it. Gives back the records that count from now on.
+    /// Processes a control batch, which may end the producer's transaction. Returns the records that take
+    /// effect.
     pub(super) fn end(&mut self, producer: ProducerId, batch: &Bytes) -> Vec<GroupRecord> {
         let marker = records(batch).next().and_then(|record| ControlRecord::decode(&record.ok()?).ok());
         let committed = match marker {
             Some(ControlRecord::Commit(_)) => true,
             Some(ControlRecord::Abort(_)) => false,
-            // The cleaner leaves batches without their marker when nothing is left of the transaction.
+            // The cleaner removes the marker from a control batch when no record of the transaction is left.
             _ => return Vec::new(),
         };
         let ended = self.open.remove(&producer).unwrap_or_default();

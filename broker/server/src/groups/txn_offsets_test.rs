@@ -1,15 +1,15 @@
-//! Offsets of transactions that are committed, aborted, left open and mixed with others.
+//! Tests for offsets in committed, aborted, open and interleaved transactions.
 
 use super::*;
 use model::{LeaderEpoch, Timestamp};
 use records::batch::BatchBuilder;
 use records::group::{OffsetCommitKey, OffsetCommitValue};
 
-/// What stands at one place of a log.
+/// One entry of a test log.
 enum Entry {
-    /// An offset for a topic, in a producer's transaction or in none.
+    /// An offset commit for a topic, with the producer ID if it is transactional.
     Commit(&'static str, Option<i64>),
-    /// What was committed for a topic is taken back.
+    /// A tombstone for a topic's offset.
     Forget(&'static str),
     /// The end of a producer's transaction.
     End(i64, ControlRecord),
@@ -24,7 +24,7 @@ fn aborted() -> ControlRecord {
     ControlRecord::Abort(Default::default())
 }
 
-/// An offset for a topic that says where it stands in the log.
+/// An offset commit whose value is its own position in the log.
 fn offset(topic: &str, at: Offset) -> GroupRecord {
     GroupRecord::Offset(key(topic), Some(OffsetCommitValue { offset: at.0, ..Default::default() }))
 }
@@ -54,7 +54,7 @@ fn end(
     transactions.end(ProducerId(producer), &batch.build())
 }
 
-/// Reads a log. What counts in the end: for each topic, where its record stands.
+/// Replays a log. Returns, for each topic, the position of the effective record.
 fn read(log: &[Entry]) -> Vec<String> {
     let (mut transactions, mut known) = (Transactions::default(), BTreeMap::new());
     for (at, entry) in (0..).map(Offset).zip(log) {

@@ -13,28 +13,28 @@ use model::Instant;
 use model::time::Duration;
 use std::net::IpAddr;
 
-/// What the requests of one connection leave for those that come after them.
+/// The state that one connection keeps between its requests.
 pub struct Conversation {
-    /// Its fetch session.
+    /// The fetch state, including the fetch session.
     pub fetches: fetch::Fetches,
-    /// What its produce requests have left.
+    /// The produce state.
     pub(super) produces: produce::Session,
     /// The client and the listener that accepted it.
     pub(super) origin: Origin,
-    /// The broker that sends its heartbeats here, if one does.
+    /// The broker that sends heartbeats on this connection, if any.
     pub heartbeats: Option<BrokerId>,
-    /// Until when it is not read from: its client has taken more than it may.
+    /// The time until which the connection is muted because its client exceeded a quota.
     pub muted_until: Option<Instant>,
-    /// What the present request takes of threads, where its client's use of them is limited.
+    /// The current request's thread time, if the client has a request quota.
     pub(super) meter: Option<Meter>,
-    /// Whether it is a follower's, whom no quota of clients holds up.
+    /// Whether the client is a follower. Client quotas do not apply to followers.
     pub is_follower: bool,
-    /// The memory of the present request.
+    /// The memory of the current request.
     pub memory: Reservation,
 }
 
 impl Conversation {
-    /// Of a connection from `peer` that has just been accepted by a listener; `drawn` is random.
+    /// Creates the state for a new connection from `peer`. `random` determines the first fetch session ID.
     pub fn new(drawn: u64, peer: IpAddr, listener_type: Side, listener: usize) -> Conversation {
         let fetches = fetch::Fetches::new(drawn);
         Conversation {
@@ -49,12 +49,12 @@ impl Conversation {
         }
     }
 
-    /// How long the client has to wait for what its earlier requests took of threads.
+    /// The client's throttle time for the thread time of its earlier requests.
     pub(super) fn owed(&self) -> Duration {
         self.meter.map_or(Duration::ZERO, |meter| meter.owed)
     }
 
-    /// Has nothing be read of it for so long once the present request is served. The longest wait counts.
+    /// Mutes the connection for `throttle`, starting after the current request. The latest deadline applies.
     pub(super) fn mute(&mut self, now: Instant, throttle: Duration) {
         let until = (!throttle.is_zero()).then(|| now + throttle.min(THROTTLE_MAX));
         self.muted_until = self.muted_until.max(until);

@@ -1,8 +1,9 @@
-//! Envelope (key 58): a request that a broker passes on to the active controller, in the name of its client (KIP-590).
+//! Envelope (key 58): a client's request that a broker forwards to the active controller (KIP-590).
 //!
-//! * The controller serves every request that a Tidemark or Kafka broker forwards, if it offers that API. Any other
-//!   request, an envelope included, gets UNKNOWN_SERVER_ERROR. A request that cannot be parsed gets INVALID_REQUEST.
-//! * A node that is not the active controller answers NOT_CONTROLLER, and the broker asks another one.
+//! * The controller serves every request that a Tidemark or Kafka broker forwards, if it supports that API.
+//!   Any other request, an envelope included, gets UNKNOWN_SERVER_ERROR. A request that cannot be parsed gets
+//!   INVALID_REQUEST.
+//! * A node that is not the active controller returns NOT_CONTROLLER, and the broker tries another one.
 //! * The controller has no authorizer, so it accepts any principal, and an envelope without one.
 
 use super::common::RequestError;
@@ -77,7 +78,7 @@ async fn open(
     Ok(without_length(&parts))
 }
 
-/// A frame without its length, in one piece.
+/// Joins the parts of a frame and removes its length prefix.
 fn without_length(parts: &[Bytes]) -> Bytes {
     let mut frame = BytesMut::with_capacity(parts.iter().map(Bytes::len).sum());
     parts.iter().for_each(|part| frame.extend_from_slice(part));

@@ -1,17 +1,20 @@
-//! Requests of clients that the active controller decides: served here when that is this node, else passed on to it in
-//! an envelope (KIP-590).
+//! Routes client requests to the active controller: served locally if that is this node, and otherwise
+//! forwarded in an envelope (KIP-590).
 //!
-//! While there is no active controller, or the one asked is it no more, the request waits and is tried again: a client
-//! notices a change of controllers by the time that it takes. One that hangs is waited for until another leads. A change
-//! that was sent and not answered is not sent again: the first copy may still be on its way, to be carried out after what
-//! the client does next. It is refused with NOT_CONTROLLER, which tells clients to try again. What a request has changed
-//! shows on this broker when the answer leaves, unless this broker is behind for long.
+//! While there is no active controller, or the target is no longer active, the request waits and is retried,
+//! so a client sees a controller failover only as latency. A request to an unresponsive controller waits
+//! until another one is elected. A change that was sent and got no response is not sent again, because the
+//! first copy could still be executed after the client's next request. It fails with the retriable
+//! NOT_CONTROLLER. A change is visible on this broker when the response is sent, unless the broker lags for
+//! long.
 //!
-//! Upon NOT_CONTROLLER the Admin of Kafka 4 repeats changes of topics, partitions, replicas and configs by itself, and leaves those of quotas,
-//! elections and unregistered brokers to its user. Only a broken connection would have it repeat them all, and a first copy that comes late could
-//! undo what was done in between. Kafka's brokers send a change again themselves, for a minute, and take that risk for everybody.
+//! On NOT_CONTROLLER, Kafka 4's Admin client retries changes of topics, partitions, replicas and configs, and
+//! returns the error for quotas, elections and UnregisterBroker. Only a closed connection would make it retry
+//! all of them, and a late first copy could then undo a change made in between. Kafka's brokers accept that
+//! risk, and resend a change themselves for up to a minute.
 //!
-//! Whoever has changed more than it may is told by the controller to wait (KIP-599), and not read from here meanwhile.
+//! If a client exceeds its mutation quota, the controller returns a throttle time (KIP-599), and this broker
+//! mutes the connection for that long.
 
 use super::api_spec::{ApiSpec, ControllerRoute};
 use super::common::RequestError;
@@ -33,11 +36,11 @@ use protocol::Frame;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 
-/// How long a request may wait for a controller. Then whatever this node has to say about it is answered.
+/// How long a request waits for an active controller. After that, this node responds itself.
 const PATIENCE: Duration = Duration::from_secs(30);
-/// How long the answer to a change may wait until this broker shows it.
+/// How long the response to a change waits for this broker to apply the change.
 const SHOW_MAX: Duration = Duration::from_secs(1);
-/// Between two tries.
+/// The backoff between attempts.
 const PAUSE: Duration = Duration::from_millis(20);
 
 pub(super) async fn apply(
@@ -57,8 +60,8 @@ pub(super) async fn apply(
     Ok(outcome)
 }
 
-/// Asks the active controller for what a client needs, in its name, or in that of this broker itself. Whatever comes of it shows in the
-/// image, if it does before the deadline.
+/// Sends a request to the active controller on behalf of a client or of this broker. If it succeeds before
+/// the deadline, its effect is in the image on return.
 pub(super) async fn ask<Q: protocol::Request>(
     context: &Arc<Context>,
     client: Option<&RequestContext>,
@@ -86,7 +89,8 @@ async fn carry(
     deadline: Instant,
 ) -> Result<Outcome, RequestError> {
     loop {
-        // One that is not heard of is not asked: it might carry a change out that nobody waits for any more.
+        // Do not send to a controller that has been silent: it might execute the change after the client has
+        // stopped waiting.
         let leader = context.metadata.decider();
         let patient = context.now() < deadline;
         match leader {
@@ -131,7 +135,8 @@ async fn carry(
     }
 }
 
-/// Waits until this broker shows what is committed below `end`, but not for long: it may be cut off.
+/// Waits until this broker has applied the metadata below `end`. The wait is short, because the broker may be
+/// partitioned from the quorum.
 async fn show(context: &Context, end: Offset) {
     tokio::select! { biased;
         _ = context.metadata.applied(end) => {}
@@ -140,7 +145,7 @@ async fn show(context: &Context, end: Offset) {
     }
 }
 
-/// An answer without its length as a frame.
+/// Adds the length prefix to a forwarded response.
 fn framed(answer: Bytes) -> Answer {
     let length = i32::try_from(answer.len()).expect("it came in a frame");
     let parts = vec![Bytes::from([&length.to_be_bytes()[..], &answer[..]].concat())];

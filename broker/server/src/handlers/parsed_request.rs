@@ -24,7 +24,7 @@ pub struct Parsed {
     pub version: i16,
     header: RequestHeader,
     body: Bytes,
-    /// The whole frame: what a slice of it keeps allocated, and what is passed on.
+    /// The whole frame. A slice of the body keeps it allocated, and forwarding sends it as is.
     frame: Bytes,
 }
 
@@ -88,20 +88,20 @@ impl Parsed {
         api_table::find(self.api).map_or(PendingMemory::Request, |api| api.pending_memory)
     }
 
-    /// Bytes that the request may take until it has taken effect: its frame, and what decoding may make of it.
+    /// Maximum bytes that the request uses until it has been applied: its frame and its decoded form.
     pub fn memory(&self) -> usize {
         let decoding = ApiKey::from_key(self.api).map_or(0, |api| api.decoding_bytes_max(self.body.len()));
         self.frame.len().saturating_add(decoding)
     }
 }
 
-/// Reads a request's header. An error ends the connection: nothing after it can be trusted.
+/// Decodes a request's header. An error closes the connection, because the bytes after it cannot be trusted.
 pub fn parse(frame: Bytes) -> Result<Parsed, RequestError> {
     let (header, body) = RequestHeader::decode(frame.clone())?;
     Ok(Parsed { api: header.api_key, version: header.api_version, header, body, frame })
 }
 
-/// The broker whose heartbeat this is, if it is one.
+/// The sending broker, if the request is a BrokerHeartbeat.
 pub fn heartbeat_of(side: Side, parsed: &Parsed) -> Option<BrokerId> {
     let heartbeat = side == Side::Controller && parsed.api == ApiKey::BrokerHeartbeat as i16;
     heartbeat.then(|| broker_heartbeat::sender(parsed.body.clone(), parsed.version)).flatten()

@@ -1,13 +1,14 @@
-//! Quotas on the time of threads (KIP-124): `request_percentage` is how long a client's requests may keep them busy, in percents of one.
+//! Request quotas (KIP-124): `request_percentage` limits the thread time of a client's requests, as a
+//! percentage of one thread.
 //!
 //! ```text
-//! request ─▶ what is owed by now: its answer tells it, and for as long its connection is not read from
-//!         ─▶ applied, appended, its answer made and written ─▶ charged with what that took
+//! request ─▶ current throttle time: reported in the response, and the connection is muted for that long
+//!         ─▶ apply, append, build and write the response ─▶ charge the time that this took
 //! ```
 //!
-//! Only work counts: a request that waits keeps no thread busy. What reading it took does not, since nobody knows before whose it is; nor
-//! does what other tasks do for it, but for the shards' appends. Followers pay nothing, and requests that want no answer neither. Where no
-//! such quota limits a client no clock is read for it.
+//! Only busy time counts, not waiting. Reading the request does not count, because the client ID is unknown
+//! until then. Work in other tasks does not count either, except the shards' appends. Followers and requests
+//! without a response are not charged. For a client without this quota, the clock is not read.
 
 use super::api_spec::ApiSpec;
 use super::common::Bill;
@@ -22,7 +23,7 @@ use crate::handlers::common::client_quota::Meter;
 use model::time::Duration;
 use std::sync::Arc;
 
-/// Serves a request of a client whose use of threads is limited.
+/// Serves a request from a client that has a request quota.
 pub(super) async fn serve(
     context: &Arc<Context>,
     conversation: &mut Conversation,
@@ -52,7 +53,7 @@ pub(super) async fn serve(
     })
 }
 
-/// An answer whose writing counts as well.
+/// Attaches the charge to a response, so that the time to write it counts too.
 fn billed(answered: Answered, bill: Bill) -> Answered {
     answered.map(|answer| Answer { bill: Some(Box::new(bill)), ..answer })
 }

@@ -1,4 +1,4 @@
-//! What counts as work.
+//! Tests for measuring thread time.
 
 use super::*;
 use model::Instant;
@@ -7,7 +7,7 @@ use std::future::poll_fn;
 use std::pin::pin;
 use std::task::{Poll, Waker};
 
-/// What is measured of work that takes three polls of five nanoseconds each, and waits for a hundred between them.
+/// Measures a future that takes three polls of 5 ns each, with waits of 100 ns between them.
 fn measure(is_wanted: bool) -> Duration {
     let (clock, polls, mut taken) = (Cell::new(0), Cell::new(0), Duration::ZERO);
     let work = poll_fn(|_| {

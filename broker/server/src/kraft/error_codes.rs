@@ -4,7 +4,7 @@ use controller::Reason;
 use controller::Refusal;
 use protocol::ErrorCode;
 
-/// A request to the controller that it refused.
+/// The error code for a request that the controller rejected.
 pub fn controller(reason: Reason) -> ErrorCode {
     match reason {
         Reason::NotController => ErrorCode::NotController,
@@ -39,7 +39,7 @@ pub fn controller(reason: Reason) -> ErrorCode {
     }
 }
 
-/// Whether the controller's answer only says that another node is the active one.
+/// Whether the controller rejected the request only because it is not the active controller.
 pub fn is_not_controller<T>(outcome: &Result<T, Refusal>) -> bool {
     outcome.as_ref().is_err_and(|refusal| refusal.reason == Reason::NotController)
 }

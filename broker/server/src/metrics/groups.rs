@@ -1,4 +1,5 @@
-//! Groups that are coordinated here, by the names of kafka_exporter: who they are, how far they have read, what is left to read.
+//! Metrics for the groups that this broker coordinates, with kafka_exporter's names: members, committed
+//! offsets and lag.
 
 use super::Seen;
 use super::prometheus::{Kind, Text};
@@ -8,10 +9,11 @@ use coordinator::Surveyed;
 use model::{Offset, PartitionIndex, PartitionKey};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Committed offsets on one page. Those beyond are only counted: a page has to be read within a scrape's time.
+/// Maximum committed offsets on the metrics page, so that a scrape does not time out. Further offsets are
+/// only counted.
 const OFFSETS_MAX: usize = 100_000;
 
-/// The partitions that groups read and that have no log here.
+/// The partitions that have committed offsets and no log on this broker.
 pub(super) fn elsewhere(
     image: &ClusterImage,
     logs: &BTreeMap<PartitionKey, Measured>,
@@ -56,7 +58,7 @@ pub(super) fn write(text: &mut Text, seen: &Seen<'_>) {
     text.single("tidemark_consumergroup_offsets_untold", Kind::Gauge, help, untold);
 }
 
-/// How far a partition is committed, as is known here.
+/// The partition's high watermark, if this broker knows it.
 fn end(seen: &Seen<'_>, topic: &str, index: PartitionIndex) -> Option<Offset> {
     let partition = seen.image.topic_named(topic)?.key(index);
     let here = seen.logs.get(&partition).map(|log| log.high_watermark);

@@ -1,4 +1,4 @@
-//! A page as Prometheus reads it.
+//! Tests for the contents and format of the metrics page.
 
 use super::*;
 use crate::support::test_image::image;
@@ -36,7 +36,7 @@ fn page() -> String {
     let key = |topic| image.topic_named(topic).unwrap();
     let elsewhere = [key("a").key(PartitionIndex(1)), key("c").key(PartitionIndex(0))];
     assert_eq!(groups::elsewhere(&image, &logs, &groups), std::collections::BTreeSet::from(elsewhere));
-    // The other one's leader has not answered.
+    // The leader of the other remote partition has not responded.
     let ends = [(elsewhere[0], Offset(5))].into_iter().collect();
     let (me, controller) = (BrokerId(1), Some(BrokerId(2)));
     let given = Overrides::from([("min.insync.replicas".into(), "2".into())]);
@@ -75,7 +75,7 @@ fn a_page_tells_of_node_partitions_and_groups() {
     ] {
         assert!(page.lines().any(|told| told == line), "{line} is not in\n{page}");
     }
-    // What others lead, they tell of; of what is neither here nor heard of, nobody can compare anything.
+    // Other brokers report the partitions that they lead. Lag is omitted if the high watermark is unknown.
     assert!(!page.contains("current_offset{topic=\"b\""));
     assert!(!page.contains("kafka_consumergroup_lag{consumergroup=\"g\",topic=\"c\""));
 }

@@ -1,8 +1,9 @@
-//! The figures of a node for Prometheus: what it has counted, what it uses, and how its partitions and groups are.
+//! A node's Prometheus metrics: counters, resource usage, and the state of its partitions and groups.
 //!
-//! Partitions and groups have the names that kafka_exporter has made common (`kafka_topic_partition_current_offset`,
-//! `kafka_consumergroup_lag`), so that dashboards made for it work without it. Each is told of by one node: a partition by its
-//! leader, a group by its coordinator. All that is the node's own begins with `tidemark_`, or `process_` as everywhere.
+//! Partition and group metrics use kafka_exporter's names (`kafka_topic_partition_current_offset`,
+//! `kafka_consumergroup_lag`), so its dashboards work without it. One node reports each of them: the leader
+//! for a partition, and the coordinator for a group. The node's own metrics start with `tidemark_`, or with
+//! the standard `process_`.
 
 mod groups;
 mod memory;
@@ -22,30 +23,30 @@ use runtime::Figures;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// What a page is made of.
+/// The data from which the metrics page is rendered.
 struct Seen<'a> {
-    /// The node.
+    /// This node's ID.
     me: BrokerId,
-    /// The active controller, if it is heard of.
+    /// The active controller, if this node is in contact with one.
     controller: Option<BrokerId>,
     image: Arc<ClusterImage>,
-    /// What its file says: topics' configs come from there, too.
+    /// The node's static settings, which also supply defaults for topic configs.
     given: &'a Overrides,
-    /// The logs that are here.
+    /// The logs on this broker.
     logs: BTreeMap<PartitionKey, Measured>,
-    /// The groups that are coordinated here.
+    /// The groups that this broker coordinates.
     groups: Vec<Surveyed>,
-    /// How far partitions are committed that they read and that are elsewhere.
+    /// The high watermarks of the remote partitions that those groups consume.
     ends: BTreeMap<PartitionKey, Offset>,
     figures: &'a Figures,
 }
 
-/// The page as of now.
+/// Renders the metrics page.
 pub async fn page(context: &Context, figures: &Figures) -> String {
     let logs = context.shards.measure().await.into_iter().map(|log| (log.partition, log)).collect();
     let mut groups = Vec::new();
     for asking in context.coordinators.broadcast(&Question::Survey).await {
-        // Whose coordinator has gone, or has yet to read them, can't be told of here.
+        // Skip coordinators that have stopped or are still loading.
         if let Ok(Answer::Surveyed(surveyed)) = asking.response().await {
             groups.extend(surveyed);
         }

@@ -1,4 +1,4 @@
-//! What a node tells of itself, and of the cluster as far as it knows.
+//! Metrics for the node itself and for its view of the cluster.
 
 use super::Seen;
 use super::prometheus::{Kind, Text};

@@ -1,4 +1,4 @@
-//! Partitions that are led here, by the names of kafka_exporter, and every log that is here.
+//! Metrics for the partitions that this broker leads, with kafka_exporter's names, and for all local logs.
 
 use super::Seen;
 use super::prometheus::{Kind, Text};
@@ -6,7 +6,7 @@ use crate::shard::messages::Measured;
 use controller::{Partition, Topic};
 use model::config::ElectionConfig;
 
-/// A partition that is led here.
+/// A partition that this broker leads.
 struct Led<'a> {
     topic: &'a Topic,
     index: String,
@@ -14,7 +14,7 @@ struct Led<'a> {
     log: &'a Measured,
 }
 
-/// A family: its name, what it means, and what a partition has to say there.
+/// A metric family: its name, its help text, and the function that computes a partition's value.
 type Family = (&'static str, &'static str, fn(&Led<'_>) -> i64);
 
 const FAMILIES: &[Family] = &[
@@ -61,7 +61,7 @@ pub(super) fn write(text: &mut Text, seen: &Seen<'_>) {
 fn is_short(seen: &Seen<'_>, led: &Led<'_>) -> bool {
     let (replicas, in_sync) = (led.partition.replicas.len(), led.partition.isr.len());
     if in_sync == replicas {
-        // As it is nearly everywhere: that costs no look at its topic's configs.
+        // The common case, which needs no lookup of the topic's configs.
         return false;
     }
     let config = ElectionConfig::resolve(&seen.image.layers(&led.topic.name, seen.me, seen.given));

@@ -1,16 +1,17 @@
-//! Prometheus' text format, version 0.0.4: families of samples, each with its kind and what it means.
+//! Writes the Prometheus text format, version 0.0.4: metric families, each with a type, help text and
+//! samples.
 
 use model::text::needs_escape;
 use std::fmt::{Display, Write};
 
-/// What a family's samples are.
+/// The type of a metric family.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
     /// Totals.
     Counter,
     /// Values that go up and down.
     Gauge,
-    /// Counts below bounds.
+    /// Counts in cumulative buckets.
     Histogram,
 }
 
@@ -61,7 +62,7 @@ impl Text {
         self.sample(name, &[], value);
     }
 
-    /// The page.
+    /// Returns the finished page.
     pub(super) fn done(self) -> String {
         self.0
     }

@@ -1,4 +1,4 @@
-//! What Prometheus would read.
+//! Tests for the Prometheus text format.
 
 use super::*;
 

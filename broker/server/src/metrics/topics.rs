@@ -1,11 +1,11 @@
-//! What goes through the topics that have partitions here: Kafka's `BrokerTopicMetrics`.
+//! Traffic metrics for the topics with partitions on this broker, like Kafka's `BrokerTopicMetrics`.
 
 use super::Seen;
 use super::prometheus::{Kind, Text};
 use crate::support::topic_stats::Traffic;
 use std::collections::BTreeMap;
 
-/// A family: its name, what it means, and what was counted of a topic.
+/// A metric family: its name, its help text, and the function that reads a topic's counter.
 type Family = (&'static str, &'static str, fn(&Traffic) -> u64);
 
 const FAMILIES: &[Family] = &[
@@ -27,7 +27,7 @@ pub(super) fn write(text: &mut Text, seen: &Seen<'_>) {
         let topic = seen.image.topic(log.partition.topic)?;
         Some((&*topic.name, &*log.traffic))
     });
-    // Its partitions have the same counts.
+    // All partitions of a topic share the same counters.
     let topics: BTreeMap<&str, &Traffic> = counted.collect();
     for (name, help, value) in FAMILIES {
         text.family(name, Kind::Counter, help);

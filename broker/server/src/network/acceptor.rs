@@ -1,9 +1,11 @@
-//! The listeners of one side of a node, and whom they let in.
+//! Accepts connections on the listeners of one type (broker or controller) and enforces the connection
+//! limits.
 //!
-//! Who is too many for the broker waits (`max.connections`, `max.connection.creation.rate`). Who is too many for its address is sent away
-//! (`max.connections.per.ip` and its overrides, the quota `connection_creation_rate`). All of these may change while the broker runs, and
-//! bind those who come after. The controllers' listeners know none of them, and one that brokers have for each other lets nobody wait for the
-//! first two, as in Kafka.
+//! A connection over a broker-wide limit waits (`max.connections`, `max.connection.creation.rate`). A
+//! connection over a per-IP limit is closed (`max.connections.per.ip` and its overrides, the
+//! `connection_creation_rate` quota). All of these are dynamic and apply to new connections. As in Kafka,
+//! controller listeners are exempt from all of them, and a dedicated inter-broker listener is exempt from the
+//! broker-wide ones.
 
 use super::connection;
 use super::connection_quota;
@@ -19,21 +21,22 @@ use std::sync::Arc;
 use tokio::sync::{Semaphore, SetOnce};
 use tracing::{debug, warn};
 
-/// How long accepting pauses when the system has no descriptors left, or the broker no place.
+/// How long accepting pauses when the system is out of descriptors or the broker is at `max.connections`.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
-/// How long the hosts that have numbers of their own may take to be resolved, together.
+/// Timeout for resolving all hosts in `max.connections.per.ip.overrides`.
 const RESOLVE_MAX: Duration = Duration::from_secs(5);
 
-/// Listeners, and who came in by them.
+/// The accept tasks of one listener type, and the permits of their connections.
 pub struct Doors<R: Runtime> {
     accepting: Vec<R::Task<()>>,
-    /// One for each descriptor that was set aside at the start. A listener takes it before it accepts.
+    /// One permit for each descriptor budgeted at startup. A listener takes a permit before it accepts.
     places: Arc<Semaphore>,
     places_max: u32,
 }
 
 impl<R: Runtime> Doors<R> {
-    /// Lets in whoever comes by these, so many at once together. Once `cut` is set, connections end where they stand.
+    /// Starts accepting on `listeners`, with at most `permits_max` connections in total. Setting
+    /// `force_close` closes all connections immediately.
     pub fn open(
         rt: &R,
         listeners: impl Iterator<Item = R::Listener>,
@@ -62,12 +65,12 @@ impl<R: Runtime> Doors<R> {
         Doors { accepting: listeners.into_iter().enumerate().map(open).collect(), places, places_max }
     }
 
-    /// Lets nobody else in.
+    /// Stops accepting connections.
     pub fn close(&self) {
         self.accepting.iter().for_each(Task::abort);
     }
 
-    /// Waits until all have left, of doors that are closed.
+    /// Waits until all connections have ended. Call `close` first.
     pub async fn all_gone(&self) {
         let _ = self.places.acquire_many(self.places_max).await;
     }
@@ -76,12 +79,13 @@ impl<R: Runtime> Doors<R> {
 /// The task of one listener.
 struct Door<R: Runtime> {
     rt: R,
-    /// Its side, and its number there.
+    /// The listener's type, and its index among the listeners of that type.
     name: (Side, usize),
     context: Arc<Context>,
     cut: Arc<SetOnce<()>>,
     places: Arc<Semaphore>,
-    /// Held once by each connection of this side, and by each of its `doors`.
+    /// Counts connections: each connection of this listener type holds one reference, and so does each
+    /// acceptor.
     inside: Arc<()>,
     doors: usize,
     guests: Guests,
@@ -96,7 +100,7 @@ struct Overrides {
 }
 
 impl<R: Runtime> Door<R> {
-    /// Accepts connections for as long as it is let live.
+    /// Accepts connections until the task is aborted.
     async fn accept(mut self, mut listener: R::Listener) {
         loop {
             let place = self.places.clone().acquire_owned().await.expect("nobody closes this semaphore");
@@ -118,7 +122,7 @@ impl<R: Runtime> Door<R> {
             if !throttle.is_zero() {
                 debug!(%peer, "closed in a while: more connections than connection_creation_rate allows");
                 self.rt.spawn_detached("throttled", async move {
-                    // Whoever is sent away at once is back at once.
+                    // Delay the close, or the client would reconnect immediately.
                     tokio::select! { biased;
                         () = context.closing() => {}
                         () = rt.sleep_until(rt.now() + throttle) => {}
@@ -130,7 +134,7 @@ impl<R: Runtime> Door<R> {
             self.rt.spawn_detached("connection", async move {
                 tokio::select! { biased;
                     () = connection::serve(rt.clone(), stream, peer, context, name) => {}
-                    // What it was to be told besides goes on in its own task, and ends with the process.
+                    // Pending responses continue in their own task, which ends with the process.
                     () = cut.wait() => rt.observe(Event::Disconnected),
                 }
                 drop(held);
@@ -138,8 +142,8 @@ impl<R: Runtime> Door<R> {
         }
     }
 
-    /// Waits until the broker takes one more. Its share of its address, if there is one, and how long it has to stay away if it has come
-    /// too often.
+    /// Waits until the broker-wide limits allow one more connection. Returns its per-IP permit and its
+    /// throttle time for `connection_creation_rate`, or `None` if its address is at the limit.
     async fn admit(&mut self, peer: SocketAddr) -> Option<(Guest, Duration)> {
         let ip = peer.ip().to_canonical();
         if let (Side::Controller, _) = self.name {
@@ -156,7 +160,7 @@ impl<R: Runtime> Door<R> {
         Some((guest, connection_quota::connect(&self.context, ip).await))
     }
 
-    /// Whether this is a listener that brokers have for each other, beside that of clients.
+    /// Whether this is a dedicated inter-broker listener, separate from the clients' listener.
     fn is_of_brokers(&self) -> bool {
         let (settings, (_, number)) = (&self.context.settings, self.name);
         settings.listeners.len() > 1 && settings.listeners[number].name == settings.inter_broker_listener
@@ -167,7 +171,8 @@ impl<R: Runtime> Door<R> {
             let wait = connection_quota::accept(&self.context, per_second).await;
             self.rt.sleep_until(self.rt.now() + wait).await;
         }
-        // There is always one: whoever has set none can still come and set more.
+        // At least one connection is always allowed, so that an operator who set the limit to 0 can raise it
+        // again.
         while Arc::strong_count(&self.inside).saturating_sub(self.doors) >= self.limits().max.max(1) {
             self.rt.sleep_until(self.rt.now() + ACCEPT_PAUSE).await;
         }

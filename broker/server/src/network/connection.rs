@@ -1,16 +1,15 @@
-//! One client connection: a task that reads and applies requests, and a task that writes answers.
+//! Serves one client connection: one task reads and applies requests, and another writes responses.
 //!
 //! ```text
 //! socket ─▶ FrameReader ─▶ handlers::apply ──Outcome──▶ queue (in order, bounded) ─▶ await, write ─▶ socket
-//!             one request at a time                        only the waits overlap
+//!            one request at a time                        only the waits overlap
 //! ```
 //!
-//! The next request starts when the one before it has taken effect; answers leave in the order of their
-//! requests. A request that can't be parsed ends the connection, because nothing after it can be trusted either.
-//! Whoever speaks HTTP instead is answered by `http`, also before the broker has its place in the cluster: clients' requests wait for
-//! that.
-//!
-//! Memory that the client can hold is leased from `pools.rs`, and `progress.rs` reports when the client stalls.
+//! A request starts when the previous one has been applied, and responses are sent in request order. A
+//! request that cannot be parsed closes the connection, because the bytes after it cannot be trusted. `http`
+//! serves HTTP requests, even before the broker has joined the cluster; Kafka requests from clients wait
+//! until then. Memory that the client can hold is leased from `pools.rs`, and `progress.rs` reports when the
+//! client stalls.
 
 pub use super::frame_reader::{FrameError, FrameReader};
 
@@ -37,38 +36,41 @@ use tokio::io::AsyncRead;
 use tokio::sync::{Semaphore, mpsc};
 use tracing::{debug, info};
 
-/// Requests of one connection that may be applied but not answered; then it is no longer read from.
+/// Maximum requests of one connection that are applied and await their responses. At the limit, reading
+/// stops.
 const IN_FLIGHT_MAX: usize = 256;
 
-/// What requests of one connection may hold together, as they came, while they wait to be answered: a longer one waits until those
-/// before it are.
+/// Maximum total frame size of one connection's pending requests. A longer request waits until the earlier
+/// ones are complete.
 const KEPT_KIB_MAX: u32 = 1024;
 
-/// The least that a request counts towards [`KEPT_KIB_MAX`] if its response is prepared in advance: a connection has at most
-/// four of them pending.
+/// The least that a request counts towards [`PENDING_KIB_MAX`] if its response is prepared in advance: a
+/// connection has at most four of them pending.
 const PREPARED_KIB_MIN: u32 = KEPT_KIB_MAX / 4;
 
-/// How long an HTTP request may take to arrive and be answered.
+/// Timeout for reading an HTTP request and building its response.
 const HTTP_WITHIN: Duration = Duration::from_secs(10);
 
-/// Milliseconds for which an evicted connection stays open without any memory, drawn from this range. Clients that reconnect
-/// at once and stall again would otherwise keep the broker's threads busy, and they would return in bursts.
+/// The range of the random delay, in milliseconds, for which an evicted connection stays open without any
+/// memory. Clients that reconnect at once and stall again would otherwise keep the broker's threads busy, and
+/// they would return in bursts.
 const CLOSE_DELAY_MS: std::ops::Range<u64> = 1_000..5_000;
 
-/// How long answers may take to leave once a client has stopped sending.
+/// Timeout for sending the remaining responses after the client has stopped sending.
 const LAST_ANSWERS_MAX: Duration = Duration::from_secs(60);
 
-/// How long a request may wait until the broker has its place in the cluster: as long as most clients wait for an answer. Those who have
-/// gone by then would hold their connections until it has.
+/// Maximum time a request waits for the broker to join the cluster, equal to most clients' request timeout.
+/// Without it, the connections of clients that have timed out would stay open until the broker joins.
 const KEPT_OUT_MAX: Duration = Duration::from_secs(30);
 
-/// Between two clients that are told of in the log because they speak something else than Kafka's protocol.
+/// Minimum interval between log messages about clients that send invalid requests.
 const TELL_EVERY: Duration = Duration::from_secs(60);
 
-/// An idle limit that is none.
+/// The idle timeout when none is configured.
 const FOREVER: Duration = Duration::from_secs(10 * 365 * 24 * 3600);
 
-/// Serves one connection until it ends. `listener`: which one of its side has accepted it.
+/// Serves one connection until it ends. `listener` is the index of the accepting listener among those of its
+/// type.
 pub async fn serve<R: Runtime>(
     rt: R,
     stream: R::Stream,
@@ -104,7 +106,7 @@ pub async fn serve<R: Runtime>(
         context.metadata.cut_off(broker);
     }
     match end {
-        // Whoever has stopped sending may still be listening: what was asked is answered.
+        // The client may still be reading, so send the pending responses.
         End::Frame(FrameError::Closed | FrameError::Length(_))
         | End::Malformed(_)
         | End::Closing
@@ -131,7 +133,8 @@ pub async fn serve<R: Runtime>(
     rt.observe(Event::Disconnected);
 }
 
-/// Tells of a client that speaks something else, TLS most often: it sees no more than the end of its connection.
+/// Logs, with a rate limit, that a client sent an invalid request. The usual cause is TLS, and the client
+/// sees only a closed connection.
 fn tell_of_stranger<R: Runtime>(rt: &R, context: &Context, peer: SocketAddr, end: &End) {
     let Ok(turn) = context.strangers.clone().try_acquire_owned() else { return };
     info!(%peer, %end, "a client is cut off whose requests can't be taken");
@@ -142,21 +145,21 @@ fn tell_of_stranger<R: Runtime>(rt: &R, context: &Context, peer: SocketAddr, end
     });
 }
 
-/// Why a connection's requests end.
+/// Why a connection stopped reading requests.
 enum End {
-    /// No further frame.
+    /// The next frame could not be read.
     Frame(FrameError),
-    /// A frame that is no request.
+    /// A frame is not a valid request.
     Malformed(RequestError),
     /// An HTTP request did not arrive in time.
     Stalled,
-    /// Nothing came for `connections.max.idle.ms`.
+    /// No request arrived within `connections.max.idle.ms`.
     Idle,
-    /// The broker has no place in the cluster yet.
+    /// The broker has not joined the cluster yet.
     Early,
-    /// The broker is about to stop.
+    /// The broker is shutting down.
     Closing,
-    /// It was HTTP, and is answered.
+    /// The client sent an HTTP request, and its response is queued.
     Http,
     /// A response could not be written, or a pool evicted the connection.
     Unwritable,
@@ -177,7 +180,7 @@ impl std::fmt::Display for End {
     }
 }
 
-/// Takes requests until there is no further one.
+/// Reads and applies requests until the connection must end.
 async fn request<R: Runtime>(
     rt: &R,
     mut reader: FrameReader<<R::Stream as Stream>::Reader>,
@@ -188,7 +191,8 @@ async fn request<R: Runtime>(
     conversation: &mut Conversation,
 ) -> End {
     let waiting = Arc::new(Semaphore::new(KEPT_KIB_MAX as usize));
-    // Both are waited for with each request, and hardly ever come: to begin anew each time would cost more.
+    // Every request waits on these two, and they rarely fire. Reusing them is cheaper than creating them for
+    // each request.
     let mut closing = pin!(context.closing());
     let mut idle = Timer::new(rt);
     let mut class = Class::New;
@@ -227,7 +231,8 @@ async fn request<R: Runtime>(
         let least = if parsed.prepares_response() { PREPARED_KIB_MIN } else { 0 };
         let mut pending_bytes = parsed.kept();
         let kib = kept_kib(pending_bytes).max(least);
-        // What is free is taken before anything else is asked: whoever waits enters lists that all connections share.
+        // Try the semaphore first: polling the other branches registers in wait lists that all connections
+        // share.
         let mut kept = tokio::select! { biased;
             kept = waiting.clone().acquire_many_owned(kib) => kept.expect("the semaphore is never closed"),
             () = context.closing() => return End::Closing,
@@ -235,8 +240,8 @@ async fn request<R: Runtime>(
             never = behind_responses(rt, context, peer, class, lease.as_mut()) => match never {},
         };
         lease.iter_mut().for_each(Lease::resume);
-        // Before the body is decoded, which may take many times its length, and held until the request has taken
-        // effect: by then its bytes are in a log, or nowhere.
+        // Reserve before decoding, which may need many times the frame's length. The reservation is held
+        // until the request has been applied; by then its bytes are in a log or freed.
         conversation.memory = tokio::select! { biased;
             memory = context.request_memory.take(parsed.kind(side), parsed.memory()) => memory,
             () = context.closing() => return End::Closing,
@@ -268,7 +273,7 @@ async fn request<R: Runtime>(
                 waiting.clone().acquire_many_owned(more).await.expect("the semaphore is never closed"),
             );
         }
-        // While the queue is full the responder is at work, and it waits for the client for a limited time.
+        // While the queue is full the responder is writing, and its wait for the client has a timeout.
         let in_flight = Box::new(Applied { api, version, arrived, outcome, kept: Some(kept), pending });
         if queue.send(in_flight).await.is_err() {
             return End::Unwritable;
@@ -276,7 +281,7 @@ async fn request<R: Runtime>(
     }
 }
 
-/// What `bytes` count towards [`KEPT_KIB_MAX`].
+/// What `bytes` count towards [`PENDING_KIB_MAX`].
 fn kept_kib(bytes: usize) -> u32 {
     u32::try_from(bytes.div_ceil(1024)).unwrap_or(u32::MAX).min(KEPT_KIB_MAX)
 }
@@ -295,7 +300,7 @@ async fn rest<R: Runtime>(
     timer.until(idle_until).await;
 }
 
-/// Waits until the broker has its place in the cluster. Why the connection ends before that, if it does.
+/// Waits until the broker has joined the cluster. Returns the reason if the connection ends first.
 async fn kept_out<R: Runtime>(rt: &R, context: &Context, queue: &mpsc::Sender<InFlight>) -> Option<End> {
     let patience = rt.sleep_until(rt.now() + KEPT_OUT_MAX);
     tokio::select! { biased;
@@ -306,7 +311,7 @@ async fn kept_out<R: Runtime>(rt: &R, context: &Context, queue: &mpsc::Sender<In
     }
 }
 
-/// Answers a client that speaks HTTP.
+/// Serves an HTTP request.
 async fn talk_http<R: Runtime>(
     rt: &R,
     mut reader: FrameReader<<R::Stream as Stream>::Reader>,

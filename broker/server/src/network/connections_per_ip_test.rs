@@ -1,4 +1,4 @@
-//! One address has so many places, and gives them back.
+//! Tests for the per-IP connection limit.
 
 use super::*;
 use std::net::Ipv4Addr;

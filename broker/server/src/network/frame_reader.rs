@@ -1,13 +1,13 @@
-//! Reading request frames: a 4-byte length, then that many bytes, into one buffer per frame.
+//! Reads request frames: a 4-byte length, then that many bytes, into one buffer per frame.
 //!
-//! The length prefix alone allocates at most [`UNPOOLED_BYTES`]. When those have arrived, a longer frame leases its whole
-//! length from a pool, and the connection is not read while it waits. A frame never waits while it holds a lease, so
-//! frames cannot deadlock. A connection that has sent such a frame promptly gets the next lease right after the prefix, if
-//! the memory is free: that saves a copy.
+//! The length prefix alone allocates at most [`UNPOOLED_BYTES`]. When those have arrived, a longer frame
+//! leases its whole length from a pool, and the connection is not read while it waits. A frame never waits
+//! while it holds a lease, so frames cannot deadlock. A connection that has sent such a frame promptly gets
+//! the next lease right after the prefix, if the memory is free: that saves a copy.
 //!
-//! Large frames have their buffers from each other. Their batches stay in the tail cache, and go as others come; but a frame is read by
-//! whichever thread has time, and the C library's allocator has memory of its own for each, which it keeps. 64 MB that two threads
-//! allocated in turns held 90 to 136, and of eight threads up to 400.
+//! Large frames reuse each other's buffers. Their batches stay in the tail cache until newer ones replace
+//! them. Any thread may read a frame, and the C library's allocator keeps freed memory in per-thread arenas.
+//! Without reuse, 64 MB of live buffers took 90 to 136 MB with two threads, and up to 400 MB with eight.
 
 use crate::support::client_pools::{Class, ORDINARY_BYTES_MAX, UNPOOLED_BYTES};
 use crate::support::frame_pool::FrameMemory;
@@ -33,7 +33,7 @@ const DELAY_PER_MIB: Duration = Duration::from_secs(1);
 /// Reads a connection's frames.
 pub struct FrameReader<S> {
     stream: S,
-    /// Bytes that arrived with the frame before; always shorter than what was asked for.
+    /// Bytes that were read together with the previous frame; always fewer than the read requested.
     ahead: BytesMut,
     frame_max: usize,
     memory: FrameMemory,
@@ -46,7 +46,7 @@ pub struct FrameReader<S> {
 pub enum FrameError {
     /// The client closed the connection between two frames.
     Closed,
-    /// The client closed the connection, or the network broke it, amid a frame.
+    /// The client closed the connection, or the network failed, in the middle of a frame.
     Broken(io::Error),
     /// The length is negative, shorter than any header, or above `socket.request.max.bytes`: framing is lost.
     Length(FrameLengthError),
@@ -71,7 +71,7 @@ impl<S: AsyncRead + Unpin> FrameReader<S> {
     /// The length of the next frame, once its prefix has arrived.
     pub async fn length(&mut self) -> Result<usize, FrameError> {
         if self.ahead.is_empty() {
-            // Whoever waits for its client's next request holds no buffer.
+            // An idle connection holds no buffer.
             self.ahead = BytesMut::new();
         }
         while self.ahead.len() < 4 {
@@ -86,7 +86,7 @@ impl<S: AsyncRead + Unpin> FrameReader<S> {
         Frame::length(prefix, self.frame_max).map_err(FrameError::Length)
     }
 
-    /// Reads what has come, at most [`READ_AHEAD_BYTES`] bytes of it.
+    /// Reads the available bytes, up to [`READ_AHEAD_BYTES`].
     async fn read_ahead(&mut self) -> io::Result<usize> {
         std::future::poll_fn(|cx| {
             let mut scratch = [MaybeUninit::<u8>::uninit(); READ_AHEAD_BYTES];
@@ -98,7 +98,8 @@ impl<S: AsyncRead + Unpin> FrameReader<S> {
         .await
     }
 
-    /// What has come since the last frame, up to `end`, if that is found within `max` bytes. Of those who don't speak Kafka's protocol.
+    /// Returns the bytes after the last frame up to and including `end`, if `end` occurs within `max` bytes.
+    /// Used for HTTP requests.
     pub async fn until(&mut self, end: &[u8], max: usize) -> Result<Option<Bytes>, FrameError> {
         loop {
             if let Some(at) = self.ahead.windows(end.len()).position(|bytes| bytes == end) {

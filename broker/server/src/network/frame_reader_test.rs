@@ -1,4 +1,4 @@
-//! Frames out of a stream that arrives in any pieces.
+//! Tests for reading frames from a stream that arrives in arbitrary chunks.
 
 use super::*;
 use proptest::prelude::*;
@@ -60,7 +60,7 @@ async fn next<S: AsyncRead + Unpin>(reader: &mut FrameReader<S>) -> Result<Bytes
     next_as(reader, Class::New, &mut None).await
 }
 
-/// A frame of so many bytes, of which so many arrive.
+/// A length prefix of `length`, followed by `bytes` bytes of the frame.
 fn claimed(length: usize, bytes: usize) -> Vec<u8> {
     let mut said = (length as i32).to_be_bytes().to_vec();
     said.resize(4 + bytes, 0);
@@ -116,7 +116,7 @@ fn memory() -> FrameMemory {
     FrameMemory::new(Pool::new("ordinary", 2 << 20), Pool::new("large", 8 << 20))
 }
 
-/// A stream that has said so much and says nothing more, but stays open.
+/// A stream that yields these bytes and then stays open without sending more.
 struct Stalled(Vec<u8>);
 
 impl AsyncRead for Stalled {

@@ -1,11 +1,12 @@
-//! HTTP on the port of Kafka's protocol, for those who watch a node: `/metrics`, `/health` and `/ready`.
+//! Serves HTTP on the Kafka protocol port, for monitoring: `/metrics`, `/health` and `/ready`.
 //!
-//! The first four bytes of an HTTP method, read as a frame length, exceed a gigabyte. A client that begins with
-//! them speaks HTTP, so HTTP needs no port of its own. The broker responds once and closes the connection.
-//! The routes support GET, HEAD and OPTIONS.
+//! The first four bytes of an HTTP method, read as a frame length, exceed a gigabyte. A client that begins
+//! with them speaks HTTP, so HTTP needs no port of its own. The broker responds once and closes the
+//! connection. The routes support GET, HEAD and OPTIONS.
 //!
-//! `/health` says that the process lives, from the moment on at which its metadata are open; `/ready` whether it is of use, and what is in
-//! the way. Whoever restarts a node that is merely not ready keeps it from ever being.
+//! `/health` reports that the process is alive, as soon as it has opened its metadata log. `/ready` reports
+//! whether the node can serve requests and, if not, why. Do not restart a node because it is not ready: it
+//! might never become ready.
 
 use super::connection::{FrameError, FrameReader};
 use crate::context::Context;
@@ -15,10 +16,10 @@ use protocol::FrameLengthError;
 use runtime::Figures;
 use tokio::io::AsyncRead;
 
-/// Stands for HTTP where the number of an API is told.
+/// The API key that represents HTTP in events and metrics.
 pub(crate) const NO_API: i16 = -1;
 
-/// Bytes of a request: its line and its headers. Browsers send more than monitors, and less than this.
+/// Maximum bytes of the request line and headers. Enough for browsers, which send more than monitoring tools.
 const HEAD_MAX: usize = 16 * 1024;
 
 /// The methods of RFC 9110 and RFC 5789, each with the space that follows it in a request line.
@@ -86,16 +87,16 @@ fn route(head: &[u8]) -> Result<Route, Vec<Bytes>> {
     }
 }
 
-/// What a node has of what it needs to be of use.
+/// The conditions that determine whether a node is ready.
 #[derive(Clone, Copy, Debug)]
 struct Standing {
-    /// Whether it is a broker.
+    /// Whether the node has the broker role.
     is_broker: bool,
-    /// It knows of an active controller.
+    /// Whether the node knows an active controller.
     has_controller: bool,
-    /// It has had its place in the cluster since it started: clients are let in.
+    /// Whether the node has joined the cluster since it started, and serves clients.
     is_open: bool,
-    /// The controller counts on it, as far as it knows.
+    /// Whether the broker is active, according to its own metadata image.
     is_active: bool,
 }
 
@@ -110,8 +111,8 @@ impl Standing {
         }
     }
 
-    /// Why the node is not ready. A broker that has its place keeps it while there is no controller: what it leads can be written and
-    /// read, and whoever sent clients elsewhere then would make an outage of that.
+    /// Why the node is not ready. A serving broker stays ready without a controller: its partitions can still
+    /// be written and read, and routing clients away from it would cause an outage.
     fn lacks(self) -> Option<&'static str> {
         match self {
             Standing { is_broker: true, is_open: true, is_active: true, .. }
@@ -125,7 +126,7 @@ impl Standing {
     }
 }
 
-/// What is asked for, without what follows a question mark.
+/// The request's path, without the query string.
 fn path(head: &[u8]) -> Option<&[u8]> {
     let target = head.split(|byte| *byte == b' ').nth(1)?;
     target.split(|byte| *byte == b'?').next()

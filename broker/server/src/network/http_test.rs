@@ -1,4 +1,4 @@
-//! What HTTP is told from, and what is asked for by it.
+//! Tests for detecting, routing and responding to HTTP requests.
 
 use super::*;
 use protocol::{Frame, REQUEST_BYTES_MAX_DEFAULT};
@@ -34,7 +34,7 @@ fn a_node_that_is_not_ready_says_why() {
         lacks.map(|why| why.split(':').next().unwrap())
     };
     assert_eq!(lacks(true, false, false, false), Some("no active controller"));
-    // What it knows of itself is from before its start.
+    // The image still shows the broker's state from before the restart.
     assert_eq!(lacks(true, false, false, true), Some("no active controller"));
     assert_eq!(lacks(true, true, false, true), Some("starting"));
     assert_eq!(lacks(true, true, true, false), Some("fenced"));

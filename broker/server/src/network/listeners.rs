@@ -1,22 +1,23 @@
-//! Where the broker listens, and where it tells clients to find it: `listeners` against `advertised.listeners`.
+//! Validates `listeners` and `advertised.listeners`, and derives the addresses to bind and to advertise.
 //!
 //! ```text
-//! listeners     advertised.listeners   clients are told
-//! any           NAME://host:port       host:port; NAME must be a listener's, as in Kafka
-//! host or ip    unset                  the address that is bound
-//! 0.0.0.0, ::   unset                  refused, as in Kafka: nobody can connect to it
-//! empty         unset                  the machine's name, as in Kafka; the binary fills it in
-//! unset         unset                  127.0.0.1; refused where a controller is on another machine
+//! listeners     advertised.listeners   advertised to clients
+//! any           NAME://host:port       host:port; NAME must be in listeners, as in Kafka
+//! host or ip    unset                  the bound address
+//! 0.0.0.0, ::   unset                  rejected, as in Kafka: clients cannot connect to it
+//! empty         unset                  the host name, as in Kafka; the binary fills it in
+//! unset         unset                  127.0.0.1; rejected if a controller is on another machine
 //! ```
 //!
-//! There may be several, for clients within a network and outside of it: whoever comes by one is told where all brokers are on that one.
+//! A broker may have several listeners, for example for internal and external clients. A client receives
+//! every broker's endpoint for the listener on which it connected.
 
 use controller::NodeEndpoint;
 use model::config::{BrokerSettings, Endpoint, Listener};
 use runtime::Runtime;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
-/// Why the listeners of `settings` can't be served, or told to clients.
+/// Checks that the listeners in `settings` can be served and advertised.
 pub fn check(settings: &BrokerSettings) -> Result<(), String> {
     let chosen = settings.given.contains_key("listeners") || !settings.advertised_listeners.is_empty();
     if !chosen && let Some(listener) = hidden(settings) {
@@ -42,7 +43,7 @@ pub fn check(settings: &BrokerSettings) -> Result<(), String> {
     if let Some(Listener { name, .. }) = advertised(settings).find(|advertised| !known(&advertised.name)) {
         return Err(format!("advertised.listeners names {name}, which listeners does not"));
     }
-    // Other brokers come by it, and whoever asks a controller.
+    // Other brokers use this listener, and so do clients that discover brokers through a controller.
     let inner = &settings.inter_broker_listener;
     if advertised(settings).all(|advertised| advertised.name != *inner) {
         return Err(format!("advertised.listeners does not say where {inner} is"));
@@ -50,8 +51,8 @@ pub fn check(settings: &BrokerSettings) -> Result<(), String> {
     Ok(())
 }
 
-/// Where other brokers are told to find this one, if that is loopback though a controller is not: on another machine they would
-/// connect to themselves.
+/// Returns the advertised inter-broker listener if it is a loopback address although a controller is remote.
+/// Brokers on other machines would then connect to themselves.
 pub fn hidden(settings: &BrokerSettings) -> Option<&Listener> {
     let mut others = settings.quorum_voters.iter().filter(|voter| voter.id != settings.node_id);
     if others.all(|voter| voter.endpoint.is_loopback()) {
@@ -65,11 +66,11 @@ pub fn hidden(settings: &BrokerSettings) -> Option<&Listener> {
     inner.endpoint.is_loopback().then_some(inner)
 }
 
-/// The addresses to listen on, the first that can be had. A name stands for what it is resolved to.
+/// The candidate addresses to bind, in order of preference. A host name is resolved.
 pub async fn to_bind<R: Runtime>(rt: &R, endpoint: &Endpoint) -> Result<Vec<SocketAddr>, String> {
     let Endpoint { host, port } = endpoint;
     let ips = match host.as_str() {
-        // One socket for both families, where the machine has both.
+        // Prefer one dual-stack socket, if the machine supports IPv6.
         "" => vec![Ipv6Addr::UNSPECIFIED.into(), Ipv4Addr::UNSPECIFIED.into()],
         "localhost" => vec![Ipv4Addr::LOCALHOST.into()],
         host => match host.parse::<IpAddr>() {
@@ -83,15 +84,15 @@ pub async fn to_bind<R: Runtime>(rt: &R, endpoint: &Endpoint) -> Result<Vec<Sock
     Ok(ips.into_iter().map(|ip| SocketAddr::new(ip, *port)).collect())
 }
 
-/// What clients are told by a broker whose listeners are bound to `bound`, in their order: `advertised.listeners`, or what is
-/// bound. Port 0 is the port that was found.
+/// The endpoints to advertise, given the `bound` address of each listener in order. They come from
+/// `advertised.listeners`, or else are the bound addresses. Port 0 is replaced with the bound port.
 pub fn told(settings: &BrokerSettings, bound: &[SocketAddr]) -> Vec<NodeEndpoint> {
     let endpoint = |(listener, bound): (&Listener, &SocketAddr)| {
         let said = advertised(settings).find(|said| said.name == listener.name);
         let (host, port) = match said {
             Some(said) => (said.endpoint.host.clone(), said.endpoint.port),
             None if settings.advertised_listeners.is_empty() => (bound.ip().to_string(), bound.port()),
-            // It is for whoever knows of it.
+            // This listener is not advertised, so only clients that know its address use it.
             None => return None,
         };
         let port = if port == 0 { bound.port() } else { port };
@@ -100,7 +101,8 @@ pub fn told(settings: &BrokerSettings, bound: &[SocketAddr]) -> Vec<NodeEndpoint
     settings.listeners.iter().zip(bound).filter_map(endpoint).collect()
 }
 
-/// What `advertised.listeners` says of listeners for clients. Kafka's own server.properties names the controller's too.
+/// The entries of `advertised.listeners`, without the controller listeners. Kafka's sample server.properties
+/// lists those too.
 fn advertised(settings: &BrokerSettings) -> impl Iterator<Item = &Listener> {
     let controllers = &settings.controller_listeners;
     let for_clients =

@@ -1,4 +1,4 @@
-//! What is bound, what is told, and what is refused.
+//! Tests for validating and advertising listeners.
 
 use super::*;
 
@@ -41,7 +41,7 @@ fn an_address_that_nobody_can_connect_to_is_not_told() {
 #[test]
 fn nor_is_it_advertised() {
     let mut wildcard = settings(&[("listeners", "PLAINTEXT://0.0.0.0:9092")]);
-    // As the binary fills in what is not advertised.
+    // The binary fills in unset advertised listeners in the same way.
     wildcard.advertised_listeners = wildcard.listeners.clone();
     assert!(check(&wildcard).expect_err("every interface").contains("0.0.0.0"));
 }

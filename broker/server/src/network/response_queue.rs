@@ -26,7 +26,7 @@ const DETACH_AFTER: Duration = Duration::from_millis(500);
 /// A request that has taken effect. Boxed, because the queue allocates dozens of slots even while it is empty.
 pub(crate) type InFlight = Box<Applied>;
 
-/// See [`InFlight`].
+/// An applied request that awaits its response.
 pub(crate) struct Applied {
     pub api: i16,
     pub version: i16,
@@ -38,7 +38,7 @@ pub(crate) struct Applied {
     pub pending: Option<Lease>,
 }
 
-/// See the module.
+/// The state of the task that writes a connection's responses.
 pub(crate) struct Responder<R: Runtime> {
     pub rt: R,
     pub writer: <R::Stream as Stream>::Writer,
@@ -100,7 +100,8 @@ impl<R: Runtime> Responder<R> {
                     return;
                 }
                 if let Some(bill) = bill {
-                    // Boxed: few connections have a bill, and the future would enlarge every connection's task.
+                    // Boxed: few connections have a request quota, and the future would enlarge every
+                    // connection's task.
                     Box::pin(bill.pay()).await;
                 }
             }

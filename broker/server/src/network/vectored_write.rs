@@ -9,14 +9,14 @@ use tokio::io::AsyncWrite;
 /// Buffers handed to one system call; Linux takes 1,024 at most.
 const SLICES_MAX: usize = 64;
 
-/// See the module. A buffer is dropped as soon as it is written.
+/// The unwritten buffers of a response. Each is dropped as soon as it is written.
 pub struct Unwritten {
     parts: VecDeque<Bytes>,
     bytes: usize,
 }
 
 impl Unwritten {
-    /// All of a response.
+    /// Starts with the whole response.
     pub fn new(mut parts: Vec<Bytes>) -> Unwritten {
         parts.retain(|part| !part.is_empty());
         Unwritten { bytes: parts.iter().map(Bytes::len).sum(), parts: parts.into() }

@@ -1,4 +1,4 @@
-//! How long clients wait, and that in the long run they get what they may.
+//! Tests for throttle times and long-term rates.
 
 use super::*;
 use crate::quotas::THROTTLE_MAX;
@@ -49,7 +49,7 @@ fn no_time_counts_twice_where_askers_overtake_each_other() {
     assert_eq!(buckets.charge(payer("a"), 1000.0, 0, at(100)), Duration::from_millis(9900));
 }
 
-/// As connections are let in: each when nothing is owed.
+/// Connections are admitted in this way: each one only while the bucket is not overdrawn.
 #[test]
 fn whoever_is_let_in_while_nothing_is_owed_comes_at_its_rate() {
     let (mut buckets, mut inside) = (Buckets::new(Duration::from_secs(10), THROTTLE_MAX), 0);
@@ -75,7 +75,7 @@ fn accounts_that_are_full_again_are_closed() {
 }
 
 proptest! {
-    /// A client that waits as it is told gets no more than a window's worth beyond its rate, and at least its rate.
+    /// A client that obeys its throttle times gets at least its rate, and at most one window's worth more.
     #[test]
     fn in_the_long_run_everybody_gets_what_they_may(sizes in prop::collection::vec(1usize..5000, 200..400)) {
         let (rate, window) = (1000.0, Duration::from_secs(2));

@@ -1,15 +1,16 @@
-//! Quotas (KIP-13, KIP-124, KIP-599, KIP-612): whoever takes more than it may waits until it would have been allowed to.
+//! Quotas (KIP-13, KIP-124, KIP-599, KIP-612): a client that exceeds a quota is throttled until its rate is
+//! within the quota.
 //!
 //! ```text
-//! Produce:    charged when it has arrived  ─▶ throttle_time_ms, and the connection is not read from for so long
-//! Fetch:      charged with what it answers ─▶ throttle_time_ms; whoever comes before that is over gets nothing and is not read from either
-//! all:        charged with their work      ─▶ the next one is told, and the connection not read from after it (`handlers/thread_time`)
-//! connection: charged when it is accepted  ─▶ whoever opens too many has the next one closed, after as long as that
+//! Produce:    charged on arrival       ─▶ throttle_time_ms; the connection is muted for that long
+//! Fetch:      charged for its response ─▶ throttle_time_ms; an earlier fetch is empty and mutes the connection
+//! all APIs:   charged for thread time  ─▶ the next response has throttle_time_ms; the connection is muted
+//! connection: charged when accepted    ─▶ over the rate, the next connection is closed after the throttle time
 //! ```
 //!
-//! One task has the accounts. Nobody asks it where nothing limits a client, which is everywhere unless quotas were set. Followers pay
-//! only while they are behind, and where that is throttled (`replication`). Changes of the cluster are charged where they are decided
-//! (`mutations`).
+//! One task owns the buckets. Handlers contact it only for clients that have a quota, and by default none
+//! has. Followers are charged only for throttled replicas that are out of sync (`replication`). The active
+//! controller charges metadata changes (`mutations`).
 
 pub(crate) mod buckets;
 mod mutations;
@@ -24,33 +25,33 @@ use model::time::Duration;
 use runtime::Runtime;
 use tokio::sync::{mpsc, oneshot};
 
-/// Charges that may wait for the task.
+/// Maximum charges queued for the task.
 const WAITING_MAX: usize = 1024;
 
-/// No connection is held up for longer at once: it would count as idle.
+/// Maximum time for which a connection is muted at once. After a longer time it would count as idle.
 pub const THROTTLE_MAX: Duration = Duration::from_secs(60);
 
-/// What is limited.
+/// The resource that a quota limits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Limited {
     /// Bytes of Produce requests.
     Produced,
-    /// Bytes of answers to consumers.
+    /// Bytes of fetch responses to consumers.
     Fetched,
-    /// Bytes that followers get which are behind.
+    /// Bytes sent to out-of-sync followers.
     Led,
-    /// Bytes that this broker's replicas copy which are behind.
+    /// Bytes that this broker's out-of-sync replicas fetch.
     Followed,
-    /// Nanoseconds that threads work for requests.
+    /// Nanoseconds of thread time spent on requests.
     Worked,
-    /// Connections that an address opens, or all of them.
+    /// New connections, from one address or in total.
     Connected,
-    /// Partitions that are created and deleted.
+    /// Partitions created and deleted.
     Changed,
 }
 
 impl Limited {
-    /// The quota of a client that limits it; none where that is a config of the broker, or a quota of an address.
+    /// The name of the client quota for this resource. `None` if a broker config or an IP quota limits it.
     pub fn quota(self) -> Option<&'static str> {
         match self {
             Limited::Produced => Some("producer_byte_rate"),
@@ -62,16 +63,16 @@ impl Limited {
     }
 }
 
-/// For how long may be saved up what is not used.
+/// The quota windows: for how long unused quota accumulates.
 #[derive(Clone, Copy, Debug)]
 pub struct Windows {
-    /// By clients.
+    /// The window for client quotas.
     pub clients: Duration,
-    /// By throttled replicas.
+    /// The window for replication throttles.
     pub replicas: Duration,
 }
 
-/// Where it is charged. Cheap to clone.
+/// The handle to the task that owns the buckets. Cheap to clone.
 #[derive(Clone)]
 pub struct Quotas {
     charges: mpsc::Sender<Charge>,
@@ -95,10 +96,10 @@ impl Quotas {
         Quotas { charges, windows }
     }
 
-    /// Charges so much. How long until nothing is owed.
+    /// Charges `amount`, and returns the throttle time.
     pub async fn charge(&self, payer: Payer, per_second: f64, amount: usize, now: Instant) -> Duration {
         let (reply, throttle) = oneshot::channel();
-        // A broker that stops holds nobody up.
+        // During shutdown, no client is throttled.
         let _ = self.charges.send(Charge { payer, per_second, amount, now, reply }).await;
         throttle.await.unwrap_or_default()
     }
@@ -112,12 +113,13 @@ async fn keep(mut inbox: mpsc::Receiver<Charge>, windows: Windows) {
             Limited::Led | Limited::Followed => &mut replicas,
             _ => &mut clients,
         };
-        // Whoever asked may have gone.
+        // The caller may have stopped waiting.
         let _ = reply.send(buckets.charge(payer, per_second, amount, now));
     }
 }
 
-/// A wait as answers tell it: whoever comes back after so long is not early.
+/// Converts a throttle time to `throttle_time_ms`, rounding up so that a client that waits for it is not
+/// early.
 pub fn throttle_ms(throttle: Duration) -> i32 {
     i32::try_from(throttle.as_nanos().div_ceil(1_000_000)).unwrap_or(i32::MAX)
 }

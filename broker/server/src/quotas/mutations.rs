@@ -1,12 +1,13 @@
-//! Quotas on changes of the cluster (KIP-599): each partition that is created or deleted is charged to whoever asked for it.
+//! Controller mutation quotas (KIP-599): each created or deleted partition is charged to the requesting
+//! client.
 //!
 //! ```text
-//! strict:     a topic is refused while more has been changed than may be, and its client is told how long that lasts
-//! permissive: older versions know no such refusal: everything is done, and the client has to wait for as long
+//! strict:     a topic is rejected while the quota is exceeded, and the response has the throttle time
+//! permissive: older versions lack that error; the request succeeds, and the client is throttled afterwards
 //! ```
 //!
-//! The active controller has the accounts with it, since what is decided depends on them. Nothing of them is written: the next one begins
-//! with full ones, as Apache Kafka's does.
+//! The active controller owns the buckets, because its decisions depend on them. They are not persisted: a
+//! new controller starts with full buckets, as in Apache Kafka.
 
 use super::Limited;
 use super::buckets::{Buckets, Payer};
@@ -15,30 +16,31 @@ use controller::{Allowance, ClusterImage, Permits};
 use model::Instant;
 use model::time::Duration;
 
-/// Nobody has to wait for longer: a topic has ten thousand partitions at the most, and a quota may be one in an hour.
+/// The maximum throttle time. A topic may have up to 10,000 partitions, and a quota may be as low as one per
+/// hour.
 const OWED_MAX: Duration = Duration::from_secs(24 * 3600);
 
-/// Who has topics created, deleted, or given more partitions.
+/// The client that creates or deletes topics, or adds partitions.
 #[derive(Clone, Debug)]
 pub struct Mutator {
     /// The authenticated user.
     pub principal: Principal,
-    /// Its client id.
+    /// The client ID.
     pub client: Option<String>,
-    /// Whether it knows a refusal for want of quota.
+    /// Whether the request's version supports THROTTLING_QUOTA_EXCEEDED.
     pub is_strict: bool,
 }
 
-/// What clients may still change.
+/// The clients' mutation quota buckets.
 pub struct Mutations(Buckets);
 
 impl Mutations {
-    /// Full accounts; `window`: for how long may be saved up what is not used.
+    /// Starts with full buckets. Unused quota accumulates for at most `window`.
     pub fn new(window: Duration) -> Mutations {
         Mutations(Buckets::new(window, OWED_MAX))
     }
 
-    /// What somebody may change now.
+    /// The mutations that a client may make now.
     pub fn permits(&mut self, image: &ClusterImage, by: &Mutator, now: Instant) -> Permits {
         match account(image, by) {
             Some((payer, per_second)) if by.is_strict => Permits::of(self.0.left(payer, per_second, now)),
@@ -46,14 +48,14 @@ impl Mutations {
         }
     }
 
-    /// Charges somebody for so many partitions. How long until nothing is owed.
+    /// Charges a client for `count` partitions, and returns its throttle time.
     pub fn charge(&mut self, image: &ClusterImage, by: &Mutator, count: usize, now: Instant) -> Duration {
         let account = account(image, by);
         account.map_or(Duration::ZERO, |(payer, per_second)| self.0.charge(payer, per_second, count, now))
     }
 }
 
-/// Who pays for what somebody changes, if anything limits that, and what it gets.
+/// The client's bucket key and rate, if it has a mutation quota.
 fn account(image: &ClusterImage, by: &Mutator) -> Option<(Payer, f64)> {
     let client = by.client.as_deref().unwrap_or_default();
     let quota = Limited::Changed.quota()?;

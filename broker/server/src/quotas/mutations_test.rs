@@ -1,4 +1,4 @@
-//! What a client may change, now and later.
+//! Tests for controller mutation quotas.
 
 use super::*;
 use model::{ClusterId, Offset};

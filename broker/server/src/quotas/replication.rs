@@ -1,12 +1,13 @@
-//! Throttled replication (KIP-73): replicas that catch up leave clients their share of network and disks.
+//! Replication throttles (KIP-73): limit the network and disk bandwidth of replicas that are catching up.
 //!
 //! ```text
-//! leader:   charged with what a follower gets ─▶ until that is made up for it gets nothing of such partitions
-//! follower: charged with what it has copied   ─▶ until that is made up for it asks for nothing of them
+//! leader:   charged for bytes sent    ─▶ while over the rate, sends no records of throttled partitions
+//! follower: charged for bytes fetched ─▶ while over the rate, does not fetch throttled partitions
 //! ```
 //!
-//! It concerns replicas that their topics name, while they are behind: whoever is in sync, or about to be, is waited for by clients. What they
-//! copy does not count either; in Kafka it does, so that a throttle below what clients write ends all catching up.
+//! A throttle applies to the replicas that the topic's config lists, while they are out of sync. Producers
+//! wait for replicas that are in sync or about to be, so those are not throttled. Their bytes are not charged
+//! either. Kafka does charge them, so there a throttle below the produce rate stops all catching up.
 
 use super::{Limited, Quotas};
 use crate::quotas::buckets::Payer;
@@ -17,13 +18,13 @@ use model::{BrokerId, Instant, PartitionKey, TopicId};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// What is throttled on one side of this broker, as one image says.
+/// This broker's leader or follower throttle, according to one metadata image.
 pub struct Throttle {
     limited: Limited,
     per_second: f64,
     image: Arc<ClusterImage>,
     me: BrokerId,
-    /// Of topics that were asked for.
+    /// The parsed replica lists of the topics that have been looked up.
     replicas: BTreeMap<TopicId, ThrottledReplicas>,
 }
 
@@ -33,7 +34,7 @@ impl Throttle {
         Throttle { limited, per_second: per_second as f64, image, me, replicas: BTreeMap::new() }
     }
 
-    /// Whether it concerns the copy that `follower` makes of a partition.
+    /// Whether the throttle applies to `follower`'s replica of a partition.
     pub fn concerns(&mut self, key: PartitionKey, follower: BrokerId) -> bool {
         let Some(topic) = self.image.topic(key.topic) else { return false };
         let list = || {
@@ -44,12 +45,12 @@ impl Throttle {
             let own = self.image.overrides_of(topic);
             ThrottledReplicas::of(own.get(name).map_or("", |text| text), self.me)
         };
-        // Lists may be long, and most partitions are in sync.
+        // Check the ISR first: the lists may be long, and most replicas are in sync.
         topic.partitions.get(&key.index).is_some_and(|partition| !partition.isr.contains(&follower))
             && self.replicas.entry(key.topic).or_insert_with(list).contains(key.index)
     }
 
-    /// Charges so many bytes. How long until nothing is owed.
+    /// Charges `bytes`, and returns the throttle time.
     pub async fn charge(&self, quotas: &Quotas, bytes: usize, now: Instant) -> Duration {
         let payer = Payer { limited: self.limited, user: None, client: None };
         quotas.charge(payer, self.per_second, bytes, now).await

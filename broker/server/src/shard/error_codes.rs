@@ -1,4 +1,4 @@
-//! What lower floors refuse, as Kafka's error codes.
+//! Maps errors of the lower layers to Kafka error codes.
 
 use crate::shard::messages::Refused;
 use log::ReadError;
@@ -9,12 +9,12 @@ use records::batch::{BatchError, ProduceRefusal, RecordProblem, Rejection};
 use records::compression::CompressionError;
 use tracing::{error, warn};
 
-/// A read that failed.
+/// The error code for a failed read.
 pub fn read(partition: PartitionKey, error: &ReadError) -> ErrorCode {
     match error {
-        // The log's start has moved past it since the read was planned.
+        // The log start offset advanced after the read was planned.
         ReadError::Gone => ErrorCode::OffsetOutOfRange,
-        // It has been compacted since. Whoever asks again is answered.
+        // Compaction replaced the segment after the read was planned. A retry will succeed.
         ReadError::Replaced => ErrorCode::NotLeaderOrFollower,
         ReadError::Disk(error) => {
             warn!(%partition, %error, "a read failed");
@@ -27,14 +27,15 @@ pub fn read(partition: PartitionKey, error: &ReadError) -> ErrorCode {
     }
 }
 
-/// A partition in which too few replicas are in sync.
+/// The error code for a produce request to a partition with too few in-sync replicas.
 pub fn admission(why: replica::Refusal) -> ErrorCode {
     match why {
         replica::Refusal::NotEnoughReplicas { .. } => ErrorCode::NotEnoughReplicas,
     }
 }
 
-/// A follower that is none of this leader's, as far as it knows: one of the two is behind.
+/// The error code for a fetch from a follower that the leader does not recognize. One of the two has stale
+/// metadata.
 pub fn stranger(why: replica::Stranger) -> ErrorCode {
     match why {
         replica::Stranger::NotAReplica => ErrorCode::UnknownLeaderEpoch,
@@ -42,11 +43,11 @@ pub fn stranger(why: replica::Stranger) -> ErrorCode {
     }
 }
 
-/// A batch that a leader does not append.
+/// The error for a batch that the leader rejects.
 ///
-/// Bytes that can't be told apart into batches, and a wrong checksum, are CORRUPT_MESSAGE, which producers send
-/// again; a batch that arrived as it was sent and breaks a rule is INVALID_RECORD, which they give up on. A batch
-/// cut short counts as none at all, and records malformed under a right checksum were written so: both break a rule.
+/// Invalid framing and a wrong checksum are CORRUPT_MESSAGE, which producers retry. A batch that arrived
+/// intact and breaks a rule is INVALID_RECORD, which they do not retry. That includes a truncated batch,
+/// which counts as no batch, and malformed records under a valid checksum, which the producer wrote that way.
 pub fn produce(why: ProduceRefusal) -> Refused {
     let code = match why {
         ProduceRefusal::Corrupt(
@@ -93,7 +94,7 @@ pub fn rejected(Rejection { why, faults }: Rejection) -> Refused {
 pub fn with_log_start(refused: Refused, log_start: Offset) -> Refused {
     use ErrorCode::*;
     let is_reported = match refused.why {
-        // Kafka rejects these before it looks at the partition.
+        // Kafka rejects these before it accesses the partition.
         Some(
             ProduceRefusal::NoBatch
             | ProduceRefusal::MoreThanOneBatch
@@ -113,7 +114,7 @@ pub fn with_log_start(refused: Refused, log_start: Offset) -> Refused {
     Refused { log_start: is_reported.then_some(log_start), ..refused }
 }
 
-/// A batch that an idempotent producer may not send now.
+/// The error for a batch that conflicts with its producer's state.
 pub fn producer(why: producers::Refusal) -> Refused {
     let code = match why {
         producers::Refusal::StaleEpoch { .. } => ErrorCode::InvalidProducerEpoch,
@@ -123,8 +124,8 @@ pub fn producer(why: producers::Refusal) -> Refused {
     code.into()
 }
 
-/// The index of the record that is at fault, if it is a single one's fault: a producer then tells it from the others, which it
-/// may send again (KIP-467).
+/// The index of the invalid record, if a single record caused the error. The producer can then retry the
+/// other records (KIP-467).
 pub fn record(why: ProduceRefusal) -> Option<i32> {
     match why {
         ProduceRefusal::NoKey { index }

@@ -1,4 +1,4 @@
-//! Refused batches, and the codes that Kafka's producers act upon.
+//! Tests for the error codes of rejected batches, which determine whether producers retry.
 
 use super::*;
 

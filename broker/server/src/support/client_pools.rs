@@ -32,7 +32,7 @@ const FIRST_WINDOW: usize = 1 << 20;
 /// A response this long does not fit into socket buffers: the client has read it.
 const PROOF_BYTES: usize = 512 * 1024;
 
-/// See the module.
+/// All memory pools whose release depends on clients.
 pub struct Pools {
     /// Arriving requests of up to [`ORDINARY_BYTES_MAX`].
     pub arriving: Pool,

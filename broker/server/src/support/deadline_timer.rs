@@ -1,29 +1,31 @@
-//! A timer for a deadline that moves with everything that happens, as that of a connection's next request does, or of a shard's next duty.
+//! A timer for a deadline that moves often, such as a connection's idle timeout or a shard's next scheduled
+//! work.
 //!
-//! Most deadlines are never reached, and the next one is later. To set a timer for each and to take it back again is a good part of what a
-//! short request costs. So one that was set stays so until it rings, and is set then for the deadline that holds by that time.
+//! Most deadlines are replaced by a later one before they expire. Registering and cancelling a timer for each
+//! would be a large part of the cost of a short request. So a registered timer stays until it fires, and is
+//! then set to the current deadline.
 
 use model::Instant;
 use runtime::Runtime;
 use std::future::Future;
 use std::pin::Pin;
 
-/// See the file's header.
+/// A timer that is registered again only when it fires or the deadline moves earlier.
 pub struct Timer<'a, R> {
     rt: &'a R,
-    /// When it rings, if it is set: not after the deadline that was asked for last.
+    /// The registered timer and its expiry time, which is never after the latest deadline.
     set: Option<(Instant, Sleep<'a>)>,
 }
 
 type Sleep<'a> = Pin<Box<dyn Future<Output = ()> + Send + 'a>>;
 
 impl<'a, R: Runtime> Timer<'a, R> {
-    /// One that is not set.
+    /// Creates a timer with no deadline.
     pub fn new(rt: &'a R) -> Timer<'a, R> {
         Timer { rt, set: None }
     }
 
-    /// Completes at `deadline`. Safe to drop, and to call again with another one.
+    /// Completes at `deadline`. Safe to drop, and to call again with another deadline.
     pub async fn until(&mut self, deadline: Instant) {
         loop {
             if self.set.as_ref().is_none_or(|(rings, _)| *rings > deadline) {

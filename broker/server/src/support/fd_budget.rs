@@ -1,37 +1,40 @@
-//! Who gets the process's descriptors: each connection takes one, each partition one for its active segment, and what
-//! the broker does beside them must never run out: a sync that can't open a directory ends in the fence.
+//! Divides the process's file descriptor limit between connections, partitions and a reserve.
 //!
-//! Index files and sealed segments are open only while something is done to them; the reserve is for that.
+//! Each connection uses one descriptor, and each partition uses one for its active segment. The broker's
+//! other work must never run out: an fsync that cannot open a directory fails the log directory. Index files
+//! and sealed segments are open only while in use, and count against the reserve.
 
 use std::collections::BTreeSet;
 
-/// Descriptors that neither connections nor partitions get: the process's own (listener, lock, poll, the metadata log),
-/// rolls, sync rounds and openings of every shard (three at a time each, sixteen openings), sealed segments that wait
-/// for a sync, cold reads, the log that is being compacted.
+/// Descriptors that neither connections nor partitions may use. They cover the process itself (listener,
+/// lock, poll, metadata log), each shard's segment rolls and group commits (three descriptors each) and log
+/// opens (sixteen at a time), sealed segments that await an fsync, cold reads, and the log that is being
+/// compacted.
 const RESERVE: u64 = 256;
 
-/// Connections that other nodes may have at the least.
+/// Minimum number of connections allowed on the controller listener.
 const CONTROLLERS_MIN: u32 = 64;
 
-/// Fewer than so many run out before the machine does.
+/// Below this limit, descriptors run out before the machine's other resources do.
 const LIMIT_AMPLE: u64 = 16_384;
 
-/// How many may be had of what takes descriptors.
+/// The limits that follow from the process's file descriptor limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Descriptors {
-    /// All that the process may have.
+    /// The process's limit on open files.
     limit: u64,
-    /// Connections of clients at a time.
+    /// Maximum concurrent client connections.
     pub connections_max: u32,
-    /// Connections of other nodes to the controller's listener.
+    /// Maximum connections from other nodes to the controller listener.
     pub controllers_max: u32,
-    /// Partitions.
+    /// Maximum partitions.
     pub partitions_max: u64,
 }
 
 impl Descriptors {
-    /// Shares `limit` out: connections get what was asked for but no more than half of what the reserve leaves, and
-    /// partitions the rest. Of a very low limit half is the reserve. `has_quorum`: other nodes come to a listener of their own.
+    /// Divides `limit`. Connections get the requested number, up to half of what the reserve leaves, and
+    /// partitions get the rest. The reserve is at most half of `limit`. `has_quorum` is true if the node has
+    /// a controller listener for other nodes.
     pub fn of(limit: u64, connections_wanted: u32, has_quorum: bool) -> Descriptors {
         let shared = limit - RESERVE.min(limit / 2);
         let half = u32::try_from(shared / 2).unwrap_or(u32::MAX).max(1);
@@ -41,8 +44,8 @@ impl Descriptors {
         Descriptors { limit, connections_max, controllers_max, partitions_max }
     }
 
-    /// Which topics, of those `wanted` with so many partitions each, there is no room for beside the `held`
-    /// partitions. The first come first.
+    /// Returns the topics that do not fit in addition to the `held` partitions. Each requested topic is a
+    /// name and a partition count; earlier topics take precedence.
     pub fn beyond<'a>(
         &self,
         held: usize,
@@ -59,10 +62,10 @@ impl Descriptors {
         beyond
     }
 
-    /// What a start has to say of the process's limit, if it may be felt.
+    /// The warning to log at startup, if the limit is low enough to matter.
     pub fn warning(&self, connections_wanted: u32) -> Option<String> {
         let Descriptors { limit, connections_max, partitions_max, .. } = self;
-        // Kafka's default is no limit at all, which nobody asked for.
+        // Kafka's default means no limit, so reducing it needs no warning.
         if *connections_max < connections_wanted && connections_wanted < i32::MAX as u32 {
             return Some(format!(
                 "max.connections is {connections_wanted}, but the process may have {limit} files open: \
@@ -78,7 +81,7 @@ impl Descriptors {
         })
     }
 
-    /// Why a topic is refused, for people.
+    /// The error message for a topic that does not fit.
     pub fn refusal(&self, held: usize) -> String {
         let Descriptors { limit, partitions_max, .. } = self;
         format!(

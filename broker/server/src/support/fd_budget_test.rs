@@ -1,4 +1,4 @@
-//! Connections and partitions together never take what is reserved.
+//! Tests for dividing the file descriptor limit.
 
 use super::*;
 

@@ -7,11 +7,11 @@ use std::sync::Arc;
 use sync::Pool;
 use sync::Spares;
 
-/// Frames from this length on have their buffers from each other. Those are multiples of [`UNPOOLED_BYTES`], so that one frame's is the next
-/// one's: a quarter longer than the frame at most.
+/// Frames of at least this length reuse buffers. Buffer sizes are rounded up to multiples of
+/// [`UNPOOLED_BYTES`] so that they fit other frames, which adds at most 25%.
 const SHARED_FROM: usize = 4 * UNPOOLED_BYTES;
 
-/// Buffers that are kept while no frame needs them.
+/// Maximum unused buffers kept for reuse.
 const SPARES_MAX: usize = 4;
 
 /// Memory for the frames that are still arriving, of all connections together.
@@ -33,7 +33,7 @@ impl FrameMemory {
         if length <= ORDINARY_BYTES_MAX { &self.ordinary } else { &self.large }
     }
 
-    /// An empty buffer of so many bytes.
+    /// Returns an empty buffer with a capacity of `bytes`.
     pub fn buffer(&self, bytes: usize) -> Vec<u8> {
         let spare = match bytes {
             SHARED_FROM.. => self.spares.take(|spare| spare.capacity() == bytes),
@@ -42,7 +42,8 @@ impl FrameMemory {
         spare.unwrap_or_else(|| Vec::with_capacity(bytes))
     }
 
-    /// A whole frame. Its buffer is left to others when nobody needs it any more, if it is one that they could use.
+    /// Wraps a complete frame. If its buffer has a reusable size, it returns to the spares when the last
+    /// reference is dropped.
     pub fn share(&self, frame: Vec<u8>) -> Bytes {
         let bytes = frame.capacity();
         if !(SHARED_FROM..=ORDINARY_BYTES_MAX).contains(&bytes) || rounded(bytes) != bytes {
@@ -52,12 +53,12 @@ impl FrameMemory {
     }
 }
 
-/// How long the buffer of a frame is.
+/// The buffer size for a frame of `bytes`.
 pub(crate) fn rounded(bytes: usize) -> usize {
     if bytes < SHARED_FROM { bytes } else { bytes.next_multiple_of(UNPOOLED_BYTES) }
 }
 
-/// A frame whose buffer goes to others with the last that needs it.
+/// A frame whose buffer returns to the spares on drop.
 struct Shared {
     frame: Vec<u8>,
     spares: Arc<Spares<Vec<u8>>>,

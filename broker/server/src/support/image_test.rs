@@ -6,8 +6,9 @@ use records::metadata::{
     BrokerEndpoint, ConfigRecord, MetadataRecord, PartitionRecord, RegisterBrokerRecord, TopicRecord,
 };
 
-/// Brokers 1 and 2, and 3, which is fenced; broker 2 listens elsewhere only. Topics a, b and c with 2, 3 and 1
-/// partitions, led by broker 1 and held by 1 and 3; partition 1 of b is being moved to 2 and has no leader.
+/// An image with brokers 1, 2 and 3. Broker 2 has only another listener, and broker 3 is fenced. Topics a, b
+/// and c have 2, 3 and 1 partitions, with leader 1 and replicas 1 and 3. Partition 1 of b is being reassigned
+/// to broker 2 and has no leader.
 pub fn image() -> ClusterImage {
     let mut image = ClusterImage::new(ClusterId("here".into()));
     for (id, listener, fenced) in [(1, "PLAINTEXT", false), (2, "OTHER", false), (3, "PLAINTEXT", true)] {
@@ -53,7 +54,7 @@ pub fn image() -> ClusterImage {
     image
 }
 
-/// An image with one more topic, of so many partitions on broker 1.
+/// Adds a topic with `partitions` partitions on broker 1.
 pub fn with_topic(mut image: ClusterImage, name: &str, partitions: i32) -> ClusterImage {
     let topic_id = Uuid([99; 16]);
     add(&mut image, TopicRecord { name: name.into(), topic_id }.into());
@@ -75,7 +76,7 @@ pub fn with_topic(mut image: ClusterImage, name: &str, partitions: i32) -> Clust
 pub fn add(image: &mut ClusterImage, record: MetadataRecord) {
     image.replay(image.end(), &record).expect("a record that fits");
 }
-/// An image after one more config was set.
+/// Sets one config.
 pub fn with_config(
     mut image: ClusterImage,
     kind: i8,

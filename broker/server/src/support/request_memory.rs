@@ -10,18 +10,19 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 /// What requests may hold together when `queued.max.request.bytes` sets no limit.
 pub const REQUEST_BYTES_MAX: u64 = 128 * 1024 * 1024;
 
-/// Who waits for whom: requests of each kind have memory of their own.
+/// The kind of a request. Each kind has its own pool, so it never waits for another kind.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
-    /// What the metadata quorum lives by: its questions, and the heartbeats of brokers.
+    /// Requests that keep the metadata quorum running: Raft requests and broker heartbeats.
     Quorum,
-    /// What may wait until the quorum has decided.
+    /// Requests that may wait for the quorum to commit.
     Changes,
-    /// All else.
+    /// All other requests.
     Data,
 }
 
-/// Memory for requests, their frames and what decoding makes of them, between their last byte and their effect.
+/// Memory for request frames and their decoded form, from the arrival of the last byte until the request has
+/// been applied.
 pub struct RequestMemory {
     quorum: Pool,
     changes: Pool,
@@ -38,7 +39,7 @@ pub struct Reservation {
 }
 
 impl RequestMemory {
-    /// Of so many bytes together.
+    /// Creates the pools for a limit of `bytes`.
     pub fn new(bytes: u64) -> RequestMemory {
         let kib = u32::try_from(bytes / 1024).unwrap_or(u32::MAX);
         let few = kib / 8;
@@ -51,7 +52,8 @@ impl RequestMemory {
         }
     }
 
-    /// Waits until a request of `bytes` may be worked on. One larger than all that its kind has is worked on alone.
+    /// Waits until a request of `bytes` may be processed. A request that is larger than its pool is processed
+    /// alone.
     pub async fn take(&self, kind: Kind, bytes: usize) -> Reservation {
         let pool = match kind {
             Kind::Quorum => &self.quorum,

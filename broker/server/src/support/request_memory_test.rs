@@ -1,4 +1,4 @@
-//! Who waits for whom, and who does not.
+//! Tests for the isolation between request memory pools.
 
 use super::*;
 use std::future::Future;
@@ -6,7 +6,7 @@ use std::task::{Context, Poll, Waker};
 
 const MIB: usize = 1024 * 1024;
 
-/// What is given at once.
+/// Returns the reservation if it is granted without waiting.
 fn now(taken: impl Future<Output = Reservation>) -> Option<Reservation> {
     match std::pin::pin!(taken).poll(&mut Context::from_waker(Waker::noop())) {
         Poll::Ready(permit) => Some(permit),

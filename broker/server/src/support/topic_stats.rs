@@ -1,7 +1,7 @@
-//! What goes through the topics that have partitions here, counted as Kafka does (`BrokerTopicMetrics`).
+//! Per-topic byte and message counters, like Kafka's `BrokerTopicMetrics`.
 //!
-//! Whoever has a partition at hand has its topic's counts at hand: shards count what they append, fetches what their answers carry. Nobody looks
-//! anything up for it.
+//! Each partition holds a reference to its topic's counters, so counting needs no lookup. Shards count what
+//! they append, and fetch handlers count what their responses carry.
 
 use log::AppendBatch;
 use model::TopicId;
@@ -9,48 +9,48 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use sync::Counter;
 
-/// One topic's counts. Bytes are those of record batches as they are stored.
+/// One topic's counters. Bytes are those of record batches as stored.
 #[derive(Debug, Default)]
 pub struct Traffic {
-    /// Records that were appended here as its leader.
+    /// Records appended as the leader.
     pub messages_in: Counter,
-    /// Their bytes.
+    /// Bytes appended as the leader.
     pub bytes_in: Counter,
-    /// Bytes that consumers have got.
+    /// Bytes sent to consumers.
     pub bytes_out: Counter,
-    /// Bytes that were copied from other leaders.
+    /// Bytes replicated from other leaders.
     pub replication_bytes_in: Counter,
-    /// Bytes that followers have got.
+    /// Bytes sent to followers.
     pub replication_bytes_out: Counter,
 }
 
 impl Traffic {
-    /// The leader has appended these.
+    /// Counts batches appended as the leader.
     pub fn appended(&self, batches: &[AppendBatch]) {
         let messages = |batch: &AppendBatch| batch.header.next_offset().0 - batch.header.base_offset.0;
         self.messages_in.add(batches.iter().map(messages).sum::<i64>().unsigned_abs());
         self.bytes_in.add(bytes(batches));
     }
 
-    /// A follower has appended these.
+    /// Counts batches appended as a follower.
     pub fn copied(&self, batches: &[AppendBatch]) {
         self.replication_bytes_in.add(bytes(batches));
     }
 
-    /// An answer carries so many bytes.
+    /// Counts the bytes of a fetch response.
     pub fn served(&self, bytes: usize, is_to_follower: bool) {
         let out = if is_to_follower { &self.replication_bytes_out } else { &self.bytes_out };
         out.add(bytes as u64);
     }
 }
 
-/// Finds the counts of topics for those who get a partition. They live as long as somebody has one of the topic's partitions, so that they
-/// never shrink while the topic is here.
+/// The counters of each topic. They exist while any partition of the topic refers to them, so they never
+/// reset while the topic is on this broker.
 #[derive(Debug, Default)]
 pub struct Topics(BTreeMap<TopicId, Weak<Traffic>>);
 
 impl Topics {
-    /// The topic's counts, which begin at zero if it has just come.
+    /// Returns the topic's counters, creating them if necessary.
     pub fn of(&mut self, topic: TopicId) -> Arc<Traffic> {
         let known = self.0.entry(topic).or_default();
         known.upgrade().unwrap_or_else(|| {
@@ -60,7 +60,7 @@ impl Topics {
         })
     }
 
-    /// Forgets topics of which nobody has a partition any more.
+    /// Removes the topics that no partition refers to.
     pub fn sweep(&mut self) {
         self.0.retain(|_, traffic| traffic.strong_count() > 0);
     }

@@ -1,4 +1,4 @@
-//! What is counted, and for how long.
+//! Tests for the per-topic counters and their lifetime.
 
 use super::*;
 use model::{LeaderEpoch, Offset, Timestamp, Uuid};

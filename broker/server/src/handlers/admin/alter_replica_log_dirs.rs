@@ -1,9 +1,9 @@
-//! AlterReplicaLogDirs (key 34): moves this broker's replicas between its own directories (KIP-113). kafka-reassign-partitions
-//! asks for it where a plan names `log_dirs`.
+//! AlterReplicaLogDirs (key 34): moves replicas between this broker's log directories (KIP-113).
+//! kafka-reassign-partitions sends it when a plan contains `log_dirs`.
 //!
-//! * Versions 1 and 2. A broker has one directory: what is to be in it is there, and there is no other one
-//!   (LOG_DIR_NOT_FOUND).
-//! * A partition that is named twice is to be where it was named last.
+//! * Versions 1 and 2. A broker has one log directory. A move to it succeeds without any work, and any other
+//!   directory gets LOG_DIR_NOT_FOUND.
+//! * If a partition is listed twice, the last entry applies.
 
 use super::describe_log_dirs;
 use crate::context::Context;
@@ -22,11 +22,10 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
-/// How much longer than the partition's name the directory of a replica is that comes from another one: `.`, a uuid in hex and
-/// `-future`.
+/// The length of the suffix of a future replica's directory name: `.`, a UUID in hex and `-future`.
 const FUTURE_SUFFIX_LEN: usize = 1 + 32 + 7;
 
-/// Longest name that a file may have, in bytes.
+/// Maximum length of a file name, in bytes.
 const FILE_NAME_MAX: usize = 255;
 
 pub(crate) fn apply(
@@ -42,7 +41,7 @@ pub(crate) fn apply(
     Ok(Outcome::Ready(encode(&asked, &response, Vec::new())))
 }
 
-/// What becomes of each replica that broker `me` is to have elsewhere than in its directory `own`.
+/// The result for each replica in the request, on broker `me` with the log directory `own`.
 fn results(
     image: &ClusterImage,
     me: BrokerId,
@@ -70,7 +69,7 @@ fn results(
     by_topic.into_iter().map(topic).collect()
 }
 
-/// What becomes of one replica. `is_own`: it is to be in this broker's directory.
+/// The result for one replica. `is_own` is true if the target is this broker's log directory.
 fn result(image: &ClusterImage, me: BrokerId, is_own: bool, topic: &str, index: i32) -> ErrorCode {
     if format!("{topic}-{index}").len() + FUTURE_SUFFIX_LEN > FILE_NAME_MAX {
         return ErrorCode::InvalidTopicException;

@@ -1,4 +1,4 @@
-//! What becomes of replicas that are to be in a directory: in this broker's own, and in one that it has not got.
+//! Tests for moving replicas to the broker's own log directory and to an unknown one.
 
 use super::*;
 use crate::support::test_image::image;
@@ -7,7 +7,7 @@ use protocol::messages::alter_replica_log_dirs::{AlterReplicaLogDir, AlterReplic
 /// Partitions of topics.
 type Partitions<'a> = &'a [(&'a str, &'a [i32])];
 
-/// What a broker says whose data are in /data: topic, partition and error.
+/// The topic, partition and error code of each result, from a broker whose log directory is /data.
 fn answers(me: i32, dirs: &[(&str, Partitions<'_>)]) -> Vec<(String, i32, i16)> {
     let topic = |(name, partitions): &(&str, &[i32])| AlterReplicaLogDirTopic {
         name: name.to_string(),
@@ -47,7 +47,7 @@ fn what_is_not_here_can_not_be_in_a_directory() {
     assert_eq!(answer(2, "/data", "a", 0), ErrorCode::ReplicaNotAvailable);
     assert_eq!(answer(1, "/data", "a", 7), ErrorCode::UnknownTopicOrPartition);
     assert_eq!(answer(1, "/data", "none", 0), ErrorCode::UnknownTopicOrPartition);
-    // Its directory would have too long a name while it moves.
+    // The future replica's directory name would be too long.
     assert_eq!(answer(1, "/data", &"x".repeat(213), 0), ErrorCode::UnknownTopicOrPartition);
     assert_eq!(answer(1, "/data", &"x".repeat(214), 0), ErrorCode::InvalidTopicException);
 }

@@ -1,11 +1,11 @@
-//! ApiVersions (key 18): what this listener offers, asked before anything else.
+//! ApiVersions (key 18): lists the APIs that this listener supports. Clients send it first.
 //!
-//! * The body of an unknown version can't be read: it is answered in version 0 with UNSUPPORTED_VERSION and our
-//!   own range for this API, from which the client picks another (KIP-511).
-//! * Versions 0 to 3 leave out supported features whose lowest level is 0.
-//! * From version 5 on the client may say whom it means to talk to, by cluster and node; if either is not us it is
-//!   told to bootstrap anew (KIP-1242). One without the other is INVALID_REQUEST.
-//! * A client's name and version, from 3 on, must be made of letters, digits, `-` and `.`.
+//! * The body of an unknown version cannot be decoded. The response then has version 0, UNSUPPORTED_VERSION
+//!   and the supported range of this API, from which the client picks another version (KIP-511).
+//! * Versions 0 to 3 omit supported features whose minimum level is 0.
+//! * From version 5 on, the client may send the cluster ID and node ID that it expects. A mismatch gets
+//!   REBOOTSTRAP_REQUIRED (KIP-1242). One ID without the other gets INVALID_REQUEST.
+//! * From version 3 on, the client's software name and version must consist of letters, digits, `-` and `.`.
 
 use crate::context::Context;
 use crate::handlers::common::decode;
@@ -51,7 +51,7 @@ pub(crate) fn answer(context: &Context, side: Side, asked: &RequestContext, body
     encode(asked, &response.suited_to(asked.version), Vec::new())
 }
 
-/// Refuses a request that is not well formed, or that means a broker other than this one.
+/// Rejects a request that is malformed or intended for another node.
 fn check(
     request: &ApiVersionsRequest,
     version: i16,

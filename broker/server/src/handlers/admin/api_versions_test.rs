@@ -1,4 +1,4 @@
-//! Whom a client means, and how it may call itself.
+//! Tests for validating ApiVersions requests.
 
 use super::*;
 

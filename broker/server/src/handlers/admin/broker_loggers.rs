@@ -1,10 +1,12 @@
-//! Loggers, which DescribeConfigs and IncrementalAlterConfigs know as resources of a type of their own: how much this node
-//! writes of what it does, by module (KIP-412).
+//! The BROKER_LOGGER resource of DescribeConfigs and IncrementalAlterConfigs: this node's log level for each
+//! module (KIP-412).
 //!
-//! * Each node tells and changes its own, for as long as its process lives. Whoever means another has to ask that one.
-//! * A name stands for every module whose path begins so, unless a longer name says otherwise, and `root` for all. It has dots, as
-//!   Java's have, because kafka-configs takes no colons. The level that holds is told, wherever it comes from.
-//! * What is asked of a node is done as a whole. Levels are log4j's; FATAL leaves why the process ends.
+//! * Each node describes and changes only its own levels, and changes last until the process ends.
+//! * A logger name covers every module with that path prefix, unless a longer name overrides it. `root`
+//!   covers all modules. Names use dots, as in Java, because kafka-configs does not accept colons. The
+//!   response has the effective level, even if it is inherited.
+//! * The changes to one resource apply atomically. The levels are log4j's; FATAL logs only the reason why the
+//!   process exits.
 
 use crate::context::Context;
 use crate::handlers::common::RequestContext;
@@ -23,11 +25,11 @@ use tracing::warn;
 
 /// `ConfigResource.Type` of loggers.
 pub(crate) const KIND: i8 = 8;
-/// `ConfigSource` of their levels.
+/// `ConfigSource` of log levels.
 const SOURCE: i8 = 6;
 const ROOT: &str = "root";
 
-/// By name: the binary, this crate, and its modules that write something.
+/// The logger names, sorted after the root: the binary, this crate, and its modules that log.
 const NAMES: [&str; 24] = [
     ROOT,
     "tidemark",
@@ -64,13 +66,13 @@ const LEVELS: [(&str, LogLevel); 6] = [
     ("WARN", LogLevel::Warn),
 ];
 
-/// Why something is refused, in Kafka's words.
+/// An error code and Kafka's message for it.
 type Refused = (ErrorCode, String);
 
-/// The path of modules, and the level that they are to have; none of their own, if it is `None`.
+/// A module path and its new level. `None` removes the module's own level.
 type Wanted = (String, Option<LogLevel>);
 
-/// The levels of the loggers that are wanted. `name` has to mean this node, `me`.
+/// The levels of the requested loggers. `name` must be the ID of this node, `me`.
 pub(crate) fn describe(
     loggers: Option<&dyn Loggers>,
     me: BrokerId,
@@ -102,7 +104,7 @@ fn tell(loggers: &dyn Loggers, name: &str) -> DescribeConfigsResourceResult {
     }
 }
 
-/// Whether a request is about loggers, and so for whoever is asked and not for the controller.
+/// Whether a request contains only loggers, so that this node serves it without the controller.
 pub(crate) fn are_meant(request: &IncrementalAlterConfigsRequest) -> bool {
     let resources = &request.resources;
     !resources.is_empty() && resources.iter().all(|resource| resource.resource_type == KIND)
@@ -128,7 +130,7 @@ fn respond(
         let done = levels(&resource, me).and_then(|levels| {
             let loggers = loggers.ok_or_else(none)?;
             if !validate_only {
-                // Before it counts: after it this may be nothing that is written.
+                // Log before the change, because the new levels may suppress this message.
                 warn!(?levels, "loggers are given other levels");
                 loggers.set(&levels.iter().map(|(path, level)| (&path[..], *level)).collect::<Vec<_>>());
             }
@@ -145,7 +147,7 @@ fn respond(
     IncrementalAlterConfigsResponse { responses, ..IncrementalAlterConfigsResponse::default() }
 }
 
-/// What loggers are to be given.
+/// Validates a resource and returns its level changes.
 fn levels(resource: &AlterConfigsResource, me: BrokerId) -> Result<Vec<Wanted>, Refused> {
     let name = &resource.resource_name;
     let why = match name.parse::<i32>() {
@@ -156,7 +158,7 @@ fn levels(resource: &AlterConfigsResource, me: BrokerId) -> Result<Vec<Wanted>, 
     Err((ErrorCode::InvalidRequest, why))
 }
 
-/// What one logger is to be given.
+/// Validates one config entry and returns its level change.
 fn level(config: &AlterableConfig) -> Result<Wanted, Refused> {
     let AlterableConfig { name, config_operation, value } = config;
     let not_here = "is not allowed for the BROKER_LOGGER resource";
@@ -183,7 +185,7 @@ fn level(config: &AlterableConfig) -> Result<Wanted, Refused> {
     Err((ErrorCode::InvalidRequest, why))
 }
 
-/// How [`Loggers`] call what is `name` here.
+/// Converts a logger name to the module path that [`Loggers`] uses.
 fn path(name: &str) -> String {
     if name == ROOT { String::new() } else { name.replace('.', "::") }
 }

@@ -1,10 +1,10 @@
-//! Levels as they are told and changed, and what is refused.
+//! Tests for describing and changing log levels.
 
 use super::*;
 use std::collections::BTreeMap;
 use sync::Snapshot;
 
-/// Loggers that have the levels that they were given, and no others than INFO.
+/// Fake loggers that store the levels that were set, and default to INFO.
 struct Given(Snapshot<BTreeMap<String, LogLevel>>);
 
 impl Loggers for Given {
@@ -28,14 +28,14 @@ fn given() -> Given {
     Given(Snapshot::new(BTreeMap::new()))
 }
 
-/// What holds for a logger, as it is told.
+/// The level that DescribeConfigs reports for a logger.
 fn told(loggers: &Given, name: &str) -> String {
     let configs = describe(Some(loggers), BrokerId(1), "1", &|other| other == name).unwrap();
     assert_eq!((configs.len(), configs[0].config_source, configs[0].read_only), (1, 6, false));
     configs[0].value.clone().unwrap()
 }
 
-/// Asks node 1 to change loggers of `node`: by name, operation and value.
+/// Sends node 1 a request to change the loggers of `node`. Each config is a name, an operation and a value.
 fn ask(
     loggers: &Given,
     node: &str,

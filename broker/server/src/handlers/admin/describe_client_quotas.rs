@@ -1,7 +1,8 @@
-//! DescribeClientQuotas (key 48): the quotas that there are, as this broker knows them (KIP-546).
+//! DescribeClientQuotas (key 48): lists the quotas in this broker's metadata image (KIP-546).
 //!
-//! * A filter has a component for each kind of entity: this name, the default one, or any. `strict`: an entity has no other parts.
-//! * Addresses are not asked for together with users or client ids.
+//! * A filter has at most one component for each entity type, which matches a given name, the default, or any
+//!   name. With `strict`, an entity must have no other parts.
+//! * A filter cannot combine IP addresses with users or client IDs.
 
 use crate::context::Context;
 use crate::handlers::common::RequestContext;
@@ -16,10 +17,10 @@ use protocol::messages::describe_client_quotas::{
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Which names a component means.
+/// The names that a filter component matches.
 #[derive(Debug, PartialEq, Eq)]
 enum Match {
-    /// This one; `None`: the default.
+    /// This name, or the default entity for `None`.
     Exactly(Option<Arc<str>>),
     Any,
 }

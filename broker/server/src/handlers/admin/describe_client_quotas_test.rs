@@ -1,4 +1,4 @@
-//! What a filter means.
+//! Tests for quota filters.
 
 use super::*;
 use model::{ClusterId, Offset};

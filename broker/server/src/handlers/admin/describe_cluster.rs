@@ -1,12 +1,13 @@
-//! DescribeCluster (key 60): the nodes and the cluster's id, from the image this node has applied.
+//! DescribeCluster (key 60): returns the nodes and the cluster ID, from the image that this node has applied.
 //!
-//! * Versions 0 to 2. Clients' listeners tell of brokers, controllers' of controllers (from version 1 on, KIP-919); who
-//!   asks for the others is answered MISMATCHED_ENDPOINT_TYPE, for anything else UNSUPPORTED_ENDPOINT_TYPE.
-//! * Fenced brokers are shown from version 2 on, to those who ask for them (KIP-1073).
-//! * The controller that a broker tells is itself, as any broker passes requests on (KIP-590), or while it is fenced another
-//!   one that is not. A controller tells the active one.
-//! * A controller is shown by its first listener: its peers are reached there.
-//! * Authorized operations, when asked for, are all there are: there is no authorizer yet.
+//! * Versions 0 to 2. A broker listener describes brokers, and a controller listener describes controllers
+//!   (from version 1 on, KIP-919). A request for the other type gets MISMATCHED_ENDPOINT_TYPE, and an unknown
+//!   type gets UNSUPPORTED_ENDPOINT_TYPE.
+//! * From version 2 on, fenced brokers are included on request (KIP-1073).
+//! * A broker reports itself as the controller, since every broker forwards requests (KIP-590). While it is
+//!   fenced, it reports an unfenced broker. A controller reports the active controller.
+//! * A controller is listed with its first listener, which is the one that its peers use.
+//! * Authorized operations, if requested, include all operations: there is no authorizer yet.
 
 use crate::context::Context;
 use crate::handlers::common::RequestError;
@@ -22,7 +23,7 @@ use protocol::messages::describe_cluster::{
 };
 use std::sync::Arc;
 
-/// Kafka's numbers for what listens.
+/// Kafka's endpoint types.
 const BROKERS: i8 = 1;
 const CONTROLLERS: i8 = 2;
 
@@ -41,7 +42,7 @@ pub(crate) fn apply(
     }))
 }
 
-/// The refusal of whoever does not ask for what is told here.
+/// Returns an error response if the requested endpoint type is not this listener's.
 fn check(asked_for: i8, told: i8) -> Result<(), DescribeClusterResponse> {
     let refused = |code: ErrorCode, message: String| DescribeClusterResponse {
         error_code: code as i16,
@@ -64,7 +65,7 @@ fn check(asked_for: i8, told: i8) -> Result<(), DescribeClusterResponse> {
     }
 }
 
-/// What is the same for brokers and controllers.
+/// Builds the response, for either brokers or controllers.
 fn told(
     image: &ClusterImage,
     controller_id: i32,
@@ -101,7 +102,7 @@ fn controllers(
         })
     });
     let shown: Vec<_> = shown.collect();
-    // A client looks the controller up among the nodes.
+    // The client looks up the controller in the node list.
     let active = active.filter(|active| shown.iter().any(|node| node.broker_id == active.0));
     told(image, active.unwrap_or(BrokerId::NONE).0, shown, request)
 }

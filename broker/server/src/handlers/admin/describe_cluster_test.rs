@@ -1,4 +1,4 @@
-//! Who is shown to whom, and what is asked of the wrong listener.
+//! Tests for the nodes that DescribeCluster lists on each listener.
 
 use super::*;
 use crate::support::test_image::{add, image};
@@ -33,7 +33,7 @@ fn fenced_brokers_are_shown_to_those_who_ask_for_them() {
 fn the_controller_is_one_of_the_brokers_that_are_not_fenced() {
     for include_fenced_brokers in [false, true] {
         let request = DescribeClusterRequest { include_fenced_brokers, ..DescribeClusterRequest::default() };
-        // 2 is not reached by this listener, and 3 is fenced.
+        // Broker 2 does not have this listener, and broker 3 is fenced.
         for me in [1, 2, 3] {
             assert_eq!(brokers(&image(), BrokerId(me), "PLAINTEXT", &request).controller_id, 1, "{me}");
         }

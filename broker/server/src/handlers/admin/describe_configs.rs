@@ -1,18 +1,19 @@
-//! DescribeConfigs (key 32): the configs of topics, groups, subscriptions to clients' metrics and of this broker, and where
-//! each comes from; and its `loggers`.
+//! DescribeConfigs (key 32): returns the configs of topics, groups, client metrics subscriptions and this
+//! broker, with their sources. It also returns the broker's log levels.
 //!
-//! * Versions 1 to 4. Types from version 3 on (KIP-569), and documentation for those who ask for it.
-//! * This broker by its number, and by the empty name what is set for all brokers while they run. Another broker describes
-//!   itself: it is an INVALID_REQUEST here, as in Kafka.
-//! * A group or a subscription that nobody has configured has the defaults, whether there is one or not.
-//! * No keys, as null or as an empty list, means all of them; keys that are not configs are left out.
-//! * As in Kafka, a value is printed from its parsed form (` +05` as `5`), except the cluster-wide defaults and
-//!   the synonyms from a broker's layers, which are returned as they were set. Unknown names in a broker's file
-//!   are left out.
-//! * Synonyms, for those who ask for them, are all that say something about a config, what counts first; the first says
-//!   where the value comes from. As in Kafka hours and minutes are left out where milliseconds are not set, and what was
-//!   made of them seems to be a default.
-//! * Something that is named twice is answered once, as it was named first.
+//! * Versions 1 to 4. From version 3 on, the response has config types (KIP-569), and documentation on
+//!   request.
+//! * This broker's ID selects its own configs, and the empty name selects the cluster-wide dynamic defaults.
+//!   Another broker's ID gets INVALID_REQUEST, as in Kafka.
+//! * A group or subscription without configs has the defaults, whether or not it exists.
+//! * A null or empty key list selects all configs. Unknown keys are omitted.
+//! * As in Kafka, a value is printed from its parsed form (` +05` as `5`), except the cluster-wide defaults
+//!   and the synonyms from a broker's layers, which are returned as they were set. Unknown names in a
+//!   broker's file are left out.
+//! * Synonyms, if requested, list every layer that sets a config, in order of precedence; the first is the
+//!   value's source. As in Kafka, synonyms in hours and minutes are omitted if the one in milliseconds is not
+//!   set, and the derived value is reported as a default.
+//! * A duplicated resource gets one result, for its first entry.
 
 use super::broker_loggers;
 use crate::context::Context;
@@ -45,7 +46,7 @@ pub(crate) fn apply(
     }))
 }
 
-/// What is told of each config.
+/// The optional fields that the request asks for.
 #[derive(Clone, Copy)]
 struct Include {
     synonyms: bool,
@@ -94,12 +95,12 @@ fn respond(
     DescribeConfigsResponse { results, ..DescribeConfigsResponse::default() }
 }
 
-/// The configs of one thing, and what they come from.
+/// The configs of one resource, and the layers that they come from.
 struct Described<'a> {
     layers: Layers<'a>,
     scope: Scope,
     entries: Vec<ConfigEntry>,
-    /// The only layer that is told of; none for all.
+    /// The only layer to report, or `None` for all layers.
     only: Option<Source>,
 }
 
@@ -108,7 +109,7 @@ impl<'a> Described<'a> {
         Described { layers, scope: Scope::Broker, entries, only }
     }
 
-    /// Of what has configs of its own.
+    /// Describes a resource that has its own configs: a topic, group or subscription.
     fn own(layers: Layers<'a>, scope: Scope) -> Described<'a> {
         Described { layers, scope, entries: layers.own_entries(scope), only: None }
     }

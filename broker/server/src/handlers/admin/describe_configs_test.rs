@@ -1,4 +1,4 @@
-//! Configs of topics and brokers, from every layer, and what is refused.
+//! Tests for describing configs from every layer, and for invalid resources.
 
 use super::*;
 use crate::support::test_image::{image, with_config};

@@ -1,9 +1,10 @@
-//! DescribeLogDirs (key 35): this broker's data directory, and how large the logs in it are (KIP-113).
+//! DescribeLogDirs (key 35): describes this broker's data directory and the size of each log in it (KIP-113).
 //!
-//! * Versions 1 to 5. No topics, as null, means all of them; what is not here is left out.
-//! * There is one directory, named by its whole path, and so no replica is on its way to another one. How large its disk is, and how
-//!   much of that is free, is told from version 4 on (KIP-827): -1 where nobody knows.
-//! * How far a log lags is what it lacks of what is known here to be committed.
+//! * Versions 1 to 5. A null topic list selects all topics. Partitions that are not on this broker are
+//!   omitted.
+//! * There is one directory, reported by its absolute path, so there are no future replicas. From version 4
+//!   on, the response has the disk's total and usable bytes (KIP-827), or -1 if they are unknown.
+//! * A log's offset lag is the distance from its end to the high watermark that this broker knows.
 
 use crate::context::Context;
 use crate::handlers::common::RequestContext;
@@ -41,12 +42,12 @@ pub(crate) async fn apply(
     Ok(Outcome::Ready(encode(&asked, &response, Vec::new())))
 }
 
-/// A directory as tools name it, wherever they run.
+/// The absolute path of a directory, which does not depend on where a tool runs.
 pub(crate) fn absolute(dir: &Path) -> String {
     std::path::absolute(dir).as_deref().unwrap_or(dir).display().to_string()
 }
 
-/// The logs that were asked for, by topic.
+/// The requested logs, grouped by topic.
 fn topics<'a>(
     image: &'a ClusterImage,
     measured: &[Measured],

@@ -1,4 +1,4 @@
-//! Which logs are told of, and in which order.
+//! Tests for the selection and order of described logs.
 
 use super::*;
 use crate::support::test_image::image;

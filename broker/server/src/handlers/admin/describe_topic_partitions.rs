@@ -1,13 +1,15 @@
-//! DescribeTopicPartitions (key 75): topics and their partitions page by page, from the image this broker has applied.
+//! DescribeTopicPartitions (key 75): returns topics and their partitions in pages, from the image that this
+//! broker has applied.
 //!
-//! * Version 0 (KIP-966). Topics come by name, each once; no topics asked for means all of them.
-//! * A page holds as many partitions as the request wants, at least 1 and at most 2,000 (Kafka's
-//!   `max.request.partition.size.limit`). Where it ends, the next begins: `next_cursor`. The topics of pages before
-//!   need not be asked for again, those named before the cursor are passed over.
-//! * A cursor at a topic that is not among those asked for, or before partition 0, makes the whole request an
-//!   INVALID_REQUEST, told with each topic. One beyond the last partition goes on with the next topic.
-//! * Unknown topics are told among the others, and take no room on the page. They are never created.
-//! * Authorized operations are all there are: there is no authorizer yet.
+//! * Version 0 (KIP-966). Topics are sorted by name and deduplicated. An empty topic list selects all topics.
+//! * A page holds the requested number of partitions, at least 1 and at most 2,000 (Kafka's
+//!   `max.request.partition.size.limit`). `next_cursor` points to the start of the next page. The client may
+//!   omit the topics of earlier pages; topics before the cursor are skipped.
+//! * A cursor with a topic that was not requested, or with a negative partition, fails every topic with
+//!   INVALID_REQUEST. A cursor beyond a topic's last partition continues with the next topic.
+//! * Unknown topics are listed with an error and do not count towards the page limit. They are never
+//!   auto-created.
+//! * Authorized operations include all operations: there is no authorizer yet.
 
 use crate::context::Context;
 use crate::handlers::common::RequestContext;
@@ -26,7 +28,7 @@ use protocol::messages::describe_topic_partitions::{
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// Partitions on a page.
+/// Maximum partitions on a page.
 const PARTITIONS_MAX: usize = 2000;
 
 pub(crate) fn apply(
@@ -89,13 +91,13 @@ fn begin(
 struct Page<'a> {
     image: &'a ClusterImage,
     begin: (String, PartitionIndex),
-    /// Partitions that fit yet.
+    /// The number of partitions that still fit.
     room: usize,
     topics: Vec<DescribeTopicPartitionsResponseTopic>,
 }
 
 impl<'a> Page<'a> {
-    /// Puts topics on the page until it is full. Then there is a place where the next begins.
+    /// Adds topics until the page is full. Returns the cursor of the next page, if there is one.
     fn fill(
         &mut self,
         topics: impl Iterator<Item = (String, Option<&'a Arc<Topic>>)>,
@@ -119,8 +121,8 @@ impl<'a> Page<'a> {
         None
     }
 
-    /// Puts a topic on the page, from the cursor's partition on if it is the cursor's. The partition that does not fit any
-    /// more, if one does not.
+    /// Adds a topic, starting at the cursor's partition if it is the cursor's topic. Returns the first
+    /// partition that does not fit, if any.
     fn put(&mut self, topic: &Topic) -> Option<PartitionIndex> {
         let from = if *topic.name == self.begin.0 { self.begin.1 } else { PartitionIndex(0) };
         let mut rest = topic.partitions.range(from..);

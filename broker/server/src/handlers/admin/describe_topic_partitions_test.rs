@@ -1,4 +1,4 @@
-//! Pages: where they end, where the next begins, and what has no place on one.
+//! Tests for pagination in DescribeTopicPartitions.
 
 use super::*;
 use crate::support::test_image::{image, with_topic};
@@ -82,7 +82,7 @@ fn a_page_holds_no_more_than_the_limit_whatever_is_asked_for() {
     assert_eq!((response.topics[0].partitions.len(), next.partition_index), (2000, 2000));
 }
 
-/// Whatever the pages' size, each partition is on one of them.
+/// For any page size, each partition is on exactly one page.
 #[test]
 fn pages_leave_nothing_out_and_tell_nothing_twice() {
     for limit in 1..8 {
@@ -110,7 +110,8 @@ fn a_cursor_lies_among_the_topics_asked_for() {
         let (topics, next) = told(ask(&["c", "a"], 2000, Some(cursor)));
         assert_eq!((topics[0].1, topics[1].1, topics.len(), next), (42, 42, 2, None), "{cursor:?}");
     }
-    // Where all are asked for it need not be there: it may have been deleted between two pages.
+    // When all topics are requested, the cursor's topic need not exist: it may have been deleted between two
+    // pages.
     assert_eq!(told(ask(&[], 2000, Some(("aa", 4)))).0, [topic("b", &[0, 1, 2]), topic("c", &[0])]);
     assert_eq!(told(ask(&["b", "c"], 2000, Some(("b", i32::MAX)))).0, [topic("b", &[]), topic("c", &[0])]);
 }

@@ -1,8 +1,9 @@
-//! ListConfigResources (key 74): what can be configured, from the image that this broker has applied (KIP-1142).
+//! ListConfigResources (key 74): lists the configurable resources, from the image that this broker has
+//! applied (KIP-1142).
 //!
-//! * Version 0 lists subscriptions to clients' metrics and nothing else (KIP-714); from 1 on the kinds that are asked for,
-//!   none meaning all of them.
-//! * Of groups and subscriptions those are listed that something is set on. Each broker has `loggers`.
+//! * Version 0 lists only client metrics subscriptions (KIP-714). From version 1 on, the request selects the
+//!   resource types, and an empty list selects all.
+//! * Groups and subscriptions are listed if they have a config. Each broker also has a logger resource.
 
 use super::broker_loggers;
 use crate::context::Context;
@@ -16,7 +17,7 @@ use protocol::messages::list_config_resources::{
 };
 use std::sync::Arc;
 
-/// The first version that can be asked for other kinds.
+/// The first version in which the request selects resource types.
 const HAS_KINDS: i16 = 1;
 
 pub(crate) fn apply(
@@ -61,7 +62,7 @@ fn respond(
 fn names(image: &ClusterImage, kind: i8) -> Vec<String> {
     match ResourceKind::from_code(kind) {
         Some(ResourceKind::Topic) => image.topics().map(|topic| topic.name.to_string()).collect(),
-        // No configs of anybody's: loggers.
+        // `None` is the logger resource type, which exists once for each broker.
         Some(ResourceKind::Broker) | None => image.brokers().map(|broker| broker.id.to_string()).collect(),
         Some(kind @ (ResourceKind::ClientMetrics | ResourceKind::Group)) => {
             let configured = image.configured().filter(|resource| resource.kind == kind);

@@ -1,4 +1,4 @@
-//! Which kinds are listed, by version and by request.
+//! Tests for the resource types that each version lists.
 
 use super::*;
 use crate::support::test_image::{image, with_config};

@@ -1,8 +1,9 @@
-//! ListPartitionReassignments (key 46): partitions that are being moved, from the image this broker has applied.
+//! ListPartitionReassignments (key 46): lists ongoing reassignments, from the image that this broker has
+//! applied.
 //!
-//! * Version 0. No topics, as null, means all of them; an empty list means none.
-//! * Topics and partitions that are not there, or not being moved, are left out, as in Kafka.
-//! * Kafka passes the request on to its controller; what this broker has applied is the same, a moment later.
+//! * Version 0. A null topic list selects all topics, and an empty list selects none.
+//! * As in Kafka, partitions that do not exist or are not being reassigned are omitted.
+//! * Kafka forwards this request to the controller. This broker's image has the same data, slightly later.
 
 use crate::context::Context;
 use crate::handlers::common::RequestContext;
@@ -57,7 +58,7 @@ fn respond(
     }
 }
 
-/// Those of a topic's partitions that are being moved, if any is.
+/// The topic's partitions among `requested` that are being reassigned, if there are any.
 fn moving(topic: &Topic, wanted: impl Iterator<Item = PartitionIndex>) -> Option<OngoingTopicReassignment> {
     let partitions: Vec<_> = wanted
         .filter_map(|index| Some((index, topic.partition(index).filter(|partition| partition.is_moving())?)))

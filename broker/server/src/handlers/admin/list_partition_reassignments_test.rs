@@ -1,4 +1,4 @@
-//! What is being moved, of what is asked for.
+//! Tests for listing reassignments.
 
 use super::*;
 use crate::support::test_image::image;

@@ -1,20 +1,25 @@
-//! Metadata (key 3): brokers, topics, partitions and their leaders, from the image this broker has applied.
+//! Metadata (key 3): returns brokers, topics, partitions and their leaders, from the image that this broker
+//! has applied.
 //!
-//! * No topics asked for means all of them in version 0; from 1 on that is null, and an empty list means none.
-//! * An unknown name is created when both the broker (`auto.create.topics.enable`) and the client (from version
-//!   4 on) allow it. As in Kafka, that request gets UNKNOWN_TOPIC_OR_PARTITION and a later one gets the topic.
-//!   `__consumer_offsets` is created as for a group (`find_coordinator`).
-//! * A topic that is named twice is answered once.
-//! * One that this broker has heard of, and is still opening, is waited for: its client may have created it by another one. Apache Kafka says
-//!   that there is no such topic.
-//! * Topics by id from version 12 on, and then no names are looked at; 10 and 11 have the field, and its use, or a
-//!   name that is null, makes the whole request an INVALID_REQUEST.
-//! * The answer is made when it is about to leave: one that waits behind others costs what its question does.
-//! * Fenced brokers are not shown, but for a moment after they were lost; and while a leader has just been lost, the answer
-//!   waits until the controller has judged it, or a moment is over (`doubts`). Of topics that this broker follows nothing is told
-//!   within ten milliseconds, so that it knows of such a loss. The controller told is this broker, as any broker passes requests on (KIP-590), or while
-//!   it is fenced another one that is shown.
-//! * Authorized operations, when asked for, are all there are: there is no authorizer yet.
+//! * In version 0, an empty topic list selects all topics. From version 1 on, null selects all and an empty
+//!   list selects none.
+//! * An unknown name is created when both the broker (`auto.create.topics.enable`) and the client (from
+//!   version 4 on) allow it. As in Kafka, that request gets UNKNOWN_TOPIC_OR_PARTITION and a later one gets
+//!   the topic. `__consumer_offsets` is created as for a group (`find_coordinator`).
+//! * A duplicated topic gets one result.
+//! * The request waits for a topic that this broker has fetched but is still opening, because the client may
+//!   have created it through another broker. Apache Kafka reports such a topic as unknown.
+//! * From version 12 on, topics may be identified by ID, and names are then ignored. Versions 10 and 11 have
+//!   the field, but an ID or a null name fails the whole request with INVALID_REQUEST.
+//! * The response is built only when the connection is ready to send it, so a queued response uses no more
+//!   memory than its request.
+//! * Fenced brokers are omitted, except briefly after this broker lost contact with them. While a leader is
+//!   suspected to have failed, the response waits briefly for the controller to fence it. A response about
+//!   topics that this broker follows is delayed until ten milliseconds after the request, so that the broker
+//!   can notice such a failure.
+//! * The broker reports itself as the controller, since every broker forwards requests (KIP-590). While it is
+//!   fenced, it reports another listed broker.
+//! * Authorized operations, if requested, include all operations: there is no authorizer yet.
 
 use crate::context::Context;
 use crate::groups::OFFSETS_TOPIC;
@@ -42,10 +47,11 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use tracing::debug;
 
-/// How long a request may wait for topics to be created; without an active controller it is answered without them.
+/// Timeout for automatic topic creation. Without an active controller, the response is sent without the
+/// topics.
 const AUTO_CREATE_MAX: Duration = Duration::from_secs(2);
 
-/// Between two looks whether it is settled who leads.
+/// Interval between checks of whether a suspected leader has been fenced.
 const LOOK_EVERY: Duration = Duration::from_millis(5);
 
 pub(crate) async fn apply(
@@ -69,13 +75,14 @@ pub(crate) async fn apply(
     let mut created = BTreeSet::new();
     if request.allow_auto_topic_creation && context.settings.auto_create_topics {
         let missing = missing(&context.image(), wanted.as_deref().unwrap_or_default());
-        // Without a controller nothing comes of it, and other requests of this connection would wait.
+        // Without a controller the creation cannot succeed, and it would delay the connection's other
+        // requests.
         let has_controller = !context.metadata.is_vacant(context.now());
         if has_controller && !missing.is_empty() {
             created.extend(missing.iter().cloned().map(Wanted::Named));
             auto_create(context, &asked, missing).await;
         }
-        // Monitors ask for it before any group does.
+        // Monitoring tools request this topic before any group has created it.
         let is_offsets = |topic: &Wanted| matches!(topic, Wanted::Named(name) if name == OFFSETS_TOPIC);
         let wants_offsets = has_controller && wanted.iter().flatten().any(is_offsets);
         if wants_offsets && context.image().topic_named(OFFSETS_TOPIC).is_none() {
@@ -101,7 +108,7 @@ pub(crate) async fn apply(
 /// Creates topics with default settings, charged to the client's mutation quota. Waits until they are in the
 /// image, so that the client's next request finds them.
 async fn auto_create(context: &Arc<Context>, client: &RequestContext, names: Vec<String>) {
-    // What this broker's file says counts, and where it says nothing the controller's.
+    // This broker's static settings apply if they are set, and otherwise the controller's defaults.
     let BrokerSettings { given, num_partitions, default_replication_factor, .. } = &context.settings;
     let says = |name| given.contains_key(name);
     let topic = |name| CreatableTopic {
@@ -125,7 +132,8 @@ async fn auto_create(context: &Arc<Context>, client: &RequestContext, names: Vec
     }
 }
 
-/// Whether this broker follows a partition of those topics: then it will soon know if the client asks because that one's leader has died.
+/// Whether this broker follows a partition of the topics. If the client sent the request because that
+/// partition's leader failed, this broker will soon notice the failure too.
 fn names_what_is_followed(context: &Context, wanted: &[Wanted]) -> bool {
     let (image, me) = (context.image(), context.settings.node_id);
     let is_followed = |partition: &Arc<Partition>| {
@@ -137,7 +145,7 @@ fn names_what_is_followed(context: &Context, wanted: &[Wanted]) -> bool {
         .any(|topic| topic.partitions.values().any(is_followed))
 }
 
-/// Waits for a moment while the controller may be about to fence a leader that has just been lost (`doubts`).
+/// Waits briefly while the controller may be about to fence a suspected leader.
 async fn settled(context: &Context) {
     loop {
         let (now, image) = (context.now(), context.image());
@@ -148,22 +156,22 @@ async fn settled(context: &Context) {
     }
 }
 
-/// Which authorized operations an answer tells.
+/// Which authorized operations the response includes.
 #[derive(Clone, Copy)]
 struct Include {
     topic: bool,
     cluster: bool,
 }
 
-/// A topic that a request wants.
+/// A requested topic.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Wanted {
     Named(String),
     WithId(TopicId),
 }
 
-/// What a request wants, each topic once, in the request's order. If any topic is asked for by id, names count for
-/// nothing. An error concerns the whole request.
+/// The requested topics, deduplicated, in request order. If any topic has an ID, names are ignored. An error
+/// applies to the whole request.
 fn wanted(topics: &[MetadataRequestTopic], version: i16) -> Result<Vec<Wanted>, ErrorCode> {
     let has_id = |topic: &MetadataRequestTopic| topic.topic_id != Uuid::ZERO;
     if version < 12 && topics.iter().any(|topic| topic.name.is_none() || has_id(topic)) {
@@ -180,7 +188,8 @@ fn wanted(topics: &[MetadataRequestTopic], version: i16) -> Result<Vec<Wanted>, 
     Ok(wanted.filter(|wanted| seen.insert(wanted.clone())).collect())
 }
 
-/// The names wanted that are no topics, though they could be. Internal topics are their coordinators' to create.
+/// The requested names that are valid but do not exist. Internal topics are excluded, because their
+/// coordinators create them.
 fn missing(image: &ClusterImage, wanted: &[Wanted]) -> Vec<String> {
     let names = wanted.iter().filter_map(|wanted| match wanted {
         Wanted::Named(name) => Some(name),
@@ -190,7 +199,7 @@ fn missing(image: &ClusterImage, wanted: &[Wanted]) -> Vec<String> {
     names.filter(|name| image.topic_named(name).is_none() && may_be(name)).cloned().collect()
 }
 
-/// The answer to a request that is refused as a whole. Versions before 13 have room for that with each topic only.
+/// The response to a request that fails as a whole. Versions before 13 have only per-topic error codes.
 fn refuse(topics: &[MetadataRequestTopic], code: ErrorCode) -> MetadataResponse {
     let refused = |topic: &MetadataRequestTopic| MetadataResponseTopic {
         error_code: code as i16,
@@ -205,7 +214,8 @@ fn refuse(topics: &[MetadataRequestTopic], code: ErrorCode) -> MetadataResponse 
     }
 }
 
-/// The answer from the image as it is now; `None` wants all topics. Topics in `created` are reported as unknown.
+/// Builds the response from the current image. `None` selects all topics. Topics in `created` are reported as
+/// unknown.
 fn respond(
     context: &Context,
     asked: &RequestContext,
@@ -309,7 +319,7 @@ fn describe_partition(image: &ClusterImage, partition: &Partition) -> MetadataRe
     }
 }
 
-/// A broker as clients of a listener reach it; none if they can't.
+/// A broker's entry for clients of `listener`, or `None` if the broker does not have that listener.
 fn node(listener: &str, broker: &Broker) -> Option<MetadataResponseBroker> {
     let endpoint = broker.endpoint(listener)?;
     Some(MetadataResponseBroker {

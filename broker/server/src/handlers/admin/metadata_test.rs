@@ -1,4 +1,4 @@
-//! What a request wants.
+//! Tests for resolving the topics of a Metadata request.
 
 use super::*;
 use controller::ClusterImage;

@@ -1,5 +1,6 @@
-//! DescribeAcls, CreateAcls, DeleteAcls (keys 29 to 31) and DescribeUserScramCredentials (50): as Kafka answers where there is no
-//! authorizer and nobody has a password. Tools that see to topics and rules together go on with the topics.
+//! DescribeAcls, CreateAcls, DeleteAcls (keys 29 to 31) and DescribeUserScramCredentials (key 50). The
+//! responses are those of a Kafka broker without an authorizer or SCRAM credentials, so tools that manage
+//! both topics and ACLs can continue with the topics.
 
 use crate::context::Context;
 use crate::handlers::common::RequestContext;

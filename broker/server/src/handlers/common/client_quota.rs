@@ -12,14 +12,14 @@ use std::future::poll_fn;
 use std::pin::Pin;
 use std::sync::Arc;
 
-/// Nobody is held up for longer at once who has kept threads busy: members of groups have to say that they live. Kafka's limit is a window,
-/// which is as long by default.
+/// Maximum throttle time for the request quota, so that group members can still send heartbeats. Kafka's
+/// limit is one quota window, which is the same by default.
 const WORKED_WAIT_MAX: Duration = Duration::from_secs(1);
 
-/// Nanoseconds of a second that are a percent of it.
+/// Nanoseconds in one percent of a second.
 const PERCENT_NS: f64 = 1e7;
 
-/// Somebody who is limited in something.
+/// One client's quota for one resource.
 #[derive(Clone, Debug)]
 pub struct Account {
     limited: Limited,
@@ -27,7 +27,7 @@ pub struct Account {
 }
 
 impl Account {
-    /// Of a client, if anything limits what it does.
+    /// Returns the client's quota for a resource, if it has one.
     pub fn of(context: &Context, request: &RequestContext, limited: Limited) -> Option<Account> {
         let quota = limited.quota()?;
         let client_id = request.client_id.as_deref().unwrap_or_default();
@@ -44,7 +44,7 @@ impl Account {
         (self.allowance.per_second * context.quotas.windows.clients.as_secs_f64()).max(1.0) as usize
     }
 
-    /// Charges so much. How long the client has to wait before it goes on.
+    /// Charges `amount`, and returns the client's throttle time.
     pub async fn charge(&self, context: &Context, amount: usize) -> Duration {
         let Allowance { shared_by: (user, client), per_second } = self.allowance.clone();
         let payer = Payer { limited: self.limited, user, client };
@@ -53,34 +53,34 @@ impl Account {
     }
 }
 
-/// What a request takes while it is applied.
+/// The request quota state of the request that is being applied.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Meter {
-    /// How long its client has to wait for what those before it took.
+    /// The client's throttle time for its earlier requests.
     pub(crate) owed: Duration,
-    /// How long shards were busy with it.
+    /// The time that shards have spent on the request.
     pub(crate) appending: Duration,
 }
 
-/// What a request has taken of threads, to be charged when its answer has left.
+/// A request's thread time, which is charged after its response is written.
 pub struct Bill {
     /// The client's request quota.
     pub account: Account,
     /// The source of the quota state and the clock.
     pub context: Arc<Context>,
-    /// So much by now.
+    /// The thread time so far.
     pub taken: Duration,
 }
 
 impl Bill {
-    /// Charges it: the client's next request hears of it.
+    /// Charges the thread time. The client's next response reports any resulting throttle time.
     pub async fn pay(self) {
         let nanos = usize::try_from(self.taken.as_nanos()).unwrap_or(usize::MAX);
         self.account.charge(&self.context, nanos).await;
     }
 }
 
-/// Awaits `work`. How long a thread is busy with it is added to `taken`, if that is wanted.
+/// Awaits `work`, and adds the time spent polling it to `thread_time`, if that is given.
 pub async fn measured<T>(
     mut work: impl Future<Output = T> + Unpin,
     mut taken: Option<&mut Duration>,

@@ -15,23 +15,23 @@ use protocol::Supported;
 use std::net::IpAddr;
 use std::sync::Arc;
 
-/// Topics and partitions that one request may name. The shortest mention of a partition takes a few bytes of the
-/// request and some hundred of memory until it is answered, so that a large request could hold many times what it
-/// is charged for. No client comes near: a broker serves fewer partitions. Whoever
-/// names more loses the connection, since not every API's answer has a place to say so once for all of them.
+/// Maximum topics and partitions in one request. A partition entry takes a few bytes in the request but
+/// hundreds in memory, so a large request could use many times its reservation. No client comes close, since
+/// a broker serves fewer partitions. Exceeding the limit closes the connection, because not every API has a
+/// top-level error code.
 pub(super) const NAMED_MAX: usize = 100_000;
 
-/// Whom a listener is for: what it offers depends on that.
+/// The type of a listener, which determines the APIs that it supports.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Side {
-    /// Clients, and brokers as followers.
+    /// Serves clients and follower brokers.
     Broker,
-    /// Other nodes of the quorum, and brokers as the controller's.
+    /// Serves other quorum nodes, and brokers' requests to the controller.
     Controller,
 }
 
 impl Side {
-    /// What is offered there.
+    /// The APIs and versions that this listener type supports.
     pub fn offers(self) -> &'static [Supported] {
         match self {
             Side::Broker => protocol::supported(),
@@ -40,7 +40,8 @@ impl Side {
     }
 }
 
-/// Refuses a request that names too much: for each topic, how many partitions.
+/// Rejects a request with more than [`ENTRIES_MAX`] entries. `topics` yields the partition count of each
+/// topic.
 pub fn check_named(topics: impl Iterator<Item = usize>) -> Result<(), RequestError> {
     let named = topics.fold(0usize, |named, partitions| named.saturating_add(partitions).saturating_add(1));
     if named > NAMED_MAX {
@@ -53,7 +54,7 @@ pub fn decode<T: Request>(body: Bytes, version: i16) -> Result<T, RequestError> 
     T::decode_body(body, version).map_err(|error| RequestError::Body { api: T::KEY, error })
 }
 
-/// The topic that a request means: by id where it has ids, by name otherwise.
+/// Looks up a topic by ID if the ID is set, and otherwise by name.
 pub fn find_topic<'a>(image: &'a ClusterImage, name: &str, id: Uuid) -> Option<&'a Arc<Topic>> {
     if id == Uuid::ZERO { image.topic_named(name) } else { image.topic(TopicId(id)) }
 }

@@ -14,40 +14,41 @@ use std::pin::Pin;
 use std::sync::Arc;
 use sync::Lease;
 
-/// Bytes of a frame's length.
+/// Bytes of a frame's length prefix.
 pub(crate) const LENGTH_LEN: usize = 4;
 
-/// Bytes for the socket, and the facts that they make true.
+/// An encoded response, with the events and resources that belong to it.
 pub struct Answer {
-    /// The frame, length included.
+    /// The frame, including its length prefix.
     pub parts: Vec<Bytes>,
-    /// What happens by their leaving.
+    /// The events to record when the response is sent.
     pub events: Vec<Event>,
-    /// It only says that another node has to be asked: whoever passed the request on asks there.
+    /// Whether the request failed only because this node is not the active controller. The forwarding broker
+    /// then retries.
     pub not_controller: bool,
-    /// Memory that it takes until it has left.
+    /// The memory that the response holds until it is written.
     pub holds: Option<Lease>,
-    /// What it has taken of threads, where its client's use of them is limited.
+    /// The request's thread time, if the client has a request quota.
     pub bill: Option<Box<Bill>>,
 }
 
-/// An answer, or why there can be none: then the connection ends.
+/// A response, or an error that closes the connection.
 pub type Answered = Result<Answer, RequestError>;
 
-/// A boxed wait.
+/// A boxed future.
 pub type Later<T> = Pin<Box<dyn Future<Output = T> + Send>>;
 
-/// A request that has taken effect.
+/// The result of applying a request.
 pub enum Outcome {
-    /// Its answer is known.
+    /// The response is ready.
     Ready(Answered),
-    /// Its answer has to be waited for.
+    /// The response must be awaited.
     Later(Later<Answered>),
-    /// It wants no answer (acks=0), but keeps its place and its memory until it is done.
+    /// There is no response (acks=0), but the request keeps its queue position and memory until it completes.
     Silent(Later<()>),
 }
 
-/// Encodes an answer to `asked`.
+/// Encodes the response to a request.
 pub fn encode<T: Response>(asked: &RequestContext, response: &T, events: Vec<Event>) -> Answered {
     let mut parts = Frame::response(asked.correlation, asked.version, response)?;
     if !asked.throttle.is_zero() && throttle_time::is_first::<T>(asked.version) {
@@ -56,7 +57,8 @@ pub fn encode<T: Response>(asked: &RequestContext, response: &T, events: Vec<Eve
     Ok(Answer { parts, events, not_controller: false, holds: None, bill: None })
 }
 
-/// Encodes an answer of the controller. `not_controller`: it says that another one has to be asked.
+/// Encodes a controller's response. `not_controller` is true if the request must be retried on another
+/// controller.
 pub fn encode_of_controller<T: Response>(
     asked: &RequestContext,
     response: &T,
@@ -65,7 +67,8 @@ pub fn encode_of_controller<T: Response>(
     Ok(Answer { not_controller, ..encode(asked, response, Vec::new())? })
 }
 
-/// An answer that is made when it is about to leave: one that waits behind others costs what its question does.
+/// Defers building a response until the connection is ready to send it, so a queued response uses no more
+/// memory than its request.
 pub fn when_leaving<T: Response>(
     context: &Arc<Context>,
     asked: RequestContext,

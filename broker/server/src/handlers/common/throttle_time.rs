@@ -1,5 +1,8 @@
-//! Where answers say for how long a quota holds their client up. Nearly all begin with it, also those to changes of the cluster, which another
-//! node may have given. Of the others Produce's handler tells it itself; those of ApiVersions and OffsetDelete don't.
+//! Sets `throttle_time_ms` in an encoded response.
+//!
+//! It is the first field of nearly all responses, including those to metadata changes, which another node may
+//! have encoded. The Produce handler sets the field itself. ApiVersions and OffsetDelete responses do not
+//! report a throttle time.
 
 use super::response::LENGTH_LEN;
 use crate::quotas::throttle_ms;
@@ -7,16 +10,17 @@ use bytes::Bytes;
 use model::time::Duration;
 use protocol::{ApiKey, Message, Response, response_header_version};
 
-/// Bytes of the correlation id, and of the milliseconds themselves.
+/// Bytes of the correlation ID, and of `throttle_time_ms`.
 const INT_LEN: usize = 4;
 
-/// Whether answers begin with it at this version.
+/// Whether `throttle_time_ms` is the first field of the response in this version.
 pub(crate) fn is_first<T: Response>(version: i16) -> bool {
     let first = <T as Message>::SCHEMA.fields.iter().find(|field| field.versions.contains(version));
     first.is_some_and(|field| field.name == "throttle_time_ms")
 }
 
-/// Has an answer that begins with it say that its client has to wait for so long, unless it says more. How long it says then.
+/// Raises `throttle_time_ms`, which must be the response's first field, to at least `throttle`. Returns the
+/// resulting throttle time.
 pub(crate) fn tell(parts: &mut [Bytes], api: ApiKey, version: i16, throttle: Duration) -> Duration {
     // A flexible header ends with a list of tagged fields, which is empty.
     let at = LENGTH_LEN + INT_LEN + usize::from(response_header_version(api, version) > 0);

@@ -1,4 +1,4 @@
-//! What an answer says after it was told.
+//! Tests for setting the throttle time in encoded responses.
 
 use super::*;
 use crate::handlers::api_table;
@@ -6,7 +6,7 @@ use protocol::messages;
 use protocol::messages::create_topics::{CreatableTopicResult, CreateTopicsRequest, CreateTopicsResponse};
 use protocol::{Frame, Request, supported};
 
-/// What is said when so many milliseconds are told to an answer that says `said`.
+/// Raises the throttle time of a response from `current` to `ms` milliseconds, and decodes the result.
 fn told(version: i16, said: i32, ms: u64) -> (Duration, CreateTopicsResponse) {
     let topics = vec![CreatableTopicResult { name: "t".to_owned(), ..CreatableTopicResult::default() }];
     let response = CreateTopicsResponse { throttle_time_ms: said, topics };
@@ -38,7 +38,7 @@ fn an_answer_too_short_to_say_it_stays_as_it_is() {
     assert_eq!(parts[0].len(), 9);
 }
 
-/// Whether the answers to a request begin with it, at every version that is offered.
+/// Whether `throttle_time_ms` is the first field of the response in every supported version.
 fn begin_with_it<Q: Request>() -> bool {
     let offered = supported().iter().find(|range| range.key == Q::KEY).unwrap();
     (offered.min..=offered.max).all(is_first::<Q::Response>)

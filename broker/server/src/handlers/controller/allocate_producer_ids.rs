@@ -1,7 +1,7 @@
-//! AllocateProducerIds (key 67): a broker gets producer ids that nobody else gives out, from the active controller (KIP-730).
+//! AllocateProducerIds (key 67): the active controller assigns a block of producer IDs to a broker (KIP-730).
 //!
-//! * A broker of another epoch than the registered one is told STALE_BROKER_EPOCH.
-//! * The block is committed before it is answered: it is given once, for ever.
+//! * A broker epoch other than the registered one gets STALE_BROKER_EPOCH.
+//! * The block is committed before the response is sent, so it is never assigned twice.
 
 use crate::context::Context;
 use crate::handlers::common::RequestContext;

@@ -1,7 +1,7 @@
-//! AlterClientQuotas (key 49): how much clients may do, through the controller (KIP-546).
+//! AlterClientQuotas (key 49): sets client quotas, through the controller (KIP-546).
 //!
-//! * An entity that is named twice is INVALID_REQUEST the second time. What is refused holds up nothing else.
-//! * What quotas do is told in `quotas`.
+//! * The second entry for the same entity gets INVALID_REQUEST. A rejected entry does not affect the others.
+//! * The `quotas` module describes how quotas are enforced.
 
 use crate::handlers::common::RequestContext;
 use crate::handlers::common::RequestError;

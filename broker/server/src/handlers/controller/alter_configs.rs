@@ -1,7 +1,9 @@
-//! AlterConfigs (key 33): all configs of a topic, a broker, a group or a subscription at once, through the controller.
+//! AlterConfigs (key 33): replaces all configs of a topic, broker, group or subscription, through the
+//! controller.
 //!
-//! * What is not named goes back to its default. Deprecated for that: `incremental_alter_configs`.
-//! * What is named twice is refused each time. The answer is in the request's order.
+//! * Configs that the request omits revert to their defaults. For that reason IncrementalAlterConfigs
+//!   supersedes this API.
+//! * Every entry of a duplicated resource is rejected. The response is in request order.
 
 use crate::handlers::common::RequestContext;
 use crate::handlers::common::RequestError;
@@ -45,15 +47,15 @@ fn wanted(request: AlterConfigsRequest) -> AlterConfigs {
     AlterConfigs { resources, replaces: true, validate_only: request.validate_only }
 }
 
-/// What became of a request.
+/// The controller's result for a request.
 pub(crate) struct Decided {
-    /// In the request's order.
+    /// The result for each resource, in request order.
     pub(crate) resources: Vec<DecidedResource>,
-    /// It only says that another controller has to be asked.
+    /// Whether the request failed only because this node is not the active controller.
     pub(crate) not_controller: bool,
 }
 
-/// What became of one thing that was to be configured.
+/// The controller's result for one resource.
 pub(crate) struct DecidedResource {
     pub(crate) kind: i8,
     pub(crate) name: String,
@@ -61,7 +63,7 @@ pub(crate) struct DecidedResource {
     pub(crate) message: Option<String>,
 }
 
-/// Has the controller decide, for either API.
+/// Submits an AlterConfigs or IncrementalAlterConfigs request to the controller.
 pub(crate) async fn decide(metadata: &Handle, request: AlterConfigs) -> Decided {
     let named: Vec<_> =
         request.resources.iter().map(|resource| (resource.kind, resource.name.clone())).collect();

@@ -1,4 +1,4 @@
-//! What a request of the older kind means: everything that is named is set, everything else goes.
+//! Tests for converting an AlterConfigs request.
 
 use super::*;
 

@@ -1,8 +1,8 @@
-//! AlterPartition (key 56): a leader tells the active controller who is in sync (KIP-497).
+//! AlterPartition (key 56): a leader proposes an ISR change to the active controller (KIP-497).
 //!
-//! * Versions 2 and up, by topic id. From version 3 on each member comes with its incarnation (KIP-903).
-//! * A broker of another epoch than the registered one is told STALE_BROKER_EPOCH as a whole; all else is told partition by
-//!   partition. What is written is committed before it is answered.
+//! * Versions 2 and up, by topic ID. From version 3 on, each ISR member has its broker epoch (KIP-903).
+//! * A broker epoch other than the registered one fails the whole request with STALE_BROKER_EPOCH. All other
+//!   errors are per partition. Changes are committed before the response is sent.
 
 use crate::context::Context;
 use crate::handlers::common::RequestContext;
@@ -18,7 +18,7 @@ use protocol::messages::alter_partition::{
 };
 use std::sync::Arc;
 
-/// The first version that tells the epochs of the members.
+/// The first version with the broker epochs of the ISR members.
 const HAS_EPOCHS: i16 = 3;
 
 pub(crate) async fn apply(

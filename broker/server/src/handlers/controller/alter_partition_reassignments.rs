@@ -1,8 +1,10 @@
-//! AlterPartitionReassignments (key 45): partitions move to other brokers, or stay where they were, through the controller
+//! AlterPartitionReassignments (key 45): starts or cancels partition reassignments, through the controller
 //! (KIP-455).
 //!
-//! * No replicas, as null, ends a move that is going on. Version 1 can insist that each keeps its number of replicas (KIP-860).
-//! * The answer leaves when the move has begun: that it is over, ListPartitionReassignments tells by leaving it out.
+//! * A null replica list cancels an ongoing reassignment. Version 1 can forbid changes of the replication
+//!   factor (KIP-860).
+//! * The response is sent when the reassignment has started. It is complete when ListPartitionReassignments
+//!   no longer lists it.
 
 use crate::handlers::common::RequestContext;
 use crate::handlers::common::RequestError;

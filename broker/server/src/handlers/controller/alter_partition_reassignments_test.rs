@@ -1,4 +1,4 @@
-//! What a request means, and what became of each partition.
+//! Tests for converting reassignment requests and results.
 
 use super::*;
 use controller::Reason;

@@ -1,10 +1,11 @@
-//! AssignReplicasToDirs (key 73): a broker tells the active controller that it has lost replicas (KIP-858).
+//! AssignReplicasToDirs (key 73): a broker reports lost replicas to the active controller (KIP-858).
 //!
-//! * That is what directory `LOST` says, as with Apache Kafka. Of others there is nothing to tell, each broker having one: they are
-//!   refused partition by partition, with INVALID_REQUEST.
-//! * Where nobody else has everything the replica counts as before, and that is told with ELIGIBLE_LEADERS_NOT_AVAILABLE.
-//! * A broker of another epoch than the registered one is told STALE_BROKER_EPOCH as a whole. What is written is committed before it
-//!   is answered.
+//! * As in Apache Kafka, the directory `LOST` marks a lost replica. A broker has only one directory, so
+//!   partitions assigned to any other directory get INVALID_REQUEST.
+//! * If no other replica has all committed records, the replica keeps its status and gets
+//!   ELIGIBLE_LEADERS_NOT_AVAILABLE.
+//! * A broker epoch other than the registered one fails the whole request with STALE_BROKER_EPOCH. Changes
+//!   are committed before the response is sent.
 
 use crate::context::Context;
 use crate::handlers::common::RequestContext;
@@ -22,7 +23,7 @@ use protocol::messages::assign_replicas_to_dirs::{
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// What became of the replicas that were told to be lost.
+/// The controller's result for each replica that was reported as lost.
 type Outcomes = BTreeMap<PartitionKey, Result<(), Refusal>>;
 
 pub(crate) async fn apply(
@@ -60,7 +61,7 @@ fn key(topic: Uuid, partition: i32) -> PartitionKey {
     PartitionKey { topic: TopicId(topic), index: PartitionIndex(partition) }
 }
 
-/// The partitions that are in no directory any more.
+/// The partitions that the request assigns to the `LOST` directory.
 fn lost(directories: &[RequestedDirectoryData]) -> BTreeSet<PartitionKey> {
     let topics =
         directories.iter().filter(|directory| is_lost(directory.id)).flat_map(|directory| &directory.topics);

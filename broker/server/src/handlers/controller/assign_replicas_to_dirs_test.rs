@@ -1,4 +1,4 @@
-//! Which replicas a request says to be lost, and what each of them is answered.
+//! Tests for extracting lost replicas from a request, and for their error codes.
 
 use super::*;
 use controller::Reason;

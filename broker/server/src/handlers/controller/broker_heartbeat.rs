@@ -1,7 +1,8 @@
-//! BrokerHeartbeat (key 63): a broker tells the active controller that it lives, and what it wants (KIP-631).
+//! BrokerHeartbeat (key 63): a broker renews its session with the active controller, and may request fencing
+//! or a controlled shutdown (KIP-631).
 //!
-//! * Whatever the heartbeat changes is committed before it is answered.
-//! * A broker of another epoch than the registered one is told STALE_BROKER_EPOCH.
+//! * Any change that the heartbeat causes is committed before the response is sent.
+//! * A broker epoch other than the registered one gets STALE_BROKER_EPOCH.
 
 use crate::context::Context;
 use crate::handlers::common::RequestContext;
@@ -15,7 +16,7 @@ use protocol::Request;
 use protocol::messages::broker_heartbeat::{BrokerHeartbeatRequest, BrokerHeartbeatResponse};
 use std::sync::Arc;
 
-/// Whose heartbeat it is; `None` if it is malformed.
+/// The broker that sent the heartbeat, or `None` if the request is malformed.
 pub(crate) fn sender(body: Bytes, version: i16) -> Option<BrokerId> {
     let request = BrokerHeartbeatRequest::decode_body(body, version).ok()?;
     Some(BrokerId(request.broker_id))

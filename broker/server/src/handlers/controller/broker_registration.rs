@@ -1,8 +1,10 @@
-//! BrokerRegistration (key 62): a broker that has started makes itself known to the active controller (KIP-631).
+//! BrokerRegistration (key 62): a starting broker registers with the active controller (KIP-631).
 //!
-//! * The answer is the broker's epoch, which names this incarnation of it from now on.
-//! * From version 3 on the broker says after which epoch it was shut down in order (KIP-966): what another left may lack records.
-//! * While the incarnation before may be alive it is DUPLICATE_BROKER_REGISTRATION, unless the data directory is the same.
+//! * The response contains the broker epoch, which identifies this incarnation from then on.
+//! * From version 3 on, the broker sends the epoch of its last clean shutdown (KIP-966). After an unclean
+//!   shutdown its logs may lack records.
+//! * While the previous incarnation may be alive, the result is DUPLICATE_BROKER_REGISTRATION, unless the
+//!   data directory is the same.
 
 use crate::context::Context;
 use crate::handlers::common::RequestContext;

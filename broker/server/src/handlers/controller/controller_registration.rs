@@ -1,4 +1,4 @@
-//! ControllerRegistration (key 70): a controller that has started makes itself known to the active one (KIP-919).
+//! ControllerRegistration (key 70): a starting controller registers with the active controller (KIP-919).
 
 use crate::context::Context;
 use crate::handlers::common::RequestContext;
@@ -20,7 +20,7 @@ pub(crate) async fn apply(
 ) -> Result<Outcome, RequestError> {
     check_named(request.listeners.iter().map(|_| 0).chain(request.features.iter().map(|_| 0)))?;
     let request = read(request);
-    // Nobody takes one out of the metadata again.
+    // Accept only voters, because a registration is never removed from the metadata.
     let outcome = match context.replicas.voters.contains_key(&request.id) {
         true => context.metadata.register_controller(request).await,
         false => Err(Refusal {

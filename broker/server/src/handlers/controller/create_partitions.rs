@@ -1,8 +1,10 @@
-//! CreatePartitions (key 37): topics get more partitions, through the controller.
+//! CreatePartitions (key 37): adds partitions to topics, through the controller.
 //!
-//! * A topic is told how many it is to have in all. With `validate_only` nothing changes.
-//! * The answer leaves when the partitions are committed and can be produced to, as far as this broker leads them.
-//! * From version 3 on a topic is THROTTLING_QUOTA_EXCEEDED where its client has changed more than it may (KIP-599).
+//! * The request gives each topic's new total. With `validate_only`, nothing changes.
+//! * The response is sent when the partitions are committed, and those that this broker leads accept produce
+//!   requests.
+//! * From version 3 on, a topic gets THROTTLING_QUOTA_EXCEEDED if the client has exceeded its mutation quota
+//!   (KIP-599).
 
 use crate::handlers::common::RequestContext;
 use crate::handlers::common::RequestError;
@@ -19,7 +21,7 @@ use protocol::messages::create_partitions::{
     CreatePartitionsTopicResult,
 };
 
-/// The first version that knows a refusal for want of quota.
+/// The first version that supports THROTTLING_QUOTA_EXCEEDED.
 const STRICT_FROM: i16 = 3;
 
 pub(crate) async fn apply(

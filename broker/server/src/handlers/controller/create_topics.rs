@@ -1,11 +1,14 @@
-//! CreateTopics (key 19): new topics, through the controller.
+//! CreateTopics (key 19): creates topics, through the controller.
 //!
-//! * Versions 2 and up (KIP-896); -1 partitions and replicas mean the defaults from 4 on (KIP-464).
-//! * From version 5 on the answer tells the partitions, replicas and configs of what was created (KIP-525), from
-//!   7 on its id. With `validate_only` it tells what would be: as in Kafka with an id, drawn and forgotten.
-//! * The answer leaves when the topic is committed and can be produced to.
-//! * From version 6 on a topic is THROTTLING_QUOTA_EXCEEDED where its client has changed more than it may; older ones are told to wait when all
-//!   is done (KIP-599). `validate_only` says the same and is not charged; Apache Kafka charges it.
+//! * Versions 2 and up (KIP-896). From version 4 on, -1 selects the default partition count or replication
+//!   factor (KIP-464).
+//! * From version 5 on, the response has the topic's partition count, replication factor and configs
+//!   (KIP-525), and from 7 on its ID. With `validate_only` it describes what would be created; as in Kafka,
+//!   with a random ID that is not stored.
+//! * The response is sent when the topic is committed and accepts produce requests.
+//! * From version 6 on, a topic gets THROTTLING_QUOTA_EXCEEDED if the client has exceeded its mutation quota.
+//!   Older versions succeed and are throttled afterwards (KIP-599). `validate_only` gets the same error but
+//!   is not charged; Apache Kafka charges it.
 
 use crate::handlers::common::Outcome;
 use crate::handlers::common::RequestContext;
@@ -20,7 +23,7 @@ use protocol::messages::create_topics::{
     CreatableTopic, CreatableTopicConfigs, CreatableTopicResult, CreateTopicsRequest, CreateTopicsResponse,
 };
 
-/// The first version that knows a refusal for want of quota.
+/// The first version that supports THROTTLING_QUOTA_EXCEEDED.
 const STRICT_FROM: i16 = 6;
 
 pub(crate) async fn apply(

@@ -1,10 +1,12 @@
-//! DeleteTopics (key 20): topics go, through the controller.
+//! DeleteTopics (key 20): deletes topics, through the controller.
 //!
-//! * By name up to version 5, by name or by id from 6 on (KIP-516). A topic that is meant twice is not deleted.
-//! * Where `delete.topic.enable` is off, versions below 3 know that as INVALID_REQUEST.
-//! * The answer leaves when the deletion is committed and the topic is gone from this broker's metadata, its directories
-//!   renamed; their files go afterwards.
-//! * From version 5 on a topic is THROTTLING_QUOTA_EXCEEDED where its client has changed more than it may (KIP-599).
+//! * By name up to version 5, and by name or ID from version 6 on (KIP-516). A topic that is listed twice is
+//!   not deleted.
+//! * If `delete.topic.enable` is false, versions below 3 get INVALID_REQUEST.
+//! * The response is sent when the deletion is committed, and this broker has removed the topic from its
+//!   metadata and renamed its directories. The files are deleted later.
+//! * From version 5 on, a topic gets THROTTLING_QUOTA_EXCEEDED if the client has exceeded its mutation quota
+//!   (KIP-599).
 
 use crate::handlers::common::RequestContext;
 use crate::handlers::common::RequestError;
@@ -21,11 +23,11 @@ use protocol::messages::delete_topics::{
     DeletableTopicResult, DeleteTopicState, DeleteTopicsRequest, DeleteTopicsResponse,
 };
 
-/// The first version that knows TOPIC_DELETION_DISABLED.
+/// The first version that supports TOPIC_DELETION_DISABLED.
 const KNOWS_DISABLED: i16 = 3;
-/// The first version that knows a refusal for want of quota.
+/// The first version that supports THROTTLING_QUOTA_EXCEEDED.
 const STRICT_FROM: i16 = 5;
-/// The first version with ids.
+/// The first version with topic IDs.
 const HAS_IDS: i16 = 6;
 
 pub(crate) async fn apply(
@@ -55,7 +57,7 @@ pub(crate) async fn apply(
     Ok(Outcome::Ready(encode_of_controller(&asked, &response, not_controller)))
 }
 
-/// Which topics a request means.
+/// The topics that a request deletes.
 fn meant(request: DeleteTopicsRequest, version: i16) -> Vec<TopicToDelete> {
     if version >= HAS_IDS {
         let meant = |DeleteTopicState { name, topic_id }| TopicToDelete { name, id: TopicId(topic_id) };

@@ -1,4 +1,4 @@
-//! Which topics a request means, and what old clients are told.
+//! Tests for the differences between DeleteTopics versions.
 
 use super::*;
 

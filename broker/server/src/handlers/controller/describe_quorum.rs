@@ -1,9 +1,10 @@
-//! DescribeQuorum (key 55): who leads the metadata quorum, and how far its replicas are.
+//! DescribeQuorum (key 55): returns the leader of the metadata quorum and the progress of its replicas.
 //!
-//! * Only the leader knows: others answer NOT_LEADER_OR_FOLLOWER beside the partition, as in Kafka. A broker asks it.
-//! * Version 1 tells when replicas fetched and caught up (KIP-836), 2 where the voters listen and the errors in words
-//!   (KIP-853).
-//! * The leader itself has always just fetched, and is always caught up.
+//! * Only the leader has this information. As in Kafka, other controllers return NOT_LEADER_OR_FOLLOWER for
+//!   the partition. A broker forwards the request.
+//! * Version 1 adds the last fetch and caught-up times (KIP-836). Version 2 adds the voters' endpoints and
+//!   error messages (KIP-853).
+//! * The leader reports the current time as its own last fetch and caught-up time.
 
 use crate::context::Context;
 use crate::handlers::common::RequestContext;
@@ -68,10 +69,10 @@ fn unknown_partitions(request: DescribeQuorumRequest) -> DescribeQuorumResponse 
     DescribeQuorumResponse { topics: topics.collect(), ..DescribeQuorumResponse::default() }
 }
 
-/// From this version on replicas are told with their directories.
+/// The first version with the replicas' directory IDs.
 const DIRECTORIES_FROM: i16 = 2;
 
-/// So long an observer is listed that fetches nothing any more, as by Kafka.
+/// How long an observer stays listed after its last fetch, as in Kafka.
 const OBSERVED_FOR: Duration = Duration::from_secs(300);
 
 /// The quorum as its leader sees it.
@@ -97,10 +98,10 @@ fn describe(seen: &Seen<'_>, version: i16) -> AnsweredPartitionData {
             last_caught_up_timestamp: caught_up.map_or(-1, |at| wall(seen, at)),
         }
     };
-    // Earlier versions have no place for it.
+    // Earlier versions have no field for it.
     let told = |directory: &model::DirectoryId| (version >= DIRECTORIES_FROM).then_some(directory.0);
     let directory = |key: raft::ReplicaKey| key.directory.as_ref().and_then(told).unwrap_or(Uuid::ZERO);
-    // Voters that are configured by id alone are told without directories, the leader too.
+    // Voters that are configured by ID alone, including the leader, are reported without a directory ID.
     let own = |key: raft::ReplicaKey| ReplicaState {
         replica_id: key.id.0,
         replica_directory_id: directory(key),
@@ -126,7 +127,7 @@ fn describe(seen: &Seen<'_>, version: i16) -> AnsweredPartitionData {
     }
 }
 
-/// A moment of the past on the wall, as far as that is what the clock showed.
+/// Converts a past instant to wall-clock milliseconds, assuming that the wall clock has not jumped since.
 fn wall(seen: &Seen<'_>, at: Instant) -> i64 {
     let ago = i64::try_from(seen.now.since(at).as_millis()).unwrap_or(i64::MAX);
     seen.wall.0.saturating_sub(ago)

@@ -1,8 +1,9 @@
-//! ElectLeaders (key 43): the preferred replicas lead again, or whoever lives does, through the controller (KIP-460).
+//! ElectLeaders (key 43): runs preferred or unclean leader elections, through the controller (KIP-460).
 //!
-//! * Version 0 knows preferred leaders only; an election type that is neither is INVALID_REQUEST.
-//! * Null for the partitions means all; then those that need no election are not answered for.
-//! * What concerns the request as a whole is told of each partition that it names, and from version 1 on of itself.
+//! * Version 0 supports only preferred elections. An unknown election type gets INVALID_REQUEST.
+//! * A null partition list selects all partitions. The response then omits those that need no election.
+//! * An error for the whole request is reported for each listed partition, and from version 1 on also at the
+//!   top level.
 
 use crate::handlers::common::RequestContext;
 use crate::handlers::common::RequestError;
@@ -16,7 +17,7 @@ use protocol::messages::elect_leaders::{
     ElectLeadersRequest, ElectLeadersResponse, PartitionResult, ReplicaElectionResult, TopicPartitions,
 };
 
-/// The first version that says which leaders are wanted.
+/// The first version with an election type.
 const HAS_KIND: i16 = 1;
 
 pub(crate) async fn apply(
@@ -34,7 +35,7 @@ pub(crate) async fn apply(
             let wanted = ElectLeaders { kind, partitions: partitions.clone() };
             metadata.elect_leaders(wanted).await
         }
-        // Kafka does not look at the election type of a request without partitions.
+        // Kafka does not validate the election type of a request without partitions.
         None if partitions.as_ref().is_some_and(Vec::is_empty) => Ok(Vec::new()),
         None => {
             let message = format!("Unknown election type {}", request.election_type);

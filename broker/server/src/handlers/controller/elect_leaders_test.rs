@@ -1,4 +1,4 @@
-//! Which election a request means, and what is told of a request that is refused as a whole.
+//! Tests for election types and request-level errors.
 
 use super::*;
 

@@ -1,11 +1,12 @@
-//! IncrementalAlterConfigs (key 44): some configs of a topic, a broker, a group or a subscription, through the controller
-//! (KIP-339).
+//! IncrementalAlterConfigs (key 44): changes individual configs of a topic, broker, group or subscription,
+//! through the controller (KIP-339).
 //!
-//! * Values are set or taken away, members of lists added or removed; what is not named stays.
-//! * A broker's configs by its number, and those of all brokers by the empty name. Any broker may be asked; Kafka's know
-//!   only their own.
-//! * `loggers` are for the node that is asked: a request about them alone does not come here.
-//! * The answer leaves when the change is committed and this broker obeys it.
+//! * The operations set or delete a value, or append to or subtract from a list. Other configs are unchanged.
+//! * A broker ID selects that broker's configs, and the empty name selects the cluster-wide defaults. Any
+//!   broker accepts any ID; Kafka's brokers accept only their own.
+//! * Log levels are local to the receiving node. A request that contains only loggers does not reach this
+//!   handler.
+//! * The response is sent when the change is committed and this broker has applied it.
 
 use super::alter_configs::{Decided, DecidedResource, decide};
 use crate::handlers::common::RequestContext;

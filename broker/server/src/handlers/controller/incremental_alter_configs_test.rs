@@ -1,4 +1,4 @@
-//! What a request means: its operations, and that the rest stays.
+//! Tests for converting an IncrementalAlterConfigs request.
 
 use super::*;
 

@@ -1,9 +1,11 @@
-//! What replicas of the metadata quorum ask each other: Vote, BeginQuorumEpoch, EndQuorumEpoch, Fetch of the metadata
-//! log, FetchSnapshot (keys 52, 53, 54, 1, 59).
+//! The Raft APIs of the metadata quorum: Vote, BeginQuorumEpoch, EndQuorumEpoch, Fetch of the metadata log,
+//! and FetchSnapshot (keys 52, 53, 54, 1, 59).
 //!
-//! * Each of them is put to this node's quorum; what it answers is durable before it leaves.
-//! * A fetch may wait for news there, and the connection's next request with it. Whoever votes has another connection.
-//! * What the versions say is told in `metadata/wire`.
+//! * Each request goes to this node's Raft core. The state that a response depends on is durable before the
+//!   response is sent.
+//! * A fetch may wait for new records, which delays the connection's later responses. Votes use a separate
+//!   connection.
+//! * The quorum's `wire` module describes the differences between versions.
 
 use crate::context::Context;
 use crate::handlers::common::RequestContext;
@@ -86,7 +88,8 @@ pub(crate) async fn fetch(
         Err(code) => return Ok(Outcome::Ready(encode(&asked, &wire::fetch::refused(code), Vec::new()))),
     };
     let context = context.clone();
-    // Not before its turn: what is read for it waits nowhere.
+    // Start only when the connection is ready to send the response, so that the records are not held in a
+    // queue.
     Ok(Outcome::Later(Box::pin(async move {
         let told = context.metadata.ask(Request::Fetch(fetch), bytes_max).await;
         let Some(Told { response, bytes, log_start }) = told.await else {
@@ -128,7 +131,7 @@ async fn ask(context: &Context, request: Request) -> Result<Told, RequestError> 
     context.metadata.ask(request, 0).await.await.ok_or(RequestError::QuorumStopped)
 }
 
-/// Where the leader of an answer listens.
+/// The endpoint of the leader that a response names.
 fn leader<'a>(replicas: &'a Replicas, response: &Response) -> Option<&'a NodeEndpoint> {
     replicas.voters.get(&response.leader?)
 }

@@ -1,7 +1,8 @@
-//! UnregisterBroker (key 64): a broker that will not come back is forgotten, through the controller (KIP-631).
+//! UnregisterBroker (key 64): removes the registration of a decommissioned broker, through the controller
+//! (KIP-631).
 //!
-//! * It remains a replica where it is one: what it holds has to be reassigned.
-//! * One that is not registered is BROKER_ID_NOT_REGISTERED.
+//! * The broker stays in its partitions' replica lists until they are reassigned.
+//! * An unregistered broker ID gets BROKER_ID_NOT_REGISTERED.
 
 use crate::handlers::common::RequestContext;
 use crate::handlers::common::RequestError;

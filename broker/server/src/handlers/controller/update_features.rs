@@ -1,7 +1,9 @@
-//! UpdateFeatures (key 57): the levels of features that the whole cluster agrees on, through the controller (KIP-584).
+//! UpdateFeatures (key 57): changes the cluster's finalized feature levels, through the controller (KIP-584).
 //!
-//! * All features of a request or none: one error says why. Up to version 1 each has a line of its own when that is done.
-//! * Version 0 says only that a level may go down, later ones whether metadata may be lost by it (KIP-778). None is here.
+//! * A request is atomic and has one error. Up to version 1, a successful response also has a result for each
+//!   feature.
+//! * Version 0 only allows or forbids a downgrade. Later versions distinguish safe from unsafe downgrades
+//!   (KIP-778). No downgrade loses metadata here.
 
 use crate::handlers::common::RequestContext;
 use crate::handlers::common::RequestError;
@@ -34,7 +36,7 @@ pub(crate) async fn apply(
     Ok(Outcome::Ready(encode_of_controller(&asked, &response, not_controller)))
 }
 
-/// Where whoever asks in this version believes a level to go; none when he does not say it.
+/// The direction of the update according to the request, or `None` for an unknown upgrade type.
 fn direction(version: i16, update: &FeatureUpdateKey) -> Option<Direction> {
     match (version, update.allow_downgrade, update.upgrade_type) {
         (0, true, _) | (1.., _, 2 | 3) => Some(Direction::Down),
@@ -43,7 +45,7 @@ fn direction(version: i16, update: &FeatureUpdateKey) -> Option<Direction> {
     }
 }
 
-/// The answer for features of these names.
+/// Builds the response for the features in `names`.
 fn response(version: i16, names: Vec<String>, outcome: Result<(), Refusal>) -> UpdateFeaturesResponse {
     let (error_code, error_message, done) = match outcome {
         Ok(()) if version > 1 => (0, None, Vec::new()),

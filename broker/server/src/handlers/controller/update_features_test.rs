@@ -1,4 +1,4 @@
-//! Where a level is to go in each version, and what is told of the features.
+//! Tests for the differences between UpdateFeatures versions.
 
 use super::*;
 

@@ -1,11 +1,12 @@
-//! DeleteRecords (key 21): partitions begin later, on all replicas (KIP-107).
+//! DeleteRecords (key 21): advances the log start offset of partitions on all replicas (KIP-107).
 //!
-//! * All versions. -1 means the high watermark: everything that can be read goes. What is above it does not
-//!   (OFFSET_OUT_OF_RANGE), nor what is below already, which is no error.
-//! * The answer tells the lowest first offset of the replicas that live. It leaves when all of them begin as asked, or with
-//!   REQUEST_TIMED_OUT; the records go in any case. However short the client's time is, it is a second at least.
-//! * A topic that is only compacted keeps the last record of every key: POLICY_VIOLATION. Internal topics are their
-//!   coordinators': INVALID_TOPIC_EXCEPTION.
+//! * All versions. -1 means the high watermark. An offset above the high watermark gets OFFSET_OUT_OF_RANGE.
+//!   An offset below the log start offset changes nothing and is not an error.
+//! * The response has the lowest log start offset of the live replicas. It is sent when all of them have
+//!   reached the requested offset, or with REQUEST_TIMED_OUT; the records are deleted in either case. The
+//!   timeout is at least one second.
+//! * A topic that is only compacted keeps the last record of every key, and gets POLICY_VIOLATION. Internal
+//!   topics belong to their coordinators, and get INVALID_TOPIC_EXCEPTION.
 //! * If a request names a partition twice, the last offset counts, as in Kafka.
 
 use crate::context::Context;
@@ -33,8 +34,9 @@ use tokio::sync::oneshot;
 /// The offset that stands for the high watermark.
 const HIGH_WATERMARK: i64 = -1;
 
-/// How long at least replicas have. A leader notes on disk where its log is to begin before it does; Kafka's does not, so that whoever
-/// doesn't want to wait there for other replicas, and so gives no time at all, is told of success where there are none.
+/// The minimum timeout. Unlike Kafka, the leader checkpoints the new log start offset before it applies it.
+/// In Kafka a request with a zero timeout succeeds if there are no other replicas, and it must succeed here
+/// too.
 const REPLICAS_MIN: Duration = Duration::from_secs(1);
 
 /// Waits for the connection's own acks=0 writes, then applies the request.
@@ -59,7 +61,7 @@ async fn apply(
     let deadline = asked.arrived + timeout.max(REPLICAS_MIN);
     let image = context.image();
     let mut topics = Vec::with_capacity(request.topics.len());
-    // Where the answer has each partition that a shard is asked about.
+    // The position in the response of each partition that is sent to a shard.
     let mut slots: Vec<(usize, usize)> = Vec::new();
     let mut by_shard: Vec<Vec<DeletePart>> = (0..context.shards.count()).map(|_| Vec::new()).collect();
     for (name, offsets) in last_offsets(request) {
@@ -78,7 +80,7 @@ async fn apply(
                         to,
                     });
                     slots.push((topics.len(), partitions.len()));
-                    // Stands only if the shard is gone.
+                    // This error remains only if the shard has stopped.
                     ErrorCode::KafkaStorageError
                 }
             };

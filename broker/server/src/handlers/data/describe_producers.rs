@@ -1,9 +1,11 @@
-//! DescribeProducers (key 61): who has produced to a partition with a producer id (KIP-664). kafka-transactions asks for it.
+//! DescribeProducers (key 61): lists the active idempotent producers of partitions (KIP-664).
+//! kafka-transactions uses it.
 //!
-//! * Version 0. Every replica answers, from what its own log tells it; a broker that has none says NOT_LEADER_OR_FOLLOWER.
-//! * Whoever has been silent for `producer.id.expiration.ms` is not active any more.
-//! * Of a request for many partitions those are INVALID_REQUEST whose producers have no room in the answer: each shard tells of as
-//!   many as one partition may have. Kafka has no limit.
+//! * Version 0. Any replica responds, from its own log. A broker without a replica returns
+//!   NOT_LEADER_OR_FOLLOWER.
+//! * A producer that has been idle for `producer.id.expiration.ms` is no longer active.
+//! * Each shard reports at most as many producers as one partition may have. Partitions beyond that limit get
+//!   INVALID_REQUEST. Kafka has no such limit.
 
 use crate::context::Context;
 use crate::handlers::common::RequestContext;
@@ -23,7 +25,7 @@ use protocol::messages::describe_producers::{
 use std::sync::Arc;
 use tokio::sync::oneshot;
 
-/// What is said of a partition whose producers have no room.
+/// The error message for a partition whose producers exceed the response's limit.
 const NO_ROOM: &str = "too many producers for one answer: ask for fewer partitions";
 
 pub(crate) fn apply(
@@ -33,7 +35,7 @@ pub(crate) fn apply(
 ) -> Result<Outcome, RequestError> {
     check_named(request.topics.iter().map(|topic| topic.partition_indexes.len()))?;
     let context = context.clone();
-    // Large answers are made one after the other, when each is about to leave.
+    // The response may be large, so it is built only when the connection is ready to send it.
     Ok(Outcome::Later(Box::pin(async move {
         let response = describe(&context, request).await;
         encode(&asked, &response, Vec::new())
@@ -43,7 +45,7 @@ pub(crate) fn apply(
 async fn describe(context: &Context, request: DescribeProducersRequest) -> DescribeProducersResponse {
     let image = context.image();
     let mut topics: Vec<TopicResponse> = Vec::with_capacity(request.topics.len());
-    // Where the answer has each partition that a shard is asked about.
+    // The position in the response of each partition that is sent to a shard.
     let mut slots: Vec<(usize, usize)> = Vec::new();
     let mut by_shard: Vec<Vec<(usize, PartitionKey)>> = vec![Vec::new(); context.shards.count()];
     for topic in request.topics {
@@ -59,7 +61,7 @@ async fn describe(context: &Context, request: DescribeProducersRequest) -> Descr
                     let key = topic.key(index);
                     by_shard[context.shards.of(key)].push((slots.len(), key));
                     slots.push((topics.len(), partitions.len()));
-                    // Stands only if the shard is gone.
+                    // This error remains only if the shard has stopped.
                     ErrorCode::KafkaStorageError
                 }
             };
@@ -87,7 +89,7 @@ async fn describe(context: &Context, request: DescribeProducersRequest) -> Descr
     DescribeProducersResponse { topics, ..DescribeProducersResponse::default() }
 }
 
-/// Writes down what a shard knows.
+/// Copies a shard's result into the partition's response.
 fn tell(answer: &mut PartitionResponse, result: Result<Vec<ActiveProducer>, ErrorCode>) {
     match result {
         Ok(producers) => {

@@ -1,4 +1,4 @@
-//! What is told of a producer, and of partitions whose producers can't be told.
+//! Tests for converting producer state and errors into responses.
 
 use super::*;
 use model::{Offset, ProducerId, Timestamp};

@@ -1,13 +1,13 @@
-//! InitProducerId (key 22): gives an idempotent producer its id.
+//! InitProducerId (key 22): allocates an ID for an idempotent producer.
 //!
 //! * Versions up to 5, as in Kafka 4.3, whose version 6 is not stable.
-//! * Each request without a transactional id is given an id that nobody has had, and epoch 0; an id and an epoch that it
-//!   names are not looked at, as in Kafka: whose batches were refused raises its own epoch (KIP-360). One of the two
-//!   without the other is INVALID_REQUEST.
-//! * While the controller gives out no ids, and there are none left: COORDINATOR_LOAD_IN_PROGRESS, upon which clients ask
-//!   again.
-//! * There are no transactions yet. A transactional id is refused with UNSUPPORTED_VERSION, which no client tries again; most
-//!   don't come so far, because FindCoordinator is not offered. An empty one is INVALID_REQUEST.
+//! * Each request without a transactional ID gets a new producer ID and epoch 0. As in Kafka, an ID and epoch
+//!   in the request are ignored: an idempotent producer bumps its own epoch after a rejected batch (KIP-360).
+//!   One of the two without the other gets INVALID_REQUEST.
+//! * If the broker has no IDs left and the controller allocates none, the result is
+//!   COORDINATOR_LOAD_IN_PROGRESS, which clients retry.
+//! * There are no transactions yet. A transactional ID gets the non-retriable UNSUPPORTED_VERSION, although
+//!   most clients already fail at FindCoordinator. An empty transactional ID gets INVALID_REQUEST.
 
 use crate::context::Context;
 use crate::handlers::common::RequestContext;
@@ -17,7 +17,7 @@ use protocol::ErrorCode;
 use protocol::messages::init_producer_id::{InitProducerIdRequest, InitProducerIdResponse};
 use std::sync::Arc;
 
-/// No id, or no epoch.
+/// The value of an absent producer ID or epoch.
 const NONE: i16 = -1;
 
 pub(crate) fn apply(

@@ -1,4 +1,4 @@
-//! Who is given an id, and who is not.
+//! Tests for validating InitProducerId requests.
 
 use super::*;
 

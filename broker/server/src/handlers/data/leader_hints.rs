@@ -1,20 +1,21 @@
-//! Who leads a partition instead, told along with the refusal, so that clients need no Metadata to go on (KIP-951).
+//! Adds the current leader to an error response, so that the client can retry without a Metadata request
+//! (KIP-951).
 
 use crate::handlers::common::metadata_view;
 use controller::ClusterImage;
 use model::{BrokerId, LeaderEpoch, PartitionKey};
 use std::collections::BTreeMap;
 
-/// The leaders that one answer names.
+/// The leaders that one response refers to.
 pub(crate) struct LeaderHints<'a> {
     image: &'a ClusterImage,
-    /// The listener by which clients reach them.
+    /// The listener whose endpoints are reported.
     listener: &'a str,
-    /// Each is told once, however many partitions it leads.
+    /// The leaders' endpoints. Each is listed once, however many partitions it leads.
     nodes: BTreeMap<BrokerId, Node>,
 }
 
-/// Where a leader is.
+/// A leader's endpoint.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Node {
     pub(crate) id: BrokerId,
@@ -28,7 +29,7 @@ impl<'a> LeaderHints<'a> {
         LeaderHints { image, listener, nodes: BTreeMap::new() }
     }
 
-    /// The leader of a partition and its epoch, if there is one that clients reach.
+    /// The leader of a partition and its epoch, if there is a leader that the client can reach.
     pub(crate) fn leader(&mut self, key: PartitionKey) -> Option<(BrokerId, LeaderEpoch)> {
         let partition = self.image.topic(key.topic)?.partitions.get(&key.index)?;
         let leader = metadata_view::leader(self.image, partition)?;
@@ -43,7 +44,7 @@ impl<'a> LeaderHints<'a> {
         Some((leader, partition.leader_epoch))
     }
 
-    /// Where the leaders are that were named.
+    /// The endpoints of the leaders that `leader` has returned.
     pub(crate) fn nodes(self) -> impl Iterator<Item = Node> {
         self.nodes.into_values()
     }

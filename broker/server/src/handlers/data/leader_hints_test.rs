@@ -1,4 +1,4 @@
-//! Whom answers name that refuse, and whom they don't.
+//! Tests for the leader hints in error responses.
 
 use super::*;
 use crate::support::test_image::image;

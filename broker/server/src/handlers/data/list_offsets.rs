@@ -1,15 +1,17 @@
-//! ListOffsets (key 2): offsets by time, and the ends of the log.
+//! ListOffsets (key 2): finds offsets by timestamp, and the start and end of a log.
 //!
-//! * Versions 1 and up (KIP-896). Which special timestamps a version knows: -1 latest and -2 earliest all of
-//!   them, -3 max timestamp from 7 on (KIP-734), -4 earliest local from 8 on, -5 latest tiered from 9 on
-//!   (KIP-1005), -6 earliest pending upload from 11 on (KIP-1023). Others are refused for their partition.
-//! * A partition that is named twice is answered once, with INVALID_REQUEST; that comes before a timestamp that the
-//!   version does not know (UNSUPPORTED_VERSION), and that before a partition that does not exist.
+//! * Versions 1 and up (KIP-896). Special timestamps: -1 (latest) and -2 (earliest) in all versions, -3 (max
+//!   timestamp) from 7 on (KIP-734), -4 (earliest local) from 8 on, -5 (latest tiered) from 9 on (KIP-1005),
+//!   and -6 (earliest pending upload) from 11 on (KIP-1023). Other negative values fail their partition.
+//! * A duplicated partition gets one result, INVALID_REQUEST. That error takes precedence over an unsupported
+//!   timestamp (UNSUPPORTED_VERSION), which takes precedence over an unknown partition.
 //! * Without tiered storage the earliest local offset is the earliest, and the tiered ones do not exist.
-//! * A batch that cannot be read (an earlier release may have stored one) yields its first offset and its max timestamp.
-//! * Nothing at or above the high watermark is told to a client. A new leader that may not know yet how much earlier ones have
-//!   committed says OFFSET_NOT_AVAILABLE, LEADER_NOT_AVAILABLE below version 5 (KIP-207). Replicas are told of the whole log; and
-//!   whoever asks as replica -2 (`DEBUGGING_REPLICA_ID`) of that of any replica.
+//! * A batch that cannot be read (an earlier release may have stored one) yields its first offset and its max
+//!   timestamp.
+//! * Clients see no record at or above the high watermark. A new leader whose high watermark may still lag
+//!   its predecessor's returns OFFSET_NOT_AVAILABLE, or LEADER_NOT_AVAILABLE below version 5 (KIP-207).
+//!   Replicas see the whole log, and replica ID -2 (`DEBUGGING_REPLICA_ID`) sees the whole log of any
+//!   replica.
 
 use super::offset_queries::OffsetQueries;
 use crate::context::Context;
@@ -72,7 +74,7 @@ async fn apply(
                     let key = PartitionKey { topic: topic.id, index };
                     let place = (topics.len(), partitions.len());
                     queries.push(context, place, key, LeaderEpoch(partition.current_leader_epoch), target);
-                    // Stands only if the shard is gone.
+                    // This error remains only if the shard has stopped.
                     ErrorCode::KafkaStorageError
                 }
             };
@@ -96,12 +98,12 @@ async fn apply(
             Ok(Some(found)) => {
                 response.offset = found.offset.0;
                 response.timestamp = found.timestamp.0;
-                // The field came with version 4, and older clients can't be told to ignore it.
+                // The field exists from version 4 on, and is not ignorable in earlier versions.
                 if asked.version >= 4 {
                     response.leader_epoch = found.epoch.0;
                 }
             }
-            // No such record: the defaults, -1, say so.
+            // No record matches: the fields keep their default of -1.
             Ok(None) => {}
             // Older clients don't know that code.
             Err(ErrorCode::OffsetNotAvailable) if asked.version < 5 => {
@@ -134,16 +136,17 @@ async fn run(
     unreachable!("a search without limits has a result")
 }
 
-/// How a partition is named that is named more than once.
+/// One entry of a partition that a request lists more than once.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Mention {
-    /// Here it is answered.
+    /// The first entry, which gets the result.
     First,
-    /// It was answered before.
+    /// A later entry, which is skipped.
     Again,
 }
 
-/// Where a request names partitions that it names more than once: by place among the topics, and in the topic.
+/// Finds the entries of duplicated partitions. The key is the topic's position in the request and the
+/// partition's position in the topic.
 fn twice(topics: &[ListOffsetsTopic]) -> BTreeMap<(usize, usize), Mention> {
     let mut seen = BTreeMap::new();
     let mut twice = BTreeMap::new();
@@ -161,7 +164,7 @@ fn twice(topics: &[ListOffsetsTopic]) -> BTreeMap<(usize, usize), Mention> {
     twice
 }
 
-/// Who asks, by the request's `replica_id`.
+/// The kind of requester, from the request's `replica_id`.
 fn asker(replica_id: i32) -> Asker {
     match replica_id {
         0.. => Asker::Replica,
@@ -170,7 +173,7 @@ fn asker(replica_id: i32) -> Asker {
     }
 }
 
-/// What a timestamp asks for. The negative ones are names; each came with a version.
+/// The lookup that a timestamp selects. Negative timestamps are special values, each with a minimum version.
 fn target(timestamp: i64, version: i16) -> Result<Target, ErrorCode> {
     match timestamp {
         0.. => Ok(Target::At(Timestamp(timestamp))),

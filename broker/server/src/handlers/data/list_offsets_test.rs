@@ -1,4 +1,4 @@
-//! Which partitions are named twice, and what timestamps ask for.
+//! Tests for duplicate partitions, replica IDs and special timestamps.
 
 use super::*;
 use protocol::messages::list_offsets::ListOffsetsPartition;

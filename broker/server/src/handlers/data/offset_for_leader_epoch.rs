@@ -1,14 +1,18 @@
-//! OffsetForLeaderEpoch (key 23): where an epoch ends in the leader's log, for consumers whose leader has changed (KIP-320).
+//! OffsetForLeaderEpoch (key 23): returns the end offset of an epoch in the leader's log, so that consumers
+//! can detect truncation after a leader change (KIP-320).
 //!
-//! * Versions 2 to 4. The answer is the last epoch of the log up to the one that was asked for, and one past its last offset:
-//!   the end of the log for the latest one, committed or not, as in Kafka. For an epoch that is newer than all of them, and
-//!   for -1, both are -1, which is no error.
-//! * Only a leader answers, and only in the epoch that the sender names, if it names one.
-//! * Whoever asks for a later epoch than its leader's has heard of another one. Unless this broker is sure to know of all there are, it
-//!   says UNKNOWN_LEADER_EPOCH: told that there is no such epoch, consumers begin anew.
-//! * Beyond Kafka: of a partition without a leader any replica tells where its records end, to whoever names that epoch and asks as
-//!   replica -2, from version 3 on. So the controller compares logs (`metadata/recoveries.rs`).
-//! * A partition that is named twice is answered twice.
+//! * Versions 2 to 4. The response has the log's largest epoch up to the requested one, and that epoch's end
+//!   offset. For the latest epoch this is the log end offset, committed or not, as in Kafka. For -1, or an
+//!   epoch newer than all in the log, both values are -1, which is not an error.
+//! * Only the leader responds, and only if its epoch matches the request's current leader epoch, when that is
+//!   set.
+//! * A client that requests an epoch above the leader's has seen another leader. Unless this broker confirms
+//!   that its metadata is current, it returns UNKNOWN_LEADER_EPOCH, because consumers reset their offset if
+//!   the epoch does not exist.
+//! * An extension to Kafka, from version 3 on: any replica of a leaderless partition reports where its
+//!   records end to replica ID -2, if the request has the partition's current epoch. The controller uses this
+//!   to compare logs in unclean recovery.
+//! * A duplicated partition gets two results.
 
 use super::offset_queries::OffsetQueries;
 use crate::context::Context;
@@ -43,7 +47,7 @@ pub(crate) async fn apply(
     })))
 }
 
-/// Whether somebody asks for an epoch that has not begun, as far as is known here.
+/// Whether the request has an epoch above a partition's leader epoch in this broker's image.
 fn asks_for_later(image: &ClusterImage, request: &OffsetForLeaderEpochRequest) -> bool {
     request.topics.iter().any(|topic| {
         let known = find_topic(image, &topic.topic, Uuid::ZERO);
@@ -55,7 +59,8 @@ fn asks_for_later(image: &ClusterImage, request: &OffsetForLeaderEpochRequest) -
     })
 }
 
-/// `is_current`: whether an epoch that is not known here is none.
+/// Builds the response. `is_current` is true if the metadata is current, so that an unknown epoch does not
+/// exist.
 async fn answer(
     context: &Context,
     asked: &RequestContext,
@@ -87,7 +92,7 @@ async fn answer(
                     } else {
                         queries.push(context, place, key, current, Target::EndOf(up_to));
                     }
-                    // Stands only if the shard is gone.
+                    // This error remains only if the shard has stopped.
                     ErrorCode::KafkaStorageError
                 }
             };
@@ -108,7 +113,7 @@ async fn answer(
     encode(asked, &response, Vec::new())
 }
 
-/// Writes down what a shard found.
+/// Copies a shard's result into the partition's response.
 fn tell(answer: &mut EpochEndOffset, result: Result<Listing, ErrorCode>) {
     answer.error_code = match result {
         Ok(Listing::Known(found)) => {

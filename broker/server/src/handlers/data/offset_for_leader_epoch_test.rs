@@ -1,4 +1,4 @@
-//! What an answer says when there is such an epoch, when there is none, and when the shard refuses.
+//! Tests for the responses to a known epoch, an unknown epoch and a shard error.
 
 use super::*;
 use crate::shard::fetch::offset_messages::FoundOffset;

@@ -1,4 +1,4 @@
-//! Questions for offsets in partitions' logs, put to their shards, each answer with the place that it goes to.
+//! Batches offset lookups by shard, and maps each result to its position in the response.
 
 use crate::context::Context;
 use crate::shard::fetch::offset_messages::{Asker, ListOffsets, Listed, Listing, OffsetQuery, Target};
@@ -7,10 +7,10 @@ use model::{LeaderEpoch, PartitionKey};
 use protocol::ErrorCode;
 use tokio::sync::oneshot;
 
-/// What is to be asked. `P`: a place in an answer.
+/// The offset lookups of one request. `P` is a position in the response.
 pub(crate) struct OffsetQueries<P> {
     asker: Asker,
-    /// By the queries' slots.
+    /// The response position of each query, indexed by slot.
     places: Vec<P>,
     by_shard: Vec<Vec<OffsetQuery>>,
 }
@@ -21,7 +21,7 @@ impl<P: Copy> OffsetQueries<P> {
         OffsetQueries { asker, places: Vec::new(), by_shard }
     }
 
-    /// Asks for `target`, of the leader in `epoch`.
+    /// Adds a lookup of `target`, for the leader in `epoch`.
     pub(crate) fn push(
         &mut self,
         context: &Context,
@@ -36,7 +36,7 @@ impl<P: Copy> OffsetQueries<P> {
         self.by_shard[context.shards.of(partition)].push(query);
     }
 
-    /// The answers. What a shard that is gone was asked has none.
+    /// Runs the lookups. Those of a stopped shard have no result.
     pub(crate) async fn ask(self, context: &Context) -> Vec<(P, Result<Listing, ErrorCode>)> {
         let mut awaited = Vec::new();
         for (shard, parts) in self.by_shard.into_iter().enumerate().filter(|(_, parts)| !parts.is_empty()) {

@@ -1,26 +1,29 @@
-//! Produce (key 0): appends batches, and answers when they have reached what `acks` asks for.
+//! Produce (key 0): appends batches, and responds when they meet the request's `acks`.
 //!
-//! * Versions 3 and up (KIP-896); older ones are advertised, because clients infer from the range which
-//!   compression they may use, and refused.
-//! * At most one batch for each partition, of format 2, as Kafka demands from version 3 on.
-//! * `acks` other than 0, 1 and -1 is refused for every partition there is; acks=0 gets no answer, and a failure then
-//!   ends the connection, which is the only way to tell the client.
-//! * Internal topics are INVALID_TOPIC_EXCEPTION: what is in them is believed. Kafka lets clients named `__admin_client` write there, which
-//!   anybody may call himself.
-//! * Idempotent producers' batches follow each other by their sequence numbers (KIP-98): one of the last five that comes again
-//!   is answered as the first time, with its timestamp, when it is committed as `acks` asks, and an older one that is known
-//!   to be in the log with DUPLICATE_SEQUENCE_NUMBER, as late; OUT_OF_ORDER_SEQUENCE_NUMBER and INVALID_PRODUCER_EPOCH
-//!   otherwise. A producer that is unknown begins anywhere (KIP-360). Whoever comes before what has been refused in passing, or is
-//!   owed an answer elsewhere, has to come again with it: see `shard/early.rs`.
-//! * There are no transactions yet: a transactional id is INVALID_TXN_STATE. A batch of a transaction without one is
-//!   TRANSACTIONAL_ID_AUTHORIZATION_FAILED, as in Kafka.
-//! * A batch of formats 0 or 1, one cut short and one that breaks a rule are INVALID_RECORD; from version 8 on the
-//!   response points at the records at fault (KIP-467). `validation` checks compressed batches, and the shard the others.
+//! * Versions 3 and up (KIP-896). Older versions are rejected but still advertised, because clients infer the
+//!   supported compression codecs from the range.
+//! * At most one batch for each partition, in format 2, as Kafka requires from version 3 on.
+//! * `acks` other than 0, 1 and -1 fails every existing partition. acks=0 gets no response, so a failure
+//!   closes the connection, which is the only way to notify the client.
+//! * Internal topics get INVALID_TOPIC_EXCEPTION, because coordinators trust their contents. Kafka allows the
+//!   client ID `__admin_client` to write to them, but any client can use that ID.
+//! * Batches of idempotent producers must have consecutive sequence numbers (KIP-98). A duplicate of one of
+//!   the last five batches gets the original offset and timestamp, once it meets `acks`. An older duplicate
+//!   that is known to be in the log gets DUPLICATE_SEQUENCE_NUMBER at the same point. Other violations get
+//!   OUT_OF_ORDER_SEQUENCE_NUMBER or INVALID_PRODUCER_EPOCH. An unknown producer may start at any sequence
+//!   (KIP-360). A batch that overtakes one with a retriable error, or one that still awaits a response
+//!   elsewhere, must be retried with it; see the shard's sequence gate.
+//! * There are no transactions yet: a transactional ID gets INVALID_TXN_STATE. A transactional batch without
+//!   one gets TRANSACTIONAL_ID_AUTHORIZATION_FAILED, as in Kafka.
+//! * A batch in format 0 or 1, a truncated batch and a batch that breaks a rule get INVALID_RECORD. From
+//!   version 8 on, the response identifies the invalid records (KIP-467). `validation` checks compressed
+//!   batches, and the shard checks the others.
 //! * `timeout_ms` limits the wait for followers, not the leader's own fsync.
-//! * From version 13 on topics are named by id (KIP-516).
-//! * A topic that this broker has heard of, and is still opening, is waited for: another one may have told the client of it already, and not
-//!   all clients come again. Apache Kafka refuses it.
-//! * `throttle`: how long its client has to wait for having sent it. `appending`: where it is to be added how long shards were busy with it.
+//! * From version 13 on, topics are identified by ID (KIP-516).
+//! * The request waits for a topic that this broker has fetched but is still opening: the client may have
+//!   learned of it from another broker, and not all clients retry. Apache Kafka rejects the request.
+//! * In `apply`, `throttle` is the client's throttle time for this request, and `appending` accumulates the
+//!   time that shards spend on it.
 
 mod own_writes;
 mod validation;
@@ -56,28 +59,28 @@ use std::sync::Arc;
 use tokio::sync::oneshot;
 use validation::{RulesCache, Validator};
 
-/// From this version on an answer tells who leads instead (KIP-951).
+/// The first version with leader hints (KIP-951).
 const HINTS_FROM: i16 = 10;
 
-/// Records at fault that one answer points at, besides the first one of each partition. Few bytes can stand for millions of them, and an
-/// answer may wait for other partitions.
+/// Maximum record errors in one response, in addition to the first of each partition. A small request can
+/// contain millions of invalid records, and the response may have to wait for other partitions.
 const FAULTS_MAX: usize = 1000;
 
 /// One partition of the request, in request order.
 struct Slot {
-    /// Its topic's index in the request, and so in the answer.
+    /// The index of its topic in the request and in the response.
     topic: usize,
     index: i32,
-    /// Known if the partition is.
+    /// The partition's key, if the partition exists.
     partition: Option<PartitionKey>,
     result: Result<Placed, Refused>,
 }
 
-/// What the produce requests of one connection leave for its later requests.
+/// The state that one connection keeps between its produce requests.
 #[derive(Default)]
 pub struct Session {
     rules: RulesCache,
-    /// What it wrote with acks=0.
+    /// The connection's recent acks=0 writes.
     pub(crate) own_writes: OwnWrites,
 }
 
@@ -204,7 +207,7 @@ async fn apply(
                     led_in: None,
                 }),
             };
-            // Overwritten by the shard's answer; stands if there is none.
+            // The shard's result replaces this error, unless the shard has stopped.
             let mut result = Err(ErrorCode::KafkaStorageError.into());
             match part {
                 Ok(mut part) => {
@@ -253,7 +256,8 @@ async fn apply(
     })))
 }
 
-/// The cluster, with the request's partitions in it if there are such.
+/// Returns the metadata image. If a requested partition is unknown, first waits briefly for this broker to
+/// apply pending metadata.
 async fn cluster(context: &Context, request: &ProduceRequest) -> Arc<ClusterImage> {
     let image = context.image();
     let all_known = request.topic_data.iter().all(|topic| {
@@ -280,8 +284,8 @@ fn respond(
         let mut response = PartitionProduceResponse { index, ..PartitionProduceResponse::default() };
         match result {
             Ok(Placed { base: None, .. }) => {
-                // Clients take it for success without an offset, and without it they would send the batch until its
-                // time is over.
+                // Clients treat this error as success without an offset. Any other error would make them
+                // retry until they time out.
                 response.error_code = ErrorCode::DuplicateSequenceNumber as i16;
                 response.base_offset = -1;
             }
@@ -316,7 +320,7 @@ fn respond(
     ProduceResponse { responses: topics, node_endpoints, ..ProduceResponse::default() }
 }
 
-/// One of the records for whose sake the batch was refused.
+/// The response entry for one invalid record of a rejected batch.
 fn record_error(why: ProduceRefusal) -> Option<BatchIndexAndErrorMessage> {
     let batch_index = error_codes::record(why)?;
     Some(BatchIndexAndErrorMessage { batch_index, batch_index_error_message: Some(why.to_string()) })
@@ -325,7 +329,8 @@ fn record_error(why: ProduceRefusal) -> Option<BatchIndexAndErrorMessage> {
 fn acknowledged(slots: &[Slot], acks: Acks) -> Vec<Event> {
     let event = |slot: &Slot| {
         let (partition, placed) = (slot.partition?, slot.result.as_ref().ok()?);
-        // Of one whose place is forgotten: that all up to there is what `acks` asks for.
+        // For a duplicate whose offset is no longer cached, the event states only that the log up to `end`
+        // meets `acks`.
         let base = placed.base.unwrap_or(placed.end);
         Some(Event::Acknowledged { partition, base, end: placed.end, acks })
     };

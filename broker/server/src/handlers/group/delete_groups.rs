@@ -1,6 +1,7 @@
-//! DeleteGroups (key 42): forgets groups without members, and what they have committed (KIP-229).
+//! DeleteGroups (key 42): deletes empty groups and their committed offsets (KIP-229).
 //!
-//! Versions 0 to 2. One with members is NON_EMPTY_GROUP, one that there is not GROUP_ID_NOT_FOUND, each by itself.
+//! Versions 0 to 2. Errors are per group: NON_EMPTY_GROUP if it has members, and GROUP_ID_NOT_FOUND if it
+//! does not exist.
 
 use super::error_codes;
 use super::routing;
@@ -20,7 +21,7 @@ pub(crate) async fn apply(
     mut request: DeleteGroupsRequest,
 ) -> Result<Outcome, RequestError> {
     check_named(request.groups_names.iter().map(|_| 0))?;
-    // One that is named twice would be told to be gone, and then not to be there.
+    // Otherwise a duplicate would be reported first as deleted and then as not found.
     routing::once(&mut request.groups_names);
     let mut asking = Vec::with_capacity(request.groups_names.len());
     for group in request.groups_names {

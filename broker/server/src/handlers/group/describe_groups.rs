@@ -1,8 +1,9 @@
-//! DescribeGroups (key 15): groups and their members, for people.
+//! DescribeGroups (key 15): describes groups and their members.
 //!
-//! * Versions 0 to 6. A group that there is not is `Dead`, which is no error; from 6 on it is GROUP_ID_NOT_FOUND as well
-//!   (KIP-1043).
-//! * Authorized operations, when asked for, are all there are: there is no authorizer yet. With an error none are told.
+//! * Versions 0 to 6. An unknown group has the state `Dead` and no error. From version 6 on, it also gets
+//!   GROUP_ID_NOT_FOUND (KIP-1043).
+//! * Authorized operations, if requested, include all operations: there is no authorizer yet. They are
+//!   omitted for a group with an error.
 
 use super::error_codes;
 use super::routing;
@@ -19,7 +20,7 @@ use protocol::messages::describe_groups::{
 };
 use std::sync::Arc;
 
-/// From this version on a group that there is not is an error.
+/// The first version in which an unknown group is an error.
 const NOT_FOUND_FROM: i16 = 6;
 
 pub(crate) async fn apply(
@@ -28,7 +29,7 @@ pub(crate) async fn apply(
     mut request: DescribeGroupsRequest,
 ) -> Result<Outcome, RequestError> {
     check_named(request.groups.iter().map(|_| 0))?;
-    // An answer may be much longer than a name: each group is described once.
+    // A description can be much longer than the group's name, so describe each group only once.
     routing::once(&mut request.groups);
     let mut asking = Vec::with_capacity(request.groups.len());
     for group in request.groups {

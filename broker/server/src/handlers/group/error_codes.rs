@@ -2,7 +2,7 @@
 
 use protocol::ErrorCode;
 
-/// A question to a group's coordinator that it refused.
+/// The error code for a request that a group coordinator rejected.
 pub fn group(refused: coordinator::Refusal) -> ErrorCode {
     use coordinator::Refusal;
     match refused {

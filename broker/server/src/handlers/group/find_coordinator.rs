@@ -1,13 +1,16 @@
-//! FindCoordinator (key 10): which broker coordinates a group.
+//! FindCoordinator (key 10): returns the broker that coordinates a group.
 //!
-//! * That is the leader of the group's partition of `__consumer_offsets`. Where there is no such topic yet it is created, and
-//!   the first client that asks is answered as soon as somebody leads it; Apache Kafka has it ask again.
-//! * `offsets.topic.replication.factor` replicas where that is set, and COORDINATOR_NOT_AVAILABLE until there are as many
-//!   brokers, as in Kafka. Where it is not set, 3, or as many as the cluster has brokers half a minute after this one's start: a single
-//!   one needs no settings, and doesn't wait where no other machine can join it.
-//! * No leader, or none that clients reach: COORDINATOR_NOT_AVAILABLE, upon which they ask again.
-//! * There are no transactions and no share groups yet: their coordinators are refused for good, with UNSUPPORTED_VERSION, and
-//!   kinds of which Kafka has never heard with INVALID_REQUEST.
+//! * The coordinator is the leader of the group's partition of `__consumer_offsets`. If the topic does not
+//!   exist, the broker creates it, and responds to the first client as soon as the partition has a leader.
+//!   Apache Kafka makes that client retry.
+//! * If `offsets.topic.replication.factor` is set, the result is COORDINATOR_NOT_AVAILABLE until there are
+//!   that many brokers, as in Kafka. Otherwise the factor is 3, or the number of brokers 30 seconds after
+//!   this one started if that is lower. So a single broker needs no settings, and it does not wait if no
+//!   other machine can join it.
+//! * If there is no leader that the client can reach, the result is COORDINATOR_NOT_AVAILABLE, which clients
+//!   retry.
+//! * There are no transactions or share groups yet. Their key types get the non-retriable
+//!   UNSUPPORTED_VERSION, and unknown key types get INVALID_REQUEST.
 
 use crate::context::Context;
 use crate::groups::{OFFSETS_TOPIC, partition_of};
@@ -27,13 +30,14 @@ use protocol::{ErrorCode, Message};
 use std::sync::Arc;
 use tracing::{debug, info};
 
-/// From this version on many are asked for at once.
+/// The first version with several keys in one request.
 const MANY_FROM: i16 = 4;
-/// How long the first client may wait for `__consumer_offsets`.
+/// How long the first client waits for the creation of `__consumer_offsets`.
 const CREATE_MAX: Duration = Duration::from_secs(5);
-/// How long after this broker's start others may be about to start.
+/// How long after its start this broker waits for other brokers to register.
 const GATHERING: Duration = Duration::from_secs(30);
-/// Replicas of `__consumer_offsets` where nobody says how many, and there are enough brokers: Kafka's default.
+/// The replication factor of `__consumer_offsets` if none is configured and there are enough brokers: Kafka's
+/// default.
 const REPLICAS: usize = 3;
 
 pub(crate) async fn apply(
@@ -77,7 +81,7 @@ pub(crate) async fn apply(
     })))
 }
 
-/// The coordinator of the group `key`, as clients reach it.
+/// The coordinator of the group `key`, with its endpoint on `listener`.
 fn find(image: &ClusterImage, listener: &str, key: &str) -> Coordinator {
     let leader = || {
         let topic = image.topic_named(OFFSETS_TOPIC)?;
@@ -110,19 +114,19 @@ fn none(key: &str, code: ErrorCode) -> Coordinator {
     }
 }
 
-/// How many replicas `__consumer_offsets` is to have where so many brokers are registered, and nobody says; none while others may be
-/// about to come: it keeps as many as it is created with.
+/// The replication factor for `__consumer_offsets` if none is configured. Returns `None` while more brokers
+/// may be about to register, because the topic keeps the factor that it is created with.
 fn replicas(settings: &BrokerSettings, registered: usize, uptime: Duration) -> Option<u16> {
-    // A voter that is a broker, too, has others like it.
+    // If this node is both a voter and a broker, assume that the other voters are brokers too.
     let like_this = if settings.roles.controller { settings.quorum_voters.len() } else { 0 };
     let brokers = registered.max(like_this).max(1);
-    // Nobody can join it, or nobody from another machine.
+    // Without a controller listener, or with one on loopback only, no broker on another machine can join.
     let at_hand = settings.controller_listeners.iter().all(|listener| listener.endpoint.is_loopback());
     ((settings.roles.controller && at_hand) || brokers >= REPLICAS || uptime >= GATHERING)
         .then_some(brokers.min(REPLICAS) as u16)
 }
 
-/// Has `__consumer_offsets` created. Whatever comes of it in time shows in the image.
+/// Creates `__consumer_offsets`. If that succeeds within the timeout, the topic is in the image on return.
 pub(crate) async fn create(context: &Arc<Context>) {
     if context.metadata.is_vacant(context.now()) {
         return debug!("{OFFSETS_TOPIC} is not created: there is no active controller");

@@ -1,4 +1,4 @@
-//! Who coordinates a group, as clients are told.
+//! Tests for coordinator lookup and the replication factor of the offsets topic.
 
 use super::*;
 use crate::support::test_image::{image, with_topic};

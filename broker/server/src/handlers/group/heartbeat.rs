@@ -1,5 +1,5 @@
-//! Heartbeat (key 12): a member says that it lives, and hears whether it has to join again. While the coordinator still reads its
-//! log all is well, as in Kafka.
+//! Heartbeat (key 12): a member keeps its session alive, and learns whether it must rejoin. As in Kafka,
+//! heartbeats succeed while the coordinator is loading.
 
 use super::error_codes;
 use super::routing;
@@ -28,7 +28,7 @@ pub(crate) async fn apply(
         let code = match answer {
             Ok(Answer::Alive(alive)) => alive.map_or_else(error_codes::group, |()| ErrorCode::None),
             Ok(other) => routing::other(&other),
-            // Nobody is taken for dead meanwhile, nor need join again.
+            // No session expires during the load, and the member need not rejoin.
             Err(ErrorCode::CoordinatorLoadInProgress) => ErrorCode::None,
             Err(code) => code,
         };

@@ -1,8 +1,9 @@
-//! JoinGroup (key 11): a client becomes a member of a group, and waits until all others have.
+//! JoinGroup (key 11): a client joins a group, and waits until the other members have joined.
 //!
-//! * Versions 0 to 9. Version 0 knows one timeout for everything. From 4 on a new dynamic member is first told its id, and
-//!   joins with that (KIP-394). From 9 on a static leader that comes back is told to assign nothing (KIP-814).
-//! * The answer leaves when the generation begins. A connection's next request is taken meanwhile.
+//! * Versions 0 to 9. Version 0 uses the session timeout as the rebalance timeout. From version 4 on, a new
+//!   dynamic member first gets a member ID and then joins with it (KIP-394). From version 9 on, a returning
+//!   static leader skips the assignment (KIP-814).
+//! * The response is sent when the generation begins. Meanwhile the connection processes further requests.
 
 use super::error_codes;
 use super::routing;
@@ -15,11 +16,11 @@ use protocol::ErrorCode;
 use protocol::messages::join_group::{JoinGroupRequest, JoinGroupResponse, JoinGroupResponseMember};
 use std::sync::Arc;
 
-/// From this version on a member has to join with the id that it was given.
+/// The first version in which a member must join with an assigned member ID.
 const ID_FIRST_FROM: i16 = 4;
-/// From this version on there is a null name of an assignor.
+/// The first version in which the protocol name may be null.
 const NULL_FROM: i16 = 7;
-/// From this version on a leader may be told to assign nothing.
+/// The first version with `skip_assignment`.
 const SKIP_FROM: i16 = 9;
 
 pub(crate) async fn apply(

@@ -1,7 +1,8 @@
-//! LeaveGroup (key 13): members leave a group, which rebalances at once.
+//! LeaveGroup (key 13): removes members from a group, which rebalances immediately.
 //!
-//! Versions 0 to 5. Up to 2 one member leaves, and what becomes of it is the answer's own error; from 3 on many may, static
-//! ones by their instance ids alone (KIP-345), each with an error of its own.
+//! Versions 0 to 5. Up to version 2, a request removes one member, whose result is the top-level error code.
+//! From version 3 on, it may remove several members, each with its own error code, and may identify static
+//! members by instance ID alone (KIP-345).
 
 use super::error_codes;
 use super::routing;
@@ -15,7 +16,7 @@ use protocol::ErrorCode;
 use protocol::messages::leave_group::{LeaveGroupRequest, LeaveGroupResponse, MemberResponse};
 use std::sync::Arc;
 
-/// From this version on many leave at once.
+/// The first version with several members in one request.
 const MANY_FROM: i16 = 3;
 
 pub(crate) async fn apply(

@@ -1,7 +1,8 @@
-//! ListGroups (key 16): the groups that this broker coordinates.
+//! ListGroups (key 16): lists the groups that this broker coordinates.
 //!
-//! Versions 0 to 5. From 4 on by state (KIP-518), from 5 on by type (KIP-848). Whoever wants all groups of the cluster asks
-//! all brokers. While a coordinator here still reads its log: COORDINATOR_LOAD_IN_PROGRESS, and what the others have.
+//! Versions 0 to 5. Version 4 adds a filter by state (KIP-518), and version 5 a filter by type (KIP-848). A
+//! client lists all groups of the cluster by querying every broker. While a coordinator is loading, the
+//! response has COORDINATOR_LOAD_IN_PROGRESS and the groups of the other coordinators.
 
 use super::routing;
 use crate::context::Context;
@@ -34,7 +35,7 @@ pub(crate) async fn apply(
                     }))
                 }
                 Ok(other) => routing::other(&other),
-                // Its groups are another broker's by now.
+                // Its groups have moved to another broker.
                 Err(ErrorCode::NotCoordinator) => {}
                 Err(code) => response.error_code = code as i16,
             }

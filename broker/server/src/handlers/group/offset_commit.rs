@@ -1,9 +1,11 @@
-//! OffsetCommit (key 8): a group says how far it has read.
+//! OffsetCommit (key 8): commits a group's consumed offsets.
 //!
-//! * Versions 2 to 10. Up to 4 the client may say how long offsets are kept; from 10 on topics are named by id.
-//! * A topic or partition that there is not is refused by itself: UNKNOWN_TOPIC_OR_PARTITION, or UNKNOWN_TOPIC_ID.
-//! * The answer leaves when the offsets are committed; after `offsets.commit.timeout.ms` it is COORDINATOR_NOT_AVAILABLE, and
-//!   clients commit again.
+//! * Versions 2 to 10. Up to version 4, the client may set the retention time. From version 10 on, topics are
+//!   identified by ID.
+//! * An unknown topic or partition gets UNKNOWN_TOPIC_OR_PARTITION or UNKNOWN_TOPIC_ID, and does not affect
+//!   the others.
+//! * The response is sent when the offsets are committed. After `offsets.commit.timeout.ms` it is
+//!   COORDINATOR_NOT_AVAILABLE, which clients retry.
 
 use super::error_codes;
 use super::routing;
@@ -21,7 +23,7 @@ use protocol::messages::offset_commit::{
 };
 use std::sync::Arc;
 
-/// From this version on there is a code for a group that is not there.
+/// The first version that supports GROUP_ID_NOT_FOUND.
 const NOT_FOUND_FROM: i16 = 9;
 /// From this version on topics are named by id.
 const IDS_FROM: i16 = 10;
@@ -35,7 +37,7 @@ pub(crate) async fn apply(
     let (image, version) = (context.image(), asked.version);
     let group = request.group_id;
     let mut topics = Vec::with_capacity(request.topics.len());
-    // Offsets to commit, and the places of their answers.
+    // The offsets to commit, and their positions in the response.
     let (mut offsets, mut places) = (Vec::new(), Vec::new());
     for topic in request.topics {
         let known = find_topic(&image, &topic.name, topic.topic_id);
@@ -67,7 +69,7 @@ pub(crate) async fn apply(
         topics.push(OffsetCommitResponseTopic { name: topic.name, topic_id: topic.topic_id, partitions });
     }
     if offsets.is_empty() {
-        // Of what is not there nobody commits anything: no group comes of a topic that is misspelt.
+        // Skip the coordinator, so that a commit for a misspelled topic does not create a group.
         let response = OffsetCommitResponse { topics, ..OffsetCommitResponse::default() };
         return Ok(Outcome::Ready(encode(&asked, &response, Vec::new())));
     }
@@ -83,7 +85,7 @@ pub(crate) async fn apply(
         let codes: Vec<ErrorCode> = match answer {
             Ok(Answer::Committed(committed)) => {
                 let refused = |why| match error_codes::group(why) {
-                    // Older clients know that one only for a group that is gone.
+                    // Older clients expect ILLEGAL_GENERATION for an unknown group.
                     ErrorCode::GroupIdNotFound if version < NOT_FOUND_FROM => ErrorCode::IllegalGeneration,
                     code => code,
                 };

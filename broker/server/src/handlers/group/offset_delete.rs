@@ -1,7 +1,8 @@
-//! OffsetDelete (key 47): a group forgets what it has committed for partitions that it no longer reads (KIP-496).
+//! OffsetDelete (key 47): deletes a group's committed offsets for partitions that it no longer consumes
+//! (KIP-496).
 //!
-//! A topic that members still subscribe to is refused with GROUP_SUBSCRIBED_TO_TOPIC, one that there is not with
-//! UNKNOWN_TOPIC_OR_PARTITION, each by itself.
+//! Errors are per partition: GROUP_SUBSCRIBED_TO_TOPIC if members still subscribe to the topic, and
+//! UNKNOWN_TOPIC_OR_PARTITION if it does not exist.
 
 use super::error_codes;
 use super::routing;

@@ -1,13 +1,15 @@
-//! OffsetFetch (key 9): where groups go on reading.
+//! OffsetFetch (key 9): returns the committed offsets of groups.
 //!
-//! * Versions 1 to 10. One group up to 7, many from 8 on; null asks for all that a group has committed, from 2 on; from 10 on
-//!   topics are named by id.
-//! * A partition without a committed offset has -1, which is no error; nor is a group that there is not.
-//! * What was committed for an earlier topic of the same name is not told. Apache Kafka tells it, unless the topic is named by its id.
-//! * An error concerns a whole group. Version 1 has room for it with each partition only.
-//! * With `require_stable` (version 7 on) what was committed last is told, and the answer leaves when the log has that for good. Without it
-//!   the answer leaves at once, and tells what the log has for good by now. Only a new coordinator may not know that yet, while too few
-//!   replicas are in sync: then it waits, where Apache Kafka may tell an older offset.
+//! * Versions 1 to 10. A request has one group up to version 7, and several from 8 on. From version 2 on,
+//!   null selects all of a group's offsets. From version 10 on, topics are identified by ID.
+//! * A partition without a committed offset gets -1. Neither that nor an unknown group is an error.
+//! * Offsets for an earlier topic with the same name are not returned. Apache Kafka returns them, unless the
+//!   topic is identified by ID.
+//! * An error applies to a whole group. Version 1 has only per-partition error codes.
+//! * With `require_stable` (from version 7 on), the response has the latest offsets, and is sent when their
+//!   records are committed. Without it, the response is immediate and has the offsets whose records are
+//!   already committed. A new coordinator may not know those while too few replicas are in sync. It then
+//!   waits, where Apache Kafka may return an older offset.
 
 use super::error_codes;
 use super::routing;
@@ -28,7 +30,7 @@ use protocol::messages::offset_fetch::{
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// From this version on many groups are asked for at once.
+/// The first version with several groups in one request.
 const MANY_FROM: i16 = 8;
 /// From this version on topics are named by id.
 const IDS_FROM: i16 = 10;
@@ -42,7 +44,7 @@ pub(crate) async fn apply(
     let mut groups = if version >= MANY_FROM { request.groups } else { vec![only(request)] };
     let named = groups.iter().flat_map(|group| group.topics.iter().flatten());
     check_named(named.map(|topic| topic.partition_indexes.len()).chain(groups.iter().map(|_| 0)))?;
-    // Answers may be much longer than what asks for them: each group, and each partition of it, is answered for once.
+    // A response can be much longer than its request, so deduplicate the groups and their partitions.
     let mut named = BTreeSet::new();
     groups.retain(|group| named.insert(group.group_id.clone()));
     groups.iter_mut().filter_map(|group| group.topics.as_deref_mut()).for_each(once);
@@ -65,7 +67,8 @@ pub(crate) async fn apply(
             let found = match routing::answer(&context, asking).await {
                 Ok(Answer::Offsets(offsets)) => offsets.map_err(error_codes::group),
                 Ok(other) => routing::other(&other),
-                // Java's consumers before 3.9 give up for the other one, which stands for a coordinator that is slow here.
+                // Java consumers before 3.9 treat COORDINATOR_NOT_AVAILABLE as fatal here, although the
+                // coordinator is only slow.
                 Err(ErrorCode::CoordinatorNotAvailable) => Err(ErrorCode::NotCoordinator),
                 Err(code) => Err(code),
             };
@@ -80,7 +83,7 @@ pub(crate) async fn apply(
     })))
 }
 
-/// Leaves one mention of each partition.
+/// Removes duplicate partitions, keeping the first of each.
 fn once(topics: &mut [OffsetFetchRequestTopics]) {
     let mut numbers = BTreeMap::new();
     let mut named = BTreeSet::new();
@@ -91,7 +94,7 @@ fn once(topics: &mut [OffsetFetchRequestTopics]) {
     }
 }
 
-/// The group of a request that has room for one.
+/// Converts a single-group request to the multi-group form.
 fn only(request: OffsetFetchRequest) -> OffsetFetchRequestGroup {
     let topic = |topic: protocol::messages::offset_fetch::OffsetFetchRequestTopic| OffsetFetchRequestTopics {
         name: topic.name,
@@ -105,18 +108,18 @@ fn only(request: OffsetFetchRequest) -> OffsetFetchRequestGroup {
     }
 }
 
-/// What is asked for of a group.
+/// The request for one group.
 struct Wanted {
     group: String,
     member: Option<(String, i32)>,
     topics: Option<Vec<Topic>>,
 }
 
-/// A topic that is asked for, as it was named.
+/// A requested topic.
 struct Topic {
-    /// None of an id that no topic has.
+    /// The name, or `None` if the request has an unknown topic ID.
     name: Option<String>,
-    /// Zero of a name that no topic has.
+    /// The ID, or zero if the request has an unknown topic name.
     id: Uuid,
     partitions: Vec<i32>,
 }
@@ -163,7 +166,7 @@ impl Wanted {
                     let none = |index| partition(index, None, code);
                     topics(topic.name, topic.id, topic.partitions.into_iter().map(none).collect())
                 };
-                // Only version 1 tells the error there.
+                // Only version 1 reports the error for each partition.
                 let asked = self.topics.filter(|_| version < 2).unwrap_or_default();
                 return OffsetFetchResponseGroup {
                     group_id,
@@ -177,7 +180,7 @@ impl Wanted {
             (name, told.collect::<Vec<_>>())
         });
         let topics = match self.topics {
-            // In the order in which they were asked for, those among them that there are not.
+            // Keep the request order, including unknown topics.
             Some(asked) => asked
                 .into_iter()
                 .map(|topic| match topic.name {
@@ -203,7 +206,7 @@ impl Wanted {
     }
 }
 
-/// All that a group has committed, but for what was for earlier topics of the same names.
+/// Removes the offsets that belong to earlier topics with the same names.
 fn present(image: &ClusterImage, mut all: Offsets) -> Offsets {
     for (name, partitions) in &mut all {
         let Some(topic) = image.topic_named(name) else { continue };
@@ -234,7 +237,7 @@ fn partition(index: i32, offset: Option<CommittedOffset>, code: ErrorCode) -> Of
     }
 }
 
-/// The answer of the versions that have room for one group.
+/// Converts a group's result to the single-group response.
 fn of_one(group: OffsetFetchResponseGroup) -> OffsetFetchResponse {
     let partition = |of: OffsetFetchResponsePartitions| OffsetFetchResponsePartition {
         partition_index: of.partition_index,

@@ -1,4 +1,4 @@
-//! What a group is told of its offsets, version by version.
+//! Tests for OffsetFetch responses in each version.
 
 use super::*;
 use crate::support::test_image::image;

@@ -1,5 +1,5 @@
-//! What all APIs of consumer groups share: a question put to the group's coordinator, if that is here, and the answer when it
-//! has come, or when the broker stops.
+//! Helpers for the consumer group APIs: route a request to the group's coordinator on this broker, and wait
+//! for its response or for shutdown.
 
 use crate::context::Context;
 use crate::coordinator_runtime::PendingResponse;
@@ -10,13 +10,13 @@ use protocol::{ErrorCode, Response};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// Leaves one mention of each group.
+/// Removes duplicate groups, keeping the first of each.
 pub(crate) fn once(groups: &mut Vec<String>) {
     let mut named = BTreeSet::new();
     groups.retain(|group| named.insert(group.clone()));
 }
 
-/// Puts a question to the coordinator of `group`. `respond` makes the answer of what comes of it.
+/// Submits a request to the coordinator of `group`. `respond` converts the result into the response message.
 pub(crate) async fn ask<T: Response>(
     context: &Arc<Context>,
     asked: RequestContext,
@@ -31,7 +31,7 @@ pub(crate) async fn ask<T: Response>(
     ))
 }
 
-/// What comes of a question. Members that wait for others are sent elsewhere when the broker stops.
+/// Waits for the coordinator's response. On shutdown, members that wait for a rebalance get NOT_COORDINATOR.
 pub(crate) async fn answer(
     context: &Context,
     asking: PendingResponse<coordinator::Answer>,
@@ -42,7 +42,7 @@ pub(crate) async fn answer(
     }
 }
 
-/// An answer that is not the question's: nobody gives one.
+/// Panics on a response of the wrong type for its request, which a coordinator never sends.
 pub(crate) fn other(answer: &Answer) -> ! {
     unreachable!("a coordinator answers another question: {answer:?}")
 }

@@ -1,4 +1,4 @@
-//! Groups that are named more than once.
+//! Tests for duplicate groups in a request.
 
 use super::*;
 

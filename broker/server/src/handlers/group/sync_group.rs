@@ -1,7 +1,7 @@
-//! SyncGroup (key 14): a member learns what it gets; the leader says what everybody gets.
+//! SyncGroup (key 14): the group leader sends the assignment, and each member receives its part.
 //!
-//! Versions 0 to 5. From 5 on the client names the assignor and the kind of group, and is refused with INCONSISTENT_GROUP_PROTOCOL if
-//! it does not, or if they are others (KIP-559). The answer leaves when the assignment is committed.
+//! Versions 0 to 5. From version 5 on, the client must send the group's protocol type and name, or it gets
+//! INCONSISTENT_GROUP_PROTOCOL (KIP-559). The response is sent when the assignment is committed.
 
 use super::error_codes;
 use super::routing;
@@ -14,7 +14,7 @@ use protocol::ErrorCode;
 use protocol::messages::sync_group::{SyncGroupRequest, SyncGroupResponse};
 use std::sync::Arc;
 
-/// From this version on the client has to name the assignor.
+/// The first version that requires the protocol type and name.
 const NAMED_FROM: i16 = 5;
 
 pub(crate) async fn apply(
@@ -54,7 +54,7 @@ pub(crate) async fn apply(
     .await)
 }
 
-/// Whether the client says what it takes the group for, if it has to.
+/// Whether the request has the protocol type and name, if its version requires them.
 fn is_named(request: &SyncGroupRequest, version: i16) -> bool {
     version < NAMED_FROM || (request.protocol_type.is_some() && request.protocol_name.is_some())
 }

@@ -1,4 +1,4 @@
-//! What a client has to say beside who it is.
+//! Tests for validating SyncGroup requests.
 
 use super::*;
 

@@ -21,7 +21,8 @@ use model::PartitionKey;
 use protocol::ErrorCode;
 use tokio::sync::mpsc;
 
-/// Has throttled partitions give nothing to a follower that is behind, while such followers have got too much.
+/// While the replication throttle is exceeded, withholds the records of throttled partitions from an
+/// out-of-sync follower.
 pub(super) async fn hold_back(
     context: &Context,
     follower: Option<(BrokerId, Option<BrokerEpoch>)>,
@@ -43,12 +44,13 @@ pub(super) async fn hold_back(
     Some(throttle)
 }
 
-/// Whether `found` has `bytes_min` with what is `counted`, or a known partition has an error, a log that parts from the
-/// asker's, or records that the next fetch finds without waiting. Only reading tells how much a cold read gives: those
-/// that matter are read, counted, and kept for the answer.
+/// Whether the fetch can complete now. That is the case if `found` and `counted` together have `bytes_min`,
+/// or if a known partition has an error, a diverging log, or further records that the next fetch can read
+/// immediately. The size of a cold read is known only after reading, so this performs the necessary reads,
+/// counts them and keeps their records for the response.
 ///
-/// A follower gets at once what is read from disk. Counted and looked behind, it would be taken to have it: a follower has all
-/// that is below where it fetches from.
+/// A follower's fetch completes after any read from disk. A query after the counted records would make the
+/// leader assume that the follower has them, because a follower has everything below its fetch offset.
 pub(super) async fn is_worth_answering(
     reads: &ColdReads,
     slots: &[Slot],
@@ -118,7 +120,8 @@ fn unused_limit(part: &FetchPart, found: &Found) -> usize {
     if to < found.line { part.bytes_max.saturating_sub(bytes) } else { 0 }
 }
 
-/// The lines that a look saw. What it found is let go: whoever waits holds no data.
+/// The offset up to which each partition was readable. Consumes `found`, so that a delayed fetch holds no
+/// data.
 pub(super) fn watched(slots: &[Slot], found: Vec<Result<Found, ErrorCode>>) -> Vec<(PartitionKey, Offset)> {
     let seen = |(slot, found): (&Slot, Result<Found, ErrorCode>)| {
         Some((slot.part.ok()?.partition, found.ok()?.line))
@@ -126,8 +129,8 @@ pub(super) fn watched(slots: &[Slot], found: Vec<Result<Found, ErrorCode>>) -> V
     slots.iter().zip(found).filter_map(seen).collect()
 }
 
-/// Waits until a shard says that one of the `watched` lines has moved, or that waiting is over. What is
-/// still parked in other shards is dead from then on, and theirs to sweep.
+/// Waits until a shard reports that a `watched` offset has advanced, or that the wait has ended. The entries
+/// in other shards' purgatories are then stale, and those shards purge them.
 pub(super) async fn park(
     context: &Context,
     line: Line,
@@ -140,7 +143,7 @@ pub(super) async fn park(
         by_shard[context.shards.of(partition)].push((partition, seen));
     }
     for (shard, beyond) in by_shard.into_iter().enumerate().filter(|(_, beyond)| !beyond.is_empty()) {
-        // A shard that is gone drops its sender; when all are gone the wait is over.
+        // A stopped shard drops its sender. The wait ends when all senders are dropped.
         context.shards.send(shard, Message::Park(Park { line, beyond, deadline, wake: wake.clone() })).await;
     }
     drop(wake);

@@ -48,7 +48,7 @@ pub(super) struct Sizing<'a> {
 }
 
 impl Sizing<'_> {
-    /// Asks the shards for records beyond `counted`, and leases memory for them.
+    /// Queries the shards for records beyond `counted`, and leases memory for them.
     pub(super) async fn look(
         &self,
         context: &Context,

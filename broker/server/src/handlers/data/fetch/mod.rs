@@ -1,29 +1,35 @@
-//! Fetch (key 1): records for consumers and followers, with long polls that data wakes.
+//! Fetch (key 1): returns records to consumers and followers, with long polling.
 //!
-//! * Versions 4 and up (KIP-896). From version 13 on topics are named by id (KIP-516).
-//! * Consumers see whole batches below the high watermark; the first batch of an answer comes whole even if it
-//!   is longer than any limit, so that a consumer always gets on (KIP-74).
-//! * A response is shorter while response memory is in heavy use (`pools.rs`), and never longer than a quota allows in its window.
+//! * Versions 4 and up (KIP-896). From version 13 on, topics are identified by ID (KIP-516).
+//! * Consumers get whole batches below the high watermark. The first batch of a response may exceed every
+//!   limit, so that a consumer always makes progress (KIP-74).
+//! * A response is shorter while response memory is in heavy use (`pools.rs`), and never longer than a quota
+//!   allows in its window.
 //! * A partition that has more records than fit counts towards `min_bytes` with its whole limit, as in Kafka.
-//! * An answer leaves when there are `min_bytes`, when a known partition has an error, or after `max_wait_ms`;
-//!   unknown partitions are answered along, but hold up nothing. Nobody waits at the end of an old segment: what is behind it
-//!   is there, and comes with the next fetch. A parked fetch holds no data: woken by a
-//!   watermark, it looks again. What it has read from disk and let go it counts, and looks behind it; so a fetch reads
-//!   nothing from disk more than twice, however often it is woken: to count it, and for the answer. A follower gets at once
-//!   what has to be read from disk.
-//! * Where something is damaged on this broker's disk, and others have replicas, that is KAFKA_STORAGE_ERROR: clients ask who leads, which is
-//!   another one soon (`damage`). Up to version 5 it is told as NOT_LEADER_OR_FOLLOWER.
-//! * A consumer that has more than there is here begins elsewhere, many with the first record there is. So it hears that only from a
-//!   leader that is sure to lead still: one that was replaced may not know it, and lack what its successor has. Nor does it wait
-//!   there for ever: where nothing is heard of the other replicas it is sent to ask who leads when its time is up.
-//! * Followers see everything, and say by it how far they are. Who tells the epoch of the record before, as they do, and has
-//!   another one than this log is told where they part (KIP-595).
-//! * Fetch sessions (KIP-227) live in their connection (`fetch_session`). When `max.incremental.fetch.session.cache.slots`
-//!   are in use, a consumer is told to go on without one: session id 0. Those that have not been used for two minutes are evicted then.
-//! * A follower's fetch that waits is answered when its next one comes: what it has synced must not wait for records.
-//! * A consumer that tells its rack is sent to a replica in it (KIP-392), if `replica.selector.class` says so; and each
-//!   replica serves consumers of version 11 and up with what it knows to be committed. One that can't copy any more sends those back who
-//!   have all of that: in Apache Kafka they get nothing new until their metadata are five minutes old.
+//! * The response is sent when there are `min_bytes`, when a known partition has an error, or after
+//!   `max_wait_ms`. Unknown partitions get an error but do not end the wait. A fetch does not wait at the end
+//!   of a sealed segment, because the next fetch can read on.
+//! * A delayed fetch holds no data, and queries the shards again when it is woken. It counts the bytes that
+//!   it has read from disk and continues after them, so it reads nothing more than twice: once to count it,
+//!   and once for the response. A follower's fetch that reads from disk is not delayed.
+//! * If the local log is corrupt and other replicas exist, the partition gets KAFKA_STORAGE_ERROR
+//!   (NOT_LEADER_OR_FOLLOWER up to version 5). Clients refresh their metadata, and replica repair soon moves
+//!   the leadership.
+//! * A consumer that is ahead of the log resets its offset, often to the earliest. So only a leader that has
+//!   confirmed its leadership reports this: a replaced leader may not know it yet, and may lack records that
+//!   its successor has. If the leader has lost contact with the other replicas, a waiting consumer gets
+//!   NOT_LEADER_OR_FOLLOWER when its wait ends.
+//! * Followers read up to the log end offset, and their fetch offset reports their progress. If a request's
+//!   last fetched epoch does not match this log, the response has the diverging epoch (KIP-595).
+//! * Fetch sessions (KIP-227) belong to their connection. When all
+//!   `max.incremental.fetch.session.cache.slots` are in use, a consumer gets session ID 0, and sessions that
+//!   have been idle for two minutes are evicted.
+//! * A follower's delayed fetch completes when its next fetch arrives, so that the report of its fsync does
+//!   not wait for new records.
+//! * If `replica.selector.class` enables it, a consumer that sends its rack is redirected to a replica in
+//!   that rack (KIP-392). From version 11 on, every replica serves the records that it knows to be committed.
+//!   A replica that cannot replicate sends caught-up consumers back to the leader; in Apache Kafka they get
+//!   nothing new until their metadata is five minutes old.
 //! * There are no transactions yet: the last stable offset is the high watermark.
 
 pub(crate) mod delay;
@@ -67,30 +73,31 @@ use std::sync::Arc;
 use sync::Snapshot;
 use tokio::sync::oneshot;
 
-/// Bytes of one answer, whatever client and `fetch.max.bytes` allow: what a connection may hold in memory for it.
+/// Maximum bytes of records in one response, regardless of the request and `fetch.max.bytes`. It bounds a
+/// connection's memory.
 const ANSWER_BYTES_MAX: usize = 8 * 1024 * 1024;
 
-/// From this version on a consumer can be sent to a follower (KIP-392).
+/// The first version in which a consumer can fetch from a follower (KIP-392).
 const FOLLOWERS_FROM: i16 = 11;
 
-/// So long after it has lost touch with its leader a follower sends consumers back there. The leader sends nobody to it by then, and after an
-/// ordinary failure another one leads.
+/// How long after losing contact with its leader a follower sends consumers back to the leader. By then the
+/// leader no longer redirects consumers to it, and after an ordinary failure there is a new leader.
 const OUT_OF_TOUCH_AFTER: Duration = Duration::from_secs(5);
 
-/// For so long a session is safe from eviction when it has been used, as in Kafka.
+/// How long a session is protected from eviction after its last use, as in Kafka.
 const SESSION_KEPT: Duration = Duration::from_secs(120);
 
-/// One partition that is wanted, in the order in which they are served.
+/// One requested partition. Slots are in the order in which they are served.
 struct Slot {
     topic: TopicName,
     index: i32,
-    /// What to ask its shard, or why there is nothing to ask.
+    /// The query for the partition's shard, or the error if the partition is unknown.
     part: Result<FetchPart, ErrorCode>,
-    /// Whether its bytes count for a throttle.
+    /// Whether its bytes count against the replication throttle.
     throttled: bool,
 }
 
-/// What a fetch has read from disk of one partition, counted and let go.
+/// The records of one partition that a delayed fetch has read from disk, counted and dropped.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Counted {
     bytes: usize,
@@ -99,22 +106,24 @@ struct Counted {
 }
 
 impl Counted {
-    /// What is left of `part`. The logs were found to agree when it was read.
+    /// The rest of `part` after the counted records. The earlier read has already checked the logs for
+    /// divergence.
     fn behind(self, part: FetchPart) -> FetchPart {
         let (from, last) = self.to.map_or((part.from, part.last), |to| (to, LeaderEpoch::UNKNOWN));
         FetchPart { from, last, bytes_max: part.bytes_max.saturating_sub(self.bytes), ..part }
     }
 }
 
-/// What the fetches of one connection leave for the next one.
+/// The state that one connection keeps between its fetches.
 pub struct Fetches {
     /// The id of the next session.
     id: i32,
-    /// The session, once the fetch before has been answered; none where there is none.
+    /// Receives the session, if any, when the previous fetch has completed.
     session: Option<oneshot::Receiver<Option<Held>>>,
-    /// Ends the wait of the fetch before, if that is a follower's.
+    /// Completes the previous delayed fetch, if it came from a follower.
     hurry: Option<oneshot::Sender<()>>,
-    /// When the session may be evicted; none where no consumer has fetched since that was done.
+    /// The time from which the session may be evicted. `None` if no consumer has fetched since the last
+    /// eviction.
     stale_at: Option<Instant>,
     /// How the client has read its responses. The connection publishes it.
     history: Arc<Snapshot<ReadHistory>>,
@@ -134,7 +143,7 @@ struct Requester {
 }
 
 impl Fetches {
-    /// Of a connection that has just been accepted. `drawn`: where its sessions' ids begin.
+    /// Creates the state for a new connection. `random` determines the first session ID.
     pub fn new(drawn: u64) -> Fetches {
         let id = (drawn as i32 & i32::MAX).max(1);
         Fetches { id, session: None, hurry: None, stale_at: None, history: Arc::default() }
@@ -145,12 +154,13 @@ impl Fetches {
         self.history.clone()
     }
 
-    /// When [`Fetches::evict`] is due, unless a fetch comes before.
+    /// The time to call [`FetchState::evict`], unless a fetch arrives first.
     pub fn stale_at(&self) -> Option<Instant> {
         self.stale_at
     }
 
-    /// Gives up a session that nobody uses, if there is no place for another one. Its client begins anew when it is back.
+    /// Evicts the idle session if no session slot is free. Its client creates a new session with a later
+    /// fetch.
     pub fn evict(&mut self, context: &Context) {
         match context.fetch_session() {
             Some(_free) => self.stale_at = Some(context.now() + SESSION_KEPT),
@@ -195,7 +205,7 @@ async fn apply(
     if follower(&request).is_some()
         && let Some(before) = fetches.hurry.replace(hurry)
     {
-        // What it waits for is known to its asker now, or comes with this one. It may have been answered.
+        // The new fetch supersedes the previous one, which may have completed already.
         let _ = before.send(());
     }
     fetches.stale_at = follower(&request).is_none().then(|| asked.arrived + SESSION_KEPT);
@@ -203,7 +213,7 @@ async fn apply(
     fetches.id = id.checked_add(1).unwrap_or(1);
     let (context, history) = (context.clone(), fetches.history());
     let answer: Later<Answered> = Box::pin(async move {
-        // Fetches of a connection are answered one after the other: the one before is done.
+        // A connection's fetches complete in order, so the previous one is done.
         let held = match before {
             Some(before) => before.await.unwrap_or_default(),
             None => None,
@@ -220,7 +230,8 @@ async fn apply(
             }
         };
         if !owed.is_zero() {
-            // It, or another that shares its quota, was told to wait. An empty answer begins no session.
+            // This client, or another that shares its quota, is throttled. An empty response creates no
+            // session.
             let session = match ask.keep {
                 Keep::Continue(session) => Some(session),
                 Keep::Begin(_) | Keep::Nothing => None,
@@ -275,7 +286,7 @@ async fn serve(
     let throttle = hold_back(context, follower(&request), &mut slots).await;
     let deadline = asked.arrived + wait;
     let line = if follower(&request).is_some() { Line::End } else { Line::Committed };
-    // A partition that is not known can't get records while we wait, and holds up nobody who can.
+    // An unknown partition cannot get records during the wait, and does not end the wait for the others.
     let mut may_wait = !wait.is_zero() && slots.iter().any(|slot| slot.part.is_ok());
     let mut counted = vec![Counted::default(); slots.len()];
     let mut hurried = Some(hurried);
@@ -303,7 +314,8 @@ async fn serve(
         }
         let watched = watched(&slots, found);
         drop(allowance);
-        // Woken by data, by its deadline, or because nothing more may be parked: then this look is the last one.
+        // The wait ends on new data, at the deadline, or when the purgatory is full. Only new data allows
+        // another wait.
         let woken = tokio::select! { biased;
             woken = park(context, line, watched, deadline) => woken,
             () = hurry(&mut hurried) => Wake::GiveUp,
@@ -322,7 +334,7 @@ async fn serve(
                 *found = Err(ErrorCode::NotLeaderOrFollower);
             }
             send_back(context, &slots, &mut found);
-            // Boxed, like `respond`, to keep the future of a parked fetch small.
+            // Boxed, like `respond`, to keep the future of a delayed fetch small.
             match Box::pin(load(context, pool, &slots, found, allowance)).await {
                 Ok(loaded) => break loaded,
                 Err(first_batch) => sizing.first_batch = first_batch,
@@ -336,12 +348,12 @@ async fn serve(
     Box::pin(respond(context, asked, terms, slots, loaded, keep)).await
 }
 
-/// Whether the asker has what this log has not.
+/// Whether the requester has records that this log does not have.
 fn parts(found: &Result<Found, ErrorCode>) -> bool {
     found.as_ref().is_ok_and(|found| found.parting.is_some())
 }
 
-/// Who may serve the request.
+/// Which replicas may serve the request.
 fn from_whom(context: &Context, asked: &RequestContext, request: &FetchRequest) -> FromWhom {
     if follower(request).is_some() || asked.version < FOLLOWERS_FROM {
         FromWhom::Leader
@@ -352,7 +364,7 @@ fn from_whom(context: &Context, asked: &RequestContext, request: &FetchRequest) 
     }
 }
 
-/// For each slot the replica that its consumer is sent to, if it is to be: then nothing is served here.
+/// Returns the preferred read replica for each slot, and drops the records of the slots that have one.
 fn elsewhere(context: &Context, rack: &str, found: &mut [Result<Found, ErrorCode>]) -> Vec<Option<BrokerId>> {
     let image = context.image();
     let one = |found: &mut Result<Found, ErrorCode>| {
@@ -364,7 +376,7 @@ fn elsewhere(context: &Context, rack: &str, found: &mut [Result<Found, ErrorCode
     found.iter_mut().map(one).collect()
 }
 
-/// Has consumers ask who leads that have everything there is on this follower, where nothing may come for long.
+/// Sends caught-up consumers back to the leader if this follower may get no new records for a long time.
 fn send_back(context: &Context, slots: &[Slot], found: &mut [Result<Found, ErrorCode>]) {
     let all = slots.iter().zip(found);
     let mut idle = all
@@ -376,14 +388,14 @@ fn send_back(context: &Context, slots: &[Slot], found: &mut [Result<Found, Error
     }
     let (now, image) = (context.now(), context.image());
     let lost = context.doubts.lost_for(now, OUT_OF_TOUCH_AFTER);
-    // Without space it does not even hear that it is not in sync.
+    // With a full disk, this broker does not even learn that it has left the ISR.
     let is_stuck = context.metadata.is_stuck(now);
     for (part, found) in idle {
         found.is_alone = is_stuck || is_left_behind(&image, context.settings.node_id, part.partition, &lost);
     }
 }
 
-/// Completes when a later fetch has come, if one that ends the wait can come.
+/// Completes when the follower's next fetch arrives. Never completes for a consumer.
 async fn hurry(hurried: &mut Option<oneshot::Receiver<()>>) {
     let came = match hurried {
         Some(hurried) => hurried.await.is_ok(),
@@ -395,7 +407,7 @@ async fn hurry(hurried: &mut Option<oneshot::Receiver<()>>) {
     }
 }
 
-/// The follower that asks, with its incarnation if it says; none for a consumer.
+/// The ID of the fetching follower, and its broker epoch if the request has one. `None` for a consumer.
 pub(crate) fn follower(request: &FetchRequest) -> Option<(BrokerId, Option<BrokerEpoch>)> {
     let state = &request.replica_state;
     let id = request.replica_id.max(state.replica_id);
@@ -403,7 +415,7 @@ pub(crate) fn follower(request: &FetchRequest) -> Option<(BrokerId, Option<Broke
     (id >= 0).then_some((BrokerId(id), epoch))
 }
 
-/// Resolves the partitions that are wanted.
+/// Resolves the requested partitions against the metadata image.
 fn slots(
     context: &Context,
     asked: &RequestContext,
@@ -442,7 +454,7 @@ fn slots(
     slots
 }
 
-/// Asks the shards what there is, behind what is `counted` (by slot). One answer for each slot.
+/// Queries the shards for the records after those already `counted`. Returns one result for each slot.
 async fn look(
     context: &Context,
     slots: &[Slot],
@@ -460,7 +472,7 @@ async fn look(
         context.shards.send(shard, Message::Fetch(Fetch { parts, bytes_max, reply })).await;
         answers.push(answer);
     }
-    // A shard that is gone answers nothing: its slots keep this error.
+    // The slots of a stopped shard keep this error.
     let mut found: Vec<Result<Found, ErrorCode>> =
         slots.iter().map(|slot| Err(slot.part.err().unwrap_or(ErrorCode::KafkaStorageError))).collect();
     for answer in answers {

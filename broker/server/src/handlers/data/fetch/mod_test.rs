@@ -1,4 +1,4 @@
-//! When an answer is worth leaving, and what old clients are told.
+//! Tests for when a fetch completes, its memory, and the error codes for old clients.
 
 use super::memory::{Allowance, SESSION_PARTITION_BYTES};
 use super::response::suited;
@@ -64,7 +64,7 @@ fn disk(result: Result<usize, ErrorCode>) -> Result<Found, ErrorCode> {
     found(Records::Disk { bytes_max: 1000, read: Box::pin(async move { result }) })
 }
 
-/// Whether it is worth answering, and how many bytes are in memory then.
+/// Whether the fetch can complete, and how many bytes are then in memory.
 fn worth(slots: &[Slot], mut found: Vec<Result<Found, ErrorCode>>, bytes_min: usize) -> (bool, usize) {
     let mut counted = vec![Counted::default(); slots.len()];
     let worth = ready(is_worth_answering(&ColdReads::default(), slots, &mut found, &mut counted, bytes_min));
@@ -89,23 +89,23 @@ fn cold_reads_count_for_what_they_give() {
     let slots = [known(0), known(1)];
     assert_eq!(worth(&slots, vec![disk(Ok(10)), disk(Ok(20))], 31), (false, 30));
     assert_eq!(worth(&slots, vec![disk(Ok(10)), disk(Ok(20))], 30), (true, 30));
-    // What is not needed to decide is left for later.
+    // Reads that the decision does not need are deferred.
     assert_eq!(worth(&slots, vec![disk(Ok(10)), memory(20)], 20), (true, 20));
     assert_eq!(worth(&slots, vec![disk(Ok(10)), disk(Err(ErrorCode::CorruptMessage))], 10), (true, 10));
     assert_eq!(worth(&slots, vec![disk(Err(ErrorCode::CorruptMessage)), disk(Ok(10))], 10), (true, 0));
     assert_eq!(worth(&slots, vec![disk(Ok(0)), found(Records::None)], 0), (true, 0));
 }
 
-/// What is left of it does not grow, and what is behind it is there.
+/// A sealed segment does not grow, and the records after it are already available.
 #[test]
 fn nobody_waits_at_the_end_of_an_old_segment() {
     let older = |bytes| disk(Ok(bytes)).map(|found| Found { line: Offset(2), ..found });
     assert_eq!(worth(&[known(0), known(1)], vec![older(10), disk(Ok(20))], 100), (true, 10));
-    // Compacted since: the line is all there is to go by.
+    // The records have been compacted away, so the fetch waits for the threshold offset to advance.
     assert_eq!(worth(&[known(0)], vec![older(0)], 100), (false, 0));
 }
 
-/// Trap: a look behind what was counted would say that the follower has it.
+/// A query after the counted records would make the leader assume that the follower has them.
 #[test]
 fn a_follower_does_not_wait_with_what_is_read_from_disk() {
     let replica = ReplicaFetch { id: BrokerId(2), broker: None, start: Offset(0), held_back: false };
@@ -123,7 +123,7 @@ fn what_was_read_once_is_counted_and_looked_behind() {
         ready(is_worth_answering(&ColdReads::default(), &slots, &mut found, counted, 100))
     };
     assert!(!worth(vec![disk(Ok(40)), memory(30)], &mut counted));
-    // Memory costs nothing to look at again; what came from disk is behind us.
+    // Records in memory are cheap to query again. Only records from disk are skipped.
     assert_eq!(counted, [Counted { bytes: 40, to: Some(Offset(1)) }, Counted::default()]);
     let part = |slot: usize| counted[slot].behind(*slots[slot].part.as_ref().unwrap());
     assert_eq!((part(0).from, part(0).last, part(0).bytes_max), (Offset(1), LeaderEpoch::UNKNOWN, 960));
@@ -135,7 +135,7 @@ fn what_was_read_once_is_counted_and_looked_behind() {
     assert!(worth(vec![memory(10), memory(30)], &mut counted));
 }
 
-/// A fetch of 100 bytes from one cold partition, to which a batch is added whenever it parks.
+/// A fetch of 100 bytes from one cold partition, which gets a new batch each time the fetch waits.
 #[test]
 fn however_often_a_fetch_is_woken_it_reads_nothing_more_than_twice() {
     const BATCH: i64 = 7;

@@ -1,11 +1,11 @@
-//! Which replica a consumer had better fetch from: one that stands in its rack (KIP-392), unless that is left behind.
+//! Selects the preferred read replica for a consumer: one in its rack (KIP-392), unless that replica lags.
 
 use controller::ClusterImage;
 use model::{BrokerId, Offset, PartitionKey};
 use std::cmp::Reverse;
 
-/// Of the followers that could serve a consumer in `rack` the one there that is furthest; none where none is there, or the
-/// leader is there itself.
+/// Returns the most caught-up of the eligible `followers` in `rack`. Returns `None` if there is none, or if
+/// the leader is in that rack.
 pub(crate) fn nearest(
     image: &ClusterImage,
     leader: BrokerId,
@@ -23,8 +23,9 @@ pub(crate) fn nearest(
     there.max_by_key(|(id, end)| (*end, Reverse(*id))).map(|(id, _)| *id)
 }
 
-/// Whether follower `me` may get nothing new for long: it is not in sync, or its leader is among those that it has `lost`. Then a
-/// consumer that has everything here had better ask the leader, who sends nobody to a replica that is not in sync.
+/// Whether follower `me` may get no new records for a long time, because it is out of the ISR or its leader
+/// is in `lost`. A caught-up consumer should then return to the leader, which redirects only to in-sync
+/// replicas.
 pub(crate) fn is_left_behind(
     image: &ClusterImage,
     me: BrokerId,

@@ -1,4 +1,4 @@
-//! Which consumers are sent elsewhere, and to whom of those who could serve them.
+//! Tests for selecting a preferred read replica.
 
 use super::*;
 use crate::support::test_image::{add, image as usual};
@@ -29,7 +29,7 @@ fn a_consumer_is_sent_to_the_replica_in_its_rack_that_is_furthest() {
         (1, "a", &all[..], None),
         (1, "c", &all[..], None),
         (1, "b", &[], None),
-        // The leader stands there itself.
+        // The leader is in the consumer's rack.
         (2, "b", &all[1..], None),
         (5, "b", &all[..], Some(3)),
     ] {
@@ -40,7 +40,8 @@ fn a_consumer_is_sent_to_the_replica_in_its_rack_that_is_furthest() {
     assert_eq!(nearest(&image, BrokerId(1), "b", &level), Some(BrokerId(2)), "the same for all that ask");
 }
 
-/// Broker 1 leads partition 0 of b alone, and 3 has a replica of it; nobody leads partition 1.
+/// Broker 1 leads partition 0 of topic b and is its only ISR member; broker 3 is a replica. Partition 1 has
+/// no leader.
 #[test]
 fn a_follower_that_is_not_in_sync_or_lost_its_leader_is_left_behind() {
     let image = usual();

@@ -1,4 +1,4 @@
-//! The answer to a fetch: what was found, read into memory and told partition by partition.
+//! Builds a fetch response: reads the records into memory and fills in each partition.
 
 use super::Slot;
 use super::memory::Allowance;
@@ -25,12 +25,12 @@ use runtime::Event;
 use std::sync::Arc;
 use sync::{Lease, Pool};
 
-/// From this version on an answer tells who leads instead (KIP-951).
+/// The first version with leader hints (KIP-951).
 const HINTS_FROM: i16 = 16;
 
-/// What a response can still take.
+/// The byte budget of a response.
 struct Room<'a> {
-    /// Bytes of records that it has.
+    /// Bytes of records added so far.
     taken: usize,
     /// The length of a first batch that was left out because the pool had no memory for it.
     missing: Option<usize>,
@@ -46,12 +46,12 @@ pub(super) struct Loaded {
     pool: Pool,
 }
 
-/// A partition's answer, its records in memory.
+/// One partition's result, with its records in memory.
 struct Filled {
     high_watermark: Offset,
     log_start: Offset,
     diverging: Option<EpochEnd>,
-    /// Where the records are counted, if there may be any.
+    /// The topic's counters, if the result may have records.
     traffic: Option<Arc<Traffic>>,
     records: RecordBytes,
     /// One past the last record.
@@ -59,17 +59,18 @@ struct Filled {
     aborted: log::AbortedTransactions,
 }
 
-/// What an answer depends on besides what was found.
+/// The inputs to a response other than the partitions' results.
 pub(super) struct Terms {
-    /// Whether its consumer asks which transactions were aborted.
+    /// Whether the consumer needs the list of aborted transactions.
     pub(super) read_committed: bool,
-    /// Who pays for it, if anybody does.
+    /// The client's fetch quota, if it has one.
     pub(super) account: Option<Account>,
-    /// Where a follower's records are charged.
+    /// The replication throttle that a follower's records are charged to.
     pub(super) throttle: Option<Throttle>,
 }
 
-/// Reads what was found. Fails with the length of the first batch if the pool has no memory for it now.
+/// Reads the records into memory. Fails with the length of the first batch if the pool has no memory for it
+/// now.
 pub(super) async fn load(
     context: &Context,
     pool: &Pool,
@@ -186,7 +187,7 @@ pub(super) async fn respond(
     };
     let node_endpoints = hints.nodes().map(endpoint).collect();
     if let Some(throttle) = throttle.filter(|_| charged > 0) {
-        // The follower is not told: its next fetch gets nothing of these partitions.
+        // The follower gets no throttle time. Its next fetch gets no records of these partitions instead.
         throttle.charge(&context.quotas, charged, context.now()).await;
     }
     let throttle = match account {
@@ -209,8 +210,8 @@ pub(super) async fn respond(
     (answered, session)
 }
 
-/// The code by which a client of this version knows what to do: before version 6 it may not know
-/// KAFKA_STORAGE_ERROR, but it looks for another leader when this one is none (KIP-112).
+/// Maps an error code to one that a client of this version handles. Before version 6 it may not know
+/// KAFKA_STORAGE_ERROR, but it refreshes its metadata on NOT_LEADER_OR_FOLLOWER (KIP-112).
 pub(super) fn suited(code: ErrorCode, version: i16) -> ErrorCode {
     match code {
         ErrorCode::KafkaStorageError if version <= 5 => ErrorCode::NotLeaderOrFollower,
@@ -218,7 +219,7 @@ pub(super) fn suited(code: ErrorCode, version: i16) -> ErrorCode {
     }
 }
 
-/// Brings a partition's records into memory, unless the answer has no room left for them.
+/// Reads a partition's records into memory, unless they exceed the response's budget.
 async fn fill(
     context: &Context,
     found: Result<Found, ErrorCode>,
@@ -241,7 +242,7 @@ async fn fill(
             let (bytes, to) = read.await?;
             (RecordBytes::from(bytes), to)
         }
-        // Each shard keeps to the limit by itself; what all of them found together may exceed it.
+        // Each shard applies the limit separately, so their total may exceed it.
         _ => (RecordBytes::new(), Offset::ZERO),
     };
     // Each shard gives a first batch whole, but only the first batch of the response may exceed a limit.

@@ -1,16 +1,17 @@
-//! Fetch sessions (KIP-227): a client says once what it wants, then only what has changed; and is answered likewise.
+//! Incremental fetch sessions (KIP-227). The client lists its partitions once; after that, requests and
+//! responses contain only changes.
 //!
 //! ```text
-//! request's epoch   session             becomes
-//! -1                any                 none; everything that is named is answered for
-//!  0                any                 a new one of what is named; everything is answered for
-//!  n                mine, and n is due  itself with what is named, without what is forgotten; n + 1 is due
-//!  n                another, or none    refused
+//! request epoch   connection's session   result
+//! -1              any                    no session; full response
+//! 0               any                    new session with the listed partitions; full response
+//! n               same ID, expects n     listed partitions added, forgotten ones removed; expects n + 1
+//! n               another, or none       error
 //! ```
 //!
-//! A session lives in the connection that began it and ends with it: whoever continues it elsewhere is told that there is
-//! none, and begins another. One request at a time is served of a connection, so there is one copy of a session, and what
-//! has been told is what has been sent.
+//! A session belongs to the connection that created it and ends with it. A client that continues it on
+//! another connection gets FETCH_SESSION_ID_NOT_FOUND and creates a new one. A connection serves one fetch at
+//! a time, so there is one copy of a session, and it records exactly what has been sent.
 
 use model::{Offset, Uuid};
 use protocol::ErrorCode;
@@ -18,18 +19,18 @@ use protocol::messages::fetch::{FetchPartition, FetchRequest, PartitionData};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Partitions of a session; one more ends it, and its client has to do without.
+/// Maximum partitions in a session. A larger session is closed, and its client must send full fetches.
 pub const PARTITIONS_MAX: usize = 200_000;
 
-/// The epoch that follows the last one that a session can have.
+/// The first epoch of a session. The epoch also wraps around to this value.
 const FIRST: i32 = 1;
 
-/// Names a topic as requests do: by name or by id, the other one empty.
+/// A topic as a request identifies it: by name or by ID, with the other field empty.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct TopicName {
-    /// Its name, before version 13. One copy for however many partitions: it may be as long as the request.
+    /// The name, before version 13. All partitions share one copy, because it may be as long as the request.
     pub name: Arc<str>,
-    /// Its id, from version 13 on.
+    /// The ID, from version 13 on.
     pub id: Uuid,
 }
 
@@ -41,45 +42,46 @@ struct Wanted {
     told: Option<Told>,
 }
 
-/// What was told last of a partition, besides records.
+/// The offsets that were last sent for a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Told {
     high_watermark: Offset,
     log_start: Offset,
 }
 
-/// What a client wants from time to time.
+/// A fetch session: the partitions that a client fetches repeatedly.
 #[derive(Debug)]
 pub struct Session {
     id: i32,
-    /// Of the request that is due.
+    /// The expected epoch of the next request.
     epoch: i32,
     /// Whether topics are named by id.
     by_id: bool,
-    /// In the order in which they are served: whoever got records goes to the end.
+    /// The partitions in the order in which they are served. A partition that returned records moves to the
+    /// end.
     turns: BTreeMap<u64, Wanted>,
-    /// Where each is in that order. Invariant: all of `turns`, and no other.
+    /// Each partition's key in `order`. Invariant: it contains exactly the partitions in `order`.
     places: BTreeMap<(TopicName, i32), u64>,
     next: u64,
 }
 
-/// What a request asks for.
+/// A fetch request, resolved against its session.
 #[derive(Debug)]
 pub struct Ask {
     /// Each partition, in the order in which they are served.
     pub partitions: Vec<(TopicName, FetchPartition)>,
-    /// What is kept of it.
+    /// What happens to the session.
     pub keep: Keep,
 }
 
-/// What becomes of the session with the answer.
+/// What happens to the session when the response is sent.
 #[derive(Debug)]
 pub enum Keep {
-    /// There is none: everything is answered for.
+    /// There is no session. The response contains all partitions.
     Nothing,
-    /// It begins, if there is room for one: everything is answered for.
+    /// A session is created if a slot is free. The response contains all partitions.
     Begin(Session),
-    /// It goes on: what is new is answered for.
+    /// The session continues. The response contains only the partitions that changed.
     Continue(Session),
 }
 
@@ -93,23 +95,23 @@ impl Session {
         session
     }
 
-    /// Its id, never 0.
+    /// The session ID, never 0.
     pub fn id(&self) -> i32 {
         self.id
     }
 
-    /// How many partitions are wanted.
+    /// The number of partitions in the session.
     pub fn len(&self) -> usize {
         self.turns.len()
     }
 
-    /// Whether nothing is wanted.
+    /// Whether the session has no partitions.
     pub fn is_empty(&self) -> bool {
         self.turns.is_empty()
     }
 
-    /// A client names what is new to it, or what it wants from another place. What it was told before it may have left alone:
-    /// together with where its log diverges, or when it had asked again already.
+    /// Adds or updates a partition. An update clears the last sent offsets, because the client may have
+    /// ignored them: they came with a diverging epoch, or after it had sent another request.
     fn want(&mut self, topic: TopicName, partition: FetchPartition) {
         let key = (topic.clone(), partition.partition);
         match self.places.get(&key) {
@@ -131,7 +133,8 @@ impl Session {
         }
     }
 
-    /// Notes an answer about one partition. Whether it has to be sent: there are records, or something else is new.
+    /// Records the response data of one partition. Returns whether it must be sent, because it has records or
+    /// has changed.
     pub fn answered(&mut self, topic: &TopicName, data: &PartitionData) -> bool {
         let key = (topic.clone(), data.partition_index);
         let Some(place) = self.places.get(&key).copied() else { return true };
@@ -141,7 +144,7 @@ impl Session {
         let news =
             data.error_code != 0 || data.diverging_epoch.epoch >= 0 || data.preferred_read_replica >= 0;
         let changed = wanted.told != Some(told);
-        // Once an error is over, that is news.
+        // The first response after an error must include the partition.
         wanted.told = Some(told).filter(|_| data.error_code == 0);
         if data.records.is_empty() {
             return news || changed;
@@ -154,9 +157,10 @@ impl Session {
     }
 }
 
-/// What a request asks for, given the session of its connection, which is over unless it is kept. `id`: of a new session.
+/// Resolves a request against the connection's session. The session ends unless it is returned. `id` is the
+/// ID for a new session.
 ///
-/// Errors concern the request as a whole: FETCH_SESSION_ID_NOT_FOUND, INVALID_FETCH_SESSION_EPOCH,
+/// Errors apply to the whole request: FETCH_SESSION_ID_NOT_FOUND, INVALID_FETCH_SESSION_EPOCH,
 /// FETCH_SESSION_TOPIC_ID_ERROR.
 pub fn ask(
     session: Option<Session>,

@@ -1,4 +1,4 @@
-//! Sessions, case by case.
+//! Tests for fetch sessions.
 
 use super::*;
 use bytes::Bytes;
@@ -124,8 +124,8 @@ fn what_is_new_is_sent_and_whoever_got_records_is_last_in_line() {
     assert_eq!(asked(&next), [("b", 1, 7), ("a", 0, 5)]);
 }
 
-/// A follower that hears where its log diverges does not learn from that answer what is deleted: it asks from another place,
-/// and is told once more.
+/// A follower ignores the log start offset in a response with a diverging epoch. It fetches from another
+/// offset, and must receive the log start offset again.
 #[test]
 fn whoever_asks_from_another_place_is_told_what_it_was_told_before() {
     let mut session = begun();
