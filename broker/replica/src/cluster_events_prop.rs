@@ -1,33 +1,35 @@
-//! What can happen to a partition's replicas, and on the way between them and the controller.
+//! Events of the replication property test: actions of replicas and the controller, and network faults
+//! between them.
 
 use proptest::prelude::*;
 
-/// One thing.
+/// One step of a test run. The first `usize` is the index of a replica, except in `Min`.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Event {
-    /// The leader that `usize` takes itself for appends so many records.
+    /// The replica appends this many records, if it considers itself the leader.
     Produce(usize, u8),
     Sync(usize),
-    /// A replica lets go of a share of what it knows to be committed, and has synced.
+    /// The replica advances its log start offset over part of its committed and fsynced records.
     Trim(usize, u8),
-    /// A follower asks whom it takes for the leader; it gets the answer, or does not.
+    /// A follower fetches from its current leader. The flag is whether the response is delivered.
     Fetch(usize, bool),
-    /// A fetch that was sent at this point is kept, and arrives with `Late`.
+    /// A fetch request is delayed in the network until `Late`.
     Hold(usize),
     Late,
     Tick(usize, u8),
-    /// A leader's proposal reaches the controller; the answer arrives, or does not.
+    /// A leader's proposal reaches the controller. The flag is whether the response is delivered.
     Propose(usize, bool),
-    /// A copy of a leader's proposal is kept on its way, and reaches the controller with `LateProposal`.
+    /// A copy of a leader's proposal is delayed in the network until `LateProposal`.
     HoldProposal(usize),
     LateProposal,
-    /// A leader asks twice: while the second copy arrives, and is answered, the broker is taken for dead; the first is on its way.
+    /// A leader sends a proposal twice. The first copy is delayed, and the controller handles the second
+    /// while the other broker is fenced.
     ProposeTwice(usize, usize),
     /// `min.insync.replicas` is changed.
     Min(usize),
-    /// The metadata reach a broker.
+    /// A broker receives the current metadata.
     Tell(usize),
-    /// The controller takes a living broker for dead, and then no more.
+    /// The controller fences a live broker. `Unfence` reverses that.
     Fence(usize),
     Unfence(usize),
     Kill(usize),
@@ -36,7 +38,7 @@ pub(super) enum Event {
 }
 
 impl Event {
-    /// Whom it happens to.
+    /// Index of the replica that the event applies to.
     pub(super) fn at(self) -> Option<usize> {
         match self {
             Event::Produce(at, _) | Event::Tick(at, _) | Event::Propose(at, _) | Event::Trim(at, _) => {
@@ -54,7 +56,7 @@ impl Event {
     }
 }
 
-/// Any of them, the ordinary ones more often.
+/// Generates any event, with normal operation more frequent than faults.
 pub(super) fn event() -> impl Strategy<Value = Event> {
     let at = 0..3usize;
     prop_oneof![

@@ -1,14 +1,15 @@
-//! What the search has found, event by event.
+//! Regression tests: event sequences that the property test found.
 
 use super::*;
 
-/// The first copy of a proposal is on its way while the second is refused: the leader has gone on by then.
+/// The first copy of a proposal is delayed and the second is rejected. The leader commits more records before
+/// the first arrives.
 #[test]
 fn a_copy_of_what_was_refused_lets_nobody_in() {
     let mut cluster = Cluster::new(Durability::Durable, 1, 2);
     let before = [Event::Fence(1), Event::Unfence(1), Event::Tell(0), Event::Tell(1), Event::Fetch(1, true)];
     let alone = [Event::ProposeTwice(0, 1), Event::Produce(0, 1), Event::Sync(0)];
-    // The leader waits for a moment for whoever is about to join.
+    // The leader briefly waits for the follower that is about to join.
     let events = before.into_iter().chain(alone).chain([Event::Tick(0, 200); 6]);
     events.for_each(|event| cluster.run(event));
     assert_eq!((cluster.committed.len(), &*cluster.written.isr), (1, &[ALL[0]][..]));
@@ -16,8 +17,8 @@ fn a_copy_of_what_was_refused_lets_nobody_in() {
     assert_eq!(cluster.written.isr, [ALL[0]]);
 }
 
-/// A follower leaves just after `min.insync.replicas` was raised, which makes it eligible: a leader that has not heard of
-/// that must not go on alone.
+/// A follower leaves the ISR just after `min.insync.replicas` was raised, so it enters the ELR. A leader that
+/// has not seen the new config must not commit alone.
 #[test]
 fn whoever_leaves_is_waited_for_until_the_metadata_tell() {
     for durability in [Durability::Durable, Durability::PageCache] {
@@ -33,8 +34,8 @@ fn whoever_leaves_is_waited_for_until_the_metadata_tell() {
     }
 }
 
-/// `min.insync.replicas` is raised while too few are in sync, and one more joins: whoever was eligible still is, so that a
-/// leader that has not heard of it must not commit with the one.
+/// `min.insync.replicas` is raised while the ISR is below the minimum, and one follower joins. The ELR stays,
+/// so a leader that has not seen the new config must not commit with only that follower.
 #[test]
 fn whoever_is_eligible_has_what_is_committed_by_those_who_join() {
     let mut cluster = Cluster::new(Durability::Durable, 2, 3);
@@ -49,7 +50,8 @@ fn whoever_is_eligible_has_what_is_committed_by_those_who_join() {
     assert_eq!((cluster.written.leader, &*cluster.committed), (Some(ALL[1]), &[][..]));
 }
 
-/// A leader has deleted what it wrote over what another had appended before it died: nobody is to read the other's there.
+/// A leader deletes its records at offsets where the previous leader holds uncommitted records. Consumers
+/// must never read those uncommitted records.
 #[test]
 fn nobody_leads_with_records_that_were_never_committed_where_others_are_deleted() {
     let mut cluster = Cluster::new(Durability::Durable, 1, 2);

@@ -1,4 +1,5 @@
-//! A replica's log as the properties of a cluster have it: batches of records, the first of which may be gone.
+//! In-memory model of a replica's log for the property test: record batches, of which a prefix may be
+//! deleted.
 
 use crate::Ends;
 use model::{DurableEnd, EpochEnd, LeaderEpoch, LogEnd, Offset};
@@ -13,13 +14,13 @@ pub(super) struct Record {
 
 #[derive(Clone, Debug)]
 pub(super) struct Log {
-    /// First offset that readers may have: within the first batch, or at the end.
+    /// Log start offset. It lies within the first batch, or at the log end.
     start: i64,
     /// Offset of the first record that is stored.
     base: i64,
     records: Vec<Record>,
     pub(super) durable: i64,
-    /// The last epoch that it knows, also of records that are gone; -1 for none.
+    /// Latest known epoch, including that of deleted records; -1 for none.
     last: i32,
 }
 
@@ -47,7 +48,7 @@ impl Log {
         (epoch, value)
     }
 
-    /// Whether it ends where `all` does, or behind it, and has the same as far as that goes.
+    /// Whether the log reaches at least the end of `all` and matches it from the log start offset on.
     pub(super) fn has(&self, all: &[(i32, u32)]) -> bool {
         self.end() >= all.len() as i64
             && (self.start..all.len() as i64).all(|at| self.at(at) == all[at as usize])
@@ -77,7 +78,7 @@ impl Log {
             .collect()
     }
 
-    /// Cuts it before the batch that holds `to`.
+    /// Truncates the log to the start of the batch that holds `to`.
     pub(super) fn cut(&mut self, to: i64) {
         let Some(record) = self.records.get((to - self.base) as usize) else { return };
         self.records.truncate((record.batch - self.base) as usize);
@@ -90,7 +91,7 @@ impl Log {
         *self = Log { start: at, base: at, durable: at, ..Log::new() };
     }
 
-    /// Lets go of what is below `to`, in whole batches.
+    /// Advances the log start offset to `to` and deletes the whole batches below it.
     pub(super) fn trim(&mut self, to: i64) {
         assert!((self.start..=self.durable).contains(&to), "trimmed to {to}: {self:?}");
         let first = self.records.get((to - self.base) as usize).map_or(self.end(), |record| record.batch);
@@ -98,18 +99,19 @@ impl Log {
         (self.start, self.base) = (to, first);
     }
 
-    /// A start looks for the epochs among the batches.
+    /// Rebuilds the last epoch from the stored batches, as recovery does.
     pub(super) fn restart(&mut self) {
         self.last = self.records.last().map_or(-1, |last| last.epoch);
     }
 
-    /// The epoch that its fetches name.
+    /// The last fetched epoch to send in fetch requests.
     pub(super) fn last_epoch(&self) -> LeaderEpoch {
         LeaderEpoch(self.last)
     }
 
-    /// As Kafka's cache of epochs has it: it knows an epoch from its first record on, a leader its own from the beginning; an
-    /// epoch before all that it knows ends where they begin.
+    /// End offset of `epoch`, as in Kafka's leader epoch cache. An epoch is known from its first record on,
+    /// and a leader always knows its own (`led`). An epoch older than all known ones ends where the first
+    /// known one begins.
     pub(super) fn end_of(&self, epoch: LeaderEpoch, led: Option<LeaderEpoch>) -> Option<EpochEnd> {
         let mut known: Vec<(i32, i64)> = Vec::new();
         let kept = (self.start..self.end()).map(|at| (self.at(at).0, at));

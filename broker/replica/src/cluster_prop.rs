@@ -1,8 +1,9 @@
-//! Three replicas, a controller that elects by the ISR, and everything that can come between: whatever one leader has told as
-//! committed is in the log of every leader after it.
+//! Property test of replication with up to three replicas and a model controller: every record that a leader
+//! commits is in the log of every later leader.
 //!
-//! Syncs and deliveries are steps of their own, and a power cut takes what was not synced. What is on the way between replicas and
-//! the controller may come late, twice, or never. Replicas let go of what is committed, each by itself.
+//! Fsyncs and message deliveries are separate steps, and a power cut loses data that was not fsynced.
+//! Messages between replicas and the controller may be delayed, duplicated or lost. Each replica deletes
+//! committed records independently.
 
 #[path = "cluster_events_prop.rs"]
 mod events;
@@ -21,7 +22,7 @@ use proptest::prelude::*;
 use stored::{Log, Record};
 
 const ALL: [BrokerId; 3] = [BrokerId(0), BrokerId(1), BrokerId(2)];
-/// So many rounds of everything must be enough for everybody to agree.
+/// Maximum number of fault-free rounds in which the replicas must converge.
 const ROUNDS_MAX: usize = 60;
 const LAG_MAX: Duration = Duration::from_millis(100);
 
@@ -35,9 +36,9 @@ enum Role {
 #[derive(Debug)]
 struct Replica {
     log: Log,
-    /// The incarnation; none while the process is down.
+    /// Broker epoch and role; `None` while the process is down.
     up: Option<(BrokerEpoch, Role)>,
-    /// What is checkpointed of the watermark.
+    /// Checkpointed high watermark.
     checkpoint: Offset,
 }
 
@@ -55,12 +56,13 @@ impl Replica {
     }
 }
 
-/// The partition as the controller has written it.
+/// The partition's state at the controller.
 #[derive(Debug)]
 struct Written {
     leader: Option<BrokerId>,
     isr: Vec<BrokerId>,
-    /// Who may lead when nobody of the ISR lives: has all that is committed, since nothing is while too few are in sync.
+    /// Eligible leader replicas, which may lead when no ISR member is alive. They have all committed records,
+    /// because nothing commits while the ISR is below the minimum.
     elr: Vec<BrokerId>,
     leader_epoch: LeaderEpoch,
     partition_epoch: PartitionEpoch,
@@ -82,7 +84,7 @@ struct HeldFetch {
 struct Cluster {
     durability: Durability,
     min: usize,
-    /// Replicas: two, between which things come to a point sooner, or all three.
+    /// Number of replicas: three, or two, which reaches edge cases sooner.
     count: usize,
     replicas: Vec<Replica>,
     written: Written,
@@ -169,7 +171,7 @@ impl Cluster {
             }
             Event::Min(min) => {
                 self.min = min;
-                // Its leader may commit without them from now on.
+                // The leader may now commit without the ELR members.
                 if self.written.isr.len() >= min.min(self.count) {
                     self.written.elr.clear();
                 }
@@ -191,7 +193,8 @@ impl Cluster {
         }
     }
 
-    /// Lets a leader take an input, and holds it to what it tells as committed.
+    /// Applies an input to a leader, and checks a high watermark advance against the records committed so
+    /// far.
     fn lead(&mut self, at: usize, input: impl FnOnce(&mut Leader) -> Step) {
         let Some((_, Role::Leader(leader))) = &mut self.replicas[at].up else { return };
         let step = input(leader);
@@ -254,7 +257,7 @@ impl Cluster {
         Some(HeldFetch { follower: ALL[at], epoch, last, from, start, broker: *broker })
     }
 
-    /// What the leader makes of a fetch: its answer, and the records.
+    /// Handles a fetch on the leader. Returns the response and the records.
     fn serve(&mut self, fetch: &HeldFetch) -> Option<(Answer, Vec<Record>)> {
         let follower = fetch.follower.0 as usize;
         let leader = (0..self.count).find(|at| {
@@ -300,7 +303,8 @@ impl Cluster {
                 assert_eq!(lost, None, "what was known to be committed is cut");
             }
             Todo::StartOver(at) | Todo::AppendFrom(at) => {
-                // An empty log has nothing to lose: it may go back to where the batch begins within which it did.
+                // An empty log has nothing to lose, so it may move back to the start of the batch that
+                // contains its start offset.
                 let empty = log.start() == log.end();
                 assert!(
                     empty || follower.high_watermark() <= at.max(answer.start),
@@ -346,7 +350,7 @@ impl Cluster {
             alive.is_some() && epoch.is_none_or(|epoch| alive == Some(epoch))
         };
         if !proposal.isr.iter().all(eligible) {
-            // An earlier copy of it may be on its way.
+            // Bump the epoch, because an earlier copy of the proposal may still be in flight.
             written.partition_epoch.0 += 1;
             return Verdict::Refused;
         }
@@ -355,7 +359,7 @@ impl Cluster {
         Verdict::Written { partition_epoch: self.written.partition_epoch }
     }
 
-    /// The process ends, and the controller learns of it: out of the ISR, unless nobody else is in it.
+    /// Stops the process and fences the broker.
     fn stop(&mut self, at: usize) {
         let replica = &mut self.replicas[at];
         if let Some((_, role)) = replica.up.take() {
@@ -367,7 +371,7 @@ impl Cluster {
         }
     }
 
-    /// Out of the ISR, unless nobody else is in it.
+    /// Fences the broker and removes it from the ISR, unless it is the last member.
     fn fence(&mut self, at: usize) {
         if self.written.alive[at].take().is_none() {
             return;
@@ -387,7 +391,7 @@ impl Cluster {
         }
     }
 
-    /// Who leaves while too few are in sync may lead again (KIP-966).
+    /// Sets the ISR. A replica that leaves while the ISR is below the minimum enters the ELR (KIP-966).
     fn write_isr(&mut self, isr: Vec<BrokerId>) {
         let written = &mut self.written;
         let before = std::mem::replace(&mut written.isr, isr);
@@ -400,10 +404,10 @@ impl Cluster {
         written.partition_epoch.0 += 1;
     }
 
-    /// A replica that may have lost what it promised may lead no more. Where that leaves nobody, the partition is beyond its
-    /// budget: it begins again without any promise.
+    /// Removes a replica that may have lost acknowledged records from the ISR and the ELR. If no candidate
+    /// remains, the faults exceed what the partition tolerates, and the test resets it to empty.
     fn lost(&mut self, at: usize) {
-        // Whoever was dead already when nobody else was left may be among several.
+        // The ISR may have other members even though this replica was already down.
         let others: Vec<BrokerId> = self.written.isr.iter().copied().filter(|id| *id != ALL[at]).collect();
         if !others.is_empty() {
             self.write_isr(others);
@@ -434,7 +438,7 @@ impl Cluster {
             written.leader_epoch.0 += 1;
             if let Some(leader) = written.leader {
                 if in_sync.is_none() {
-                    // Whoever was in sync is dead, and has everything too.
+                    // The ISR members are down, but they also have all committed records.
                     written.elr.retain(|id| *id != leader);
                     written.elr.extend(std::mem::replace(&mut written.isr, vec![leader]));
                 }
@@ -450,7 +454,7 @@ impl Cluster {
         let broker = BrokerEpoch(self.incarnations);
         self.written.alive[at] = Some(broker);
         let replica = &mut self.replicas[at];
-        // What is read back is synced before anything is promised.
+        // Recovery fsyncs the log before the replica acknowledges anything.
         replica.log.durable = replica.log.end();
         replica.log.restart();
         let ends = replica.log.ends();
@@ -486,7 +490,7 @@ impl Cluster {
                 if mine {
                     let leader = Leader::new(ALL[at], leadership, rules, ends, committed, now);
                     *role = Role::Leader(leader);
-                    // What a new leader finds committed at once is held to the truth like any advance.
+                    // Check a new leader's initial high watermark like any other advance.
                     self.lead(at, |leader| Step {
                         advance: Some(Advance { from: Offset::ZERO, to: leader.high_watermark() }),
                         propose: None,
@@ -503,7 +507,7 @@ impl Cluster {
         Rules { durability: self.durability, lag_max: LAG_MAX }
     }
 
-    /// Everything heals: everyone is started and told, and records go round until there is no more to tell.
+    /// Ends all faults: starts and unfences every broker, then replicates until the replicas converge.
     fn settle(&mut self) {
         (0..self.count).for_each(|at| self.run(Event::Start(at)));
         (0..self.count).for_each(|at| self.run(Event::Unfence(at)));

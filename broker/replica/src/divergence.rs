@@ -1,25 +1,28 @@
-//! Where two logs part, told by the ends of their epochs (KIP-101, KIP-279, KIP-595).
+//! Log divergence detection by leader epoch end offsets (KIP-101, KIP-279, KIP-595).
 //!
-//! Within an epoch there is one leader and one order, so two logs that both have records of an epoch agree on all that comes
-//! before the shorter one's end of it. A fetch carries its log's end and last epoch; a leader whose log does not contain
-//! that place answers with the end of that epoch, or of the one before it that it knows, and the follower cuts there or below.
+//! An epoch has one leader, so two logs that both have records of an epoch are identical up to the lower of
+//! their end offsets for it. A fetch request carries the follower's log end offset and last epoch. If the
+//! leader's log does not contain that position, the leader responds with the end offset of that epoch, or of
+//! the latest earlier epoch that it knows. The follower truncates to that offset or below.
 
 use model::{EpochEnd, LeaderEpoch, Offset};
 
-/// How a fetch fits a leader's log.
+/// Result of validating a fetch position against the leader's log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fit {
-    /// Everything before its offset is the same in both logs.
+    /// The logs are identical below the fetch offset.
     Agrees,
-    /// It is not: the asker is to cut its log.
+    /// The logs diverge, and the follower must truncate. Holds the diverging epoch and its end offset.
     Diverges(EpochEnd),
-    /// The place is not in this log, and nothing here tells how far the logs agree.
+    /// The position is outside the leader's log, so the logs cannot be compared.
     OutOfRange,
 }
 
-/// How a log that ends at `from` with a record of `last` fits one that begins at `start`, in which the last epoch up to
-/// `last` ends as `known` says. A `last` of [`LeaderEpoch::UNKNOWN`] is that of an empty log, or of an asker who does not
-/// tell; then only the offset counts, and the caller knows the log's end.
+/// Validates fetch offset `from` and last fetched epoch `last` against a log that begins at `start`. `known`
+/// is the end of that log's latest epoch up to `last`.
+///
+/// `last` is [`LeaderEpoch::UNKNOWN`] if the fetcher's log is empty or it sent no epoch. Then only the start
+/// is checked, and the caller must check the log end.
 pub fn fit(from: Offset, last: LeaderEpoch, start: Offset, known: Option<EpochEnd>) -> Fit {
     if from < start {
         return Fit::OutOfRange;
@@ -34,12 +37,14 @@ pub fn fit(from: Offset, last: LeaderEpoch, start: Offset, known: Option<EpochEn
     }
 }
 
-/// Where a follower cuts its log, which ends at `end`, when its leader's epoch ends at `theirs`, and its own last epoch up
-/// to that one ends as `ours` says. What is left may still have to be cut once more: the next fetch tells.
+/// Offset to which a follower truncates its log, which ends at `end`. `theirs` is the leader's diverging
+/// epoch, and `ours` is the follower's latest epoch up to that one. The next fetch may require a further
+/// truncation.
 pub fn cut(theirs: EpochEnd, ours: Option<EpochEnd>, end: Offset) -> Offset {
     let agreed = match ours {
         Some(ours) if ours.epoch == theirs.epoch => ours.end.min(theirs.end),
-        // Its own end of an epoch that the leader may know or not: what comes later, the leader has not.
+        // The follower lacks the leader's epoch, so the leader has none of the follower's records after
+        // `ours`.
         Some(ours) => ours.end,
         None => theirs.end,
     };

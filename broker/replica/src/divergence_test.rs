@@ -1,4 +1,4 @@
-//! Where logs part, case by case.
+//! Tests of divergence detection and truncation offsets.
 
 use super::*;
 

@@ -1,71 +1,72 @@
-//! A follower's view of its partition: what it may ask for, what is to be done with the answer, and what it knows to be
-//! committed.
+//! Follower state of a partition: the fetch offset, the handling of fetch responses, and the high watermark.
 //!
 //! ```text
-//!           position() is Some                    records
-//! resting ───────────────────▶ asked ──────────────────────▶ Append ─▶ appended ─▶ (durable mode: synced) ─▶ resting
-//!    ▲                           ├─ the logs part ──────────▶ Cut ─▶ cut ─────────────────────────────────▶ resting
-//!    │                           ├─ the leader's log begins later ─▶ StartOver ───────────────────────────▶ resting
-//!    └───────────────────────────┴─ nothing new, or an error
+//!        position() is Some              records
+//! idle ───────────────────▶ fetching ──────────────▶ Append ─▶ appended ─▶ (durable mode: synced) ─▶ idle
+//!  ▲                         ├─ logs diverge ──────▶ Cut ─▶ truncated ─────────────────────────────▶ idle
+//!  │                         ├─ below log start ───▶ StartOver ────────────────────────────────────▶ idle
+//!  └─────────────────────────┴─ no new records, or an error
 //! ```
 //!
-//! In durable mode a fetch's offset says "durable up to here": while something is appended and not synced there is no
-//! position to fetch from. Nothing here is asked about an epoch that is over: a later epoch makes another follower.
+//! In durable mode the fetch offset tells the leader that all earlier records are fsynced, so the follower
+//! has no fetch position between an append and its fsync. A [`Follower`] covers one leader epoch; the caller
+//! creates a new one for each epoch.
 
 use crate::divergence;
 use crate::leader::{Advance, Ends};
 use model::config::Durability;
 use model::{BrokerId, DurableEnd, EpochEnd, LeaderEpoch, LogEnd, Offset};
 
-/// A leader's answer about one partition.
+/// One partition of a leader's fetch response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Answer {
-    /// Where the fetch began that it answers.
+    /// Fetch offset of the request.
     pub from: Offset,
-    /// What the leader knows to be committed.
+    /// The leader's high watermark.
     pub high_watermark: Offset,
-    /// Its log's first offset.
+    /// The leader's log start offset.
     pub start: Offset,
-    /// What it has to say.
+    /// Result of the fetch.
     pub found: Found,
 }
 
-/// What a leader has found.
+/// Result of a fetch for one partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Found {
-    /// Whole batches, the first of which holds the offset, or nothing new.
+    /// Zero or more whole batches. The first contains the fetch offset.
     Records {
-        /// Where the first one begins, if there are any.
+        /// Base offset of the first batch, if there is one.
         first: Option<Offset>,
     },
-    /// The logs part.
+    /// The follower's log diverges from the leader's.
     Diverges {
-        /// Where the leader's epoch ends.
+        /// The leader's diverging epoch and its end offset.
         theirs: EpochEnd,
-        /// Where this log's last epoch up to that one ends.
+        /// The follower's latest epoch up to that one, and its end offset.
         ours: Option<EpochEnd>,
     },
-    /// There is nothing at that offset: the leader's log begins behind it, or ends before it.
+    /// The fetch offset is below the leader's log start offset or above its log end offset.
     OutOfRange,
 }
 
-/// What is to be done with the log.
+/// Action that the caller must apply to the follower's log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Todo {
-    /// Nothing.
+    /// Leave the log unchanged.
     Nothing,
-    /// Append the records, then tell [`Follower::appended`].
+    /// Append the records, then call [`Follower::appended`].
     Append,
-    /// Replace the log, all of which the leader has let go of, by one that begins here, tell [`Follower::started_over`], and
-    /// append the records. A leader's first offset may lie within a batch, which comes whole.
+    /// Replace the log with an empty one that begins at this offset, call [`Follower::started_over`], and
+    /// append the records. The leader has deleted everything in the old log, and its log start offset lies
+    /// within a batch, which it sends whole.
     AppendFrom(Offset),
-    /// Remove everything from here on, then tell [`Follower::cut`].
+    /// Truncate the log to this offset, then call [`Follower::truncated`].
     Cut(Offset),
-    /// Replace the log by an empty one that begins here, then tell [`Follower::started_over`].
+    /// Replace the log with an empty one that begins at this offset, then call [`Follower::started_over`].
     StartOver(Offset),
 }
 
-/// One partition followed in one leader epoch.
+/// Follower state of one partition in one leader epoch.
 #[derive(Clone, Debug)]
 pub struct Follower {
     epoch: LeaderEpoch,
@@ -73,12 +74,13 @@ pub struct Follower {
     durability: Durability,
     /// Invariant: `durable <= log`.
     ends: Ends,
-    /// What the leader has told, as far as this log goes. Invariant: `start <= high_watermark <= log`.
+    /// The leader's high watermark, capped at the local log end. Invariant: `start <= high_watermark <= log`.
     high_watermark: Offset,
 }
 
 impl Follower {
-    /// Follows a leader, or waits for one to be elected. What was known to be committed still is.
+    /// Creates a follower of `leader`, or one that waits for an election. `high_watermark` carries over from
+    /// the previous role.
     pub fn new(
         epoch: LeaderEpoch,
         leader: Option<BrokerId>,
@@ -92,27 +94,28 @@ impl Follower {
         follower
     }
 
-    /// The epoch.
+    /// The leader epoch.
     pub fn epoch(&self) -> LeaderEpoch {
         self.epoch
     }
 
-    /// Whom it follows, if anybody leads.
+    /// The leader, if the partition has one.
     pub fn leader(&self) -> Option<BrokerId> {
         self.leader
     }
 
-    /// The ends of its log, as last told.
+    /// The log's offsets, as last reported by the caller.
     pub fn ends(&self) -> Ends {
         self.ends
     }
 
-    /// One past the last record that is known to be committed, and is here.
+    /// One past the last local record that is known to be committed.
     pub fn high_watermark(&self) -> Offset {
         self.high_watermark
     }
 
-    /// Where the next fetch begins; `None` while there is nobody to ask, or nothing may be promised.
+    /// The next fetch offset. `None` while there is no leader or, in durable mode, while appended records
+    /// await an fsync.
     pub fn position(&self) -> Option<Offset> {
         let firm = match self.durability {
             Durability::Durable => self.ends.durable.0 == self.ends.log.0,
@@ -121,7 +124,8 @@ impl Follower {
         self.leader.filter(|_| firm).map(|_| self.ends.log.0)
     }
 
-    /// What is to be done with an answer to a fetch in this epoch. One to a fetch from elsewhere than the log's end is old.
+    /// Decides how to apply a fetch response of this epoch. A response for an offset other than the current
+    /// position is stale and is ignored.
     pub fn answered(&self, answer: &Answer) -> Todo {
         if self.position() != Some(answer.from) {
             return Todo::Nothing;
@@ -136,15 +140,15 @@ impl Follower {
             Found::Records { first: Some(_) } => Todo::Append,
             Found::Diverges { theirs, ours } => {
                 let at = divergence::cut(theirs, ours, self.ends.log.0);
-                // A leader that lacks what was committed may part from this log before the log begins: what it wrote there is to
-                // be copied too.
+                // After an unclean election the logs may diverge below the local log start. The leader's
+                // records there must be replicated too.
                 if at <= self.ends.start { Todo::StartOver(at) } else { Todo::Cut(at) }
             }
-            // An empty log has no epoch by which its leader could tell where it belongs.
+            // An empty log has no epoch that the leader could use to find the divergence.
             Found::OutOfRange if answer.start > self.ends.log.0 || self.is_empty() => {
                 Todo::StartOver(answer.start)
             }
-            // The leader's log has grown, or was trimmed, since it was asked.
+            // The leader's log has grown, or its start has advanced, since the request.
             Found::OutOfRange => Todo::Nothing,
         }
     }
@@ -153,8 +157,8 @@ impl Follower {
         self.ends.start == self.ends.log.0
     }
 
-    /// What the leader told of its lines, once its records are appended: how far this replica knows what is committed, and
-    /// from where on its log is to be kept, if that has moved.
+    /// Applies the leader's high watermark and log start offset. Call it after appending the response's
+    /// records. Returns the high watermark advance and the new log start offset, each only if it moved.
     pub fn learned(&mut self, answer: &Answer) -> (Option<Advance>, Option<Offset>) {
         let from = self.high_watermark;
         let to = answer.high_watermark.min(self.ends.log.0).max(from);
@@ -164,22 +168,22 @@ impl Follower {
         ((to > from).then_some(Advance { from, to }), (start > self.ends.start).then_some(start))
     }
 
-    /// Records were appended.
+    /// Records an append to the log.
     pub fn appended(&mut self, end: LogEnd) {
         assert!(end >= self.ends.log, "a log shrank from {} to {end}", self.ends.log);
         self.ends.log = end;
         self.assert_invariants();
     }
 
-    /// A sync of the log finished.
+    /// Records a completed fsync of the log.
     pub fn synced(&mut self, end: DurableEnd) {
         assert!(end >= self.ends.durable, "the durable end went back from {} to {end}", self.ends.durable);
         self.ends.durable = end;
         self.assert_invariants();
     }
 
-    /// The log was cut. How far what was known to be committed went back: not at all, unless a leader was elected that may
-    /// lack some of it.
+    /// Records a truncation. Returns the new high watermark if it moved back, which happens only after an
+    /// unclean leader election.
     pub fn cut(&mut self, ends: Ends) -> Option<Offset> {
         assert!(ends.log <= self.ends.log, "a log that was cut ends at {}, not {}", ends.log, self.ends.log);
         self.ends = ends;
@@ -189,7 +193,7 @@ impl Follower {
         lost.then_some(self.high_watermark)
     }
 
-    /// The log was replaced by an empty one.
+    /// Records that the log was replaced with an empty one.
     pub fn started_over(&mut self, ends: Ends) {
         assert_eq!(ends.start, ends.log.0, "an empty log");
         self.ends = ends;
@@ -197,7 +201,7 @@ impl Follower {
         self.assert_invariants();
     }
 
-    /// The log's first records are gone.
+    /// Records an advance of the log start offset.
     pub fn start_moved(&mut self, start: Offset) {
         assert!(start >= self.ends.start, "a log's start went back from {} to {start}", self.ends.start);
         self.ends.start = start;
@@ -205,7 +209,7 @@ impl Follower {
         self.assert_invariants();
     }
 
-    /// The topic has another mode.
+    /// Applies a change of the topic's durability mode.
     pub fn durability_changed(&mut self, durability: Durability) {
         self.durability = durability;
     }

@@ -1,4 +1,4 @@
-//! What a follower does with what it is told, case by case.
+//! Tests of how a follower handles fetch responses.
 
 use super::*;
 
@@ -44,7 +44,7 @@ fn what_is_committed_is_known_as_far_as_it_is_here() {
     let mut follower = follower(Durability::PageCache, ends(0, 5, 5), 2);
     let told = answer(5, 9, 0, NOTHING);
     assert_eq!(follower.learned(&told), (Some(Advance { from: Offset(2), to: Offset(5) }), None));
-    // A leader that has just been elected knows less for a while.
+    // A newly elected leader may briefly report a lower high watermark.
     assert_eq!(follower.learned(&answer(5, 1, 0, NOTHING)), (None, None));
     assert_eq!(follower.high_watermark(), Offset(5));
 }
@@ -74,7 +74,7 @@ fn a_log_that_parts_from_its_leaders_is_cut() {
     assert_eq!(follower.answered(&answer(9, 3, 0, found)), Todo::Cut(Offset(6)));
     assert_eq!(follower.cut(ends(0, 6, 6)), None);
     assert_eq!(follower.position(), Some(Offset(6)));
-    // An unclean leader may lack what was committed.
+    // A leader from an unclean election may lack committed records.
     assert_eq!(follower.cut(ends(0, 2, 2)), Some(Offset(2)));
 }
 
@@ -118,13 +118,13 @@ fn a_batch_that_holds_its_leaders_start_comes_whole() {
     assert_eq!(empty.learned(&told), (Some(Advance { from: Offset(5), to: Offset(9) }), Some(Offset(7))));
 }
 
-/// The last leader was another one: what it wrote there is not what the batch holds, though the logs seem to agree.
+/// The logs seem to agree, but the local records in the batch's range came from a different leader.
 #[test]
 fn a_log_that_ends_where_its_leader_begins_within_a_batch_is_replaced() {
     let full = follower(Durability::PageCache, ends(3, 7, 7), 3);
     let records = Found::Records { first: Some(Offset(5)) };
     assert_eq!(full.answered(&answer(7, 20, 7, records)), Todo::AppendFrom(Offset(5)));
-    // What the leader still has is not replaced: the shard sees that this is not what comes next.
+    // The log is kept if the leader still has part of it. The shard then rejects the batch as not contiguous.
     let records = Found::Records { first: Some(Offset(5)) };
     assert_eq!(full.answered(&answer(7, 20, 6, records)), Todo::Append);
 }

@@ -1,4 +1,4 @@
-//! The in-sync replicas: those whose word a commit waits for.
+//! The in-sync replica set (ISR): the replicas that must have a record before it commits.
 
 use model::BrokerId;
 use std::collections::BTreeSet;
@@ -8,16 +8,16 @@ use std::collections::BTreeSet;
 pub struct Isr {
     /// Every broker that the partition is assigned to.
     replicas: BTreeSet<BrokerId>,
-    /// Those in sync. Invariant: part of `replicas`.
+    /// The in-sync replicas. Invariant: a subset of `replicas`.
     members: BTreeSet<BrokerId>,
     /// `min.insync.replicas`, as configured.
     min: usize,
 }
 
 impl Isr {
-    /// From a partition's record in the metadata log and the topic's `min.insync.replicas`.
+    /// Creates an ISR from a partition record of the metadata log and the topic's `min.insync.replicas`.
     ///
-    /// Panics when a member is not a replica: the controller never writes such a record.
+    /// Panics if a member is not a replica. The controller never writes such a record.
     pub fn new(replicas: &[BrokerId], members: &[BrokerId], min: usize) -> Isr {
         let isr = Isr {
             replicas: replicas.iter().copied().collect(),
@@ -28,12 +28,12 @@ impl Isr {
         isr
     }
 
-    /// The same replicas under another `min.insync.replicas`.
+    /// Returns this ISR with a different `min.insync.replicas`.
     pub fn with_min(self, min: usize) -> Isr {
         Isr { min, ..self }
     }
 
-    /// Other members among the same replicas. Panics as [`Isr::new`] does.
+    /// Returns this ISR with different members. Panics as [`Isr::new`] does.
     pub fn with_members(self, members: &[BrokerId]) -> Isr {
         let isr = Isr { members: members.iter().copied().collect(), ..self };
         assert!(isr.members.is_subset(&isr.replicas), "in-sync replicas {members:?} of {:?}", isr.replicas);
@@ -55,17 +55,17 @@ impl Isr {
         self.min
     }
 
-    /// Those in sync, in the order of their ids.
+    /// The in-sync replicas, in the order of their ids.
     pub fn members(&self) -> impl Iterator<Item = BrokerId> + '_ {
         self.members.iter().copied()
     }
 
-    /// How many are in sync.
+    /// Number of in-sync replicas.
     pub fn len(&self) -> usize {
         self.members.len()
     }
 
-    /// Whether none is, which only an offline partition's record can say.
+    /// Whether the ISR is empty, which is possible only for an offline partition.
     pub fn is_empty(&self) -> bool {
         self.members.is_empty()
     }
@@ -75,13 +75,12 @@ impl Isr {
         self.members.contains(&broker)
     }
 
-    /// How many must be in sync before anything commits. As in Kafka, asking for more than there are replicas
-    /// means all of them.
+    /// Effective minimum ISR size for a commit. As in Kafka, it is capped at the number of replicas.
     pub fn required(&self) -> usize {
         self.min.min(self.replicas.len())
     }
 
-    /// Whether too few are in sync to commit.
+    /// Whether the ISR is below the minimum size, so that nothing can commit.
     pub fn is_short(&self) -> bool {
         self.len() < self.required()
     }

@@ -1,21 +1,23 @@
-//! The leader's view of its partition: the high watermark, who is in sync, and what an acknowledgement waits for.
+//! Leader state of a partition: the high watermark, the ISR, and the offset up to which produce requests can
+//! be acknowledged.
 //!
 //! ```text
-//! input                changes                     may advance the watermark   may propose another ISR
-//! local_appended       log end                     in page-cache mode
-//! local_synced         durable end                 in durable mode
-//! follower_fetched     that follower               yes                         with it
-//! brokers_changed      who may join                yes: fewer to wait for
-//! tick                 who is too late             yes: fewer to wait for      without those
-//! proposal_answered    the members                 yes                         the same again
-//! isr_told             the members                 yes
-//! durability_changed   which end is trusted        yes: to page-cache mode
+//! input                updates                  may advance the high watermark   may propose an ISR
+//! local_appended       log end                  in page-cache mode
+//! local_synced         durable end              in durable mode
+//! follower_fetched     that follower            yes                              expansion
+//! brokers_changed      ISR eligibility          yes: fewer to wait for
+//! tick                 lagging followers        yes: fewer to wait for           shrink
+//! proposal_completed   ISR members              yes                              retry
+//! isr_changed          ISR members              yes
+//! durability_changed   which local end counts   on a change to page-cache mode
 //! ```
 //!
-//! Every member of the maximal ISR (`membership.rs`) stands for one offset: the leader for the end that its durability mode
-//! trusts, a follower for the offset it fetches from, which in durable mode it raises only after a sync. The watermark is
-//! the lowest of them, and never goes back. It does not move at all while fewer than `min.insync.replicas` are in sync: those
-//! who leave the ISR then have everything that is committed, and may lead later (KIP-966).
+//! Each member of the maximal ISR (`membership.rs`) contributes one offset. The leader contributes its
+//! durable end or its log end, depending on the durability mode. A follower contributes its fetch offset,
+//! which in durable mode it raises only after an fsync. The high watermark is the minimum, and never
+//! decreases. It does not advance while the ISR is smaller than `min.insync.replicas`, so replicas that leave
+//! the ISR then have all committed records and may be elected later (KIP-966).
 
 use crate::Isr;
 use crate::membership::{Membership, Proposal, Verdict};
@@ -25,7 +27,7 @@ use model::time::Duration;
 use model::{BrokerEpoch, BrokerId, DurableEnd, Instant, LeaderEpoch, LogEnd, Offset, PartitionEpoch};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What a producer asked to wait for. (`acks=0` waits for nothing and never comes here.)
+/// A produce request's `acks` setting. `acks=0` waits for nothing and is not represented.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Acks {
     /// `acks=1`: the leader has the record.
@@ -34,41 +36,41 @@ pub enum Acks {
     All,
 }
 
-/// The ends of the leader's own log.
+/// Start offset, durable end and log end of a replica's log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Ends {
-    /// First offset kept.
+    /// Log start offset.
     pub start: Offset,
-    /// One past the last record known to be durable. After a restart that is what the log says, which does not
-    /// count what was merely read back.
+    /// One past the last record known to be durable. After a restart it excludes records that recovery has
+    /// read but not fsynced.
     pub durable: DurableEnd,
     /// One past the last record.
     pub log: LogEnd,
 }
 
-/// The high watermark moved.
+/// An advance of the high watermark.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[must_use]
 pub struct Advance {
-    /// Where it was.
+    /// The previous high watermark.
     pub from: Offset,
-    /// Where it is: one past the last committed record.
+    /// The new high watermark: one past the last committed record.
     pub to: Offset,
 }
 
-/// What follows from an input.
+/// Effects of one input to a [`Leader`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[must_use]
 pub struct Step {
-    /// The high watermark moved.
+    /// The high watermark advance, if any.
     pub advance: Option<Advance>,
-    /// The controller is to be asked for this; any earlier proposal is void. The answer goes to
-    /// [`Leader::proposal_answered`].
+    /// An ISR change to send to the controller. It supersedes any earlier proposal. Pass the result to
+    /// [`Leader::proposal_completed`].
     pub propose: Option<Proposal>,
 }
 
 impl Step {
-    /// This, and then what another input led to.
+    /// Merges this step with the step of a later input.
     pub fn then(self, later: Step) -> Step {
         let advance = match (self.advance, later.advance) {
             (Some(first), Some(second)) => Some(Advance { from: first.from, to: second.to }),
@@ -78,48 +80,48 @@ impl Step {
     }
 }
 
-/// What a broker becomes the leader of.
+/// The partition state with which a leader epoch begins.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Leadership {
-    /// The epoch that begins.
+    /// The new leader epoch.
     pub epoch: LeaderEpoch,
-    /// Who is in sync.
+    /// The ISR.
     pub isr: Isr,
-    /// As of which partition epoch.
+    /// The partition epoch of that ISR.
     pub partition_epoch: PartitionEpoch,
 }
 
-/// How the topic and the broker are configured.
+/// Topic and broker configuration that a leader needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Rules {
-    /// The topic's mode.
+    /// The topic's durability mode.
     pub durability: Durability,
     /// `replica.lag.time.max.ms`.
     pub lag_max: Duration,
 }
 
-/// The follower that fetches can't be one.
+/// Reason why the leader rejects a follower's fetch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Stranger {
-    /// It has no replica of this partition, or not yet.
+    /// The broker is not, or not yet, a replica of this partition.
     NotAReplica,
     /// A later incarnation of its broker has fetched (KIP-903).
     Replaced,
 }
 
-/// The leader does not take the record.
+/// Reason why the leader rejects a produce request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Refusal {
-    /// `acks=all`, but fewer replicas are in sync than `min.insync.replicas` asks for.
+    /// The request has `acks=all`, and the ISR is smaller than `min.insync.replicas`.
     NotEnoughReplicas {
-        /// In sync.
+        /// Current ISR size.
         have: usize,
-        /// Asked for.
+        /// Required ISR size.
         need: usize,
     },
 }
 
-/// Leadership of one partition in one epoch.
+/// Leader state of one partition.
 #[derive(Clone, Debug)]
 pub struct Leader {
     me: BrokerId,
@@ -128,19 +130,20 @@ pub struct Leader {
     membership: Membership,
     /// Invariant: `durable <= log`, and neither goes back.
     ends: Ends,
-    /// Since when it has led, in this epoch or earlier ones.
+    /// Start of this broker's uninterrupted leadership, which may span several epochs.
     since: Instant,
-    /// Where the log ended when the epoch began: whoever has less may lack what earlier epochs have committed.
+    /// Log end offset at the start of the epoch. A follower below it may lack records that earlier epochs
+    /// committed.
     epoch_start: Offset,
-    /// Invariant: one for every replica but this one.
+    /// Follower states. Invariant: one entry for each other replica.
     followers: BTreeMap<BrokerId, Remote>,
     /// Written by `advance_high_watermark` only. Invariant: `start <= high_watermark <= log`.
     high_watermark: Offset,
 }
 
 impl Leader {
-    /// Takes leadership. The watermark starts where this replica knew it, and advances at once as far as `ends` allow,
-    /// which for a sole replica is everything that it trusts.
+    /// Becomes the leader. The high watermark starts at `high_watermark` and advances at once as far as
+    /// `ends` allow. For a sole replica that is its durable end or log end, depending on the durability mode.
     pub fn new(
         me: BrokerId,
         leadership: Leadership,
@@ -173,18 +176,18 @@ impl Leader {
         self.epoch
     }
 
-    /// The topic's mode.
+    /// The topic's durability mode.
     pub fn durability(&self) -> Durability {
         self.rules.durability
     }
 
-    /// The in-sync replicas, as they are written.
+    /// The committed ISR, without any pending change.
     pub fn isr(&self) -> &Isr {
         self.membership.isr()
     }
 
-    /// The followers in sync that have what begins at `from`, and how far each is known to be. One that has not been heard since `heard_since`
-    /// may get nothing new, and is left out.
+    /// The in-sync followers that can serve a fetch from `from`, with their log end offsets. Excludes
+    /// followers that have not fetched since `heard_since`, because they may not be receiving new records.
     pub fn who_has(&self, from: Offset, heard_since: Instant) -> impl Iterator<Item = (BrokerId, Offset)> {
         let in_sync = self.followers.iter().filter(|(id, _)| self.isr().contains(**id));
         let heard = in_sync.filter(move |(_, remote)| remote.heard().is_some_and(|at| at >= heard_since));
@@ -192,58 +195,58 @@ impl Leader {
         ends.filter(move |(_, start, end)| (*start..=*end).contains(&from)).map(|(id, _, end)| (id, end))
     }
 
-    /// As of which partition epoch.
+    /// The partition epoch of the committed ISR.
     pub fn partition_epoch(&self) -> PartitionEpoch {
         self.membership.partition_epoch()
     }
 
-    /// The change of the ISR that is under way.
+    /// The pending ISR change, if any.
     pub fn proposal(&self) -> Option<&Proposal> {
         self.membership.proposal()
     }
 
-    /// The ends of the leader's log, as last told.
+    /// The offsets of the leader's log, as last reported by the caller.
     pub fn ends(&self) -> Ends {
         self.ends
     }
 
-    /// Since when it has led.
+    /// Start of this broker's uninterrupted leadership.
     pub fn since(&self) -> Instant {
         self.since
     }
 
-    /// Where the log ended when the epoch began.
+    /// Log end offset at the start of the epoch.
     pub fn epoch_start(&self) -> Offset {
         self.epoch_start
     }
 
-    /// One past the last committed record: what consumers may read.
+    /// One past the last committed record. Consumers may read below it.
     pub fn high_watermark(&self) -> Offset {
         self.high_watermark
     }
 
-    /// Whether the watermark is at least as high as any earlier leader can have told: from then on it may be told as the
-    /// end of the log (KIP-207).
+    /// Whether the high watermark is at least as high as any that an earlier leader can have exposed. Only
+    /// then may it be returned to clients as the latest offset (KIP-207).
     pub fn knows_what_is_committed(&self) -> bool {
         self.high_watermark >= self.epoch_start
     }
 
-    /// The lowest first offset of the replicas whose brokers live: what is below is deleted everywhere, but on brokers that
-    /// are gone. `None` while one of them has not been heard of.
+    /// The lowest log start offset among the replicas on live brokers. `None` until each of those followers
+    /// has fetched.
     pub fn low_watermark(&self, lives: impl Fn(BrokerId) -> bool) -> Option<Offset> {
         let mut others = self.followers.iter().filter(|(id, _)| lives(**id));
         others.try_fold(self.ends.start, |lowest, (_, remote)| Some(lowest.min(remote.start()?)))
     }
 
-    /// Whether none of the others in sync has been heard of for so long: nothing is committed then, and most probably another
-    /// leader has been elected, of which this one can't hear.
+    /// Whether the ISR has followers and none of them has fetched within `after`. Nothing can commit then,
+    /// and this broker is probably cut off from a newly elected leader.
     pub fn is_alone(&self, now: Instant, after: Duration) -> bool {
         let mut others = self.followers.iter().filter(|(id, _)| self.isr().contains(**id)).peekable();
         let silent = |remote: &Remote| remote.heard().is_none_or(|heard| now > heard + after);
         others.peek().is_some() && others.all(|(_, remote)| silent(remote))
     }
 
-    /// Whether a record may be taken at all.
+    /// Checks whether the leader may accept a produce request with `acks`.
     pub fn admit(&self, acks: Acks) -> Result<(), Refusal> {
         let isr = self.isr();
         if acks == Acks::All && isr.is_short() {
@@ -252,7 +255,7 @@ impl Leader {
         Ok(())
     }
 
-    /// Everything below this offset may be acknowledged to a producer that asked for `acks`.
+    /// Offset below which records may be acknowledged to a producer that uses `acks`.
     pub fn acknowledged_below(&self, acks: Acks) -> Offset {
         match acks {
             Acks::Leader => self.own_end(),
@@ -260,21 +263,21 @@ impl Leader {
         }
     }
 
-    /// Records were appended to the leader's log.
+    /// Records an append to the leader's log.
     pub fn local_appended(&mut self, end: LogEnd, now: Instant) -> Step {
         assert!(end >= self.ends.log, "a leader's log shrank from {} to {end}", self.ends.log);
         self.ends.log = end;
         self.after_input(now)
     }
 
-    /// A sync of the leader's log finished.
+    /// Records a completed fsync of the leader's log.
     pub fn local_synced(&mut self, end: DurableEnd, now: Instant) -> Step {
         assert!(end >= self.ends.durable, "the durable end went back from {} to {end}", self.ends.durable);
         self.ends.durable = end;
         self.after_input(now)
     }
 
-    /// Records before `start` were deleted, by retention or on request.
+    /// Records an advance of the log start offset, by retention or DeleteRecords.
     pub fn start_moved(&mut self, start: Offset) {
         assert!(start >= self.ends.start, "a log's start went back from {} to {start}", self.ends.start);
         assert!(start <= self.high_watermark, "records up to {start} deleted before they were committed");
@@ -282,10 +285,11 @@ impl Leader {
         self.assert_invariants();
     }
 
-    /// A follower asked for records, in this epoch and of a log that agrees with this one as far as it goes.
+    /// Records a follower's fetch. The caller has checked the leader epoch and that the logs do not diverge.
     ///
-    /// It is taken into the ISR when it has everything that is committed, or that an earlier leader may have committed, and
-    /// has let go of what is deleted here: nothing tells any more whether its records there were the same.
+    /// The leader proposes to add the follower to the ISR once it has reached both the high watermark and the
+    /// epoch's start offset. Its log start offset must also have reached the leader's, because records below
+    /// that can no longer be checked for divergence.
     pub fn follower_fetched(
         &mut self,
         follower: BrokerId,
@@ -309,7 +313,8 @@ impl Leader {
         Ok(step)
     }
 
-    /// Brokers have come or gone: `eligible` tells of each incarnation whether it may be taken into an ISR.
+    /// Updates the followers' ISR eligibility after broker changes. `eligible` returns whether a broker
+    /// incarnation may join an ISR.
     pub fn brokers_changed(
         &mut self,
         eligible: impl Fn(BrokerId, Option<BrokerEpoch>) -> bool,
@@ -321,7 +326,7 @@ impl Leader {
         self.after_input(now)
     }
 
-    /// Time has passed: members that have been behind for longer than `replica.lag.time.max.ms` are to leave.
+    /// Proposes to remove ISR members that have lagged for longer than `replica.lag.time.max.ms`.
     pub fn tick(&mut self, now: Instant) -> Step {
         let mut step = self.after_input(now);
         if self.proposal().is_some() {
@@ -335,16 +340,17 @@ impl Leader {
         step
     }
 
-    /// When [`Leader::tick`] is due at the latest for the watermark's sake: whoever is waited for then without being in sync
-    /// has not gone on. `tick` is due from time to time for the ISR's sake as well.
+    /// The earliest time at which the leader stops waiting for a follower that is about to join the ISR. Call
+    /// [`Leader::tick`] by then so that the high watermark can advance. `tick` must also run periodically to
+    /// shrink the ISR.
     pub fn next_deadline(&self) -> Option<Instant> {
         let joins = |id: &BrokerId| !self.membership.may_contain(*id);
         let waited_for = self.followers.iter().filter(|(id, _)| joins(id));
         waited_for.filter_map(|(_, remote)| remote.joins_before()).min()
     }
 
-    /// Whether [`Leader::tick`] changes nothing, however much time passes, before another input has come: nobody is about to join, and who is
-    /// in sync has everything, or is about to leave.
+    /// Whether [`Leader::tick`] has no effect until the next input: no follower is about to join, and either
+    /// all ISR members are at the log end or a proposal is pending.
     pub fn is_at_rest(&self) -> bool {
         let mut in_sync = self.followers.iter().filter(|(id, _)| self.isr().contains(**id));
         let has_all = |remote: &Remote| remote.end() == Some(self.ends.log.0);
@@ -352,19 +358,19 @@ impl Leader {
             && (self.proposal().is_some() || in_sync.all(|(_, remote)| has_all(remote)))
     }
 
-    /// Whether nothing is committed that this follower does not have: it is in sync, may be, or is about to be.
+    /// Whether commits wait for this follower: it is in the maximal ISR or about to join.
     pub fn waits_for(&self, follower: BrokerId, now: Instant) -> bool {
         let joins = |remote: &Remote| remote.is_about_to_join(now);
         self.membership.may_contain(follower) || self.followers.get(&follower).is_some_and(joins)
     }
 
-    /// The controller has answered a proposal, or was not to be reached.
+    /// Handles the controller's response to a proposal, or the failure to get one.
     pub fn proposal_answered(&mut self, of: PartitionEpoch, verdict: &Verdict, now: Instant) -> Step {
         let again = self.membership.answered(of, verdict);
         Step { propose: again, ..self.after_input(now) }
     }
 
-    /// The metadata log has the ISR so, in this leader's epoch.
+    /// Applies the ISR from the metadata log, within the current leader epoch.
     pub fn isr_told(&mut self, isr: Isr, partition_epoch: PartitionEpoch, now: Instant) -> Step {
         assert!(isr.contains(self.me), "leader {} is not in sync", self.me);
         self.membership.told(isr, partition_epoch);
@@ -372,14 +378,14 @@ impl Leader {
         self.after_input(now)
     }
 
-    /// `min.insync.replicas` is changed.
+    /// Applies a change of `min.insync.replicas`.
     pub fn min_changed(&mut self, min: usize, now: Instant) -> Step {
         let isr = self.isr().clone().with_min(min);
         self.membership.told(isr, self.membership.partition_epoch());
         self.after_input(now)
     }
 
-    /// Leads on in a later epoch: what is committed stays so, and followers have to be heard of again.
+    /// Continues as the leader in a later epoch. Keeps the high watermark and resets the follower states.
     pub fn lead_on(&mut self, leadership: Leadership, now: Instant) -> Step {
         let Leadership { epoch, isr, partition_epoch } = leadership;
         assert!(epoch > self.epoch, "epoch {epoch} is not later than {}", self.epoch);
@@ -392,13 +398,13 @@ impl Leader {
         self.after_input(now)
     }
 
-    /// The topic has another mode. What is committed stays so.
+    /// Applies a change of the topic's durability mode. The high watermark does not decrease.
     pub fn durability_changed(&mut self, durability: Durability, now: Instant) -> Step {
         self.rules.durability = durability;
         self.after_input(now)
     }
 
-    /// Keeps an account of each replica there is, and of no other.
+    /// Adds and removes follower states to match the replica assignment.
     fn meet(&mut self, now: Instant) {
         let Leader { me, membership, followers, .. } = self;
         let isr = membership.isr();
@@ -433,15 +439,16 @@ impl Leader {
         let from = self.high_watermark;
         let to = self.committed_end(now)?;
         if to <= from {
-            // A member that joined the ISR in this epoch may stand below what was committed before.
+            // A member that joined the ISR in this epoch may be below the high watermark.
             return None;
         }
         self.high_watermark = to;
         Some(Advance { from, to })
     }
 
-    /// The offset that all in-sync replicas have reached, if there are enough and all have been heard of. One that is about
-    /// to join is waited for too, or it would find the watermark ahead of it for ever while records keep coming.
+    /// The offset that all in-sync replicas have reached. `None` if the ISR is too small or a member has not
+    /// fetched yet. A follower that is about to join also counts; otherwise it could never reach the high
+    /// watermark under constant load.
     fn committed_end(&self, now: Instant) -> Option<Offset> {
         if self.isr().is_short() {
             return None;
@@ -455,7 +462,7 @@ impl Leader {
         Some(lowest)
     }
 
-    /// The end that the leader itself stands for.
+    /// The leader's own contribution to the high watermark.
     fn own_end(&self) -> Offset {
         match self.rules.durability {
             Durability::Durable => self.ends.durable.0,

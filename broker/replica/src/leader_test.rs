@@ -1,4 +1,4 @@
-//! What commits, what is acknowledged, and who is taken for in sync, case by case.
+//! Tests of the leader's high watermark, acknowledgements and ISR changes.
 
 use super::*;
 
@@ -119,7 +119,7 @@ fn an_in_sync_follower_holds_the_watermark_until_it_has_the_records() {
     assert_eq!(leader.high_watermark(), Offset(0));
     assert_eq!(leader.follower_fetched(OTHER, &at(3), NOW).unwrap().advance, moved(0, 3));
     assert_eq!(leader.follower_fetched(OTHER, &at(9), NOW).unwrap().advance, moved(3, 4));
-    // It restarted and fell behind: what is committed stays committed.
+    // The follower restarted and fell behind. The high watermark does not decrease.
     assert_eq!(leader.follower_fetched(OTHER, &at(1), NOW).unwrap().advance, None);
     assert_eq!(leader.high_watermark(), Offset(4));
 }
@@ -158,11 +158,11 @@ fn a_follower_joins_when_it_has_what_is_committed_and_is_waited_for_from_then_on
     assert_eq!(proposed(&step), Some(vec![1, 2]));
     assert_eq!(step.propose.unwrap().isr, vec![(ME, None), (OTHER, Some(BrokerEpoch(7)))]);
     assert_eq!(leader.local_appended(LogEnd(Offset(6)), NOW).advance, None);
-    // One change at a time; the answer is lost, and it is asked for again.
+    // Only one proposal is pending at a time. The response is lost, so the leader retries.
     assert_eq!(proposed(&leader.follower_fetched(OTHER, &at(5), NOW).unwrap()), None);
     let again = leader.proposal_answered(PartitionEpoch(5), &Verdict::Unheard, NOW);
     assert_eq!(proposed(&again), Some(vec![1, 2]));
-    // It was written the first time: what is proposed holds until the metadata log tells.
+    // The first attempt was committed. The proposal stays pending until the metadata log confirms it.
     assert_eq!(leader.proposal_answered(PartitionEpoch(5), &Verdict::Outdated, NOW), Step::default());
     assert_eq!(leader.high_watermark(), Offset(5));
     let _ = leader.isr_told(Isr::new(&[ME, OTHER], &[ME, OTHER], 1), PartitionEpoch(6), NOW);
@@ -180,7 +180,7 @@ fn a_proposal_that_is_refused_is_void_and_one_of_the_past_has_no_answer() {
     assert_eq!(leader.proposal_answered(PartitionEpoch(5), &written, NOW), Step::default());
     assert_eq!(leader.isr().len(), 1);
     assert_eq!(proposed(&leader.follower_fetched(OTHER, &at(4), NOW).unwrap()), Some(vec![1, 2]));
-    // Too few were in sync: somebody else may be eligible, by a config that is on its way.
+    // The ISR was below the minimum, so a config change not yet seen may keep another replica in the ELR.
     assert_eq!(leader.proposal_answered(PartitionEpoch(5), &written, NOW).advance, None);
     let both = Isr::new(&[ME, OTHER], &[ME, OTHER], 2);
     assert_eq!(leader.isr_told(both, PartitionEpoch(6), NOW).advance, moved(0, 4));
@@ -200,7 +200,7 @@ fn what_the_controller_has_answered_is_later_than_what_the_metadata_tell() {
 
 #[test]
 fn a_follower_that_lacks_what_an_earlier_leader_may_have_committed_does_not_join() {
-    // The watermark that this leader knew as a follower is behind.
+    // The high watermark that this leader had as a follower is stale.
     let mut leader =
         leader(Durability::PageCache, Isr::new(&[ME, OTHER, THIRD], &[ME, OTHER], 1), ends(0, 8, 8));
     assert_eq!(leader.high_watermark(), Offset(0));
@@ -217,7 +217,7 @@ fn a_broker_that_is_fenced_or_has_been_replaced_does_not_join() {
     assert_eq!(leader.follower_fetched(OTHER, &next, NOW), Ok(Step::default()));
     assert_eq!(leader.follower_fetched(OTHER, &at(4), NOW), Err(Stranger::Replaced));
     assert_eq!(leader.follower_fetched(THIRD, &at(4), NOW), Err(Stranger::NotAReplica));
-    // Whoever says that it is the leader itself is none of its followers.
+    // A fetch with the leader's own id is not from a follower.
     assert_eq!(leader.follower_fetched(ME, &at(4), NOW), Err(Stranger::NotAReplica));
 }
 
@@ -263,14 +263,14 @@ fn a_follower_that_is_behind_for_too_long_leaves_and_is_waited_for_until_the_met
     let _ = leader.local_appended(LogEnd(Offset(8)), NOW);
     assert_eq!(leader.follower_fetched(OTHER, &at(8), later(29_000)).unwrap().advance, None);
     assert_eq!(proposed(&leader.tick(later(30_000))), None);
-    // As long as it asks for what came after its last fetch, it was caught up at that time.
+    // A follower that reaches the log end of its previous fetch was caught up at the time of that fetch.
     assert_eq!(proposed(&leader.tick(later(30_001))), Some(vec![1, 2]));
     assert_eq!(leader.high_watermark(), Offset(4));
     let written = Verdict::Written { partition_epoch: PartitionEpoch(6) };
     assert_eq!(leader.proposal_answered(PartitionEpoch(5), &written, later(30_002)).advance, None);
     let isr = Isr::new(&[ME, OTHER, THIRD], &[ME, OTHER], 1);
     assert_eq!(leader.isr_told(isr, PartitionEpoch(6), later(30_003)).advance, moved(4, 8));
-    // One that has everything stays, however long nothing comes.
+    // A follower at the log end stays in the ISR however long the partition is idle.
     assert_eq!(proposed(&leader.tick(later(3_000_000))), None);
 }
 

@@ -1,12 +1,12 @@
-//! One partition's replication as a pure core: who is in sync, what is committed.
+//! Replication of one partition as a pure state machine: the ISR, the high watermark and truncation.
 //!
-//! A replica is told facts (bytes were appended, a sync finished, a follower fetched) and answers with what
-//! follows from them. It knows no clock, disk or network, and never asks the log anything.
+//! The caller reports events (an append, a completed fsync, a follower's fetch) and gets back their effects.
+//! The crate uses no clock, disk or network, and never reads the log.
 //!
-//! - [`Leader`]: the leader's view of its partition, owner of the high watermark.
-//! - [`Follower`]: a follower's view: where it fetches from, and what it does with the answer.
-//! - [`Isr`]: the in-sync replicas, and whether they are enough.
-//! - [`fit`]: whether two logs agree, told by the ends of their epochs.
+//! - [`Leader`]: leader state, which owns the high watermark.
+//! - [`Follower`]: follower state: the fetch offset and the handling of responses.
+//! - [`Isr`]: the in-sync replicas and their minimum size.
+//! - [`fit`]: divergence detection by leader epoch end offsets.
 
 mod divergence;
 mod follower;

@@ -1,50 +1,53 @@
-//! Who is in sync: as the controller has written it, and the one change of it that the leader has asked for (KIP-497).
+//! ISR membership: the ISR that the controller has committed, and the leader's one pending change to it
+//! (KIP-497).
 //!
 //! ```text
-//!            propose                     the controller answers
-//! committed ─────────▶ proposed ─┬─ Written, somebody joins ────────▶ committed, the new one
-//!     ▲                          ├─ Refused ────────────────────────▶ committed, as before
-//!     │                          ├─ Unheard ─▶ proposed: asked again
-//!     │                          ├─ Written, somebody leaves, or joins too few ▶ proposed: until the metadata log tells
-//!     │                          └─ Outdated ▶ proposed: likewise
-//!     └── the metadata log tells of a later partition epoch ◀──── all three
+//!           propose            controller's response
+//! committed ───────▶ proposed ─┬─ Written, expansion ─────────────────────▶ committed, new ISR
+//!    ▲                         ├─ Refused ────────────────────────────────▶ committed, old ISR
+//!    │                         ├─ Unheard ────────────────────────────────▶ proposed, sent again
+//!    │                         ├─ Written, shrink or ISR below minimum ───▶ proposed, awaits metadata
+//!    │                         └─ Outdated ───────────────────────────────▶ proposed, awaits metadata
+//!    └── the metadata log has a later partition epoch ◀──────────────────── all three
 //! ```
 //!
-//! Whoever leaves may be eligible from then on, by a `min.insync.replicas` that the controller knows and the leader does not
-//! yet (KIP-966); and while too few are in sync there may be eligible ones already, who stay so if that config was raised. The
-//! metadata log tells of both, and the leader hears of both at once: so it never commits what one lacks that may lead after it.
+//! A replica that leaves the ISR may enter the ELR because of a `min.insync.replicas` that the leader has not
+//! seen yet (KIP-966). While the ISR is below the minimum, the ELR may already have members, which stay if
+//! that config was raised. In both cases the leader waits for the metadata log, which delivers the ISR and
+//! the config together. It therefore never commits a record that an electable replica lacks.
 //!
-//! While a change is proposed, the controller may have written it and the answer may be on its way: whoever is in either set
-//! is waited for (the *maximal* ISR), and whoever is in the written one only counts for `min.insync.replicas`.
+//! The controller may already have committed a pending change. Commits therefore wait for the members of both
+//! sets (the *maximal* ISR), but only the committed ISR counts towards `min.insync.replicas`.
 
 use crate::Isr;
 use model::{BrokerEpoch, BrokerId, LeaderEpoch, PartitionEpoch};
 
-/// Who a leader wants to be in sync from now on: a partition of AlterPartition.
+/// An ISR change that a leader requests: one partition of an AlterPartition request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Proposal {
-    /// The epoch in which it leads.
+    /// The leader's epoch.
     pub leader_epoch: LeaderEpoch,
-    /// The partition's epoch that it knows. Names the proposal: there is one at a time for each.
+    /// The partition epoch known to the leader. It identifies the proposal, because only one is pending at a
+    /// time.
     pub partition_epoch: PartitionEpoch,
-    /// The members, ascending, each in the incarnation that was heard of last; `None` for one that has not been heard of
-    /// and stays, and for the leader itself.
+    /// The new members in ascending order, each with the broker epoch of its last fetch. The epoch is `None`
+    /// for the leader and for a current member that has not fetched yet.
     pub isr: Vec<(BrokerId, Option<BrokerEpoch>)>,
 }
 
-/// What became of a proposal.
+/// Result of a [`Proposal`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Verdict {
-    /// It is written.
+    /// The controller committed the change.
     Written {
-        /// The partition's epoch since then.
+        /// The new partition epoch.
         partition_epoch: PartitionEpoch,
     },
-    /// Nobody knows: there was no answer, or no controller. It is to be asked again.
+    /// The result is unknown because there was no response or no active controller. The leader must retry.
     Unheard,
-    /// It was not written, and never will be: a member is not eligible.
+    /// The controller rejected the change for good, because a member is not eligible.
     Refused,
-    /// The partition, or its leader, is not what the proposal says: the metadata log will tell.
+    /// The proposal's leader or partition epoch is stale. The leader waits for the metadata log.
     Outdated,
 }
 
@@ -53,38 +56,38 @@ pub enum Verdict {
 pub(crate) struct Membership {
     isr: Isr,
     partition_epoch: PartitionEpoch,
-    /// Invariant: of `partition_epoch`, and with other members than `isr`.
+    /// Invariant: it has the epoch `partition_epoch`, and its members differ from `isr`.
     proposal: Option<Proposal>,
 }
 
 impl Membership {
-    /// As the metadata log has it.
+    /// Creates the state from the metadata log's record of the partition.
     pub(crate) fn new(isr: Isr, partition_epoch: PartitionEpoch) -> Membership {
         Membership { isr, partition_epoch, proposal: None }
     }
 
-    /// As it is written.
+    /// The committed ISR.
     pub(crate) fn isr(&self) -> &Isr {
         &self.isr
     }
 
-    /// The partition's epoch as of which it is written.
+    /// The partition epoch of the committed ISR.
     pub(crate) fn partition_epoch(&self) -> PartitionEpoch {
         self.partition_epoch
     }
 
-    /// The change that is under way.
+    /// The pending change.
     pub(crate) fn proposal(&self) -> Option<&Proposal> {
         self.proposal.as_ref()
     }
 
-    /// Whether `broker` is in sync, or is once the change that is under way is written.
+    /// Whether `broker` is in the maximal ISR: the committed ISR or the pending proposal.
     pub(crate) fn may_contain(&self, broker: BrokerId) -> bool {
         let proposed = |proposal: &Proposal| proposal.isr.iter().any(|(id, _)| *id == broker);
         self.isr.contains(broker) || self.proposal.as_ref().is_some_and(proposed)
     }
 
-    /// Asks for other members.
+    /// Makes `proposal` the pending change.
     pub(crate) fn propose(&mut self, proposal: Proposal) -> Proposal {
         assert!(self.proposal.is_none(), "two changes at once: {:?}, {proposal:?}", self.proposal);
         assert_eq!(proposal.partition_epoch, self.partition_epoch, "a change of what is written");
@@ -92,8 +95,8 @@ impl Membership {
         self.proposal.clone().expect("just proposed")
     }
 
-    /// The controller has answered the proposal of `partition_epoch`, which may be one of the past. The proposal, if it is
-    /// to be asked again.
+    /// Handles the result of the proposal for `partition_epoch`, which may be stale. Returns the proposal if
+    /// it must be sent again.
     pub(crate) fn answered(
         &mut self,
         partition_epoch: PartitionEpoch,
@@ -124,7 +127,7 @@ impl Membership {
         }
     }
 
-    /// The metadata log has the partition so. What it tells may be older than what the controller has answered.
+    /// Applies the ISR from the metadata log, which may be older than the controller's last response.
     pub(crate) fn told(&mut self, isr: Isr, partition_epoch: PartitionEpoch) {
         if partition_epoch > self.partition_epoch {
             *self = Membership::new(isr, partition_epoch);

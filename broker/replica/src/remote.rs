@@ -1,48 +1,49 @@
-//! A follower as its leader sees it: how far it is, since when, and as which incarnation of its broker.
+//! The leader's state for one follower: its offsets, when it was last caught up, and its broker epoch.
 //!
-//! A follower is caught up at the moment of a fetch that begins at the log's end; and, as it never gets there while records
-//! keep coming, at the moment of its last fetch if it asks now for what came after that.
+//! A follower is caught up when it fetches from the leader's log end. Under constant load that never happens,
+//! so a follower that reaches the log end of its previous fetch counts as caught up at the time of that
+//! fetch.
 
 use model::time::Duration;
 use model::{BrokerEpoch, Instant, LogEnd, Offset};
 
-/// A follower that is about to join has fetched within this time: twice as long as its fetch waits for records, unless
-/// `replica.fetch.wait.max.ms` says otherwise. While records keep coming it does not wait.
+/// Time since its last fetch for which a follower counts as about to join the ISR. This is twice the default
+/// `replica.fetch.wait.max.ms`; under load a fetch does not wait at all.
 const JOIN_MAX: Duration = Duration::from_secs(1);
 
-/// What a follower's fetch says of it.
+/// The follower's state as reported by one fetch request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Fetched {
-    /// Where it fetches from: it has everything below, as firmly as the topic's mode demands. One past its log's last
-    /// record, and the leader has found that both logs agree so far.
+    /// The fetch offset, which is the follower's log end offset. All earlier records are as durable as the
+    /// topic's mode requires, and the leader has checked that they do not diverge.
     pub from: Offset,
-    /// Its log's first offset.
+    /// The follower's log start offset.
     pub start: Offset,
-    /// The incarnation of its broker; `None` when it does not say (before version 15 of Fetch).
+    /// The follower's broker epoch; `None` before version 15 of Fetch.
     pub broker: Option<BrokerEpoch>,
-    /// Whether it may be taken into the ISR: alive, not on its way down, and in this incarnation, as far as the image of
-    /// the leader's broker goes (KIP-841, KIP-903).
+    /// Whether the follower may join the ISR. In the leader's metadata image it must be unfenced, not
+    /// shutting down, and registered with this broker epoch (KIP-841, KIP-903).
     pub eligible: bool,
 }
 
-/// One follower.
+/// The leader's state for one follower.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Remote {
-    /// One past the last record that it is known to have; `None` until it has fetched in this epoch.
+    /// The follower's log end offset; `None` until it has fetched in this epoch.
     end: Option<Offset>,
     start: Offset,
     broker: Option<BrokerEpoch>,
     eligible: bool,
-    /// When it was caught up last. One that is in sync when an epoch begins is given the benefit of the doubt.
+    /// When the follower was last caught up. ISR members count as caught up when an epoch begins.
     caught_up: Option<Instant>,
-    /// When it fetched last, and the leader's end at that time.
+    /// Time of the last fetch, and the leader's log end at that time.
     last: Option<(Instant, LogEnd)>,
-    /// Whether its last fetch found it caught up: if so, it is about to have everything.
+    /// Whether the follower was caught up as of its last fetch.
     keeps_pace: bool,
 }
 
 impl Remote {
-    /// A follower of which nothing has been heard in this epoch.
+    /// A follower that has not fetched in this epoch.
     pub(crate) fn unheard(in_sync: bool, now: Instant) -> Remote {
         Remote {
             end: None,
@@ -55,40 +56,40 @@ impl Remote {
         }
     }
 
-    /// One past the last record that it is known to have.
+    /// The follower's log end offset, if it has fetched.
     pub(crate) fn end(&self) -> Option<Offset> {
         self.end
     }
 
-    /// Its log's first offset, if it has been heard of.
+    /// The follower's log start offset, if it has fetched.
     pub(crate) fn start(&self) -> Option<Offset> {
         self.end.map(|_| self.start)
     }
 
-    /// The incarnation that was heard of last.
+    /// The broker epoch of the last fetch.
     pub(crate) fn broker(&self) -> Option<BrokerEpoch> {
         self.broker
     }
 
-    /// When it was last heard of; of one in sync, when the epoch began if not since.
+    /// Time of the last fetch. For an ISR member that has not fetched, the start of the epoch.
     pub(crate) fn heard(&self) -> Option<Instant> {
         self.last.map(|(at, _)| at).max(self.caught_up)
     }
 
-    /// Its broker's place in the cluster has changed, or not.
+    /// Sets whether the follower may join the ISR.
     pub(crate) fn judged(&mut self, eligible: bool) {
         self.eligible = eligible;
     }
 
-    /// Whether a fetch is of an incarnation that another has replaced.
+    /// Whether `broker` is older than a broker epoch that has already fetched.
     pub(crate) fn is_over(&self, broker: Option<BrokerEpoch>) -> bool {
         matches!((self.broker, broker), (Some(known), Some(asking)) if asking < known)
     }
 
-    /// It fetched; the leader's log ends at `log`.
+    /// Records a fetch. `log` is the leader's log end.
     pub(crate) fn fetched(&mut self, fetched: &Fetched, log: LogEnd, now: Instant) {
         if self.broker.is_some() && fetched.broker != self.broker {
-            // What was true of the incarnation before says nothing about this one's log.
+            // The state of the previous incarnation does not apply to this one's log.
             *self = Remote::unheard(false, now);
         }
         let caught_up = if fetched.from >= log.0 {
@@ -105,18 +106,18 @@ impl Remote {
         self.last = Some((now, log));
     }
 
-    /// Whether it may be taken into the ISR and, the way it goes on, soon will be.
+    /// Whether the follower is eligible for the ISR and close to catching up.
     pub(crate) fn is_about_to_join(&self, now: Instant) -> bool {
         self.joins_before().is_some_and(|end| now < end)
     }
 
-    /// Until when it is about to join, unless it goes on.
+    /// When the follower stops counting as about to join, unless it fetches again.
     pub(crate) fn joins_before(&self) -> Option<Instant> {
         let (at, _) = self.last.filter(|_| self.eligible && self.keeps_pace)?;
         Some(at + JOIN_MAX)
     }
 
-    /// Whether it has everything, or had at most `lag_max` ago.
+    /// Whether the follower is at the log end, or was caught up at most `lag_max` ago.
     pub(crate) fn is_caught_up(&self, log: LogEnd, now: Instant, lag_max: Duration) -> bool {
         self.end == Some(log.0) || self.caught_up.is_some_and(|at| now.since(at) <= lag_max)
     }

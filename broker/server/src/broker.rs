@@ -1,4 +1,4 @@
-//! One broker process, from its directory to its clients and back.
+//! Startup and shutdown of one broker process.
 
 use crate::cluster::broker_lifecycle::Identity;
 use crate::cluster::broker_lifecycle::{Leave, Lifecycle};
@@ -51,46 +51,47 @@ use sync::{Budget, Snapshot};
 use tokio::sync::{Semaphore, SetOnce, mpsc, oneshot};
 use tracing::{info, warn};
 
-/// How long a broker that is fenced waits until nothing vouches for its replicas any more.
+/// Maximum wait, after a log directory failure, for the replicas to be marked as possibly incomplete.
 const DISTRUST_MAX: Duration = Duration::from_secs(2);
-/// How long connections may take to be answered once the broker stops.
+/// Maximum wait at shutdown for connections to send their pending responses.
 const DRAIN_MAX: Duration = Duration::from_secs(5);
 
-/// How long a broker that stops waits to be let go by the controller: until others lead what it led.
+/// Maximum wait for the controller to approve a controlled shutdown, which moves this broker's leaderships.
 const LEAVE_MAX: Duration = Duration::from_secs(10);
 
 /// A running node: a broker, a controller, or both.
 pub struct Broker<R: Runtime> {
     rt: R,
     addr: SocketAddr,
-    /// Of this incarnation's registration; -1 of a node that is no broker.
+    /// Broker epoch of this incarnation; -1 on a controller-only node.
     epoch: Arc<Snapshot<BrokerEpoch>>,
-    /// Where to ask to be let go; of a broker whose cluster has other nodes.
+    /// Sender of the controlled shutdown request. Set only on a broker whose cluster has other nodes.
     leaving: Option<mpsc::Sender<Leave>>,
     context: Arc<Context>,
     doors: Vec<Doors<R>>,
-    /// Set: connections end where they stand.
+    /// Set to close all connections at once.
     cut: Arc<SetOnce<()>>,
     checkpoints: Checkpoints,
     fences: Fences,
 }
 
-/// How a broker came to its end.
+/// How a broker stopped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Stopped {
-    /// In order: everything is synced, and the next start needs no recovery.
+    /// Clean shutdown: everything is fsynced, and the next start needs no recovery.
     Clean,
-    /// In order, but the files that say so could not be written: nothing is lost, and the next start recovers.
+    /// The broker shut down but could not write the clean-shutdown files. No data is lost; the next start
+    /// runs recovery.
     Unclean,
-    /// A disk failure has fenced the directory. The next start recovers.
+    /// The log directory failed. The next start runs recovery.
     Fenced(Fence),
 }
 
 impl<R: Runtime> Broker<R> {
-    /// Starts a broker: when this returns, clients are served.
+    /// Starts a broker. It serves clients when this returns.
     ///
-    /// `settings.shards` must not be 0: how many cores there are is the caller's to know, as are the files that the
-    /// process may have open: `descriptors_max`.
+    /// The caller resolves `settings.shards`, which must not be 0, and supplies the process's file descriptor
+    /// limit as `descriptors_max`.
     pub async fn start(
         rt: R,
         settings: BrokerSettings,
@@ -218,7 +219,8 @@ impl<R: Runtime> Broker<R> {
             let (doubts, quotas) = (broker.context.doubts.clone(), broker.context.quotas.clone());
             fetcher::start(&broker.rt, cluster, shards, doubts, quotas, wanting);
             let others = replicas.voters.len() > 1 || !settings.roles.controller;
-            // Whoever asks how the node is gets an answer from now on, clients when it has its place.
+            // Health requests are served from here on; clients are served once the broker has joined the
+            // cluster.
             broker.open_doors(clients, Side::Broker, connections_max);
             broker.join(lifecycle, others).await?;
             broker.context.open();
@@ -228,7 +230,8 @@ impl<R: Runtime> Broker<R> {
         Ok(broker)
     }
 
-    /// Becomes available in the cluster. `others`: it has other nodes, which have to take over when this one leaves.
+    /// Registers with the controller and waits to be unfenced. `others` is whether the cluster has other
+    /// nodes, so that a stop needs a controlled shutdown.
     async fn join(&mut self, mut lifecycle: Lifecycle<R>, others: bool) -> Result<(), StartError> {
         tokio::select! { biased;
             why = self.fences.fenced() => {
@@ -241,32 +244,34 @@ impl<R: Runtime> Broker<R> {
         let (leaving, leave) = mpsc::channel(1);
         self.leaving = others.then(|| leaving.clone());
         self.rt.spawn_detached("lifecycle", async move {
-            // Held, so that a broker that nobody asks to leave stays.
+            // Keeps the channel open, so that the lifecycle task runs even if no controlled shutdown can be
+            // requested.
             let _leaving = leaving;
             lifecycle.run(leave).await;
         });
         Ok(())
     }
 
-    /// Lets in whoever comes by these, so many at once together.
+    /// Starts accepting connections on the listeners, at most `connections_max` in total.
     fn open_doors(&mut self, bound: Vec<(R::Listener, SocketAddr)>, side: Side, connections_max: u32) {
         let listeners = bound.into_iter().map(|(listener, _)| listener);
         self.doors.push(Doors::open(&self.rt, listeners, side, connections_max, &self.context, &self.cut));
     }
 
-    /// Where it listens.
+    /// The address of the first listener.
     pub fn addr(&self) -> SocketAddr {
         self.addr
     }
 
-    /// Waits until the broker can't go on.
+    /// Waits until a log directory failure stops the broker.
     pub async fn stopped(&self) -> Stopped {
         let why = self.fences.fenced().await;
         self.distrusted().await;
         Stopped::Fenced(why)
     }
 
-    /// Waits until the next start does not vouch for what a failed sync may have lost; not for ever, of a disk that hangs.
+    /// Waits until the next start will treat the replicas as possibly incomplete, since a failed fsync may
+    /// have lost data. The wait has a timeout because the disk may hang.
     async fn distrusted(&self) {
         tokio::select! { biased;
             () = self.checkpoints.distrusted() => {}
@@ -274,7 +279,8 @@ impl<R: Runtime> Broker<R> {
         }
     }
 
-    /// Stops in order: no new requests, answers to those that took effect, everything synced and closed.
+    /// Shuts down cleanly: stops accepting requests, responds to those that took effect, then fsyncs and
+    /// closes all logs.
     pub async fn stop(self) -> Stopped {
         self.leave().await;
         self.doors.iter().for_each(Doors::close);
@@ -290,7 +296,7 @@ impl<R: Runtime> Broker<R> {
             () = self.rt.sleep_until(self.rt.now() + DRAIN_MAX) => {
                 warn!("connections cut off");
                 let _ = self.cut.set(());
-                // Nothing is asked any more once all are gone, which takes each of them one poll.
+                // Each connection ends at its next poll. After that no requests can arrive.
                 for door in doors {
                     door.all_gone().await;
                 }
@@ -304,7 +310,7 @@ impl<R: Runtime> Broker<R> {
         for shard in 0..self.context.shards.count() {
             let (done, stopped) = oneshot::channel();
             if self.context.shards.send(shard, Message::Stop(done)).await {
-                // An error means that the shard is gone, which only a fence explains.
+                // An error means that the shard has ended, which happens only after a log directory failure.
                 closed &= stopped.await.unwrap_or(false);
             }
         }
@@ -320,7 +326,7 @@ impl<R: Runtime> Broker<R> {
         Stopped::Clean
     }
 
-    /// Has others lead what this broker leads, as far as there are any.
+    /// Requests a controlled shutdown, which moves this broker's leaderships to other replicas.
     async fn leave(&self) {
         let Some(leaving) = &self.leaving else { return };
         let (leave, left) = oneshot::channel();
@@ -334,7 +340,7 @@ impl<R: Runtime> Broker<R> {
     }
 }
 
-/// What a node listens on: for clients if it is a broker, for other nodes if it is a controller of several.
+/// A node's bound listeners: for clients on a broker, and for other nodes on a controller.
 struct Listeners<L> {
     /// In the order of `listeners`.
     clients: Vec<(L, SocketAddr)>,

@@ -8,13 +8,13 @@ use std::net::SocketAddr;
 /// Why a broker can't start.
 #[derive(Debug)]
 pub enum StartError {
-    /// The settings ask for what there is not.
+    /// The settings are invalid or unsupported.
     Settings(String),
-    /// The address can't be listened on.
+    /// A listener cannot be bound.
     Listen {
-        /// Which one.
+        /// The listener's address.
         addr: SocketAddr,
-        /// Why not.
+        /// The cause.
         error: io::Error,
     },
     /// The data directory is in use, unreadable, or another node's.

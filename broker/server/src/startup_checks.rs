@@ -1,5 +1,5 @@
-//! The checks that can refuse a start. They run before anything is written, so a refused start leaves the
-//! data directory byte for byte as it was, and its error names every reason.
+//! Startup checks. They run before anything is written, so a rejected start leaves the data directory
+//! unchanged, and its error lists every reason.
 
 use crate::error::StartError;
 use crate::kraft;
@@ -9,7 +9,7 @@ use crate::storage::format;
 use model::config::{BrokerSettings, Endpoint};
 use runtime::Runtime;
 
-/// Checks the data directory. `refused_settings` is the result of [`refused_settings`]: any of those fails
+/// Checks the data directory. `invalid_settings` is the result of [`invalid_settings`]: any of those fails
 /// the check too, and is reported first.
 pub async fn check<R: Runtime>(
     rt: &R,
@@ -43,7 +43,7 @@ fn combined(mut errors: Vec<StartError>) -> Option<StartError> {
     })
 }
 
-/// Why no node can run with these settings, whatever its directory holds.
+/// Errors in the settings that prevent a start regardless of the directory's contents.
 pub fn refused_settings(settings: &BrokerSettings) -> Vec<String> {
     let (voters, roles) = (&settings.quorum_voters, &settings.roles);
     // Kafka's own server.properties names the node's controller listener here: that is a quorum of one too.

@@ -1,14 +1,15 @@
-//! A bound that several tasks keep together: bytes in flight, bytes cached.
+//! A limit shared by several tasks, such as bytes in flight or bytes cached.
 
 #[cfg(loom)]
 use loom::sync::atomic::{AtomicU64, Ordering};
 #[cfg(not(loom))]
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// Charged and released amounts (bytes, requests) under a limit. The sum of what is charged never exceeds the
-/// limit, whoever charges at the same time; a charge that does not fit is refused whole.
+/// Tracks charged amounts (bytes, requests) under a limit. The total never exceeds the limit, even with
+/// concurrent charges. A charge that does not fit is rejected in full.
 ///
-/// It orders nothing but itself: what the amounts stand for must be handed over by other means.
+/// It uses relaxed ordering and synchronizes no other memory, so the resources themselves must be passed by
+/// other means.
 #[derive(Debug)]
 pub struct Budget {
     /// At most `limit`, always.
@@ -22,7 +23,7 @@ impl Budget {
         Budget { used: AtomicU64::new(0), limit }
     }
 
-    /// Takes `amount` if all of it is free; tells whether it did. Zero always fits.
+    /// Charges `amount` if all of it is free, and returns whether it did. Zero always fits.
     #[must_use]
     pub fn try_charge(&self, amount: u64) -> bool {
         let taken = self.used.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |used| {
@@ -31,8 +32,8 @@ impl Budget {
         taken.is_ok()
     }
 
-    /// Gives `amount` back. Panics when more is given back than was taken: that is a bug in the caller, and a
-    /// budget that drifts would be a limit that isn't one.
+    /// Releases `amount`. Panics if that is more than is charged, because such a bug in the caller would make
+    /// the limit ineffective.
     pub fn release(&self, amount: u64) {
         let before = self.used.fetch_sub(amount, Ordering::Relaxed);
         assert!(before >= amount, "released {amount} of a budget with {before} charged");
@@ -43,7 +44,7 @@ impl Budget {
         self.used.load(Ordering::Relaxed)
     }
 
-    /// The limit it was made with.
+    /// The limit.
     pub fn limit(&self) -> u64 {
         self.limit
     }

@@ -1,4 +1,4 @@
-//! Every interleaving of tasks that share a budget.
+//! Loom tests of a budget shared by several threads.
 
 use super::Budget;
 use loom::sync::Arc;

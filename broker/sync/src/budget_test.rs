@@ -1,4 +1,4 @@
-//! A budget against the arithmetic it stands for, one task at a time.
+//! Single-threaded tests of a budget's arithmetic.
 
 use super::Budget;
 use proptest::prelude::*;

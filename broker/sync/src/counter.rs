@@ -1,8 +1,9 @@
-//! A number that only grows, for metrics.
+//! A monotonic counter for metrics.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// Counts from zero, wrapping at 2^64. Orders nothing: a reader may see two counters move in either order.
+/// Counts from zero, wrapping at 2^64. It uses relaxed ordering, so a reader may see two counters change in
+/// either order.
 #[derive(Debug, Default)]
 pub struct Counter(AtomicU64);
 
@@ -12,7 +13,7 @@ impl Counter {
         self.0.fetch_add(by, Ordering::Relaxed);
     }
 
-    /// What was added so far.
+    /// The current total.
     pub fn get(&self) -> u64 {
         self.0.load(Ordering::Relaxed)
     }

@@ -1,4 +1,4 @@
-//! What was added is what is read.
+//! Test of the counter.
 
 use super::Counter;
 

@@ -1,10 +1,9 @@
-//! The few shared-memory primitives that tasks may use between each other.
+//! The shared-memory primitives that tasks may use to communicate.
 //!
-//! State belongs to one task; tasks talk through channels. What is left for memory that several of them touch:
-//! a value that one publishes and many read ([`Snapshot`]), a number that only grows ([`Counter`]), a bound
-//! that all of them keep together ([`Budget`]), bytes that connections lease ([`Pool`]),
-//! and what they leave for each other ([`Spares`]). Mutex, RwLock and
-//! atomics are banned outside this crate. What is written by hand here is explored by loom:
+//! Normally one task owns each piece of state, and tasks use channels. The exceptions are a value that one
+//! task publishes and many read ([`Snapshot`]), a monotonic counter ([`Counter`]), a shared limit
+//! ([`Budget`]), bytes that connections lease ([`Pool`]), and a cache of reusable objects ([`Spares`]).
+//! Mutex, RwLock and atomics are banned outside this crate. Loom checks the synchronization implemented here:
 //! `RUSTFLAGS="--cfg loom" cargo test -p tidemark-sync --release`.
 
 // The one place where atomics may be used.

@@ -30,7 +30,7 @@ use std::time::Duration;
 /// How long a protected lease may stay stalled.
 const PROTECTED_FOR: Duration = Duration::from_secs(5);
 
-/// See the module. Clones are the same pool.
+/// A shared pool of bytes that evicts stalled leases under pressure. Clones refer to the same pool.
 #[derive(Clone)]
 pub struct Pool(Arc<Mutex<Ledger>>);
 
@@ -44,7 +44,8 @@ pub struct Lease {
     protected: bool,
 }
 
-/// The owner of leases, usually a connection. It learns here that a pool has evicted one. Clones are the same holder.
+/// The owner of leases, usually a connection. It is notified when a pool evicts one of them. Clones refer to
+/// the same holder.
 #[derive(Clone, Default)]
 pub struct Holder(Arc<Mutex<Eviction>>);
 

@@ -4,9 +4,9 @@ use arc_swap::ArcSwap;
 use std::fmt;
 use std::sync::Arc;
 
-/// The latest published value of `T`. Readers keep what they loaded, however many are published after it.
+/// The latest published value of `T`. A loaded value stays valid after later ones are published.
 ///
-/// One task owns the publishing: two publishers would overwrite each other's values.
+/// Only one task should publish, because two would overwrite each other's values.
 pub struct Snapshot<T>(ArcSwap<T>);
 
 impl<T> Snapshot<T> {

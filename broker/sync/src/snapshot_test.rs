@@ -1,4 +1,4 @@
-//! A reader keeps what it loaded, whatever is published later.
+//! Test that a loaded value is unaffected by later publishes.
 
 use super::Snapshot;
 

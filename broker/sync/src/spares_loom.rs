@@ -1,4 +1,4 @@
-//! Every interleaving of tasks that leave things for each other.
+//! Loom tests of spares shared by several threads.
 
 use super::Spares;
 use loom::sync::Arc;

@@ -1,4 +1,4 @@
-//! What is left is taken once, and only so much of it is kept.
+//! Tests of taking and evicting spares.
 
 use super::Spares;
 

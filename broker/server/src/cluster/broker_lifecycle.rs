@@ -1,19 +1,18 @@
-//! This broker's place in the cluster: registered when it starts, available when it has caught up, alive as long as it
-//! says so now and then (KIP-631).
+//! Broker lifecycle: registration, unfencing after catching up, heartbeats and controlled shutdown (KIP-631).
 //!
 //! ```text
-//! register ─▶ fenced: heartbeats until the controller finds it caught up ─▶ available: heartbeats ─▶ leaving ─▶ may stop
-//!    ▲           │ displaced                                                    │ displaced             │ displaced, or
-//!    └───────────┴──────────────────────────────────────────────────────────────┘                       │ unregistered
-//!                                                           unregistered: it says so, and waits ────────┴─▶ stops at once
+//! register ─▶ fenced: heartbeats until caught up ─▶ unfenced: heartbeats ─▶ controlled shutdown ─▶ stop
+//!   ▲           │ displaced                            │ displaced            │ displaced or
+//!   └───────────┴──────────────────────────────────────┘                      │ unregistered
+//!                                  unregistered: logs a warning and waits ────┴─▶ stops at once
 //! ```
 //!
-//! The active controller may be this very node: then it is asked without a connection.
+//! If this node is the active controller, the calls need no connection.
 //!
-//! A broker that starts again is registered at once, whether or not its last incarnation's session is over: it brings the
-//! same directory. So does a request of that incarnation which arrives late, and then the dead one is registered. Whoever
-//! lives notices, because its epoch is refused, and registers again. A Kafka controller accepts a new
-//! incarnation only when the session of the last one has expired.
+//! A restarted broker is registered at once, even within its last incarnation's session, because it has the
+//! same directory. A late request from that dead incarnation is accepted for the same reason, and displaces
+//! the live one. The live broker notices that its epoch is rejected and registers again. A Kafka controller
+//! accepts a new incarnation only after the last one's session has expired.
 
 use super::controller_channel::{Controller, Way};
 use super::lifecycle_error::LifecycleError;
@@ -46,25 +45,26 @@ use sync::Snapshot;
 use tokio::sync::{mpsc, oneshot};
 use tracing::{debug, error, info, warn};
 
-/// Between two tries of what failed.
+/// Backoff after a failed request.
 const PAUSE: Duration = Duration::from_millis(50);
-/// Before the second try of a node by itself to be registered: it is elected in a few syncs. It doubles up to [`PAUSE`].
+/// Initial registration backoff of a single node, whose election takes only a few fsyncs. It doubles up to
+/// [`RETRY_BACKOFF`].
 const PAUSE_ALONE: Duration = Duration::from_millis(1);
-/// Between two heartbeats while the broker waits to become available, or to stop.
+/// Heartbeat interval while the broker waits to be unfenced or to shut down.
 const EAGER: Duration = Duration::from_millis(10);
-/// Between two heartbeats of a broker that is short of space.
+/// Heartbeat interval while the disk is full.
 const SHORT: Duration = Duration::from_millis(200);
-/// Within so many milliseconds after it has run short of space, or has space again, a broker says so.
+/// Maximum random delay before a broker reports that its disk is full or has space again.
 const APART_MS: u64 = 200;
-/// A broker that is to stop no longer asks to be let go when no controller has answered for so long: the last nodes of a
-/// cluster that is stopped have none. Longer than it takes to elect one.
+/// A stopping broker abandons the controlled shutdown if no controller has responded for this long. The last
+/// nodes of a stopping cluster have none. The timeout is longer than an election.
 const UNANSWERED_MAX: Duration = Duration::from_secs(3);
-/// Each time a broker has waited so long to be registered, it says so.
+/// Interval between warnings while the broker is not registered.
 const TELL_EVERY: Duration = Duration::from_secs(5);
-/// So often a broker takes its place back. What earlier incarnations left on the way is less; more, and it is another
-/// process, with a copy of the directory, that takes it.
+/// Maximum number of times that a displaced broker registers again. Late requests of earlier incarnations
+/// cause fewer; more means another process with a copy of the directory.
 const DISPLACED_MAX: u32 = 16;
-/// Versions of BrokerRegistration: from 3 on, which tells how the broker stopped last.
+/// Versions of BrokerRegistration. Version 3 is the first with the previous broker epoch.
 const REGISTRATION: RangeInclusive<i16> = 3..=4;
 /// Versions of BrokerHeartbeat.
 const HEARTBEAT: RangeInclusive<i16> = 0..=1;
@@ -75,39 +75,39 @@ pub struct Lifecycle<R: Runtime> {
     every: Duration,
     patience: Duration,
     registration: BrokerRegistration,
-    /// The incarnation before, if all replicas are as that left them; none once this one is registered.
+    /// The previous incarnation, if all replicas are exactly as it left them; `None` after registration.
     predecessor: Option<Predecessor>,
     metadata: Handle,
     published: Arc<Snapshot<ClusterImage>>,
-    /// Whether there is no other controller than this node.
+    /// Whether the quorum has at most one voter.
     alone: bool,
     way: Way<R>,
     fences: Fences,
     space: Space,
     stall: Stall,
     checkpoints: Checkpoints,
-    /// Of this incarnation, once it is registered; -1 before.
+    /// This incarnation's broker epoch; -1 before it is registered.
     epoch: Arc<Snapshot<BrokerEpoch>>,
-    /// How often it was displaced.
+    /// Number of times that the registration was displaced.
     displaced: u32,
 }
 
-/// What a heartbeat is for.
+/// The lifecycle phase in which a heartbeat is sent.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Wish {
-    /// To become available, whether or not there is space: what is on the disk can be read.
+    /// Waiting to be unfenced. A full disk is ignored, because its data can still be read.
     Join,
-    /// To be seen alive.
+    /// Running normally.
     Stay,
-    /// To be let go.
+    /// In controlled shutdown.
     Leave,
 }
 
-/// Asks to be let go: told when the broker may stop.
+/// A controlled shutdown request. The reply is sent when the broker may stop.
 pub type Leave = oneshot::Sender<()>;
 
 impl<R: Runtime> Lifecycle<R> {
-    /// Of a broker that is not registered yet.
+    /// Creates the lifecycle of a broker that is not registered yet.
     pub fn new(
         rt: R,
         settings: &BrokerSettings,
@@ -147,13 +147,12 @@ impl<R: Runtime> Lifecycle<R> {
         }
     }
 
-    /// The broker's epoch, whenever somebody looks; -1 before it is registered.
+    /// The broker's current epoch; -1 before it is registered.
     pub fn epoch(&self) -> Arc<Snapshot<BrokerEpoch>> {
         self.epoch.clone()
     }
 
-    /// Registers the broker and makes it available. When this returns, it leads what it is to lead. An error says why
-    /// that will never be.
+    /// Registers the broker and waits until it is unfenced and leads its partitions. An error is permanent.
     pub async fn join(&mut self) -> Result<(), LifecycleError> {
         loop {
             self.registered().await?;
@@ -164,7 +163,7 @@ impl<R: Runtime> Lifecycle<R> {
         }
     }
 
-    /// Tells the controller that the broker lives, until somebody wants it to leave; then until it may.
+    /// Sends heartbeats until a controlled shutdown is requested, then until the controller approves it.
     pub async fn run(mut self, mut leaving: mpsc::Receiver<Leave>) {
         let leave = tokio::select! { biased;
             leave = leaving.recv() => leave,
@@ -200,7 +199,7 @@ impl<R: Runtime> Lifecycle<R> {
         let _ = leave.send(());
     }
 
-    /// Registers the broker, however long that takes.
+    /// Registers the broker, retrying without a time limit.
     async fn registered(&mut self) -> Result<(), LifecycleError> {
         self.registration.previous_epoch = self.previous_epoch().await?;
         let epoch = loop {
@@ -211,8 +210,8 @@ impl<R: Runtime> Lifecycle<R> {
             }
             match self.accepted(&registration).await? {
                 Some(epoch) => break epoch,
-                // Another incarnation has been registered since that epoch. If it is the one before, whose request was still on
-                // its way, its epoch is known now; else nobody knows what it has done.
+                // Another incarnation has registered since that epoch. If it is the predecessor, through a
+                // late request, its epoch is known now. Otherwise the state of the replicas is unknown.
                 None => {
                     let later = self
                         .previous_epoch()
@@ -228,12 +227,12 @@ impl<R: Runtime> Lifecycle<R> {
         Ok(())
     }
 
-    /// The epoch of the incarnation before, if all replicas are as that left them.
+    /// The previous incarnation's broker epoch, if all replicas are exactly as it left them.
     async fn previous_epoch(&mut self) -> Result<Option<BrokerEpoch>, LifecycleError> {
         match self.predecessor {
             None => Ok(None),
             Some(Predecessor::Stopped(epoch)) => Ok(Some(epoch)),
-            // Killed, it may have been registered without hearing of it.
+            // A killed broker may have been registered without receiving the response.
             Some(Predecessor::Killed { incarnation, found }) => {
                 let endpoints = Vec::new();
                 let question = BrokerRegistration { incarnation, endpoints, ..self.registration.clone() };
@@ -242,7 +241,7 @@ impl<R: Runtime> Lifecycle<R> {
         }
     }
 
-    /// Asks for a registration until it is accepted; none where a later one stands.
+    /// Retries a registration until it is accepted. `None` if a later registration exists.
     async fn accepted(
         &mut self,
         registration: &BrokerRegistration,
@@ -257,7 +256,7 @@ impl<R: Runtime> Lifecycle<R> {
             match failed {
                 Failed::Stale(_) => return Ok(None),
                 Failed::ForGood(why) => return Err(LifecycleError::Rejected(why)),
-                // It was registered, until that process came.
+                // This broker was registered until that process took over its ID.
                 Failed::Taken(why) if *self.epoch.load() >= BrokerEpoch(0) => {
                     return Err(LifecycleError::Rejected(why));
                 }
@@ -280,7 +279,8 @@ impl<R: Runtime> Lifecycle<R> {
         }
     }
 
-    /// Waits until the broker holds what it is to hold. False when its registration is over before.
+    /// Waits until the broker has applied an image with its registration. Returns false if its epoch becomes
+    /// stale first.
     async fn holds(&mut self) -> Result<bool, LifecycleError> {
         let (metadata, epoch) = (self.metadata.clone(), *self.epoch.load());
         let joined = metadata.joined(epoch);
@@ -293,16 +293,17 @@ impl<R: Runtime> Lifecycle<R> {
                 }
                 () = self.rt.sleep_until(next) => {}
             }
-            // It must not be let in yet: as this incarnation it has applied nothing.
+            // Report offset -1 so that the broker stays fenced: this incarnation has applied nothing yet.
             if let Err(Failed::Stale(_)) = self.heartbeat(Offset(-1), Wish::Join).await {
                 return Ok(false);
             }
         }
     }
 
-    /// Waits until the broker sees itself available. False when its registration is over before.
+    /// Waits until the broker's own image shows it unfenced. Returns false if its epoch becomes stale first.
     async fn is_let_in(&mut self) -> bool {
-        // Told to be available, it may be fenced again before it has applied that: heartbeats go on until it sees itself so.
+        // The controller may fence the broker again before it has applied the unfencing, so heartbeats
+        // continue until then.
         while !self.is_available() {
             let pause = match self.heartbeat(self.applied(), Wish::Join).await {
                 Ok(_) => EAGER,
@@ -320,8 +321,7 @@ impl<R: Runtime> Lifecycle<R> {
         true
     }
 
-    /// Tells the controller that the broker lives, and takes its place back where it is displaced. Returns when it can't,
-    /// and why.
+    /// Sends heartbeats, and registers again if displaced. Returns the reason when that fails permanently.
     async fn stay(&mut self) -> LifecycleError {
         let mut told = false;
         let mut next = self.rt.now() + self.every;
@@ -331,16 +331,17 @@ impl<R: Runtime> Lifecycle<R> {
                 () = self.space.turned() => true,
             };
             if turned {
-                // Disks that are filled alike are full at once: whoever comes second sees that the first has gone.
+                // Disks with the same load fill up together. The jitter lets the second broker see that the
+                // first has resigned.
                 let apart = Duration::from_millis(self.rt.draw() % APART_MS);
                 self.rt.sleep_until(self.rt.now() + apart).await;
             }
             let pause = match self.heartbeat(self.applied(), Wish::Stay).await {
-                // Somebody else may go any moment, and then this one is needed.
+                // Another broker may be fenced at any moment, and then this one is needed again.
                 Ok(_) if self.space.is_short() => SHORT.min(self.every),
                 Ok(_) => self.every,
                 Err(Failed::Stale(why)) => match self.registered_epoch() {
-                    // An administrator's word stands until somebody starts the broker again.
+                    // An administrator has unregistered the broker. That stands until a restart.
                     None => {
                         if !told {
                             warn!(
@@ -351,7 +352,7 @@ impl<R: Runtime> Lifecycle<R> {
                         told = true;
                         self.every
                     }
-                    // What the controller knows has yet to arrive here.
+                    // The local image is behind the controller's.
                     Some(epoch) if epoch == *self.epoch.load() => PAUSE,
                     Some(_) => {
                         let back = match self.is_displaced() {
@@ -374,7 +375,7 @@ impl<R: Runtime> Lifecycle<R> {
         }
     }
 
-    /// Notes that another registration than this incarnation's stands. An error when that has happened too often.
+    /// Counts a displacement of this incarnation's registration. Fails after `DISPLACED_MAX` of them.
     fn is_displaced(&mut self) -> Result<(), LifecycleError> {
         self.displaced += 1;
         if self.displaced > DISPLACED_MAX {
@@ -391,7 +392,7 @@ impl<R: Runtime> Lifecycle<R> {
         self.rt.sleep_until(self.rt.now() + long).await;
     }
 
-    /// Whether this broker has applied that it is available.
+    /// Whether this broker's image shows it unfenced.
     fn is_available(&self) -> bool {
         let (image, epoch) = (self.published.load(), *self.epoch.load());
         image.broker(self.registration.id).is_some_and(|broker| broker.epoch == epoch && !broker.fenced)
@@ -402,17 +403,17 @@ impl<R: Runtime> Lifecycle<R> {
         Offset(self.published.load().end().0 - 1)
     }
 
-    /// In which epoch a broker of this id is registered, by what this broker has applied.
+    /// The epoch registered for this broker ID in the local image.
     fn registered_epoch(&self) -> Option<BrokerEpoch> {
         self.published.load().broker(self.registration.id).map(|broker| broker.epoch)
     }
 
-    /// Whether it is better to be fenced than available, for want of space or of a disk that answers: without what the controllers
-    /// decide a broker knows neither what it leads nor what it does not lead any more, and one that can't write should not lead what
-    /// others can.
+    /// Whether the broker should ask to be fenced because its disk is full or stalled. Without new metadata
+    /// it does not know what it leads, and a broker that cannot write should not lead partitions that others
+    /// can.
     fn is_of_no_use(&self, wish: Wish) -> bool {
         let now = self.rt.now();
-        // One that is the active controller itself gives way first, if there is another.
+        // The active controller first resigns from the quorum, if there is another voter.
         let stuck = !self.way.leads_here() && self.metadata.is_stuck(now);
         let gives_way = || disk_space::gives_way(&self.published.load(), self.registration.id);
         let can_write = !self.space.is_short() && !self.stall.lasts(now);
@@ -488,8 +489,8 @@ impl<R: Runtime> Lifecycle<R> {
     }
 }
 
-/// The epoch of an incarnation whose replicas are the only ones that there are: what the next one has recovered of them
-/// is all there is, and may lead. None where other brokers are registered: they may have what was lost here.
+/// The previous epoch of the cluster's only broker. No other replicas exist, so whatever it recovered may
+/// lead. `None` if other brokers are registered, because they may have records that were lost here.
 fn vouched_for(image: &ClusterImage, id: BrokerId) -> Option<BrokerEpoch> {
     let alone = image.brokers().all(|broker| broker.id == id);
     image.broker(id).filter(|_| alone).map(|broker| broker.epoch)
@@ -520,15 +521,15 @@ fn registration(request: &BrokerRegistration) -> BrokerRegistrationRequest {
     }
 }
 
-/// Who this process is.
+/// The identity with which this process registers.
 pub struct Identity {
-    /// What the directory says: cluster, node, directory.
+    /// Cluster, node and directory IDs from `meta.properties`.
     pub meta: MetaProperties,
-    /// Drawn when it started.
+    /// Random incarnation ID, generated at startup.
     pub incarnation: Uuid,
-    /// Where clients reach it.
+    /// The advertised listeners.
     pub endpoints: Vec<NodeEndpoint>,
-    /// The incarnation before, if all replicas are as that left them.
+    /// The previous incarnation, if all replicas are exactly as it left them.
     pub predecessor: Option<Predecessor>,
 }
 

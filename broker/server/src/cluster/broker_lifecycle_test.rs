@@ -1,4 +1,4 @@
-//! What a broker may vouch for when it has started.
+//! Tests of the previous broker epoch at registration, and of registration errors.
 
 use super::*;
 use model::ClusterId;

@@ -1,4 +1,4 @@
-//! The way to the active controller, whichever node that is.
+//! Channel to the active controller, which may be this node or another.
 
 use crate::kraft::{Handle, Replicas};
 use crate::support::node_client::Link;
@@ -7,15 +7,15 @@ use model::BrokerId;
 use runtime::Runtime;
 use std::collections::BTreeMap;
 
-/// Where the active controller is asked.
+/// Where to send a request for the active controller.
 pub enum Controller<'a, R: Runtime> {
-    /// In this very process.
+    /// This node is the active controller.
     Here(&'a Handle),
-    /// On another node.
+    /// The active controller is another node.
     There(&'a mut Link<R>),
 }
 
-/// Finds the active controller. It keeps the connection to whoever that was last.
+/// Finds the active controller, and keeps the connection to the last one.
 pub struct Way<R: Runtime> {
     rt: R,
     me: BrokerId,
@@ -23,12 +23,12 @@ pub struct Way<R: Runtime> {
     voters: BTreeMap<BrokerId, NodeEndpoint>,
     client_id: String,
     link: Option<(BrokerId, Link<R>)>,
-    /// How many were asked in vain while this node may not know who leads.
+    /// Number of failed requests while this node may not know the leader. Selects the voter to try.
     turn: usize,
 }
 
 impl<R: Runtime> Way<R> {
-    /// A way that nobody has gone; `client_id` is what the other end is told.
+    /// Creates an unconnected channel that sends `client_id` in its requests.
     pub fn new(rt: R, me: BrokerId, metadata: Handle, replicas: &Replicas, client_id: String) -> Way<R> {
         Way { rt, me, metadata, voters: replicas.voters.clone(), client_id, link: None, turn: 0 }
     }
@@ -46,9 +46,8 @@ impl<R: Runtime> Way<R> {
         self.link.as_mut().map(|(_, link)| Controller::There(link))
     }
 
-    /// Whom to ask while this node may not know who leads: without space it can't note an election, hears of none, and would be
-    /// out of touch until there is some. First the leader that it knows of; whoever does not lead refuses, and it is another
-    /// voter's turn.
+    /// Selects the node to contact. A node with a full disk cannot record an election, so its known leader
+    /// may be stale. It tries that leader first, then the other voters in rotation.
     fn in_turn(&mut self) -> Option<BrokerId> {
         let known = self.metadata.leadership().leader;
         if !self.metadata.is_held_up() || known == Some(self.me) {
@@ -60,12 +59,12 @@ impl<R: Runtime> Way<R> {
         turns.get(self.turn % turns.len().max(1)).copied()
     }
 
-    /// Whoever was asked did not answer, or does not lead.
+    /// Records that the node did not respond or is not the active controller.
     pub fn missed(&mut self) {
         self.turn += 1;
     }
 
-    /// Whether it is known to be this node.
+    /// Whether this node is known to be the active controller.
     pub fn leads_here(&self) -> bool {
         self.metadata.leadership().leader == Some(self.me)
     }

@@ -1,7 +1,9 @@
-//! This controller's entry in the cluster's metadata: where it listens, what it supports, which process it is (KIP-919).
+//! Controller registration: publishes this controller's listeners, features and incarnation in the metadata
+//! log (KIP-919).
 //!
-//! The active controller is told when this process has started. The entry is of the log, so that another active
-//! controller knows it too: nothing is told twice unless it got lost, or somebody else has taken the entry over.
+//! The node registers with the active controller at startup. The record is in the log, so it survives a
+//! failover. The node registers again only if the request was lost or another incarnation has replaced the
+//! record.
 
 use super::controller_channel::{Controller, Way};
 use crate::kraft::{Handle, Replicas};
@@ -18,7 +20,7 @@ use std::sync::Arc;
 use sync::Snapshot;
 use tracing::{debug, info};
 
-/// Between two looks while the entry is not there.
+/// Interval between checks while the controller is not registered.
 const PAUSE: Duration = Duration::from_millis(100);
 /// Versions of ControllerRegistration.
 const REGISTRATION: RangeInclusive<i16> = 0..=0;
@@ -26,7 +28,7 @@ const REGISTRATION: RangeInclusive<i16> = 0..=0;
 /// The task's state.
 pub struct Membership<R: Runtime> {
     rt: R,
-    /// Between two looks while it is there.
+    /// Interval between checks while the controller is registered.
     every: Duration,
     patience: Duration,
     registration: ControllerRegistration,
@@ -35,7 +37,7 @@ pub struct Membership<R: Runtime> {
 }
 
 impl<R: Runtime> Membership<R> {
-    /// Of a controller that others can reach; none of one that is alone and has no listener for others.
+    /// Creates the task. `None` unless this node is a controller with an endpoint in the voter list.
     pub fn of(
         rt: R,
         settings: &BrokerSettings,
@@ -65,7 +67,7 @@ impl<R: Runtime> Membership<R> {
         })
     }
 
-    /// Sees to the entry for as long as the process lives.
+    /// Keeps the controller registered for the life of the process.
     pub async fn run(mut self) {
         loop {
             let pause = match self.is_known() {

@@ -4,11 +4,11 @@ use crate::support::node_client::LinkError;
 use controller::Refusal;
 use protocol::ErrorCode;
 
-/// Why an attempt came to nothing.
+/// Why a registration or heartbeat failed.
 pub(crate) enum Failed {
-    /// Trying again may help.
+    /// A retry may succeed.
     ForNow(String),
-    /// It won't.
+    /// A retry cannot succeed.
     ForGood(String),
     /// This incarnation's epoch is not the registered one.
     Stale(String),
@@ -46,12 +46,12 @@ pub(crate) fn check(code: i16) -> Result<(), Failed> {
             let why = "The cluster has finalized a feature that this broker does not support.";
             Err(judge(ErrorCode::UnsupportedVersion, why.to_owned()))
         }
-        // The answer has no room for words.
+        // The response has no error message field.
         code => Err(judge(code, format!("{} ({code:?})", code.description()))),
     }
 }
 
-/// Whether trying again may help.
+/// Classifies an error code from the controller.
 fn judge(code: ErrorCode, why: String) -> Failed {
     match code {
         ErrorCode::InconsistentClusterId | ErrorCode::InvalidRegistration => Failed::ForGood(why),

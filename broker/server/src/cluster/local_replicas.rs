@@ -1,17 +1,18 @@
-//! What this broker holds: the partitions of which it has a replica, and the directories of those that it has no more.
+//! Local replicas: opens, closes and reconfigures this broker's partitions to match the metadata image.
 //!
 //! ```text
-//! first image with this incarnation in it ─▶ what is here and should not be is set aside ─▶ shards hold
-//! every later image ─▶ shards leave ─▶ what is gone is set aside ─▶ shards hold
+//! first image with this incarnation ─▶ unassigned directories are renamed ─▶ shards open logs
+//! every later image ─▶ shards close removed logs ─▶ their directories are renamed ─▶ shards open logs
 //! ```
 //!
-//! What is left of a topic that exists, and was moved elsewhere meanwhile, is removed; what is of no known topic is a stray, and
-//! kept for whoever may want it. So is a damaged log that others have whole (`damage`): it is left, set aside, and held anew.
+//! A directory of an existing topic whose replica has moved elsewhere is deleted. One of an unknown topic is
+//! a stray and is kept for the operator. A corrupt log that other replicas have in full (`damage`) is closed,
+//! quarantined and replicated again.
 //!
-//! One step after the other, so that a name has one user: a topic that is created again under its name finds nothing there.
-//! Before this incarnation is in the image, the image may be older than what is on disk, and nothing is done. What can't be
-//! set aside for want of space is tried again with the next image; until then, whoever opens a log under the name sets
-//! aside what is there.
+//! The steps run in order, so a directory name has one user at a time, and a recreated topic starts empty.
+//! Nothing is done until the image has this incarnation, because an earlier image may be older than the data
+//! on disk. A rename that fails on a full disk is retried with the next image. Until then, a shard that opens
+//! a log under that name renames the old directory itself.
 
 use crate::shard::handle::Shards;
 use crate::shard::messages::Message;
@@ -36,7 +37,7 @@ use std::sync::Arc;
 use tokio::sync::oneshot;
 use tracing::{error, warn};
 
-/// What the broker holds, and the ways to change it.
+/// This broker's replicas, and the handles needed to change them.
 pub struct Holdings<R: Runtime> {
     pub(crate) rt: R,
     pub(crate) settings: BrokerSettings,
@@ -44,19 +45,19 @@ pub struct Holdings<R: Runtime> {
     pub(crate) checkpoints: Checkpoints,
     pub(crate) fences: Fences,
     pub(crate) removals: Removals,
-    /// What shards have been told: empty until this incarnation is in an image.
+    /// The last image applied to the shards; `None` until an image has this incarnation.
     pub(crate) told: Option<ClusterImage>,
-    /// The brokers that may be in an ISR, as shards have been told.
+    /// The brokers eligible for an ISR, as last sent to the shards.
     pub(crate) brokers: Arc<BTreeMap<BrokerId, BrokerEpoch>>,
-    /// `producer.id.expiration.ms`, likewise.
+    /// `producer.id.expiration.ms`, as last sent to the shards.
     pub(crate) forget_after_ms: u64,
-    /// Partitions that are gone and whose directories may still be there. Bound: partitions that this broker had.
+    /// Removed partitions whose directories may still exist. Bound: the partitions that this broker had.
     pub(crate) going: BTreeMap<PartitionName, TopicId>,
-    /// What shards count of topics.
+    /// The per-topic counters that the shards update.
     pub(crate) traffic: Topics,
 }
 
-/// A shard has stopped, or could not do what it was told: the process is at its end.
+/// A shard has stopped or failed, so the process is ending.
 pub(crate) struct Ended;
 
 type Answer = oneshot::Receiver<Result<(), ErrorCode>>;
@@ -85,7 +86,7 @@ impl<R: Runtime> Holdings<R> {
         }
     }
 
-    /// Makes this broker what the image says that it is.
+    /// Applies the image to the shards.
     pub(crate) async fn become_as(&mut self, image: &ClusterImage) -> Result<(), Ended> {
         let before = match self.told.take() {
             Some(before) => before,
@@ -100,14 +101,14 @@ impl<R: Runtime> Holdings<R> {
         self.tell_forget_after(image).await?;
         self.tell_brokers(image).await?;
         self.hold(image, &changes.partitions).await?;
-        // From here on the log that is opened under the name is another's.
+        // From here on, a directory with that name belongs to the newly assigned partition.
         let me = self.settings.node_id;
         self.going.retain(|name, _| held(image, name).is_none_or(|partition| !partition.is_replica(me)));
         self.told = Some(image.clone());
         Ok(())
     }
 
-    /// Tells shards which brokers may be in an ISR, if others may than before.
+    /// Sends the brokers eligible for an ISR to the shards, if they have changed.
     async fn tell_brokers(&mut self, image: &ClusterImage) -> Result<(), Ended> {
         let eligible = image.brokers().filter(|broker| !broker.fenced && !broker.in_controlled_shutdown);
         let brokers: BTreeMap<_, _> = eligible.map(|broker| (broker.id, broker.epoch)).collect();
@@ -118,7 +119,7 @@ impl<R: Runtime> Holdings<R> {
         self.tell_all(|| Message::Brokers(self.brokers.clone())).await
     }
 
-    /// Tells shards how long producers are known that are silent, if that has changed.
+    /// Sends `producer.id.expiration.ms` to the shards, if it has changed.
     async fn tell_forget_after(&mut self, image: &ClusterImage) -> Result<(), Ended> {
         let BrokerSettings { node_id, given, .. } = &self.settings;
         let after = image.layers_below(*node_id, given).broker_value("producer.id.expiration.ms");
@@ -138,7 +139,8 @@ impl<R: Runtime> Holdings<R> {
         Ok(())
     }
 
-    /// Has shards leave what this broker has no more, and damaged logs that nobody counts on any more, and sets both aside.
+    /// Closes the logs of removed replicas and of corrupt replicas marked as lost, and renames their
+    /// directories.
     async fn leave(&mut self, changes: &[PartitionChange]) -> Result<(), Ended> {
         let (mut leaving, mut damaged) = (Vec::new(), Vec::new());
         for change in changes {
@@ -166,8 +168,8 @@ impl<R: Runtime> Holdings<R> {
         self.judge(set_aside)
     }
 
-    /// Whether a log is damaged, and the controller has had others do without it (`damage`): in an epoch of which no shard has heard yet,
-    /// so that nothing has been said in it of what the log has.
+    /// Whether a log is corrupt and the controller has marked it as lost (`damage`). No shard has seen the
+    /// new epoch yet, so the old log was never used in it.
     async fn is_given_up(&self, change: &PartitionChange) -> Result<bool, Ended> {
         if !counts_no_more(change, self.settings.node_id) {
             return Ok(false);
@@ -178,7 +180,8 @@ impl<R: Runtime> Holdings<R> {
         answer.await.map_err(|_| Ended)
     }
 
-    /// Sets damaged logs aside, which have been left: `hold` has them begin anew. Without space they are opened once more as they are.
+    /// Quarantines closed corrupt logs, so that `assign` creates empty ones. If the disk is full, they are
+    /// reopened as they are.
     async fn set_damaged_aside(&self, damaged: Vec<(PartitionName, PartitionKey)>) -> Result<(), Ended> {
         let (names, keys): (Vec<_>, Vec<_>) = damaged.into_iter().unzip();
         let set_aside = dir_rename::set_aside(self.rt.disk(), &self.checkpoints, names, Aside::Damaged).await;
@@ -192,7 +195,7 @@ impl<R: Runtime> Holdings<R> {
         let disk = self.rt.disk();
         let mut names = Vec::new();
         for (name, topic) in &self.going {
-            // Another topic's is not for us to remove.
+            // The directory now belongs to another topic.
             if matches!(dir_rename::owner(disk, name).await?, Owner::Topic(owner) if owner != *topic) {
                 continue;
             }
@@ -206,8 +209,8 @@ impl<R: Runtime> Holdings<R> {
         Ok(())
     }
 
-    /// Sets aside the directories of partitions that this broker does not have, but for those whose names it needs now:
-    /// whoever opens a log there looks.
+    /// Renames the directories of partitions that are not assigned to this broker. A directory whose name is
+    /// assigned is checked when its log is opened.
     async fn set_strays_aside(&mut self, image: &ClusterImage) -> Result<(), Ended> {
         let set_aside = async {
             let strays = self.strays(image).await?;
@@ -218,7 +221,8 @@ impl<R: Runtime> Holdings<R> {
         self.judge(set_aside)
     }
 
-    /// Directories of no known topic. Those of one that exists, and has no replica here, are going.
+    /// Returns the directories of unknown topics. Those of existing topics without a replica here are queued
+    /// for deletion.
     async fn strays(&mut self, image: &ClusterImage) -> Result<Vec<PartitionName>, DiskError> {
         let me = self.settings.node_id;
         let disk = self.rt.disk();
@@ -238,7 +242,7 @@ impl<R: Runtime> Holdings<R> {
         Ok(strays)
     }
 
-    /// What a failure to set aside means.
+    /// Handles the result of a rename. A full disk is tolerated; any other error fails the log directory.
     fn judge(&self, set_aside: Result<(), DiskError>) -> Result<(), Ended> {
         match set_aside {
             Ok(()) => Ok(()),
@@ -256,8 +260,8 @@ impl<R: Runtime> Holdings<R> {
         }
     }
 
-    /// Tells shards of changed configs of what they go on holding as it is. Where more has changed, `hold` tells of it all at
-    /// once.
+    /// Sends new configs for the partitions that are otherwise unchanged. For the others, `assign` sends the
+    /// config with the change.
     async fn configure(
         &self,
         before: &ClusterImage,
@@ -271,7 +275,8 @@ impl<R: Runtime> Holdings<R> {
         Ok(())
     }
 
-    /// Has shards hold what this broker has a replica of, and waits until they lead what it leads.
+    /// Sends the roles of the changed partitions to the shards, and waits until the logs that this broker
+    /// leads are open.
     async fn hold(&mut self, image: &ClusterImage, changes: &[PartitionChange]) -> Result<(), Ended> {
         let me = self.settings.node_id;
         let (mut leaders, mut followers) = (Vec::new(), Vec::new());
@@ -284,7 +289,7 @@ impl<R: Runtime> Holdings<R> {
         }
         let mut configs = BTreeMap::new();
         let mut leading = Vec::with_capacity(leaders.len());
-        // Clients wait for those that are led.
+        // Leaders first, because clients are waiting for them.
         for (key, topic, partition) in leaders.into_iter().chain(followers) {
             let config = configs.entry(topic).or_insert_with(|| config(&self.settings, image, topic)).clone();
             let (epoch, leader) = (partition.leader_epoch, partition.leader);
@@ -311,7 +316,7 @@ impl<R: Runtime> Holdings<R> {
         if self.shards.send(self.shards.of(key), message).await { Ok(()) } else { Err(Ended) }
     }
 
-    /// Waits until shards have done what they were told.
+    /// Waits for the shards' replies.
     async fn all(&self, answers: Vec<Answer>) -> Result<(), Ended> {
         for answer in answers {
             match answer.await {
@@ -331,8 +336,8 @@ fn config(
     image.topic_config(topic, *node_id, given)
 }
 
-/// The partitions here of which nothing has changed but their configs, with these. No others: a leader must never take how many
-/// replicas have to be in sync now for a rule about those that were (`replica`'s `membership`).
+/// The local partitions whose configs changed and nothing else, with the new configs. The others are excluded
+/// because a leader must never apply a new `min.insync.replicas` to an old ISR (`replica`'s `membership`).
 fn reconfigured(
     settings: &BrokerSettings,
     before: &ClusterImage,
@@ -363,8 +368,8 @@ fn reconfigured(
     found
 }
 
-/// Whether the controller has begun an epoch of a partition without the replica that `me` has of it, which was lost: nobody leads by what that
-/// has, and nobody has committed anything because of it since.
+/// Whether the controller has begun a leader epoch with the replica on `me` marked as lost. That replica can
+/// then neither be elected nor count towards a commit.
 fn counts_no_more(PartitionChange { before, after, .. }: &PartitionChange, me: BrokerId) -> bool {
     let (Some(before), Some(after)) = (before, after) else { return false };
     let counted = [&after.isr, &after.elr, &after.last_known_elr];
@@ -374,7 +379,7 @@ fn counts_no_more(PartitionChange { before, after, .. }: &PartitionChange, me: B
         && !counted.iter().any(|members| members.contains(&me))
 }
 
-/// The partition of this name.
+/// The partition with this name in the image.
 fn held<'a>(image: &'a ClusterImage, name: &PartitionName) -> Option<&'a Arc<Partition>> {
     image.topic_named(&name.topic)?.partition(name.index)
 }

@@ -1,4 +1,4 @@
-//! What shards are told of changed configs alone, and when a replica that was lost may go.
+//! Tests of config-only updates to shards, and of when a lost replica may be quarantined.
 
 use super::*;
 use model::{ClusterId, PartitionIndex, Uuid};
@@ -29,8 +29,8 @@ fn image() -> ClusterImage {
     image
 }
 
-/// Fewer replicas have to be in sync, and of one partition fewer are. Were the first told before the second, its leader could
-/// commit with who has left, past another that may be elected.
+/// `min.insync.replicas` and one partition's ISR change in the same image. If the config arrived first, the
+/// leader could commit with a removed member and get ahead of an electable replica.
 #[test]
 fn who_is_in_sync_and_how_many_have_to_be_are_told_at_once() {
     let settings = BrokerSettings::from_pairs([("node.id", "1")]).expect("settings").0;
@@ -55,7 +55,8 @@ fn who_is_in_sync_and_how_many_have_to_be_are_told_at_once() {
     assert_eq!(told(&before), []);
 }
 
-/// The controller has had others do without broker 1. Before that is said in an epoch of its own, a leader may count on what it has.
+/// The controller marks broker 1's replica as lost. Until that begins a new epoch, a leader may still count
+/// on the replica.
 #[test]
 fn a_replica_goes_when_an_epoch_has_begun_without_it() {
     let before = image();

@@ -1,7 +1,8 @@
-//! The task that makes this broker what the committed image says that it is, then shows the image to handlers.
+//! The metadata publisher: applies the committed image to this broker's shards, then publishes it to the
+//! handlers.
 //!
-//! It looks at the latest committed image only: however many records lie between two looks, what has to be done is the
-//! difference of two images. Opening a log may take long; the quorum goes on meanwhile, in a task of its own.
+//! It reads only the latest committed image and applies the difference from the previous one, however many
+//! records lie between them. Opening a log can be slow, so the quorum runs in a separate task.
 
 use super::local_replicas::{Ended, Holdings};
 use crate::kraft::committed_image::CommittedImages;
@@ -21,24 +22,27 @@ use tracing::debug;
 pub struct Applier<R: Runtime> {
     me: BrokerId,
     holdings: Holdings<R>,
-    /// Of this incarnation, once it is registered. An image before it may be older than what is on disk.
+    /// This broker's epoch, once registered. An image from before the registration may be older than the data
+    /// on disk.
     epoch: Option<BrokerEpoch>,
-    /// An image with this incarnation in it has been applied: later ones are, too, whoever is registered in them.
+    /// Whether an image with this incarnation's registration has been applied. All later images are applied
+    /// too, even if the registration changes.
     caught_up: bool,
-    /// Who waits for that.
+    /// Reply channel of the pending `Joined` message.
     joining: Option<oneshot::Sender<()>>,
     notices: mpsc::Receiver<Notice>,
     committed: Arc<Snapshot<ClusterImage>>,
-    /// What handlers see. Invariant: once this incarnation is in it, every partition in it that we lead has been opened by
-    /// its shard, unless there was no space; then the shard goes on trying.
+    /// The image that handlers see. Invariant: once it has this incarnation, every partition that this broker
+    /// leads in it is open, unless the disk was full; the shard then keeps retrying.
     published: Arc<Snapshot<ClusterImage>>,
-    /// What requests go by of what that image says.
+    /// The dynamic request settings derived from that image.
     request_settings: Arc<Snapshot<RequestSettings>>,
-    /// Told whenever there is another published image.
+    /// Notified whenever a new image is published.
     news: Arc<Notify>,
-    /// Everything below has been applied. Inside a metadata transaction that is beyond what is published.
+    /// All records below this offset are applied. Inside a metadata transaction it is ahead of the published
+    /// image.
     applied: Offset,
-    /// Who waits, by offset and order. Bound: requests under way.
+    /// Pending waits, by offset and arrival order. Bound: the requests in progress.
     waiting: BTreeMap<(Offset, u64), oneshot::Sender<()>>,
     waited: u64,
 }
@@ -66,22 +70,22 @@ impl<R: Runtime> Applier<R> {
         }
     }
 
-    /// What handlers are to read the cluster from.
+    /// The published image, for handlers.
     pub fn published(&self) -> Arc<Snapshot<ClusterImage>> {
         self.published.clone()
     }
 
-    /// What requests are to go by.
+    /// The dynamic request settings.
     pub fn request_settings(&self) -> Arc<Snapshot<RequestSettings>> {
         self.request_settings.clone()
     }
 
-    /// Told whenever there is another one. For one task: the first that hears of it takes it.
+    /// Notified whenever a new image is published. Supports only one waiting task.
     pub fn news(&self) -> Arc<Notify> {
         self.news.clone()
     }
 
-    /// Serves until it is told to stop, until nobody can tell it anything any more, or until a shard has stopped.
+    /// Runs until a `Stop` message, until all handles are dropped, or until a shard has stopped.
     pub async fn run(mut self) {
         let mut drained = Vec::with_capacity(INBOX_MAX);
         while self.notices.recv_many(&mut drained, INBOX_MAX).await > 0 {
@@ -110,7 +114,7 @@ impl<R: Runtime> Applier<R> {
                 }
                 self.applied = image.end();
             }
-            // Whoever waited may have gone.
+            // Drop the waits whose callers have given up.
             self.waiting.retain(|_, done| !done.is_closed());
             let later = self.waiting.split_off(&(self.applied.plus(1), 0));
             for (_, done) in std::mem::replace(&mut self.waiting, later) {
@@ -119,7 +123,7 @@ impl<R: Runtime> Applier<R> {
         }
     }
 
-    /// Makes this broker what the image says that it is, then shows the image.
+    /// Applies the image to the shards, then publishes it.
     async fn apply(&mut self, image: &ClusterImage) -> Result<(), Ended> {
         let known = image.broker(self.me).map(|broker| broker.epoch);
         let registered = self.epoch.is_some() && known == self.epoch;
@@ -131,7 +135,7 @@ impl<R: Runtime> Applier<R> {
         self.published.publish(image.clone());
         self.news.notify_one();
         if registered {
-            // Whoever waits finds itself in what is published.
+            // Reply after publishing, so that the caller sees its registration.
             if let Some(joining) = self.joining.take() {
                 let _ = joining.send(());
             }

@@ -1,5 +1,5 @@
-//! How far partitions are committed that have no replica here. Their leaders are asked when somebody wants to know: whoever watches
-//! how far groups are behind, a few times a minute.
+//! Lookup of the high watermarks of partitions that have no local replica. Their leaders are queried on
+//! demand, typically a few times a minute for consumer lag monitoring.
 
 use crate::support::node_client::Link;
 use controller::ClusterImage;
@@ -20,16 +20,17 @@ use tracing::debug;
 
 /// Versions of ListOffsets.
 const LIST_OFFSETS: RangeInclusive<i16> = 4..=9;
-/// The name of ListOffsets for the end of what is committed.
+/// The ListOffsets timestamp that selects the latest offset.
 const LATEST: i64 = -1;
-/// A consumer asks: a replica would be told of records that may be lost.
+/// The request is sent as a consumer, because a replica would get the log end, which includes uncommitted
+/// records.
 const CONSUMER: BrokerId = BrokerId::NONE;
-/// So long leaders may take. Whoever watches has to be answered though some are gone.
+/// Timeout for the leaders' responses. The caller needs a result even if some leaders are down.
 const ANSWER_MAX: Duration = Duration::from_secs(1);
-/// Those who may wait to be heard; one more waits to be one of them.
+/// Capacity of the lookup queue. Further callers wait.
 const WAITING_MAX: usize = 16;
 
-/// Where ends are asked for. Cheap to clone.
+/// Handle for looking up remote high watermarks. Cheap to clone.
 #[derive(Clone)]
 pub struct Ends {
     asks: mpsc::Sender<Ask>,
@@ -41,7 +42,7 @@ struct Ask {
 }
 
 impl Ends {
-    /// Starts the task that asks leaders.
+    /// Starts the lookup task.
     pub fn start<R: Runtime>(rt: &R, settings: &BrokerSettings, image: Arc<Snapshot<ClusterImage>>) -> Ends {
         let (asks, asked) = mpsc::channel(WAITING_MAX);
         let listener = settings.inter_broker_listener.clone();
@@ -51,13 +52,13 @@ impl Ends {
         Ends { asks }
     }
 
-    /// One past the last committed record of each, as far as their leaders tell in time.
+    /// The high watermarks of the `partitions` whose leaders respond in time.
     pub async fn of(&self, partitions: BTreeSet<PartitionKey>) -> BTreeMap<PartitionKey, Offset> {
         if partitions.is_empty() {
             return BTreeMap::new();
         }
         let (reply, ends) = oneshot::channel();
-        // Nobody is asked any more when the process ends.
+        // The receiver is closed only when the process ends.
         let _ = self.asks.send(Ask { partitions, reply }).await;
         ends.await.unwrap_or_default()
     }
@@ -75,12 +76,12 @@ struct Asker<R: Runtime> {
 impl<R: Runtime> Asker<R> {
     async fn run(self, mut asked: mpsc::Receiver<Ask>) {
         while let Some(Ask { partitions, reply }) = asked.recv().await {
-            // Whoever asked may have gone.
+            // The caller may have stopped waiting.
             let _ = reply.send(self.ends(&partitions).await);
         }
     }
 
-    /// Asks all leaders at once, each over a connection of its own.
+    /// Queries all leaders concurrently, each over a new connection.
     async fn ends(&self, partitions: &BTreeSet<PartitionKey>) -> BTreeMap<PartitionKey, Offset> {
         let image = self.image.load();
         let deadline = self.rt.now() + ANSWER_MAX;
@@ -116,7 +117,7 @@ async fn ask<R: Runtime>(
     }
 }
 
-/// What each leader is to be asked. Nobody is asked where nobody leads.
+/// Groups the partitions into one request for each leader. Leaderless partitions are skipped.
 fn by_leader(
     image: &ClusterImage,
     partitions: &BTreeSet<PartitionKey>,
@@ -126,7 +127,7 @@ fn by_leader(
         let leader = image.partition(*key).and_then(|partition| partition.leader);
         let (Some(topic), Some(leader)) = (image.topic(key.topic), leader) else { continue };
         let topics = by_leader.entry(leader).or_default();
-        // Partitions of a topic come one after the other.
+        // A topic's partitions are adjacent in the set.
         if topics.last().is_none_or(|last| last.name.as_str() != &*topic.name) {
             topics.push(ListOffsetsTopic { name: topic.name.to_string(), partitions: Vec::new() });
         }
@@ -140,7 +141,7 @@ fn by_leader(
     by_leader
 }
 
-/// What a leader has told of a topic.
+/// The valid offsets in a leader's response for one topic.
 fn known(image: &ClusterImage, told: &ListOffsetsTopicResponse) -> Vec<(PartitionKey, Offset)> {
     let Some(topic) = image.topic_named(&told.name) else { return Vec::new() };
     let mut known = Vec::with_capacity(told.partitions.len());

@@ -1,10 +1,10 @@
-//! Who is asked for what, and what is made of an answer.
+//! Tests of the requests and response handling of the end offset lookup.
 
 use super::*;
 use crate::support::test_image::image;
 use protocol::messages::list_offsets::ListOffsetsPartitionResponse;
 
-/// Broker 1 leads all of a and c, and of b all but partition 1, which nobody leads.
+/// Broker 1 leads all partitions of a, b and c, except b-1, which has no leader.
 #[test]
 fn leaders_are_asked_for_what_they_lead() {
     let image = image();

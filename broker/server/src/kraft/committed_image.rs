@@ -9,22 +9,22 @@ use sync::Snapshot;
 use tokio::sync::mpsc;
 use tokio::sync::oneshot;
 
-/// Notices that may wait. One that something was committed is not needed while there are others.
+/// Capacity of the inbox. A `Committed` message may be dropped while others are queued.
 pub(crate) const INBOX_MAX: usize = 1024;
 
-/// What the task is told.
+/// A message to the publisher.
 pub(crate) enum Notice {
-    /// There is another committed image.
+    /// There is a new committed image.
     Committed,
-    /// Somebody waits until everything below an offset is applied.
+    /// Requests a reply once all records below the offset are applied.
     Wait(Offset, oneshot::Sender<()>),
-    /// This broker is registered; told when it holds what the image with that registration says.
+    /// This broker is registered. Requests a reply once an image with that registration is applied.
     Joined(BrokerEpoch, oneshot::Sender<()>),
-    /// Nothing further is to be applied; told when nothing is under way.
+    /// Stops the publisher. The reply is sent when no work is in progress.
     Stop(oneshot::Sender<()>),
 }
 
-/// The way to the task: what is committed, and who waits. Cheap to clone.
+/// Handle to the publisher task. Cheap to clone.
 #[derive(Clone)]
 pub struct Applied {
     notices: mpsc::Sender<Notice>,
@@ -32,14 +32,14 @@ pub struct Applied {
 }
 
 impl Applied {
-    /// Tells of a committed image. Only the metadata task does.
+    /// Passes a committed image to the publisher. Only the metadata task calls this.
     pub(crate) fn committed(&self, image: ClusterImage) {
         self.committed.publish(image);
-        // A full inbox has a notice behind which the task looks at this image.
+        // If the inbox is full, the task reads this image after the queued messages.
         let _ = self.notices.try_send(Notice::Committed);
     }
 
-    /// Waits until everything below `end` is applied. False when it will not be.
+    /// Waits until all records below `end` are applied. Returns false if the task has stopped.
     pub async fn wait(&self, end: Offset) -> bool {
         let (done, applied) = oneshot::channel();
         self.notices.send(Notice::Wait(end, done)).await.is_ok() && applied.await.is_ok()
@@ -51,7 +51,7 @@ impl Applied {
         self.notices.send(Notice::Joined(epoch, done)).await.is_ok() && joined.await.is_ok()
     }
 
-    /// Ends the task once what it is at is done.
+    /// Stops the task after its current work.
     pub async fn stop(&self) {
         let (done, stopped) = oneshot::channel();
         let _ = self.notices.send(Notice::Stop(done)).await.is_ok() && stopped.await.is_ok();

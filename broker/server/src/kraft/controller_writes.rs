@@ -1,9 +1,9 @@
-//! What the controller decides: appended at once, answered when it is committed.
+//! Controller writes: a decision is appended at once, and its response is sent when it commits.
 //!
 //! ```text
-//! Decide ─▶ Plan ─▶ placed by the quorum ─▶ replayed into the speculative image ─▶ appended ─▶ pending
-//!                          └─ the disk is full: taken back, refused                              ├─▶ committed: answered
-//!                                                                                                └─▶ resigned: refused
+//! decide ─▶ offsets assigned ─▶ replayed into the speculative image ─▶ appended ─▶ pending
+//!                 └─ disk full: withdrawn, rejected                      ├─▶ committed: response
+//!                                                                        └─▶ resigned: rejected
 //! ```
 
 use super::driver::{Node, NodeError};
@@ -23,15 +23,15 @@ use runtime::{Event, Runtime, Sign};
 use std::collections::{BTreeMap, VecDeque};
 use tracing::{info, warn};
 
-/// Answers that may wait to be committed; while there are more, nothing further is decided.
+/// Maximum number of responses that wait for a commit. At this limit the controller takes no more requests.
 pub(super) const PENDING_MAX: usize = 4096;
 
-/// Answers that wait, by what they rest on.
+/// Responses and events that wait for an offset to commit.
 #[derive(Default)]
 pub(super) struct Pending {
-    /// Ascending: what is decided later rests on as much or more.
+    /// Response callbacks, in ascending order of the offset that they wait for.
     waiting: VecDeque<(Offset, Done)>,
-    /// What is to be told once everything below is committed. Ascending.
+    /// Events to report once their offset commits, in ascending order.
     facts: VecDeque<(Offset, Event)>,
 }
 
@@ -45,7 +45,7 @@ impl Pending {
         self.waiting.push_back((end, done));
     }
 
-    /// Everything below `to` is committed.
+    /// Completes the responses that wait for offsets up to `to`.
     pub(super) fn committed(&mut self, to: Offset) {
         while self.waiting.front().is_some_and(|(end, _)| *end <= to) {
             let (end, done) = self.waiting.pop_front().expect("just looked at");
@@ -53,13 +53,13 @@ impl Pending {
         }
     }
 
-    /// What has become true now that everything below `to` is committed.
+    /// Removes and returns the events that wait for offsets up to `to`.
     pub(super) fn facts(&mut self, to: Offset) -> impl Iterator<Item = Event> {
         let known = self.facts.partition_point(|(end, _)| *end <= to);
         self.facts.drain(..known).map(|(_, fact)| fact)
     }
 
-    /// Nobody here learns any more what becomes of it.
+    /// Fails all pending responses, because a resigned controller cannot learn their outcome.
     pub(super) fn resigned(&mut self) {
         self.facts.clear();
         for (_, done) in self.waiting.drain(..) {
@@ -77,7 +77,7 @@ fn resigned() -> Refusal {
 }
 
 impl<R: Runtime> Node<R> {
-    /// Decides, appends, and answers when that is committed.
+    /// Runs a decision, appends its records, and responds when they commit.
     pub(super) async fn decide(&mut self, decide: Decide) -> Result<(), NodeError> {
         match self.plan(decide) {
             Some(plan) => self.carry_out(plan).await.map(drop),
@@ -98,12 +98,12 @@ impl<R: Runtime> Node<R> {
         })
     }
 
-    /// Appends what was decided, if it changes anything, and answers when everything up to there is committed.
+    /// Appends a decision's records, if any, and responds when the log is committed up to them.
     ///
-    /// A write may take so long that this node has resigned when it is done: what it has written then is the next leader's
-    /// to keep or to cut off, and nothing that is committed here later says which.
+    /// This node may resign during a slow write. The next leader then keeps or truncates the records, and
+    /// later commits seen here do not show which.
     ///
-    /// Whether all of it is in the log; otherwise it has been refused.
+    /// Returns whether all records were appended; otherwise the request has been rejected.
     pub(super) async fn carry_out(&mut self, plan: Plan) -> Result<bool, NodeError> {
         let Plan { decision, done } = plan;
         let epoch = self.controller.active();
@@ -137,7 +137,7 @@ impl<R: Runtime> Node<R> {
         Ok(true)
     }
 
-    /// Writes what a new active controller begins with. What a full disk refuses is tried again.
+    /// Writes a new active controller's activation records. If the disk is full, the next call retries.
     pub(super) async fn activate(&mut self) -> Result<(), NodeError> {
         while let Some(decision) = self.activation.front().cloned() {
             if !self.carry_out(Plan { decision, done: Box::new(|_| {}) }).await? {
@@ -148,7 +148,8 @@ impl<R: Runtime> Node<R> {
         Ok(())
     }
 
-    /// The disk is full here: another voter may have room, and leads then. One that has none gives way in its turn.
+    /// Resigns because the disk is full, so that a voter with space can lead. A successor without space
+    /// resigns too.
     async fn give_way(&mut self) -> Result<(), NodeError> {
         if self.quorum.voters().is_some_and(|voters| voters.len() > 1) {
             warn!("another controller takes over, if one has space");
@@ -167,8 +168,8 @@ impl<R: Runtime> Node<R> {
             let value = record.encode().expect("the controller decides records that can be written");
             batch.push(now, None, Some(&value));
         }
-        // Replayed before it is written, so that what can't be replayed never gets into the log; and on a copy, which
-        // costs little, so that what does not get into the log was never replayed.
+        // Replay before appending, so that an invalid record never reaches the log. Replay on a cheap copy,
+        // so that a failed append leaves the controller unchanged.
         let mut controller = self.controller.clone();
         controller.appended(placed.base, records).map_err(NodeError::Decision)?;
         let batch = batch.build();
@@ -192,10 +193,11 @@ impl<R: Runtime> Node<R> {
 }
 
 impl<R: Runtime> Node<R> {
-    /// Does what is due: fences brokers that have fallen silent, restores preferred leaders.
+    /// Runs the periodic work that is due: fences brokers whose sessions have expired, and elects preferred
+    /// leaders.
     pub(super) async fn expire(&mut self) -> Result<(), NodeError> {
         self.activate().await?;
-        // One moment for all: a decision may take long to append, and others are not silent for that.
+        // Read the clock once. A slow append must not expire other brokers' sessions.
         let now = self.rt.now();
         while let Some(Decision { records, atomicity, reply: due }) = self.controller.expire(now) {
             let decision = Decision { records, atomicity, reply: () };
@@ -215,9 +217,10 @@ impl<R: Runtime> Node<R> {
 }
 
 impl Desk<'_> {
-    /// Decides a broker's registration. While the incarnation that is registered may be alive no other takes its place,
-    /// unless it brings the same data directory: that is locked by one process at a time, so the other is gone. Or so is
-    /// the one that asks, whose request came late: then `lifecycle` has the one that lives register again.
+    /// Decides a broker's registration. While the registered incarnation may be alive, a new one is accepted
+    /// only with the same data directory. One process at a time can lock that, so the old incarnation is
+    /// dead. If instead this is a late request from a dead incarnation, the live one registers again
+    /// (`lifecycle`).
     pub fn register_broker(&self, request: &BrokerRegistration) -> Result<Decision<BrokerEpoch>, Refusal> {
         let known = self.controller.speculative().broker(request.id);
         let moved_in = known.is_some_and(|known| known.directories == request.directories);
@@ -225,7 +228,8 @@ impl Desk<'_> {
         self.controller.register_broker(request, self.next, in_session)
     }
 
-    /// Decides within what somebody may change of the cluster, charges it with that, and says how long it has to wait.
+    /// Runs `decide` under the client's mutation quota, charges the quota, and adds the throttle time to the
+    /// reply.
     pub(super) fn within<T>(
         &mut self,
         by: &Mutator,
@@ -233,15 +237,16 @@ impl Desk<'_> {
     ) -> Result<Decision<(T, Duration)>, Refusal> {
         let mut permits = self.mutations.permits(self.controller.speculative(), by, self.now);
         let Decision { records, atomicity, reply } = decide(self, &mut permits)?;
-        // Whoever only asks what would happen changes nothing.
+        // A validate-only request is not charged.
         let changed = if records.is_empty() { 0 } else { permits.taken() };
         let owed = self.mutations.charge(self.controller.speculative(), by, changed, self.now);
-        // Whoever can be refused has to wait only then.
+        // A strict client is throttled only when its request is rejected.
         let throttle = if by.is_strict && !permits.have_run_out() { Duration::ZERO } else { owed };
         Ok(Decision { records, atomicity, reply: (reply, throttle) })
     }
 
-    /// Decides which topics are created. Those for whose partitions this node has no descriptors are refused.
+    /// Decides a CreateTopics request. Rejects topics whose partitions exceed this node's file descriptor
+    /// budget.
     pub(super) fn create_topics(
         &self,
         mut request: CreateTopics,
@@ -260,7 +265,8 @@ impl Desk<'_> {
         Ok(decision)
     }
 
-    /// Decides which topics get more partitions. Those for which this node has no descriptors are refused.
+    /// Decides a CreatePartitions request. Rejects topics whose new partitions exceed this node's file
+    /// descriptor budget.
     pub(super) fn create_partitions(
         &self,
         mut request: CreatePartitions,
@@ -279,7 +285,7 @@ impl Desk<'_> {
         Ok(decision)
     }
 
-    /// The topics, of those decided on, for whose new partitions this node has no descriptors.
+    /// The accepted topics whose new partitions exceed this node's file descriptor budget.
     fn beyond<T>(
         &self,
         records: &[MetadataRecord],
@@ -301,7 +307,7 @@ impl Desk<'_> {
     }
 }
 
-/// Who is in sync once a change of a partition is committed; `image` has it.
+/// The ISR event for a partition change record, which `image` has already replayed.
 fn isr_written(image: &ClusterImage, record: &MetadataRecord) -> Option<Event> {
     let MetadataRecord::PartitionChange(change) = record else { return None };
     let index = PartitionIndex(change.partition_id);

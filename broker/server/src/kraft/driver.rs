@@ -1,8 +1,7 @@
-//! The task that owns this node's part of the metadata: quorum, controller and log, and nobody else touches them.
+//! The KRaft driver: the one task that owns this node's quorum state, controller and metadata log.
 //!
-//! It takes what has happened, lets the quorum say what follows (`effects`), lets the controller decide (`decisions`),
-//! and then settles: everything appended meanwhile is synced in one round, which is what commits it. Behind a raised
-//! fence nothing is written, whoever raised it.
+//! Each iteration feeds events to the Raft core (`effects`), runs controller writes (`decisions`), and then
+//! fsyncs all new records at once so that they can commit. Nothing is written after a log directory failure.
 
 use super::committed_image::Applied;
 use super::controller_writes::Pending;
@@ -35,24 +34,24 @@ use sync::Snapshot;
 use tokio::sync::{Notify, mpsc, oneshot};
 use tracing::{error, warn};
 
-/// What may wait to be heard of the quorum; whoever brings more waits.
+/// Capacity of the quorum event queue. Further senders wait.
 pub(super) const HEARD_MAX: usize = 256;
 
-/// How long a leader that stops goes on telling the others.
+/// Maximum time that a stopping leader waits for the other voters to acknowledge its resignation.
 const LAST_WORDS: Duration = Duration::from_millis(500);
 
-/// No turn takes so long: half of the time between a broker's heartbeats.
+/// An iteration that takes this long counts as a stall. It is half the broker heartbeat interval.
 const HELD_UP_MIN: Duration = Duration::from_secs(1);
-/// So long after its predecessor is lost there is another active controller, if there is a majority to elect it.
+/// Time in which a live majority elects a new active controller.
 const ELECTED_WITHIN: Duration = Duration::from_secs(3);
-/// After so long what was decided is synced and told, though there is more to decide.
+/// Maximum time spent on requests before their records are fsynced, even if more are queued.
 const TURN_MAX: Duration = Duration::from_millis(100);
 
 /// The metadata log's one partition, as events name it.
 pub(super) const METADATA: PartitionKey =
     PartitionKey { topic: TopicId(Uuid::METADATA_TOPIC), index: PartitionIndex(0) };
 
-/// This node's metadata.
+/// State of the metadata task.
 pub struct Node<R: Runtime> {
     pub(super) rt: R,
     pub(super) settings: BrokerSettings,
@@ -60,132 +59,133 @@ pub struct Node<R: Runtime> {
     pub(super) log: Log<R::Disk>,
     pub(super) quorum: Quorum,
     pub(super) controller: Controller,
-    /// The snapshots' files.
+    /// The snapshot files.
     pub(super) snapshots: Snapshots<R::Disk>,
-    /// Which there are, and when the next is due.
+    /// The existing snapshots, and when the next is due.
     pub(super) shelf: Shelf,
-    /// The one that is being taken here.
+    /// The snapshot that this node is taking.
     pub(super) taking: Option<Taking>,
-    /// The one that comes from the leader.
+    /// The snapshot that this node is fetching from the leader.
     pub(super) incoming: Option<Writer<R::Disk>>,
     /// Batches in the log's files that Kafka cannot read, until they are deleted.
     pub(super) purge: Option<Purge>,
-    /// Whom to tell what is committed.
+    /// Handle to the metadata publisher.
     pub(super) applied: Applied,
     pub(super) checkpoints: Checkpoints,
     pub(super) fences: Fences,
     pub(super) descriptors: Descriptors,
-    /// What clients may still change of the cluster.
+    /// The clients' controller mutation quotas.
     pub(super) mutations: Mutations,
-    /// Answers that wait to be committed.
+    /// Responses that wait for a commit.
     pub(super) pending: Pending,
-    /// What a new active controller has to write before anything else is decided.
+    /// Records that a new active controller must write before any others.
     pub(super) activation: VecDeque<Decision<()>>,
     pub(super) requests: mpsc::Receiver<Request>,
-    /// Told when a stop has been requested, for a task that does not get to the request.
+    /// Notified on a stop request, in case the task is waiting for disk space and cannot read its queue.
     pub(super) stopping: Arc<Notify>,
-    /// What is told of a full disk.
+    /// Rate limiter for disk-full log messages.
     pub(super) full: Full,
-    /// Since when the metadata log has not gone on here for want of space. Read by the lifecycle.
+    /// Since when the metadata log has lacked disk space. Read by the broker lifecycle.
     pub(super) stuck: Arc<Snapshot<Option<Instant>>>,
-    /// What is heard of the quorum. Comes first: who leads must not wait for what is to be decided.
+    /// Quorum events. They have priority, so that elections do not wait for controller writes.
     pub(super) heard: mpsc::Receiver<Heard>,
     pub(super) peers: Peers,
-    /// Who sees to it that brokers live: the active controller does.
+    /// Alerts for the broker failure detector.
     pub(super) alarms: mpsc::Sender<Alarm>,
-    /// Tells the active controller's `recoveries` that partitions have no leader.
+    /// Notifies the unclean recovery task that partitions have no leader.
     pub(super) leaderless: Arc<Notify>,
-    /// Whom to tell the quorum's answers. Bound: fetches that wait, one of each replica.
+    /// Raft requests that await a response. Bound: one delayed fetch for each replica.
     pub(super) asked: BTreeMap<Token, Asked>,
     pub(super) next_token: u64,
     pub(super) leadership: Arc<Snapshot<Leadership>>,
-    /// What is told of the lack of a leader.
+    /// State of the warning that there is no active controller.
     pub(super) vacancy: Vacancy,
 }
 
-/// A question that is not answered yet.
+/// A Raft request that awaits its response.
 pub(super) struct Asked {
     pub(super) bytes_max: usize,
     pub(super) reply: oneshot::Sender<Told>,
 }
 
-/// Who leads the quorum, as far as this node knows.
+/// The quorum's leader, as far as this node knows.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Leadership {
-    /// In which epoch.
+    /// The quorum's epoch.
     pub epoch: LeaderEpoch,
-    /// Who; this node itself only once it may decide. Another one may be gone, and named until there is a successor.
+    /// The leader. This node is named only once its controller is active. Another node stays named until it
+    /// has a successor, even if it is dead.
     pub leader: Option<BrokerId>,
-    /// Since when no active controller is heard of; none while one is.
+    /// Since when there has been no contact with an active controller; `None` while there is.
     pub vacant_since: Option<Instant>,
 }
 
 impl Leadership {
-    /// The active controller, as long as it is heard of.
+    /// The active controller, while this node is in contact with it.
     pub fn active(self) -> Option<BrokerId> {
         self.leader.filter(|_| self.vacant_since.is_none())
     }
 
-    /// Whether no active controller has been heard of for longer than an election takes.
+    /// Whether there has been no contact with an active controller for longer than an election takes.
     pub fn is_vacant(self, now: Instant) -> bool {
         self.vacant_since.is_some_and(|since| now >= since + ELECTED_WITHIN)
     }
 }
 
-/// What the task hears of the quorum.
+/// An event from another member of the quorum.
 pub(super) enum Heard {
-    /// A replica asks.
+    /// A replica sent a request.
     Question(Question),
-    /// A voter has answered.
+    /// A voter responded.
     Answer(RequestId, Response),
-    /// A voter has not.
+    /// A request to a voter failed.
     Failure(RequestId, Failure),
 }
 
-/// Another replica's question.
+/// A Raft request from another replica.
 pub(super) struct Question {
-    /// What it asks.
+    /// The request.
     pub(super) request: raft::Request,
-    /// Most bytes of what it fetches, but for a first batch.
+    /// Maximum bytes to fetch. The first batch may exceed it.
     pub(super) bytes_max: usize,
-    /// Whom to tell.
+    /// Channel for the response.
     pub(super) reply: oneshot::Sender<Told>,
 }
 
-/// What another replica is told.
+/// The response to another replica's Raft request.
 #[derive(Debug)]
 pub struct Told {
-    /// The quorum's answer, without what it is to be read from the log or from a snapshot.
+    /// The quorum's response, without the log or snapshot data.
     pub response: Response,
-    /// Batches of the log, or a piece of a snapshot: as many bytes as fit.
+    /// Log batches or a snapshot chunk, within the requested size.
     pub bytes: Bytes,
-    /// The first offset kept.
+    /// The log start offset.
     pub log_start: Offset,
 }
 
-/// Why the task can't go on.
+/// Why the task cannot continue.
 #[derive(Debug)]
 pub enum NodeError {
     /// The disk failed.
     Disk(DiskError),
-    /// The node is to end, and there is still no space for what has to be written first.
+    /// The node is stopping, and a required write still finds the disk full.
     Full(DiskError),
-    /// Somebody has fenced the directory.
+    /// Another task has failed the log directory.
     Fenced,
-    /// The log could not be appended to. Behind [`AppendError::NoSpace`] everything is as it was before the append.
+    /// An append failed. After [`AppendError::NoSpace`] the log is unchanged.
     Append(AppendError),
-    /// The log could not be cut.
+    /// A truncation failed.
     Truncate(TruncateError),
     /// The log can't be read.
     Replay(ReplayError),
-    /// What the controller decided does not fit its own image: a bug, told before it is committed.
+    /// The controller cannot replay its own records. This is a bug, caught before they are appended.
     Decision(controller::ReplayError),
-    /// The controller decided though the quorum has no leader here: a bug, too.
+    /// The controller wrote while this node is not the quorum's leader. This is a bug.
     NotLeader,
 }
 
 impl<R: Runtime> Node<R> {
-    /// Takes part until told to stop, or until the directory is fenced: then requests go unanswered.
+    /// Runs until a stop request or a log directory failure. After a failure, requests get no response.
     pub async fn run(mut self) {
         match self.serve().await {
             Ok(Some(stopped)) => self.close(stopped).await,
@@ -194,9 +194,9 @@ impl<R: Runtime> Node<R> {
         }
     }
 
-    /// Serves until somebody wants it stopped; nobody does once all handles are gone.
+    /// Serves requests. Returns a stop request's reply channel, or `None` when all handles are dropped.
     async fn serve(&mut self) -> Result<Option<oneshot::Sender<()>>, NodeError> {
-        // Opening the log has synced what it kept.
+        // Opening the log has fsynced it.
         self.take(Input::Synced { end: self.log.durable_end() }).await?;
         // Before a new epoch appends, so that the first commit covers everything before the roll.
         self.purge_timestamp_deltas().await?;
@@ -209,9 +209,9 @@ impl<R: Runtime> Node<R> {
         let mut woken = self.rt.now();
         loop {
             let mut held_up = self.has_waited_since(woken);
-            // Of snapshots there is one at a time.
+            // Only one snapshot is in progress at a time.
             let snapshot = self.shelf.deadline().filter(|_| self.taking.is_none() && self.incoming.is_none());
-            // Nobody is taken for silent who has not been heard.
+            // Sessions must not expire while the task is not reading heartbeats.
             let silence = self.controller.next_deadline().filter(|_| !self.pending.is_full());
             let deadlines = [self.quorum.next_deadline(), silence, snapshot];
             let deadline = deadlines.into_iter().flatten().min();
@@ -238,7 +238,8 @@ impl<R: Runtime> Node<R> {
             }
             let mut begun = woken;
             for request in drained.drain(..) {
-                // Decisions may take long. Voters are not kept waiting behind them, and hear of what was decided.
+                // Controller writes can be slow. Handle quorum events between them, so that voters do not
+                // wait and keep replicating.
                 while let Ok(heard) = self.heard.try_recv() {
                     self.hear(heard).await?;
                 }
@@ -264,7 +265,7 @@ impl<R: Runtime> Node<R> {
                     }
                 }
             }
-            // After whatever has arrived: a node that was held up must not take it for silence.
+            // Check after handling the queued requests: a stall of this node must not expire broker sessions.
             if held_up || self.has_waited_since(woken) {
                 self.controller.held_up(self.rt.now());
             }
@@ -276,12 +277,12 @@ impl<R: Runtime> Node<R> {
         }
     }
 
-    /// Whether so much time has passed as no turn takes, unless the disk or the whole process stands still.
+    /// Whether so much time has passed since `then` that the disk or the whole process must have stalled.
     fn has_waited_since(&self, then: Instant) -> bool {
         self.rt.now().since(then) >= HELD_UP_MIN
     }
 
-    /// Takes what has been requested by now, if anything may be.
+    /// Moves queued requests to `into`, unless too many responses are pending.
     fn drain(&mut self, into: &mut Vec<Request>) {
         while !self.pending.is_full()
             && into.len() < INBOX_MAX
@@ -305,7 +306,7 @@ impl<R: Runtime> Node<R> {
         self.take(input).await
     }
 
-    /// Gives leadership up, and waits a moment until the other voters know.
+    /// Resigns leadership, and waits briefly for the other voters to acknowledge it.
     async fn resign(&mut self) -> Result<(), NodeError> {
         self.take(Input::Resign).await?;
         self.settle().await?;
@@ -322,13 +323,13 @@ impl<R: Runtime> Node<R> {
         Ok(())
     }
 
-    /// Lets something happen, and everything that follows at once.
+    /// Processes an input and its effects, then writes any activation records.
     pub(super) async fn take(&mut self, input: Input) -> Result<(), NodeError> {
         self.perform(input).await?;
         self.activate().await
     }
 
-    /// Makes durable what was appended, and lets happen what follows from that.
+    /// Fsyncs all appended records, processes the results, and publishes the leadership.
     async fn settle(&mut self) -> Result<(), NodeError> {
         while let Some(end) = self.sync().await? {
             self.take(Input::Synced { end }).await?;
@@ -337,7 +338,7 @@ impl<R: Runtime> Node<R> {
         Ok(())
     }
 
-    /// Tells this process who leads, and people if nobody has for long.
+    /// Publishes the quorum's leader within this process, and logs a warning if there has been none for long.
     fn tell(&mut self) {
         let me = self.settings.node_id;
         let active = self.controller.active().is_some();
@@ -349,10 +350,10 @@ impl<R: Runtime> Node<R> {
         let leadership = Leadership { epoch: self.quorum.epoch(), leader, vacant_since };
         if before != leadership {
             self.leadership.publish(leadership);
-            // Full: it is awake already.
+            // If the queue is full, the detector is already awake.
             let _ = self.alarms.try_send(Alarm::Turned);
         }
-        // Whoever is a quorum by itself lacks something else, and says so.
+        // A single voter needs no majority, so the cause is something else and is logged elsewhere.
         let is_alone = self.settings.quorum_voters.iter().all(|voter| voter.id == me);
         let is_led = is_alone || leadership.active().is_some();
         if let Some(lasted) = self.vacancy.look(is_led, self.rt.now()) {
@@ -364,13 +365,14 @@ impl<R: Runtime> Node<R> {
         }
     }
 
-    /// How far the metadata log needs no recovery: damage below is told, not taken for a torn tail.
+    /// The metadata log's checkpoint offsets. Recovery reports corruption below the recovery point instead of
+    /// truncating it.
     pub(super) fn points(&self) -> Points {
         let (recovery_point, log_start) = (self.log.recovery_point(), self.log.start());
         Points { name: self.name.clone(), recovery_point, log_start }
     }
 
-    /// Whether anything may be written.
+    /// Fails if the log directory has failed.
     pub(super) fn unfenced(&self) -> Result<(), NodeError> {
         if self.fences.is_fenced() { Err(NodeError::Fenced) } else { Ok(()) }
     }
@@ -381,7 +383,7 @@ impl<R: Runtime> Node<R> {
 
     fn fail(&mut self, error: &NodeError) {
         let why = match error {
-            // Whoever raised it has told why.
+            // The task that failed the directory has logged the reason.
             NodeError::Fenced => return,
             NodeError::Full(error) => {
                 warn!(%error, "the disk is full: the metadata log is left as it is");
@@ -403,7 +405,7 @@ impl<R: Runtime> Node<R> {
     }
 
     async fn close(mut self, stopped: oneshot::Sender<()>) {
-        // Nobody writes to the directory when it is vouched for.
+        // Finish the snapshot first: nothing may be written after the clean-shutdown file.
         taken(&mut self.taking).await;
         if let Err(error) = self.give_incoming_up().await {
             return self.fail(&error);
@@ -431,7 +433,7 @@ impl<R: Runtime> Node<R> {
     }
 }
 
-/// Waits until the snapshot that is being taken is, or is not.
+/// Waits until the snapshot in progress, if any, has succeeded or failed.
 async fn taken(taking: &mut Option<Taking>) {
     if let Some(taking) = taking {
         taking.ended().await;

@@ -1,11 +1,11 @@
-//! What tests of probes and of suspicion stand on.
+//! Test fixture for the broker failure detector.
 
 use controller::{Broker, NodeEndpoint};
 use model::{BrokerEpoch, BrokerId, Uuid};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// A broker that is registered with `endpoints` and available.
+/// An unfenced broker that is registered with `endpoints`.
 pub(super) fn available(id: i32, endpoints: Vec<NodeEndpoint>) -> Arc<Broker> {
     Arc::new(Broker {
         id: BrokerId(id),

@@ -1,7 +1,7 @@
-//! What others may ask of the metadata task, and how they learn what became of it.
+//! Handle for sending requests to the metadata task and awaiting their results.
 //!
-//! A change is a closure that decides on the controller's state: the task runs it, appends its records, and answers
-//! when they are committed. So a new API brings its decision along, and the task need not know it.
+//! A change is a closure over the controller's state. The task runs it, appends its records, and responds
+//! when they commit. A new API therefore needs no change to the task.
 
 use super::committed_image::Applied;
 use super::driver::{Heard, Leadership, Question, Told};
@@ -24,15 +24,15 @@ use std::sync::Arc;
 use sync::Snapshot;
 use tokio::sync::{Notify, mpsc, oneshot};
 
-/// Changes that may wait for the task; whoever brings one more waits.
+/// Capacity of the task's request queue. Further callers wait.
 pub const INBOX_MAX: usize = 256;
 
-/// What a request carries before the task has drawn.
+/// Placeholder for a topic's random values, which the task fills in.
 pub const UNDRAWN: TopicDraws = TopicDraws { id: [0, 0], start: 0 };
 
-/// What a decision is made with.
+/// The state available to a controller write.
 pub struct Desk<'a> {
-    /// The controller; decisions are refused where it is not the active one.
+    /// The controller, which rejects writes unless it is active.
     pub controller: &'a mut Controller,
     /// The monotonic clock.
     pub now: Instant,
@@ -40,70 +40,70 @@ pub struct Desk<'a> {
     pub next: Offset,
     /// This node.
     pub me: BrokerId,
-    /// What partitions get of this process's descriptors.
+    /// The file descriptor budget for partitions.
     pub descriptors: Descriptors,
-    /// What clients may still change of the cluster.
+    /// The clients' controller mutation quotas.
     pub mutations: &'a mut Mutations,
     /// Random bits.
     pub draw: &'a mut dyn FnMut() -> u64,
 }
 
-/// Records to append, and whom to tell.
+/// Records to append, and the callback for their result.
 pub(super) struct Plan {
-    /// None when nothing changes.
+    /// Has no records if nothing changes.
     pub(super) decision: Decision<()>,
-    /// Told when everything up to here is committed, or why it will not be.
+    /// Called when the log is committed up to these records, or with an error.
     pub(super) done: Done,
 }
 
-/// Whom to tell that everything below an offset is committed, or why that can't be said.
+/// Callback that receives the committed end offset, or the reason why the commit cannot be confirmed.
 pub(super) type Done = Box<dyn FnOnce(Result<Offset, Refusal>) + Send>;
 
-/// Decides, and answers itself when there is nothing to append.
+/// A controller write. It returns `None` if it has already responded with an error.
 pub(super) type Decide = Box<dyn FnOnce(&mut Desk<'_>) -> Option<Plan> + Send>;
 
-/// What a look at the quorum and the controller sees.
+/// Read-only view of the quorum and the controller.
 pub struct Seen<'a> {
     /// The quorum.
     pub quorum: &'a Quorum,
     /// The controller.
     pub controller: &'a Controller,
-    /// The monotonic clock, by which it tells when it heard whom.
+    /// The monotonic clock, comparable with their contact times.
     pub now: Instant,
-    /// The same moment on the wall.
+    /// The same moment as wall-clock time.
     pub wall: Timestamp,
 }
 
-/// So long may the metadata log have no space before the broker wants to be fenced.
+/// Time for which the metadata log may lack disk space before the broker asks to be fenced.
 const STUCK_AFTER: Duration = Duration::from_secs(1);
 
-/// Looks at the quorum.
+/// A read-only query of the quorum and the controller.
 pub(super) type Look = Box<dyn FnOnce(&Seen<'_>) + Send>;
 
-/// One thing that the task is asked.
+/// A request to the metadata task.
 pub(super) enum Request {
-    /// A change.
+    /// A write.
     Decide(Decide),
-    /// A look.
+    /// A read.
     Look(Look),
-    /// Give up leadership, close the log, end. Answered when the log is closed.
+    /// Resigns, closes the log and ends the task. The reply is sent when the log is closed.
     Stop(oneshot::Sender<()>),
 }
 
-/// What was decided and is committed.
+/// The result of a committed write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Committed<T> {
-    /// The answer.
+    /// The controller's reply.
     pub value: T,
-    /// One past the last record that it rests on.
+    /// One past the last record that the reply depends on.
     pub end: Offset,
 }
 
-/// The way to the task. Cheap to clone.
+/// Handle to the metadata task. Cheap to clone.
 #[derive(Clone)]
 pub struct Handle {
     pub(super) requests: mpsc::Sender<Request>,
-    /// Tells a task that is held up that it is to stop.
+    /// Stops a task that is waiting for disk space.
     pub(super) stopping: Arc<Notify>,
     pub(super) stuck: Arc<Snapshot<Option<Instant>>>,
     pub(super) heard: mpsc::Sender<Heard>,
@@ -111,46 +111,47 @@ pub struct Handle {
     pub(super) leadership: Arc<Snapshot<Leadership>>,
     pub(super) alarms: mpsc::Sender<Alarm>,
     pub(super) recoveries: mpsc::Sender<Requested>,
-    /// Whether whatever is to be decided is refused.
+    /// Whether this handle rejects all writes.
     pub(super) refuses: bool,
 }
 
 impl Handle {
-    /// Who leads the quorum, as far as this node knows.
+    /// The quorum's leader, as far as this node knows.
     pub fn leadership(&self) -> Leadership {
         *self.leadership.load()
     }
 
-    /// Who is to be asked to decide: the active controller, as long as it is heard of.
+    /// The node to send writes to: the active controller, while this node is in contact with it.
     pub fn decider(&self) -> Option<BrokerId> {
         let known = self.leadership();
-        // Without space nothing is heard here of a leader that may well lead on.
+        // A node with a full disk does not hear from the leader, which may well still be active.
         if self.is_held_up() { known.leader } else { known.active() }
     }
 
-    /// Whether there has been nobody to decide for so long that it is no use to wait. Elections are soon over.
+    /// Whether there has been no active controller for longer than an election takes, so that waiting is
+    /// pointless.
     pub fn is_vacant(&self, now: Instant) -> bool {
         self.decider().is_none() && self.leadership().is_vacant(now)
     }
 
-    /// Whether something of the quorum's could not be written here for want of space, and has not been since.
+    /// Whether the last quorum write failed because the disk is full.
     pub fn is_held_up(&self) -> bool {
         self.stuck.load().is_some()
     }
 
-    /// Whether the metadata log has not gone on here for want of space, for so long that it is more than a file which comes and
-    /// goes. Such a node learns of nothing: neither that it leads, nor that it does not any more.
+    /// Whether the metadata log has lacked disk space for longer than `STUCK_AFTER`. Such a node sees no
+    /// metadata changes, so it does not know which partitions it leads.
     pub fn is_stuck(&self, now: Instant) -> bool {
         self.stuck.load().is_some_and(|since| now > since + STUCK_AFTER)
     }
 
-    /// A way that leads nowhere: every change is refused as one is of which nobody knows whether it happens.
+    /// A handle that rejects every write with the error for an unknown outcome.
     pub fn refusing(&self) -> Handle {
         Handle { refuses: true, ..self.clone() }
     }
 
-    /// Puts another replica's question to this node's quorum. When this returns it stands in line there; the answer is
-    /// waited for: `None` when the task has stopped.
+    /// Queues another replica's Raft request for this node's quorum. Returns, once it is queued, a future for
+    /// the response, which yields `None` if the task has stopped.
     pub async fn ask(
         &self,
         request: raft::Request,
@@ -158,12 +159,12 @@ impl Handle {
     ) -> impl Future<Output = Option<Told>> + Send + use<> {
         let (reply, told) = oneshot::channel();
         let question = Heard::Question(Question { request, bytes_max, reply });
-        // When the task has stopped, the reply is dropped with the question.
+        // If the task has stopped, the reply channel is dropped with the request.
         let _ = self.heard.send(question).await;
         async move { told.await.ok() }
     }
 
-    /// What `look` sees in the quorum. `None` when the task has stopped.
+    /// Runs the read-only query `query` in the task. `None` if the task has stopped.
     pub async fn look<T: Send + 'static>(
         &self,
         look: impl FnOnce(&Seen<'_>) -> T + Send + 'static,
@@ -174,8 +175,8 @@ impl Handle {
         seen.await.ok()
     }
 
-    /// Has the active controller decide. The answer comes when it is committed, or says why it is not: after
-    /// [`Reason::NotController`] that may still happen.
+    /// Runs a write on the active controller and returns when it is committed. After an error with
+    /// [`Reason::NotController`], the write may still commit.
     pub async fn decide<T: Send + 'static>(
         &self,
         decide: impl FnOnce(&mut Desk<'_>) -> Result<Decision<T>, Refusal> + Send + 'static,
@@ -184,7 +185,7 @@ impl Handle {
         let decide = Box::new(move |desk: &mut Desk<'_>| match decide(desk) {
             Ok(Decision { records, atomicity, reply: value }) => {
                 let done = move |end: Result<Offset, Refusal>| {
-                    // Whoever asked may have gone.
+                    // The caller may have stopped waiting.
                     let _ = reply.send(end.map(|end| Committed { value, end }));
                 };
                 let decision = Decision { records, atomicity, reply: () };
@@ -206,17 +207,19 @@ impl Handle {
         answer.await.unwrap_or_else(|_| Err(stopped()))
     }
 
-    /// Waits until this broker has applied everything below `end`. False when it will not.
+    /// Waits until this broker has applied all records below `end`. Returns false if the publisher has
+    /// stopped.
     pub async fn applied(&self, end: Offset) -> bool {
         self.applied.wait(end).await
     }
 
-    /// This broker is registered in `epoch`. Waits until it holds what it is to hold. False when it never will.
+    /// Reports this broker's registration in `epoch`, and waits until an image with it is applied. Returns
+    /// false if the publisher has stopped.
     pub async fn joined(&self, epoch: BrokerEpoch) -> bool {
         self.applied.joined(epoch).await
     }
 
-    /// Lets what is being applied be finished, and nothing further be begun.
+    /// Stops the metadata publisher after its current work.
     pub async fn stop_applying(&self) {
         self.applied.stop().await;
     }
@@ -229,14 +232,14 @@ impl Handle {
         self.decide(move |desk| desk.register_broker(&request)).await
     }
 
-    /// Takes a broker's heartbeat.
+    /// Handles a broker's heartbeat.
     pub async fn heartbeat(&self, heartbeat: Heartbeat) -> Result<Committed<HeartbeatReply>, Refusal> {
         self.decide(move |desk| desk.controller.heartbeat(desk.now, &heartbeat)).await
     }
 
-    /// The connection has ended over which a broker sent its heartbeats: whether the broker lives is to be found out.
+    /// Reports that a broker's heartbeat connection has closed, so that the failure detector probes it.
     pub fn cut_off(&self, id: BrokerId) {
-        // An alarm that finds no room is not needed: its silence will tell.
+        // If the alert is dropped, the missing heartbeats trigger a probe later.
         let _ = self.alarms.try_send(Alarm::CutOff(id));
     }
 
@@ -245,17 +248,17 @@ impl Handle {
         self.decide(move |desk| desk.controller.register_controller(&request)).await.map(drop)
     }
 
-    /// Decides who is in sync.
+    /// Handles an AlterPartition request.
     pub async fn alter_partitions(&self, request: AlterPartitions) -> Result<Vec<AlterOutcome>, Refusal> {
         Ok(self.decide(move |desk| desk.controller.alter_partitions(&request)).await?.value)
     }
 
-    /// Has partitions do without replicas that a broker has lost.
+    /// Marks a broker's replicas as lost.
     pub async fn lose_replicas(&self, request: LoseReplicas) -> Result<Vec<LossOutcome>, Refusal> {
         Ok(self.decide(move |desk| desk.controller.lose_replicas(&request)).await?.value)
     }
 
-    /// Gives producer ids to a broker.
+    /// Allocates a block of producer IDs to a broker.
     pub async fn allocate_producer_ids(
         &self,
         id: BrokerId,
@@ -264,8 +267,8 @@ impl Handle {
         Ok(self.decide(move |desk| desk.controller.allocate_producer_ids(id, epoch)).await?.value)
     }
 
-    /// Creates topics, and says how long whoever asked for them has to wait. They can be produced to, as far as this broker leads them,
-    /// when this returns.
+    /// Creates topics, and returns the outcomes and the throttle time. The partitions that this broker leads
+    /// accept writes when this returns.
     pub async fn create_topics(
         &self,
         mut request: CreateTopics,
@@ -281,7 +284,8 @@ impl Handle {
         self.change(decide).await
     }
 
-    /// Deletes topics, and says how long whoever asked for that has to wait. This broker knows them no more when this returns.
+    /// Deletes topics, and returns the outcomes and the throttle time. This broker has applied the deletion
+    /// when this returns.
     pub async fn delete_topics(
         &self,
         topics: Vec<TopicToDelete>,
@@ -293,8 +297,8 @@ impl Handle {
         self.change(decide).await
     }
 
-    /// Gives topics more partitions, and says how long whoever asked for them has to wait. They can be produced to, as far as this broker
-    /// leads them, when this returns.
+    /// Adds partitions, and returns the outcomes and the throttle time. The partitions that this broker leads
+    /// accept writes when this returns.
     pub async fn create_partitions(
         &self,
         mut request: CreatePartitions,
@@ -309,12 +313,12 @@ impl Handle {
         self.change(decide).await
     }
 
-    /// Changes configs. This broker obeys them when this returns.
+    /// Changes configs. This broker has applied them when this returns.
     pub async fn alter_configs(&self, request: AlterConfigs) -> Result<Vec<Result<(), Refusal>>, Refusal> {
         self.change(move |desk| desk.controller.alter_configs(&request)).await
     }
 
-    /// Moves partitions to other brokers, or ends that. It takes as long as their new replicas need.
+    /// Starts or cancels partition reassignments. Does not wait for the new replicas to catch up.
     pub async fn reassign_partitions(
         &self,
         request: ReassignPartitions,
@@ -322,34 +326,34 @@ impl Handle {
         self.change(move |desk| desk.controller.reassign_partitions(&request)).await
     }
 
-    /// Has leaders elected. For unclean elections replicas are asked first what they have.
+    /// Elects leaders. An unclean election first queries the replicas' logs.
     pub async fn elect_leaders(&self, request: ElectLeaders) -> Result<Vec<ElectionOutcomes>, Refusal> {
         let mut recoveries = Vec::new();
         if request.kind == ElectionKind::Unclean && !self.refuses {
             let (reply, compared) = oneshot::channel();
-            // A node that is no controller has nobody to hear it, and refuses below.
+            // On a node that is not a controller there is no receiver, and the write below is rejected.
             let _ = self.recoveries.send((request.clone(), reply)).await;
             recoveries = compared.await.unwrap_or_default();
         }
         self.change(move |desk| desk.controller.elect_leaders(&request, &recoveries)).await
     }
 
-    /// Sets quotas and takes them away.
+    /// Sets and removes client quotas.
     pub async fn alter_quotas(&self, request: AlterQuotas) -> Result<Vec<Result<(), Refusal>>, Refusal> {
         self.change(move |desk| desk.controller.alter_quotas(&request)).await
     }
 
-    /// Finalizes features at other levels, or no longer.
+    /// Changes the levels of finalized features.
     pub async fn update_features(&self, request: UpdateFeatures) -> Result<(), Refusal> {
         self.change(move |desk| desk.controller.update_features(&request)).await
     }
 
-    /// Forgets a broker.
+    /// Unregisters a broker.
     pub async fn unregister_broker(&self, id: BrokerId) -> Result<(), Refusal> {
         self.change(move |desk| desk.controller.unregister_broker(id)).await
     }
 
-    /// Has the active controller decide, and waits until this broker is what was decided.
+    /// Runs a write on the active controller, and waits until this broker has applied it.
     async fn change<T: Send + 'static>(
         &self,
         decide: impl FnOnce(&mut Desk<'_>) -> Result<Decision<T>, Refusal> + Send + 'static,
@@ -359,7 +363,7 @@ impl Handle {
         Ok(value)
     }
 
-    /// Stops the task: leadership is given up and the log is closed. False when it has stopped already, or could not
+    /// Stops the task, which resigns and closes the log. Returns false if it had already stopped or could not
     /// close the log.
     pub async fn stop(&self) -> bool {
         let (reply, stopped) = oneshot::channel();

@@ -102,7 +102,7 @@ async fn latest_snapshot<D: Disk>(disk: &D, dir: &Path) -> (Findings, Offset) {
 
 /// What the records so far contain that this software cannot replay.
 struct Findings {
-    /// Holds features, configs and quotas. Topics and brokers are skipped, since they refuse no start.
+    /// Holds features, configs and quotas. Topics and brokers are skipped, since they never prevent a start.
     image: ClusterImage,
     /// Finalized features that change the format of records, with their last unsupported level.
     formats: BTreeMap<String, i16>,
@@ -152,7 +152,7 @@ impl Findings {
                     self.unknown.get_or_insert(error.to_string());
                     return;
                 }
-                // A transaction out of turn may be in a tail that recovery truncates.
+                // An unexpected transaction marker may be in a tail that recovery truncates.
                 _ => return,
             },
             _ => return,

@@ -1,4 +1,4 @@
-//! Which records refuse a start.
+//! Tests of which metadata records prevent a start.
 
 use super::*;
 use records::metadata::{

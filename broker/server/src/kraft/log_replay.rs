@@ -1,4 +1,4 @@
-//! The metadata log as records: what a node reads before it serves.
+//! Reading and decoding of metadata log records for replay.
 
 use bytes::Bytes;
 use log::{Log, ReadError};
@@ -17,22 +17,22 @@ pub(super) struct Batch {
     pub base: Offset,
     /// One past its last record.
     pub end: Offset,
-    /// Bytes that it takes in the log.
+    /// Size of the batch in the log, in bytes.
     pub bytes: u64,
-    /// Its records; none of a control batch.
+    /// The decoded records; empty for a control batch.
     pub records: Vec<MetadataRecord>,
 }
 
-/// The metadata log can't be read. There is nothing to be done about it here: the node does not start.
+/// Why the metadata log cannot be replayed. The error is fatal for the node.
 #[derive(Debug)]
 pub enum ReplayError {
-    /// From the disk.
+    /// A read from disk failed.
     Read(ReadError),
-    /// A batch whose checksum does not match, or that is not one in spite of it.
+    /// A batch has a wrong checksum or is malformed.
     Batch(Offset, BatchError),
-    /// A record of no known type or form.
+    /// A record has an unknown type or is malformed.
     Record(Offset, RecordError),
-    /// A record that does not fit what came before it.
+    /// A record is inconsistent with the earlier ones.
     Meaning(controller::ReplayError),
 }
 
@@ -47,7 +47,7 @@ impl fmt::Display for ReplayError {
     }
 }
 
-/// Reads the batches of `log` from `from` up to `below`, and gives each to `take`.
+/// Reads the batches of `log` from `from` up to `below`, and passes each to `apply`.
 pub(super) async fn replay<D: Disk>(
     log: &Log<D>,
     from: Offset,
@@ -68,7 +68,7 @@ pub(super) async fn replay<D: Disk>(
     Ok(())
 }
 
-/// The batch that was found at `at`, its checksum verified.
+/// Verifies the checksum of the batch at offset `at` and decodes it.
 fn decode(at: Offset, bytes: &Bytes) -> Result<Batch, ReplayError> {
     let refused = |error| ReplayError::Batch(at, error);
     let header = BatchHeader::parse(bytes).map_err(refused)?;

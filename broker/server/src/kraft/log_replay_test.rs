@@ -1,4 +1,4 @@
-//! One flipped bit in a stored batch is damage, whatever it hits.
+//! Tests of decoding metadata batches, including the detection of corruption.
 
 use super::*;
 use model::{LeaderEpoch, Timestamp};
@@ -22,7 +22,7 @@ fn a_batch_is_its_records() {
 #[test]
 fn a_flipped_bit_is_told() {
     let stored = stored();
-    // The checksum covers everything behind itself: attributes, counts, records.
+    // The checksum covers all bytes after it: attributes, counts and records.
     for at in 21..stored.len() {
         let mut rotten = stored.to_vec();
         rotten[at] ^= 1;

@@ -1,27 +1,28 @@
-//! For how long there has been no active controller, and when that is to be said.
+//! The warning that the cluster has had no active controller for some time.
 //!
-//! An election takes a second or two, and is of no interest. Where a majority of the controllers is gone partitions can still be written
-//! and read, so that nobody notices before another broker fails: then nobody takes over from it.
+//! An election takes a second or two and is not logged. Without a majority of the controllers, partitions
+//! still serve reads and writes. The outage would go unnoticed until a broker fails and no new leaders are
+//! elected.
 
 use model::Instant;
 use model::time::Duration;
 
-/// So long it lasts before it is said.
+/// Time without an active controller before the first warning.
 const SAID_AFTER: Duration = Duration::from_secs(5);
-/// Between two times that it is said.
+/// Interval between warnings.
 const SAY_EVERY: Duration = Duration::from_secs(60);
 
-/// The lack of an active controller.
+/// Rate limiter for the warning.
 #[derive(Debug, Default)]
 pub struct Vacancy {
-    /// Since when there is none; nothing while there is one.
+    /// Since when there has been no active controller; `None` while there is one.
     since: Option<Instant>,
-    /// When it was said last.
+    /// Time of the last warning.
     said: Option<Instant>,
 }
 
 impl Vacancy {
-    /// Looks whether there is one now. How long there has been none, if that is to be said.
+    /// Records whether there is an active controller. Returns the outage's duration if a warning is due.
     pub fn look(&mut self, is_led: bool, now: Instant) -> Option<Duration> {
         if is_led {
             *self = Vacancy::default();

@@ -1,4 +1,4 @@
-//! Elections are passed over in silence, a quorum that is lost is not.
+//! Tests of the warning that there is no active controller.
 
 use super::*;
 

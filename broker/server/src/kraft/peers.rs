@@ -1,8 +1,9 @@
-//! The other voters, as this node asks them: a task and a connection for each of two kinds of questions.
+//! Raft requests to the other voters. Each voter has two tasks and connections: one for fetches and one for
+//! election requests.
 //!
-//! Answers come in the order of the questions, and a fetch may wait for news at the leader for half a second: votes and
-//! the beginnings and ends of epochs don't wait behind it. A question that finds its line full has failed: the quorum
-//! asks each voter one thing at a time, so that voter hangs.
+//! Responses arrive in request order, and a fetch may wait half a second at the leader. Vote,
+//! BeginQuorumEpoch and EndQuorumEpoch must not wait behind it. A request that finds its queue full fails:
+//! the quorum sends each voter one request at a time, so that voter is hanging.
 
 use super::driver::Heard;
 use super::failure_detector::Alarm;
@@ -20,25 +21,25 @@ use std::collections::BTreeMap;
 use tokio::sync::mpsc;
 use tracing::{debug, warn};
 
-/// Between two complaints that a voter takes this node for another cluster's.
+/// Interval between warnings that a voter belongs to another cluster.
 const COMPLAIN_EVERY: Duration = Duration::from_secs(30);
-/// So much longer than it may a fetch wait before the voter is asked whether it lives.
+/// Time past a fetch's maximum wait after which the voter is probed.
 const SUSPECT_AFTER: Duration = Duration::from_millis(100);
-/// So long it is not asked again when it does.
+/// Interval between probes of a voter that is alive.
 const LIVES_FOR: Duration = Duration::from_secs(1);
-/// Questions of one kind that may wait to be put to one voter.
+/// Capacity of one connection's request queue.
 const LINE_MAX: usize = 16;
 
-/// This replica, and where the voters listen.
+/// This replica and the voters' endpoints.
 #[derive(Clone, Debug)]
 pub struct Replicas {
-    /// This one.
+    /// This replica.
     pub local: Local,
     /// All voters.
     pub voters: BTreeMap<BrokerId, NodeEndpoint>,
 }
 
-/// The lines to the other voters.
+/// The request queues of the other voters.
 pub(super) struct Peers {
     lines: BTreeMap<BrokerId, Lines>,
 }
@@ -51,7 +52,8 @@ struct Lines {
 type Question = (RequestId, Request);
 
 impl Peers {
-    /// Starts the tasks. What comes of a question goes to `heard`, who was found mute to `alarms`.
+    /// Starts the tasks. Responses and failures go to `events`, and unresponsive voters are reported to
+    /// `alerts`.
     pub(super) fn start<R: Runtime>(
         rt: &R,
         replicas: &Replicas,
@@ -82,7 +84,7 @@ impl Peers {
         Peers { lines: lines.collect() }
     }
 
-    /// Asks a voter. What comes of it is heard of later, unless it has failed at once.
+    /// Queues a request to a voter. Unless that fails, the result arrives later as an event.
     pub(super) fn ask(&self, to: BrokerId, id: RequestId, request: Request) -> Result<(), Failure> {
         let lines = self.lines.get(&to).expect("the quorum asks other voters only");
         let line = match request {
@@ -96,7 +98,7 @@ impl Peers {
 struct Line<R: Runtime> {
     rt: R,
     link: Link<R>,
-    /// The way to ask, beside a fetch that is not answered, whether the voter lives.
+    /// A second client, which probes the voter while a fetch is overdue.
     beside: Link<R>,
     alarms: mpsc::Sender<Alarm>,
     local: Local,
@@ -105,15 +107,15 @@ struct Line<R: Runtime> {
     complaint: Complaint,
 }
 
-/// What has been said of a voter that names another cluster: that is nobody's passing trouble, and else nobody would know why
-/// there is no leader.
+/// Rate limiter for the warning that a voter belongs to another cluster. That error is permanent, and is the
+/// only clue to why there is no leader.
 #[derive(Debug, Default)]
 struct Complaint {
     again: Option<Instant>,
 }
 
 impl Complaint {
-    /// Whether it is time to complain of an answer that told nothing.
+    /// Whether to log a warning for this invalid response now.
     fn is_due(&mut self, now: Instant, senseless: Senseless) -> bool {
         let due = senseless == Senseless::Refused(ErrorCode::InconsistentClusterId)
             && self.again.is_none_or(|again| now >= again);
@@ -165,7 +167,7 @@ impl<R: Runtime> Line<R> {
                     answered = link.call(wire::fetch::VERSIONS, deadline + fetch.wait, make) => answered.map_err(end)?,
                     failure = mute(rt, beside, due) => {
                         if failure == Failure::Mute {
-                            // A full inbox means that its reader is late: it asks by itself.
+                            // A full queue means that the detector is behind; it probes the voter by itself.
                             let _ = alarms.try_send(Alarm::Mute(to.id));
                         }
                         return Err(failure);
@@ -194,12 +196,12 @@ impl<R: Runtime> Line<R> {
     }
 }
 
-/// Ends when a voter that should have answered by `due` has not, and does not answer at all.
+/// Starts probing the voter at `due`, and completes when it refuses connections or is unresponsive.
 async fn mute<R: Runtime>(rt: &R, beside: &mut Link<R>, due: Instant) -> Failure {
     rt.sleep_until(due).await;
     loop {
         match inquire(rt, beside).await {
-            // It has something else to do; the quorum's patience ends by itself.
+            // The voter may only be busy. The fetch's own timeout still applies.
             Found::Answered | Found::Broken | Found::Late => {}
             Found::Refused(_) => return Failure::Refused,
             Found::Mute => return Failure::Mute,

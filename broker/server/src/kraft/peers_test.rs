@@ -1,4 +1,4 @@
-//! What is said aloud of a voter's answers.
+//! Tests of the warning about a voter of another cluster.
 
 use super::*;
 

@@ -1,7 +1,7 @@
-//! The quorum's effects, carried out one after the other, each to its end.
+//! Execution of the Raft core's effects, one at a time and each to completion.
 //!
-//! So an input that an effect leads to (`Appended`) is always about the latest state. Every append is synced before
-//! anything relies on it: by the node when it settles.
+//! An input that results from an effect (`Appended`) therefore always refers to the latest state. The driver
+//! fsyncs every append in `flush`, before anything relies on it.
 
 use super::driver::{Asked, METADATA, Node, NodeError, Told};
 use super::log_replay;
@@ -19,14 +19,14 @@ use runtime::{DiskError, DiskErrorKind, Event, Runtime};
 use std::collections::VecDeque;
 use tracing::{info, warn};
 
-/// How often it is looked whether there is space again.
+/// Retry interval of a write that failed because the disk is full.
 const SPACE_EVERY: Duration = Duration::from_millis(250);
 
 impl<R: Runtime> Node<R> {
-    /// Performs the effects of `input`, and of whatever they lead to.
+    /// Performs the effects of `input`, and of all inputs that result from them.
     pub(super) async fn perform(&mut self, input: Input) -> Result<(), NodeError> {
         let mut effects = VecDeque::from(self.step(input));
-        // Told after the effects that came before them: those are what the quorum takes for done.
+        // Failures are reported after the earlier effects, because the quorum assumes that those are done.
         let mut failed = VecDeque::new();
         loop {
             let Some(effect) = effects.pop_front() else {
@@ -41,7 +41,8 @@ impl<R: Runtime> Node<R> {
                     self.rt.observe(Event::BecameLeader { partition: METADATA, epoch });
                 }
                 Effect::BecameFollower { epoch, leader } => {
-                    // A voter that finds no majority goes back to the leader that it has lost, again and again.
+                    // A voter that cannot win a majority repeatedly returns to its old leader. Log only a
+                    // change.
                     let known = *self.leadership.load();
                     if (known.epoch, known.leader) != (epoch, Some(leader)) {
                         info!(%epoch, %leader, "following the metadata quorum's leader");
@@ -110,7 +111,7 @@ impl<R: Runtime> Node<R> {
         Ok(())
     }
 
-    /// Appends batches that follow each other, checked or just built, in one write.
+    /// Appends consecutive batches in one write. They must be validated or locally built.
     pub(super) async fn append_batches(&mut self, batches: Bytes) -> Result<(), NodeError> {
         self.unfenced()?;
         let whole = |batch: Result<Bytes, BatchError>| {
@@ -131,7 +132,7 @@ impl<R: Runtime> Node<R> {
         Ok(())
     }
 
-    /// Appends what the quorum says, and tells it what came of it: a full disk is no reason to end.
+    /// Appends batches for the quorum and returns the result as its next input. A full disk is not fatal.
     async fn append_or_give_up(&mut self, batches: Bytes) -> Result<Input, NodeError> {
         match self.append_batches(batches).await {
             Ok(()) => {
@@ -149,11 +150,11 @@ impl<R: Runtime> Node<R> {
         }
     }
 
-    /// Cuts the log. What is cut off was never committed, so nobody here has seen it.
+    /// Truncates the log. The removed records were never committed, so they were never applied.
     async fn truncate(&mut self, to: Offset) -> Result<(), NodeError> {
         assert!(to >= self.controller.committed().end(), "committed, and cut off at {to}");
         info!(%to, end = %self.log.end(), "the metadata log is cut where the leader's differs");
-        // What is written in its place later must not be believed unchecked.
+        // Lower the recovery point first, so that recovery validates the records written there later.
         let Points { name, recovery_point, log_start } = self.points();
         let lowered = Points { name, recovery_point: recovery_point.min(to), log_start };
         loop {
@@ -169,8 +170,8 @@ impl<R: Runtime> Node<R> {
         Ok(())
     }
 
-    /// Waits until it is time to try again what there was no space for. The quorum has decided it, and says nothing before it is
-    /// done: a node on a full disk is one that is held up. Gives up where the disk has failed, or the node is to end.
+    /// Sleeps before retrying a write that failed because the disk is full. The quorum sends nothing until
+    /// the write is done, so the node stalls. Fails on any other disk error, or if the node is stopping.
     async fn wait_for_space(&mut self, error: DiskError) -> Result<(), NodeError> {
         if error.kind != DiskErrorKind::NoSpace {
             return Err(NodeError::Disk(error));
@@ -186,7 +187,7 @@ impl<R: Runtime> Node<R> {
         }
     }
 
-    /// Notes whether the disk took what the quorum wanted written.
+    /// Records whether the last quorum write found disk space.
     fn has_space(&self, taken: bool) {
         let since = *self.stuck.load();
         if taken && since.is_some() {
@@ -196,7 +197,7 @@ impl<R: Runtime> Node<R> {
         }
     }
 
-    /// Answers another replica, with what it is to be given of the log, or of a snapshot.
+    /// Responds to another replica, adding the requested log records or snapshot bytes.
     async fn reply(&mut self, token: Token, mut response: Response) -> Result<(), NodeError> {
         let Asked { bytes_max, reply } = self.asked.remove(&token).expect("answered once");
         let bytes = match &mut response.body {
@@ -217,12 +218,12 @@ impl<R: Runtime> Node<R> {
             },
             _ => Bytes::new(),
         };
-        // Whoever asked may have gone.
+        // The connection may have closed.
         let _ = reply.send(Told { response, bytes, log_start: self.log.start() });
         Ok(())
     }
 
-    /// Syncs what was appended. `None` when there was nothing to sync.
+    /// Fsyncs the appended records. `None` if there were none.
     pub(super) async fn sync(&mut self) -> Result<Option<DurableEnd>, NodeError> {
         self.unfenced()?;
         let Some(ticket) = self.log.begin_sync() else { return Ok(None) };
@@ -233,7 +234,7 @@ impl<R: Runtime> Node<R> {
         Ok(Some(end))
     }
 
-    /// Everything below `to` is committed: the controller, whoever waits for it, and this broker are told.
+    /// Applies a new high watermark to the controller, the pending responses and the metadata publisher.
     pub(super) async fn committed(&mut self, to: Offset) -> Result<(), NodeError> {
         self.rt.observe(Event::HighWatermark { partition: METADATA, to });
         let mut replayed = 0;
@@ -258,14 +259,14 @@ impl<R: Runtime> Node<R> {
         Ok(())
     }
 
-    /// Partitions without a leader may wait for this controller to compare their replicas.
+    /// Wakes the unclean recovery task if any partition has no leader.
     fn tell_of_leaderless(&self) {
         if self.controller.committed().partitions_without_leader().next().is_some() {
             self.leaderless.notify_one();
         }
     }
 
-    /// This node is the active controller, once what a cluster begins with has been appended.
+    /// Activates the controller and queues its activation records.
     fn take_over(&mut self, epoch: LeaderEpoch) {
         let decision = self.controller.became_leader(self.rt.now(), epoch);
         self.tell_of_leaderless();

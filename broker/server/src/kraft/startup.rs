@@ -73,7 +73,7 @@ pub async fn open<R: Runtime>(
     let me = replicas.local.me;
     let votes = replicas.voters.is_empty() || replicas.voters.contains_key(&me.id);
     let known = checkpoints.known(name.clone()).await.recovery;
-    // Nobody counts on the log of one that does not vote: whatever is cut off is fetched again.
+    // The quorum does not depend on an observer's log. Anything that recovery truncates is fetched again.
     let how = Recovery { killed: known.killed && votes, ..known };
     let opened = Log::open(rt.disk().clone(), name.dir(), log_config(settings), how).await;
     let (mut log, recovered) = opened.map_err(|error| BootError(error.to_string()))?;
@@ -83,7 +83,7 @@ pub async fn open<R: Runtime>(
     let state = election_state(rt.disk(), &name.dir(), votes).await?;
     let voters = match replicas.voters.len() {
         0 => Voters::new([me]),
-        // Voters that are configured are known by their ids alone (`kraft.version` 0).
+        // Static voters are identified by node ID only (`kraft.version` 0).
         _ => Voters::new(replicas.voters.keys().map(|id| ReplicaKey { id: *id, directory: None })),
     };
     let config = Config { me, voters, timeouts: timeouts(&settings.quorum) };
@@ -184,7 +184,7 @@ impl ControllerTasks {
     }
 }
 
-/// This replica and the voters, as the settings have them.
+/// Builds this replica's identity and the voter set from the settings.
 fn replicas(settings: &BrokerSettings, meta: &MetaProperties) -> Replicas {
     let name = settings.controller_listeners.first().map_or("CONTROLLER", |listener| &listener.name);
     let endpoint = |at: &Endpoint| NodeEndpoint {
@@ -211,7 +211,7 @@ fn portion(bytes: u32) -> i32 {
     i32::try_from(bytes).unwrap_or(i32::MAX)
 }
 
-/// The node can't take part in the quorum: the text says why.
+/// Why the node cannot join the quorum.
 #[derive(Debug)]
 pub struct BootError(pub String);
 
@@ -225,8 +225,8 @@ fn timeouts(quorum: &QuorumSettings) -> Timeouts {
     }
 }
 
-/// What the node remembers of elections. Without that a voter could vote twice: it does not start where that can't be read.
-/// Of one that does not vote nothing depends on it.
+/// Reads the persisted election state. A voter does not start if it is unreadable, because it could vote
+/// twice. An observer does not need it.
 pub(super) async fn election_state<D: Disk>(
     disk: &D,
     dir: &Path,

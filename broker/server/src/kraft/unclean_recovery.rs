@@ -1,14 +1,15 @@
-//! The active controller asks replicas where their logs end, for partitions of which nobody is known to have everything
-//! (`controller::Recovery`, KIP-966), and elects by what they say.
+//! Unclean recovery (`controller::Recovery`, KIP-966). When no replica of a partition is known to be
+//! complete, the active controller queries the replicas' log ends and elects the most complete one.
 //!
 //! ```text
-//! something is committed while partitions have no leader ─▶ which are due? ─▶ all replicas are there, or patience is over
-//!                                                                               ─▶ asked ─▶ all have told, or patience is over ─▶ elected
-//! an unclean election is requested ─▶ those that are available are asked ─▶ whoever requested it has it decided
+//! a commit leaves partitions leaderless ─▶ all replicas are available, or timeout ─▶ query
+//!                                       ─▶ all have responded, or timeout ─▶ elect
+//! an unclean election is requested ─▶ query the available replicas ─▶ the caller runs the election
 //! ```
 //!
-//! Kafka 4.3 has no API for it. The question is OffsetForLeaderEpoch, as replica -2 and in the epoch that has no leader, which any replica
-//! of Tidemark's answers. A broker that this node can't reach costs time, and leads only where it would without a comparison.
+//! Kafka 4.3 has no API for this. The query is OffsetForLeaderEpoch with replica ID -2, in the leaderless
+//! epoch, which any Tidemark replica serves. An unreachable broker delays the election, and is elected only
+//! if it would be without the comparison.
 
 use super::Handle;
 use crate::support::node_client::Link;
@@ -27,27 +28,27 @@ use std::sync::Arc;
 use tokio::sync::{Notify, mpsc, oneshot};
 use tracing::{debug, warn};
 
-/// Requested elections that may wait for the task; whoever brings one more waits.
+/// Capacity of the queue of requested elections. Further callers wait.
 pub(super) const REQUESTED_MAX: usize = 16;
-/// So long a partition that could have a leader waits for replicas that are away, or that don't tell.
+/// Maximum time that a recoverable partition waits for replicas that are down or do not respond.
 const PATIENCE: Duration = Duration::from_secs(10);
-/// So long an election that was requested waits for them.
+/// Maximum time that a requested election waits for the replicas.
 const REQUESTED_PATIENCE: Duration = Duration::from_secs(1);
-/// So long a broker may take to answer.
+/// Timeout of one query.
 const ANSWER_MAX: Duration = Duration::from_secs(1);
-/// Between two rounds, at least: a replica refuses while its log is being opened.
+/// Minimum interval between attempts. A replica rejects the query while it opens its log.
 const REST: Duration = Duration::from_millis(50);
-/// Partitions in one question.
+/// Maximum number of partitions in one request.
 const ASKED_MAX: usize = 10_000;
-/// Versions of OffsetForLeaderEpoch that say who asks.
+/// Versions of OffsetForLeaderEpoch that have a replica ID.
 const VERSIONS: RangeInclusive<i16> = 3..=4;
 
-/// Unclean elections that somebody has asked for, and where their comparisons go.
+/// A requested unclean election, and the channel for the results of its log comparisons.
 pub(super) type Requested = (ElectLeaders, oneshot::Sender<Vec<Recovery>>);
 
-/// A question to one replica.
+/// A query for one replica's log end.
 struct Question {
-    /// The recovery's place among those that are compared.
+    /// Index of the recovery in the slice being compared.
     place: usize,
     topic: Arc<str>,
     partition: OffsetForLeaderPartition,
@@ -56,11 +57,11 @@ struct Question {
 /// The task's state.
 pub(super) struct Recoveries<R: Runtime> {
     rt: R,
-    /// The listener that brokers are asked at.
+    /// The listener at which brokers are queried.
     listener: String,
     client_id: String,
     metadata: Handle,
-    /// Until when each partition that is due waits. Bound: partitions without a leader.
+    /// Deadline of each partition that needs recovery. Bound: the leaderless partitions.
     patience: BTreeMap<PartitionKey, Instant>,
 }
 
@@ -71,13 +72,14 @@ impl<R: Runtime> Recoveries<R> {
         Recoveries { rt, listener, client_id, metadata, patience: BTreeMap::new() }
     }
 
-    /// Serves for as long as the process lives. `leaderless` is told of each commit after which a partition has no leader.
+    /// Runs for the life of the process. `leaderless` is notified of each commit that leaves a partition
+    /// without a leader.
     pub(super) async fn run(mut self, leaderless: Arc<Notify>, mut requested: mpsc::Receiver<Requested>) {
         let mut next: Option<Instant> = None;
         loop {
             tokio::select! { biased;
                 Some((request, reply)) = requested.recv() => {
-                    // Whoever asked may have gone.
+                    // The caller may have stopped waiting.
                     let _ = reply.send(self.for_request(request).await);
                 }
                 () = leaderless.notified() => {}
@@ -100,7 +102,8 @@ impl<R: Runtime> Recoveries<R> {
         }
     }
 
-    /// Gives a leader to what can have one. When to look again, unless something is committed before.
+    /// Elects leaders for the partitions that are ready. Returns when to try again if nothing commits
+    /// earlier.
     async fn round(&mut self) -> Option<Instant> {
         let mut due = self.metadata.look(|seen| seen.controller.recoveries()).await.unwrap_or_default();
         let now = self.rt.now();
@@ -139,13 +142,15 @@ impl<R: Runtime> Recoveries<R> {
         }
     }
 
-    /// Asks twice: the last leader's answer decides what else the others are asked. Who was silent is not waited for again.
+    /// Queries twice, because the last leader's response determines the next queries. The second pass skips
+    /// brokers that did not respond.
     async fn compare(&self, recoveries: &mut [Recovery]) {
         let heard = self.ask(recoveries, |_| true).await;
         self.ask(recoveries, |id| heard.contains(id)).await;
     }
 
-    /// Puts the questions that are open to those brokers, to all at once. Who has told anything.
+    /// Sends the open queries concurrently to the brokers that `filter` selects. Returns those that reported
+    /// a log end.
     async fn ask(&self, recoveries: &mut [Recovery], whom: impl Fn(&BrokerId) -> bool) -> BTreeSet<BrokerId> {
         let (mut asking, mut heard) = (Vec::new(), BTreeSet::new());
         for (id, (broker, questions)) in by_broker(recoveries).into_iter().filter(|(id, _)| whom(id)) {
@@ -183,7 +188,7 @@ fn by_broker(recoveries: &[Recovery]) -> BTreeMap<BrokerId, (Arc<Broker>, Vec<Qu
     by_broker
 }
 
-/// What one broker tells: for which recovery, asked for which epoch.
+/// Queries one broker. Returns the recovery index, requested epoch and epoch end of each valid result.
 async fn answers<R: Runtime>(
     mut link: Link<R>,
     questions: Vec<Question>,
@@ -203,7 +208,7 @@ async fn answers<R: Runtime>(
                 break;
             }
         };
-        // Tidemark answers in the order in which it was asked.
+        // Tidemark responds in request order.
         let told =
             response.topics.iter().flat_map(|topic| topic.partitions.iter().map(move |told| (topic, told)));
         for (Question { place, topic, partition }, (of, told)) in questions.iter().zip(told) {

@@ -1,14 +1,14 @@
-//! What leaders want their in-sync replicas to be, told to the active controller: one request at a time, with everything that
-//! is wanted by then.
+//! AlterPartition manager: sends the leaders' ISR changes to the active controller. One request is in flight
+//! at a time, and it carries all queued proposals.
 //!
 //! ```text
-//! shards ──proposal──▶ wanted ──AlterPartition──▶ active controller
-//!   ▲                                                   │
-//!   └──────────────────verdict──────────────────────────┘
+//! shards ──proposal──▶ queue ──AlterPartition──▶ active controller
+//!  ▲                                                   │
+//!  └──────────────────result───────────────────────────┘
 //! ```
 //!
-//! The active controller may be this very node: then it is asked without a connection. Where there is none, or it gives no
-//! answer, that is the verdict, and the leader, if it still leads, proposes once more.
+//! If this node is the active controller, the call needs no connection. If there is no active controller or
+//! no response, the result is unknown, and the leader proposes again if it still leads.
 
 use crate::cluster::controller_channel::{Controller, Way};
 use crate::shard::handle::Shards;
@@ -30,13 +30,13 @@ use std::sync::Arc;
 use sync::Snapshot;
 use tracing::debug;
 
-/// Versions of AlterPartition: from 3 on, which tells the incarnations of the members.
+/// Versions of AlterPartition. Version 3 is the first with the members' broker epochs.
 const VERSIONS: RangeInclusive<i16> = 3..=3;
-/// How long the controller may take.
+/// Timeout of an AlterPartition request.
 const ANSWER_MAX: Duration = Duration::from_secs(5);
-/// Before a verdict that is none.
+/// Delay before a failed request is reported to the shards, which then retry.
 const PAUSE: Duration = Duration::from_millis(50);
-/// Partitions of one request.
+/// Maximum number of partitions in one request.
 const AT_ONCE_MAX: usize = 10_000;
 
 /// The task's state.
@@ -48,7 +48,7 @@ struct Alterations<R: Runtime> {
     way: Way<R>,
 }
 
-/// Asks until nobody wants anything any more.
+/// Starts the task, which runs until all senders are dropped.
 pub fn start<R: Runtime>(
     rt: &R,
     me: BrokerId,
@@ -68,7 +68,7 @@ impl<R: Runtime> Alterations<R> {
     async fn run(mut self, mut proposed: Proposed) {
         let mut taken = Vec::new();
         while proposed.proposals.recv_many(&mut taken, AT_ONCE_MAX).await > 0 {
-            // A later one of a partition makes an earlier one void.
+            // A partition's later proposal supersedes its earlier one.
             let wanted: Wanted = taken.drain(..).collect();
             let verdicts = match self.ask(&wanted).await {
                 Some(verdicts) => verdicts,
@@ -87,7 +87,7 @@ impl<R: Runtime> Alterations<R> {
         }
     }
 
-    /// The verdicts of the active controller; `None` when there is none that could be asked.
+    /// Sends the proposals and returns their results; `None` if no active controller responded.
     async fn ask(&mut self, wanted: &Wanted) -> Option<Verdicts> {
         let request = self.request(wanted);
         let link = match self.way.controller()? {
@@ -139,8 +139,8 @@ fn judge((key, outcome): AlterOutcome, wanted: &Wanted) -> (PartitionKey, Verdic
     (key, verdict)
 }
 
-/// What was written, unless the leader's epoch has ended by it: the partition was being moved, has arrived, and has other replicas.
-/// Which, the metadata log will tell.
+/// Result of a committed change. If the change completed a reassignment, the leader epoch has changed too,
+/// and the leader must learn the new replicas from the metadata log.
 fn written(
     key: PartitionKey,
     leader_epoch: LeaderEpoch,

@@ -1,35 +1,40 @@
-//! Logs in which something is damaged that was stored whole: an unreadable sector, a batch that is not what was written, an end or a beginning that is gone.
-//! Where others have all of the partition this broker gives its replica up, keeps what is left of it, and copies it anew.
+//! Repair of corrupt replicas: logs with an unreadable sector, a corrupt batch, or a missing start or end. If
+//! other replicas have the whole partition, this broker gives up its replica, quarantines the log and
+//! replicates it again.
 //!
-//! A start that follows a kill says that its replicas are as they were left before it has opened any. Where that is wrong, since the disk has
-//! changed something, the log is not cut there but ends up here (`log::Recovery::killed`): nobody is led by what is left of it.
+//! After a kill, a broker registers its replicas as intact before it opens them. If one turns out to be
+//! corrupt, recovery does not truncate it but reports it here (`log::Recovery::killed`), so that the
+//! remainder never becomes the leader's log.
 //!
 //! ```text
-//! found by a reader, or by a start ─▶ AssignReplicasToDirs: it is LOST ─┬─ nobody else can lead with everything ─▶ as before
-//!                                                                       └─ committed: not in sync, not eligible, a later epoch
-//!                     copied from the leader ◀── the log is set aside ◀── `metadata::holdings` hears of that by the metadata log
+//! found by a read or at startup ─▶ AssignReplicasToDirs(LOST) ─┬─ no other complete replica ─▶ no change
+//!                                                              └─ committed: out of ISR and ELR, new epoch
+//! replicated from the leader ◀── log quarantined ◀── `LocalReplicas` sees that in the metadata log
 //! ```
 //!
-//! **No record is lost by it that the others have.** It costs a copy: if all of them fail before that is made anew, as page caches do with
-//! the power, what was acknowledged is only in the log that is kept aside (`failing_disks_beside_sound_ones`, seed 129). A log is set aside
-//! only after it is committed that nobody counts on it:
+//! **A repair loses no record that the other replicas have.** It does remove one copy. If all others fail
+//! before the new copy is complete, as page caches do in a power loss, acknowledged records remain only in
+//! the quarantined log (see the scenario `failing_disks_beside_sound_ones`). A log is quarantined only after
+//! the controller has committed its removal:
 //!
-//! * The controller writes that only where another replica leads from then on that has everything: one in sync, or eligible (KIP-966).
-//!   This one is in no ISR and no ELR then, and its directory is LOST, so that nobody elects it.
-//! * That begins another epoch, also where the leader stays. What this broker has said of the old log it has said in earlier ones. Whoever
-//!   leads in the new one has forgotten it, refuses what comes late, and can't be taken in by the controller with what it had asked before.
-//! * In the new epoch nothing is said of the old log: the shard has closed it before it hears of that epoch (`Holdings::leave`).
-//! * A crash leaves the old log, or none under its name. Whichever a start finds, it counts for nothing until it has everything again.
-//! * A request that comes late, or twice, takes a replica out that is whole by then. It is taken in again, and no log is touched: that
-//!   depends on what this process has found.
+//! * The controller does so only if another replica with all committed records can lead: one in the ISR or
+//!   the ELR (KIP-966). This replica is then in neither, and its directory is LOST, so it cannot be elected.
+//! * The change bumps the leader epoch, even if the leader stays. All fetches for the old log belong to
+//!   earlier epochs. The leader drops that state and rejects late fetches, and the controller rejects its
+//!   earlier ISR proposals.
+//! * The old log is never used in the new epoch, because the shard closes it first (`LocalReplicas::leave`).
+//! * A crash leaves either the old log or none. In both cases the replica stays out of the ISR until it has
+//!   caught up.
+//! * A late or duplicate request may remove a healthy replica from the ISR. It rejoins, and its log is
+//!   untouched, because only corruption found by this process leads to a quarantine.
 //!
-//! A replica that is open can be read but for the damaged place, and is waited for: it stays where too few would be in sync without it
-//! (`min.insync.replicas`). One that can't be opened is of no use to anybody. Where others don't have all of it either, the process ends, as
-//! it does where there is no other replica: somebody has to decide what is to become of it.
+//! An open log is readable except at the corruption, and commits wait for it. It is kept if the ISR would
+//! fall below `min.insync.replicas` without it. A log that cannot be opened is useless. If no other replica
+//! is complete either, the process exits and an operator must decide what to do.
 //!
-//! A log that can't be opened because the disk does not give all of it back has some seconds: it is tried again meanwhile. Most often it is a
-//! sector that is gone for good, and the rest of the disk is sound. But where more than eight logs can't be read, those included that are kept
-//! aside already, the disk is failing, and a copy on it would help nobody: the process ends.
+//! If a read error prevents opening a log, the shard retries for a few seconds first. The usual cause is one
+//! bad sector on a healthy disk. If more than eight logs are unreadable or quarantined, the disk is failing
+//! and the process exits.
 
 use super::fetcher::Cluster;
 use crate::cluster::controller_channel::{Controller, Way};
@@ -55,29 +60,31 @@ use std::sync::Weak;
 use tokio::sync::{mpsc, oneshot};
 use tracing::{debug, error, info, warn};
 
-/// How long the controller may take.
+/// Timeout of an AssignReplicasToDirs request.
 const ANSWER_MAX: Duration = Duration::from_secs(5);
-/// So long after it was asked about a log it is not asked again: until then its answer has had its effect.
+/// Minimum time between requests for one log, so that the first has taken effect.
 const REST: Duration = Duration::from_secs(10);
-/// Between two questions about a log that can't be opened.
+/// Retry interval for a log that cannot be opened.
 const AGAIN: Duration = Duration::from_secs(1);
-/// So long it is asked about such a log before the process ends: others may be on their way up, and have all of it.
+/// Time to retry for a log that cannot be opened before the process exits. A complete replica may still be
+/// starting.
 const PATIENCE: Duration = Duration::from_secs(30);
-/// So long nobody is asked about a log that can't be read: the disk may give it back, and others may be as unreadable.
+/// Delay before the first request for an unreadable log. The read error may be transient, or affect other
+/// logs too.
 const SETTLE: Duration = Duration::from_secs(3);
-/// With more logs that can't be read, or are kept aside, the disk is failing.
+/// Maximum number of unreadable or quarantined logs before the disk counts as failing.
 const UNREADABLE_MAX: usize = 8;
 
-/// A damaged log.
+/// Repair state of one corrupt log.
 struct Case {
     state: State,
-    /// Whether the controller is to be asked.
+    /// Whether a request to the controller is needed.
     is_new: bool,
-    /// While this lives the controller is asked again and again.
+    /// The request is repeated while this is alive.
     lasts: Weak<()>,
-    /// Since when the controller refuses, or has not been asked.
+    /// Start of the current series of attempts.
     since: Instant,
-    /// When it is looked at next.
+    /// Time of the next attempt.
     next: Instant,
 }
 
@@ -88,11 +95,11 @@ struct Mender<R: Runtime> {
     shards: Shards,
     fences: Fences,
     way: Way<R>,
-    /// Bound: the partitions here.
+    /// Bound: the local partitions.
     cases: BTreeMap<PartitionKey, Case>,
 }
 
-/// Sees to damaged logs until nobody can find any more.
+/// Starts the repair task, which runs until all senders are dropped or the log directory fails.
 pub fn start<R: Runtime>(
     rt: &R,
     cluster: Cluster,
@@ -135,7 +142,7 @@ impl<R: Runtime> Mender<R> {
             case.lasts = lasts;
         }
         if state != State::Open {
-            // Of one that is open many readers may tell, some of them when it is closed already.
+            // Readers may still report a log as open after it has been closed, so `Open` never overrides.
             (case.state, case.is_new) = (state, true);
         }
     }
@@ -145,7 +152,7 @@ impl<R: Runtime> Mender<R> {
         let lasts = self.cases[&key].lasts.clone();
         let is_new = is_new || lasts.strong_count() > 0;
         let is_open = state == State::Open;
-        // Its topic may be gone meanwhile, or the log open after all.
+        // The topic may have been deleted, or the log opened, in the meantime.
         if !is_new || !self.is_damaged(key, is_open).await {
             self.cases.remove(&key);
             return;
@@ -160,13 +167,13 @@ impl<R: Runtime> Mender<R> {
             error!(partition = %key, "nobody else has all of a log that can't be opened");
             self.fence(if state == State::Unreadable { Fence::Unreadable } else { Fence::Damaged });
         }
-        // One that can't be opened is asked for until it can, or is another.
+        // For a log that cannot be opened, retry until it opens or is replaced.
         let again = !lost && !is_open;
         let (since, next) = if again { (since, now + AGAIN) } else { (now, now + REST) };
         self.cases.insert(key, Case { state, is_new: again, lasts, since, next });
     }
 
-    /// Whether more can't be read than a sector here and there explains.
+    /// Whether there are more unreadable logs than isolated bad sectors explain.
     async fn is_disk_failing(&mut self) -> bool {
         let is_unreadable = |case: &&Case| case.is_new && case.state == State::Unreadable;
         let unreadable = self.cases.values().filter(is_unreadable).count();
@@ -179,21 +186,22 @@ impl<R: Runtime> Mender<R> {
         }
     }
 
-    /// The process ends.
+    /// Fails the log directory, which ends the process.
     fn fence(&self, why: Fence) {
         if self.fences.fence(why) {
             self.rt.observe(Event::Fenced(why));
         }
     }
 
-    /// Whether a log that was found damaged is still here; its shard takes note of it.
+    /// Reports the corruption to the shard. Returns whether the corrupt log is still there.
     async fn is_damaged(&mut self, partition: PartitionKey, is_open: bool) -> bool {
         let (reply, answer) = oneshot::channel();
         let message = Message::Damaged { partition, is_new: is_open, reply };
         self.shards.send(self.shards.of(partition), message).await && answer.await.unwrap_or(false)
     }
 
-    /// Has the controller count a replica as lost, where others can do without it. Whether it does.
+    /// Requests that the controller mark the replica as lost, if the partition can do without it. Returns
+    /// whether it did.
     async fn lose(&mut self, key: PartitionKey, is_open: bool) -> bool {
         let image = self.cluster.image.load();
         let Some(topic) = image.topic(key.topic) else { return false };
@@ -221,7 +229,7 @@ impl<R: Runtime> Mender<R> {
         lost
     }
 
-    /// Whether enough are in sync without this broker to go on.
+    /// Whether the ISR meets `min.insync.replicas` without this broker.
     fn is_dispensable(&self, topic: &Topic, partition: &Partition) -> bool {
         let settings = &self.cluster.settings;
         let image = self.cluster.image.load();
@@ -257,7 +265,7 @@ impl<R: Runtime> Mender<R> {
     }
 }
 
-/// Whether the only partition that was asked about is lost.
+/// Whether the controller marked the one requested partition as lost.
 fn is_lost(response: &AssignReplicasToDirsResponse) -> bool {
     let mut topics = response.directories.iter().flat_map(|directory| &directory.topics);
     let partition = topics.next().and_then(|topic| topic.partitions.first());

@@ -1,4 +1,4 @@
-//! What counts as damage: what one replica may have, and others not.
+//! Tests of which read errors count as local corruption, and of the controller's response.
 
 use super::*;
 use crate::shard::corruption::is_unreadable;

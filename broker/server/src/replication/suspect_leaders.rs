@@ -1,12 +1,13 @@
-//! Leaders that this broker's fetchers have lost touch with, before the controller has judged them.
+//! Suspect leaders: brokers that this broker's fetchers cannot reach, but that the controller has not fenced
+//! yet.
 //!
-//! When a broker dies its clients hear of it in the same moment as its followers do, and ask at once who leads instead. What
-//! the image says then is about to be wrong, and there are clients that ask again a whole second later (librdkafka looks for
-//! partitions without a living leader once a second). So Metadata waits for a moment while a leader is in doubt. And such a
-//! client loses its way when the same answer moves a partition to another leader and names the old one no more: a broker that
-//! has just been fenced is shown for a while.
+//! When a broker dies, its clients notice at the same time as its followers and request metadata at once. The
+//! image is about to change, and some clients wait a full second before the next request (librdkafka does for
+//! leaderless partitions). Metadata requests therefore wait briefly while a leader is suspect. Such a client
+//! also mishandles a response that both moves a partition and omits its old leader, so a newly fenced broker
+//! stays listed for a while.
 //!
-//! One writer for each leader: the line that fetches from it.
+//! Each leader's entry has one writer: its replica fetcher.
 
 use model::time::Duration;
 use model::{BrokerId, Instant};
@@ -14,27 +15,28 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use sync::Snapshot;
 
-/// So long after touch was lost the controller may take to fence a broker that is dead. One that is out of this broker's reach
-/// only costs its clients no more than this, once.
+/// Time that the controller may take to fence a dead broker after contact is lost. If the broker is only
+/// unreachable from here, clients are delayed by at most this, once.
 const JUDGED_WITHIN: Duration = Duration::from_millis(300);
-/// So much earlier than its followers a client may hear of a leader's death: the connections of a process end one after the other, and
-/// whoever is woken by that may keep it from the processor.
+/// How much earlier than the followers a client may notice a leader's death. A dying process closes its
+/// connections one by one and may be preempted in between.
 pub const HEAD_START: Duration = Duration::from_millis(10);
-/// So long after a loss a broker is shown that has been fenced meanwhile.
+/// Time after contact is lost for which a fenced broker stays in Metadata responses.
 const SHOWN_FOR: Duration = Duration::from_secs(2);
 
-/// When touch was lost, and not found again since.
+/// When contact with a leader was lost; `None` while it is reachable.
 pub type Lost = Arc<Snapshot<Option<Instant>>>;
 
-/// All of them. Cheap to clone.
+/// Contact state of all leaders that this broker fetches from. Cheap to clone.
 #[derive(Clone, Debug, Default)]
 pub struct Doubts {
-    /// Bound: brokers that have led something which was followed here.
+    /// Bound: the brokers that this broker has ever followed.
     lines: Arc<Snapshot<BTreeMap<BrokerId, Lost>>>,
 }
 
 impl Doubts {
-    /// Where a line is to tell of its leader. The only writer is the task that starts lines.
+    /// Registers a leader and returns the entry for its fetcher to update. Only the fetcher manager calls
+    /// this.
     pub fn of(&self, leader: BrokerId) -> Lost {
         let lost = Lost::default();
         let mut lines = BTreeMap::clone(&self.lines.load());
@@ -43,7 +45,7 @@ impl Doubts {
         lost
     }
 
-    /// Leaders that may be dead though nobody has said so yet.
+    /// Leaders that may be dead but not fenced yet.
     pub fn unjudged(&self, now: Instant) -> Vec<BrokerId> {
         self.lost_within(now, JUDGED_WITHIN)
     }
@@ -53,7 +55,7 @@ impl Doubts {
         self.lost_within(now, SHOWN_FOR)
     }
 
-    /// Leaders that have been out of touch for at least so long.
+    /// Leaders that have been unreachable for `at_least`.
     pub fn lost_for(&self, now: Instant, at_least: Duration) -> Vec<BrokerId> {
         self.lost(|since| now >= since + at_least)
     }

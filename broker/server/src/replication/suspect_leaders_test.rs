@@ -1,4 +1,4 @@
-//! How long a leader is in doubt.
+//! Tests of how long a leader is suspect.
 
 use super::*;
 

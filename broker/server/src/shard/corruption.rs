@@ -9,16 +9,17 @@ use runtime::DiskErrorKind;
 use std::sync::Weak;
 use tokio::sync::mpsc;
 
-/// Notices that may wait. One more of a log that is open is lost: whoever reads there again finds the same.
+/// Capacity of the report queue. A dropped report for an open log is repeated by the next read of the same
+/// data.
 const FOUND_MAX: usize = 1024;
 
-/// Where damage is told. Cheap to clone.
+/// Sender of corruption reports. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct Damage {
     found: mpsc::Sender<Found>,
 }
 
-/// The other end, until the task begins.
+/// Receiver of corruption reports, held until the task starts.
 pub struct Damages {
     pub(crate) found: mpsc::Receiver<Found>,
 }
@@ -30,47 +31,48 @@ pub(crate) struct Found {
     pub lasts: Option<Weak<()>>,
 }
 
-/// What a damaged log is good for.
+/// How usable a corrupt log is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum State {
-    /// It is open, and can be read but for the damaged place.
+    /// The log is open, and readable except at the corruption.
     Open,
-    /// It can't be opened.
+    /// The log cannot be opened.
     Closed,
-    /// It can't be opened now, because the disk does not give it back.
+    /// A read error currently prevents opening the log.
     Unreadable,
 }
 
 impl Damage {
-    /// Both ends.
+    /// Creates the channel.
     pub fn new() -> (Damage, Damages) {
         let (sender, receiver) = mpsc::channel(FOUND_MAX);
         (Damage { found: sender }, Damages { found: receiver })
     }
 
-    /// Something is damaged in a log that is open.
+    /// Reports corruption in an open log.
     pub fn found(&self, partition: PartitionKey) {
         let _ = self.found.try_send(Found { partition, state: State::Open, lasts: None });
     }
 
-    /// The same, where no reader will find it again: it is seen to for as long as `lasts` lives. False when nobody can hear it now.
+    /// Reports corruption that no read will find again. The repair is retried while `lasts` is alive. Returns
+    /// false if the report was not queued.
     pub fn lasts(&self, partition: PartitionKey, lasts: Weak<()>) -> bool {
         self.found.try_send(Found { partition, state: State::Open, lasts: Some(lasts) }).is_ok()
     }
 
-    /// A log is so damaged that it can't be opened. False when nobody can see to it.
+    /// Reports a log that is too corrupt to open. Returns false if the report was not queued.
     pub fn closed(&self, partition: PartitionKey) -> bool {
         self.found.try_send(Found { partition, state: State::Closed, lasts: None }).is_ok()
     }
 
-    /// The disk does not give back all of a log that is to be opened. False when nobody can see to it.
+    /// Reports a log that a read error prevents from opening. Returns false if the report was not queued.
     pub fn unreadable(&self, partition: PartitionKey) -> bool {
         self.found.try_send(Found { partition, state: State::Unreadable, lasts: None }).is_ok()
     }
 }
 
-/// Whether a log can have got this flaw on its disk. Batches of the formats before this one, and records that somebody has written so, are
-/// the same on all replicas.
+/// Whether local corruption can have caused `flaw`. Old message formats and records that a producer sent
+/// malformed are the same on all replicas.
 pub fn is_flaw(flaw: &Flaw) -> bool {
     match flaw {
         Flaw::Batch(
@@ -82,7 +84,7 @@ pub fn is_flaw(flaw: &Flaw) -> bool {
     }
 }
 
-/// Whether a read has failed because of what is on the disk, or of the disk.
+/// Whether a read failed because of corrupt data or a disk error.
 pub fn is_unreadable(error: &ReadError) -> bool {
     match error {
         ReadError::Corrupt { flaw, .. } => is_flaw(flaw),

@@ -14,7 +14,8 @@ use runtime::Event;
 use runtime::Runtime;
 
 impl<R: Runtime> Shard<R> {
-    /// Answers whoever waited for a line of `key`, now that an end of its log has moved.
+    /// Handles a change to the offsets of `key`: applies `step` and completes the delayed requests that are
+    /// satisfied.
     pub(crate) fn moved(&mut self, key: PartitionKey, step: Step) {
         self.tell_in_sync(key);
         let Some(partition) = self.partitions.get(&key) else { return };
@@ -67,12 +68,12 @@ impl<R: Runtime> Shard<R> {
         self.deleting_until = self.deleting_until.filter(|until| *until > now);
     }
 
-    /// Nobody waits for `key` any more.
+    /// Fails the delayed requests of `key`.
     pub(crate) fn evict(&mut self, key: PartitionKey, code: ErrorCode) {
         self.evict_from(key, &[Line::Local, Line::Committed, Line::Deleted], code);
     }
 
-    /// Answers, or wakes, whoever waits for these lines.
+    /// Fails or wakes the delayed requests that watch these offsets of `key`.
     pub(crate) fn evict_from(&mut self, key: PartitionKey, lines: &[Line], code: ErrorCode) {
         let freed = self.waiters.evict(key, lines, |parked| match parked {
             Parked::Produce(acking) => acking.refuse(key, code),

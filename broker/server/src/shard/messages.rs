@@ -1,7 +1,7 @@
-//! What a shard can be asked: the closed set of messages in its inbox, and their answers.
+//! The messages that a shard accepts, and their replies.
 //!
-//! Messages carry values of `model`, decoded batches and reply channels; no RPC type comes this far. A message
-//! about several partitions answers for all of them at once, each under the `slot` that the asker chose.
+//! Messages carry `model` values, decoded batches and reply channels, but no RPC types. A message for several
+//! partitions gets one reply, with each result under the `slot` that the sender chose.
 
 pub use super::produce::messages::{Placed, Produce, ProducePart, Produced, Refused};
 
@@ -24,83 +24,84 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::sync::oneshot;
 
-/// One message to a shard. All are as long as the longest, and copied a few times on their way: what is long and rare is in boxes.
+/// One message to a shard. Every message has the size of the largest variant and is copied several times, so
+/// large, rare variants are boxed.
 pub enum Message {
     /// Append batches.
     Produce(Produce),
-    /// Find records.
+    /// Read records.
     Fetch(Fetch),
-    /// Say when a fetch that found too little should look again.
+    /// Delay a fetch that found too little data.
     Park(Park),
-    /// Take what a fetcher has copied from leaders.
+    /// Apply data that a replica fetcher got from a leader.
     Copied(Copied),
-    /// Find offsets.
+    /// Look up offsets.
     ListOffsets(ListOffsets),
-    /// Let logs begin later.
+    /// Advance log start offsets.
     DeleteRecords(DeleteRecords),
-    /// Say who has produced.
+    /// List the active producers.
     DescribeProducers(DescribeProducers),
-    /// Say how large the logs are that are open.
+    /// Report the size and offsets of the open logs.
     Measure(oneshot::Sender<Vec<Measured>>),
-    /// Say which logs may have to be compacted.
+    /// List the logs that may need compaction.
     Dirty(oneshot::Sender<Vec<DirtyLog>>),
-    /// Have a log compacted, if that can be now.
+    /// Begin the compaction of a log, if that is possible now.
     Clean {
-        /// Whose log.
+        /// The partition.
         partition: PartitionKey,
-        /// How far.
+        /// Offset to compact up to.
         up_to: Offset,
-        /// How.
+        /// The cleaner's settings.
         settings: Box<CleanerSettings>,
-        /// How fast, from moment to moment.
+        /// The current I/O rate limit.
         rate: Rate,
-        /// The work, to be awaited by whoever asked.
+        /// Channel for the job, which the sender runs.
         reply: oneshot::Sender<Option<CleaningWork>>,
     },
-    /// Hold a replica of a partition, in a role.
+    /// Add a replica or change its role.
     Hold(Box<Hold>),
-    /// Hold a partition's replica no more.
+    /// Remove a replica.
     Leave(Leave),
-    /// Say whether something in a log is known to be damaged.
+    /// Check whether a log is known to be corrupt.
     Damaged {
-        /// Whose log.
+        /// The partition.
         partition: PartitionKey,
-        /// Whether that has just been found, of a log that is open.
+        /// Whether to record newly found corruption in an open log.
         is_new: bool,
-        /// Whether it is.
+        /// Channel for the result.
         reply: oneshot::Sender<bool>,
     },
-    /// Hear what the controller says of in-sync replicas.
+    /// Apply the controller's response to an ISR change.
     Altered(Altered),
-    /// Brokers have come or gone.
+    /// Update the brokers that are eligible for an ISR.
     Brokers(Arc<BTreeMap<BrokerId, BrokerEpoch>>),
-    /// Obey other configs.
+    /// Apply a new topic config.
     Configure(PartitionKey, Box<TopicConfig>),
-    /// Forget producers that have been silent for so many milliseconds.
+    /// Set `producer.id.expiration.ms`.
     ForgetAfter(u64),
-    /// Sync and close everything. The answer: whether the clean-shutdown file may vouch for all of it.
+    /// Fsync and close all logs. The reply is whether the clean-shutdown file may be written.
     Stop(oneshot::Sender<bool>),
 }
 
-/// How large a log is.
+/// Size and offsets of one log.
 #[derive(Clone, Debug)]
 pub struct Measured {
-    /// Whose.
+    /// The partition.
     pub partition: PartitionKey,
     /// Bytes of its batches.
     pub bytes: u64,
-    /// Its first offset.
+    /// Its log start offset.
     pub start: Offset,
     /// One past its last record.
     pub end: LogEnd,
-    /// One past the last record that is known here to be committed.
+    /// This replica's high watermark.
     pub high_watermark: Offset,
-    /// What is counted of its topic.
+    /// Its topic's counters.
     pub traffic: Arc<Traffic>,
 }
 
 impl Measured {
-    /// How many records it lacks of those that are known here to be committed.
+    /// Number of offsets by which the log end is below the high watermark.
     pub fn lag(&self) -> u64 {
         (self.high_watermark.0 - self.end.0.0).max(0).unsigned_abs()
     }

@@ -1,8 +1,8 @@
-//! How long a message is.
+//! Test of the size of a shard message.
 
 use super::*;
 
-/// Each request is one at least, and whoever waits to send one has room for three.
+/// Every request needs at least one message, and a future that waits to send one holds space for three.
 #[test]
 fn messages_are_short() {
     assert!(size_of::<Message>() <= 80, "{} bytes", size_of::<Message>());

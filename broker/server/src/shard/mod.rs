@@ -1,19 +1,21 @@
-//! A shard: the task that owns some of the partitions, and does everything to them, one message at a time.
+//! A shard: the task that owns a subset of the partitions and performs all operations on them, one message at
+//! a time.
 //!
-//! The inbox is drained in batches. Produce requests that stand next to each other become one write per
-//! partition; one sync round at a time covers everything appended before it began, while appends go on. So the
-//! more there is to do, the more each write and each sync carries.
+//! The inbox is drained in batches. Consecutive produce requests become one write per partition. One group
+//! commit at a time covers everything appended before it began, while appends continue. Writes and fsyncs
+//! therefore grow with the load.
 //!
 //! ```text
-//! inbox ─▶ run of produces ─▶ log.append ─▶ tail cache ─▶ lines move ─▶ answers
-//!                                 └▶ dirty ─▶ sync round (another task) ─▶ lines move ─▶ answers
+//! inbox ─▶ produce requests ─▶ log.append ─▶ tail cache ─▶ offsets advance ─▶ responses
+//!                                 └▶ dirty ─▶ group commit (another task) ─▶ offsets advance ─▶ responses
 //! ```
 //!
-//! Logs are opened by other tasks too: a partition that is not open yet is answered for like one of another broker,
-//! and its clients ask again.
+//! Other tasks open the logs. A partition that is not open yet gets the same error as one on another broker,
+//! and its clients retry.
 //!
-//! A full disk refuses the append and nothing else. Any other failed write, and every failed sync, fences: from
-//! then on the shard answers KAFKA_STORAGE_ERROR, the process stops, and the next start recovers.
+//! A full disk fails only the append. Any other failed write, and every failed fsync, fails the log
+//! directory: the shard then returns KAFKA_STORAGE_ERROR, the process stops, and the next start runs
+//! recovery.
 
 pub(crate) mod cleanup;
 pub(crate) mod corruption;
@@ -67,15 +69,15 @@ use std::sync::Arc;
 use tokio::sync::mpsc;
 use tracing::error;
 
-/// Messages that may wait in a shard's inbox; whoever brings one more waits.
+/// Capacity of a shard's inbox. Further senders wait.
 pub const INBOX_MAX: usize = 1024;
 /// Messages that a shard takes from its inbox at once.
 const DRAIN_MAX: usize = 256;
-/// Requests that may be parked in one shard. One more is answered at once, as if its time were up.
+/// Capacity of a shard's purgatory. A further request completes at once, as if it had timed out.
 const PARKED_MAX: usize = 100_000;
-/// Fewer parked requests than these are not worth sweeping.
+/// Minimum purgatory size at which abandoned fetches are purged.
 const SWEEP_MIN: usize = 1024;
-/// Between two looks for followers that are behind, or have stopped on their way into the ISR.
+/// Interval between checks for followers that lag or have stalled while joining the ISR.
 const TICK_EVERY: Duration = Duration::from_millis(500);
 
 /// A shard's state.
@@ -83,31 +85,32 @@ pub struct Shard<R: Runtime> {
     rt: R,
     me: BrokerId,
     settings: ReplicationSettings,
-    /// The brokers that may be in an ISR, each in this incarnation, as the latest image has them.
+    /// The brokers eligible for an ISR and their epochs, from the latest image.
     brokers: Arc<BTreeMap<BrokerId, BrokerEpoch>>,
-    /// In boxes: a map has places for up to twice as many as it holds, and each of them takes more than a kilobyte.
+    /// Boxed, because a map allocates up to twice as many slots as it has entries, and a partition takes over
+    /// a kilobyte.
     partitions: BTreeMap<PartitionKey, Box<Partition<R::Disk>>>,
     tail: TailCache,
     waiters: Waiters<Parked>,
-    /// How many may be parked before those that are dead are swept out.
+    /// Purgatory size at which abandoned fetches are next purged.
     sweep_at: usize,
     syncs: Syncs<R>,
     flushes: Flushes,
     trims: Trims<R>,
     looks: Looks<R>,
     cleaning: Cleaning<R::Disk>,
-    /// Nobody waits any longer than that for replicas to let go of records; none when nobody does.
+    /// The latest deadline of a delayed DeleteRecords request; `None` if there is none.
     deleting_until: Option<Instant>,
     openings: Openings<R>,
     leaving: Leaving,
-    /// Logs in which something was found to be damaged, and those that could not be opened for that.
+    /// Logs known to be corrupt, including those that could not be opened.
     damaged: BTreeSet<PartitionKey>,
     checkpoints: Checkpoints,
     fences: Fences,
     others: Others,
-    /// When to look next for followers that are behind.
+    /// Time of the next check for lagging followers.
     next_tick: Instant,
-    /// Where to look then. Bound: the shard's partitions, all others of which are at rest.
+    /// The partitions to check then; all others are idle. Bound: the shard's partitions.
     restless: BTreeSet<PartitionKey>,
     forgetting: Forgetting,
     noting: Noting,
@@ -115,22 +118,22 @@ pub struct Shard<R: Runtime> {
     full: Full,
 }
 
-/// The tasks that a shard says something to.
+/// Handles to the tasks that a shard reports to.
 #[derive(Clone)]
 pub struct Others {
-    /// Where it is said what is to be fetched.
+    /// Assignments for the replica fetchers.
     pub wants: Wants,
-    /// Where it is said who is to be in sync.
+    /// ISR changes for the controller.
     pub proposals: Proposals,
-    /// Where it is said that the disk is full.
+    /// Reports of a full disk.
     pub space: Space,
-    /// Where it is said that the disk does not answer.
+    /// Reports of a stalled disk.
     pub stall: Stall,
-    /// Where it is said that something is damaged.
+    /// Reports of corrupt logs.
     pub damage: Damage,
 }
 
-/// What waits in a shard.
+/// A request in the shard's purgatory.
 enum Parked {
     Produce(Acking),
     Fetch(mpsc::Sender<Wake>),
@@ -154,7 +157,7 @@ impl<R: Runtime> Shard<R> {
         let untold = Untold::new(rt.now(), settings.recovery_point_bytes);
         let every = Duration::from_millis(settings.retention_check_ms);
         let looks = Looks::new(rt.now(), every, checkpoints.calendar());
-        // A leader that is as far behind as no follower in sync may be.
+        // An fsync is overdue when it takes longer than an in-sync follower may lag.
         let late_after = Duration::from_millis(settings.replication.lag_ms_max);
         let syncs = Syncs::new(&rt, others.stall.clone(), late_after);
         Shard {
@@ -187,7 +190,7 @@ impl<R: Runtime> Shard<R> {
         }
     }
 
-    /// Serves the inbox until it is told to stop, or until nobody can bring it anything any more.
+    /// Serves the inbox until a `Stop` message, or until all senders are dropped.
     pub async fn run(mut self, mut inbox: mpsc::Receiver<Message>) {
         let mut drained = Vec::with_capacity(DRAIN_MAX);
         let rt = self.rt.clone();
@@ -211,7 +214,8 @@ impl<R: Runtime> Shard<R> {
             for message in drained.drain(..) {
                 match message {
                     Message::Produce(produce) => {
-                        // Nobody pays for what others have sent.
+                        // Append a request that has a request quota on its own, so that its client is not
+                        // charged for other clients' batches.
                         if produce.timed || run.last().is_some_and(|before| before.timed) {
                             self.produce(std::mem::take(&mut run)).await;
                         }
@@ -232,7 +236,7 @@ impl<R: Runtime> Shard<R> {
             }
             self.produce(run).await;
             self.close_over().await;
-            // What follows takes no time worth telling, most often none at all.
+            // The following steps take negligible time, so one clock reading serves them all.
             let now = rt.now();
             self.start_looks(now);
             self.start_trims(now);
@@ -247,7 +251,7 @@ impl<R: Runtime> Shard<R> {
         }
     }
 
-    /// When there is something to do though nothing happens.
+    /// The earliest deadline of the shard's timed work.
     fn due(&self) -> Instant {
         let waiting = [self.waiters.next_deadline(), self.openings.next_try(), self.tick_due()];
         let kept = [self.tail.due(), self.untold.due()];
@@ -265,7 +269,7 @@ impl<R: Runtime> Shard<R> {
             Message::DeleteRecords(delete) => self.delete_records(delete),
             Message::DescribeProducers(describe) => self.describe_producers(describe),
             Message::Measure(reply) => {
-                // Whoever asked may have gone.
+                // The caller may have stopped waiting.
                 let _ = reply.send(self.partitions.values().map(|partition| partition.measured()).collect());
             }
             Message::Dirty(reply) => drop(reply.send(self.dirty())),
@@ -287,7 +291,7 @@ impl<R: Runtime> Shard<R> {
         }
     }
 
-    /// Starts opening what is to be opened now.
+    /// Starts opening the logs that are due.
     fn start_openings(&mut self, now: Instant) {
         if self.fences.is_fenced() {
             self.openings.give_up(ErrorCode::KafkaStorageError);
@@ -296,7 +300,7 @@ impl<R: Runtime> Shard<R> {
         }
     }
 
-    /// Starts a sync round, if there is anything to sync and none is on its way.
+    /// Starts a group commit, if there is anything to fsync and none is running.
     fn start_sync(&mut self, now: Instant) {
         if !self.fences.is_fenced() {
             self.flush(now);
@@ -317,13 +321,14 @@ impl<R: Runtime> Shard<R> {
             }
         };
         for (key, done) in done {
-            // It may have been left meanwhile.
+            // The partition may have been removed meanwhile.
             let Some(partition) = self.partitions.get_mut(&key) else { continue };
             let before = partition.position();
             self.untold.add(key, done.bytes());
             let (end, step) = partition.synced(done, self.rt.now());
             self.rt.observe(Event::Synced { partition: key, end });
-            // Where that is left to the page cache it has been said already: said late it would send the fetcher back.
+            // In page-cache mode the fetcher already has the position. Sending it again late would move the
+            // fetcher back.
             if partition.position() != before {
                 self.want(key);
             }
@@ -331,7 +336,7 @@ impl<R: Runtime> Shard<R> {
         }
     }
 
-    /// Nothing may be written any more. Whoever waits for it is told so.
+    /// Fails the log directory and all delayed requests.
     fn fence(&mut self, why: Fence) {
         if !self.fences.fence(why) {
             return;
@@ -343,17 +348,17 @@ impl<R: Runtime> Shard<R> {
         }
     }
 
-    /// Syncs and closes every log. True when the clean-shutdown file may vouch for all of them: not while there is one
-    /// that could not be opened, and so was not recovered.
+    /// Fsyncs and closes every log. Returns whether the clean-shutdown file may be written, which it may not
+    /// if any log was never opened and recovered.
     async fn stop(&mut self) -> bool {
-        // Logs that are not at rest: the next start has to recover.
+        // Number of logs that the next start must recover.
         let mut restless = self.openings.give_up(ErrorCode::NotLeaderOrFollower);
         while self.openings.under_way() {
             let outcome = self.openings.done().await;
             self.opened(outcome);
             restless += self.openings.give_up(ErrorCode::NotLeaderOrFollower);
         }
-        // Whatever was appended is synced first, so that whoever waits for it is answered.
+        // Fsync all appends first, so that their requests get responses.
         self.start_sync(self.rt.now());
         while self.syncs.under_way() {
             let outcome = self.syncs.done().await;

@@ -8,53 +8,54 @@ use model::PartitionKey;
 use replica::Proposal;
 use tokio::sync::mpsc;
 
-/// Where shards say what is to be fetched. Cheap to clone.
+/// Sender through which shards assign partitions to fetchers. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct Wants {
     /// Bound: see [`super::fetcher`].
     wants: mpsc::UnboundedSender<Want>,
 }
 
-/// The other end, until the fetchers begin.
+/// Receiver of assignments, held until the manager starts.
 pub struct Wanting {
     pub wants: mpsc::UnboundedReceiver<Want>,
 }
 
 impl Wants {
-    /// Both ends.
+    /// Creates the channel.
     pub fn new() -> (Wants, Wanting) {
         let (sender, receiver) = mpsc::unbounded_channel();
         (Wants { wants: sender }, Wanting { wants: receiver })
     }
 
-    /// Has a partition fetched, or no more.
+    /// Starts, moves or stops the fetching of a partition.
     pub fn want(&self, want: Want) {
-        // Nobody fetches any more when the broker stops.
+        // The receiver is closed only when the broker stops.
         let _ = self.wants.send(want);
     }
 }
 
-/// Where shards tell their proposals. Cheap to clone. Bound: each partition has one at a time.
+/// Sender through which shards submit proposals. Cheap to clone. Bound: one pending proposal for each
+/// partition.
 #[derive(Clone, Debug)]
 pub struct Proposals {
     proposals: mpsc::UnboundedSender<(PartitionKey, Proposal)>,
 }
 
-/// The other end, until the task begins.
+/// Receiver of proposals, held until the task starts.
 pub struct Proposed {
     pub proposals: mpsc::UnboundedReceiver<(PartitionKey, Proposal)>,
 }
 
 impl Proposals {
-    /// Both ends.
+    /// Creates the channel.
     pub fn new() -> (Proposals, Proposed) {
         let (sender, receiver) = mpsc::unbounded_channel();
         (Proposals { proposals: sender }, Proposed { proposals: receiver })
     }
 
-    /// Has the controller asked.
+    /// Queues a proposal for the controller.
     pub fn propose(&self, partition: PartitionKey, proposal: Proposal) {
-        // Nobody asks any more when the broker stops.
+        // The receiver is closed only when the broker stops.
         let _ = self.proposals.send((partition, proposal));
     }
 }

@@ -1,4 +1,5 @@
-//! One partition as its shard owns it: the log, the replica core, and the rules by which a batch is placed.
+//! One partition as its shard owns it: the log, the replication state, and the validation and offset
+//! assignment of produced batches.
 
 use super::corruption::Damage;
 use super::error_codes;
@@ -22,11 +23,11 @@ use replica::{Acks, Advance, Ends, Follower, Leader, Rules, Step};
 use runtime::{Disk, Event};
 use std::sync::Arc;
 
-/// Batches shorter than this are copied into one buffer with their new header; of longer ones only the header
-/// is copied, and the rest stays where the socket put it.
+/// Batches shorter than this are copied into one buffer with their new header. For longer ones only the
+/// header is copied, and the rest stays in the request's buffer.
 const COPY_BELOW: usize = 32 * 1024;
 
-/// The least that `segment.bytes` can be.
+/// The minimum value of `segment.bytes`.
 const SEGMENT_BYTES_MIN: u32 = 1024 * 1024;
 
 /// A partition of which this broker has a replica.
@@ -34,58 +35,58 @@ pub struct Partition<D: Disk> {
     pub(super) host: Host,
     /// Its identity.
     pub key: PartitionKey,
-    /// Its name, which is its directory's.
+    /// Its name, which is also its directory's name.
     pub name: PartitionName,
     /// Its log.
     pub log: Log<D>,
-    /// What this broker is to it.
+    /// The replication state for this broker's role.
     tenure: Tenure,
-    /// Batches that it has refused as its leader, and that may come again.
+    /// Batches rejected by this leader that the producers will retry.
     early: Early,
-    /// Whether the log may have forgotten a producer: before it was opened, or by expiry since.
+    /// Whether the log may have lost a producer's state: before it was opened, or by expiry since.
     pub(super) forgot_producers: bool,
-    /// As of which epoch of the partition it was last told who is in sync. Each change has another one.
+    /// The partition epoch of the last ISR event. Every ISR change has a new epoch.
     in_sync_told: Option<PartitionEpoch>,
-    /// How far it was committed when that was written down last.
+    /// The last checkpointed high watermark.
     pub(super) watermark_noted: Option<Offset>,
-    /// Where its log is about to begin: the checkpoint says so already, or will.
+    /// A pending log start offset, which is checkpointed or about to be.
     pub(super) moving_to: Option<Offset>,
-    /// While the disk may have lost the beginning of its log.
+    /// Set while the log may have lost its prefix.
     lost_start: Option<LostStart>,
     /// Its topic's configuration.
     pub config: TopicConfig,
-    /// What is counted of its topic.
+    /// Its topic's counters.
     pub traffic: Arc<Traffic>,
-    /// Lives as long as the log is open here, and is not cut: afterwards there may be other records under its directory's
-    /// name, or at the same offsets.
+    /// Token that is dropped when the log is closed or truncated. After that, other records may have the same
+    /// directory name or offsets.
     pub(super) open: Arc<()>,
 }
 
-/// What is the same for all partitions of a broker.
+/// Settings and handles common to all partitions of a broker.
 #[derive(Clone, Debug)]
 pub struct Host {
     /// The broker.
     pub me: BrokerId,
     /// `replica.lag.time.max.ms`.
     pub lag_max: Duration,
-    /// Where it is told what is damaged.
+    /// Reports of corrupt logs.
     pub damage: Damage,
 }
 
-/// What a broker is to a partition, with what only that role needs.
+/// The replication state for a partition's current role.
 enum Tenure {
-    /// Who is in sync and what is committed, in the epoch that is stamped on every batch.
+    /// The ISR and high watermark, in the epoch that is stamped on every batch.
     Leader(Leader),
     Follower(Follower),
 }
 
-/// What an append did.
+/// The result of an append.
 pub struct Appended {
-    /// One answer for each part, in order.
+    /// One result for each part, in order.
     pub results: Vec<Result<Placed, Refused>>,
-    /// What is in the log now that was not before.
+    /// The batches that were written, if any.
     pub new: Option<New>,
-    /// What follows for the partition's other replicas, and for whoever waits.
+    /// The effects on the high watermark and the ISR.
     pub step: Step,
 }
 
@@ -96,20 +97,20 @@ pub struct New {
     pub base: Offset,
     /// CRC-32C of the last batch.
     pub crc: u32,
-    /// Whether a segment was closed on the way.
+    /// Whether the append rolled a segment.
     pub rolled: bool,
 }
 
-/// What becomes of a batch.
+/// The result of validating one batch.
 enum Placing {
-    /// It goes into the log: its final offsets and bytes, and how it is answered then.
+    /// A new batch, with its final header, its bytes and its response.
     New { header: BatchHeader, entry: Entry, placed: Placed },
-    /// It is in the log, or about to be: how it is answered. It has come a second time.
+    /// A duplicate of a batch that is in the log or in this write, with its response.
     Known(Placed),
 }
 
 impl<D: Disk> Partition<D> {
-    /// A partition whose log has just been opened. What is in it was committed as far as that was written down.
+    /// Creates a partition for a newly opened log, starting from the checkpointed high watermark.
     pub fn new(
         host: Host,
         key: PartitionKey,
@@ -119,7 +120,7 @@ impl<D: Disk> Partition<D> {
     ) -> Partition<D> {
         let Wanted { topic, role, config, traffic, .. } = wanted;
         let Opened { mut log, high_watermark, lost_start, .. } = opened;
-        // It may have changed while the log was being opened.
+        // The config may have changed while the log was being opened.
         log.set_config(log_config(config));
         let ends = ends(&log);
         let nobody = Follower::new(role.epoch(), None, config.durability(), ends, high_watermark);
@@ -145,7 +146,8 @@ impl<D: Disk> Partition<D> {
         partition
     }
 
-    /// Takes a role. A leader leads on in a later epoch, or with other replicas in sync; what is committed stays so.
+    /// Applies a role. A leader may continue in a later epoch or with a new ISR. The high watermark carries
+    /// over.
     pub fn play(&mut self, role: Role, now: Instant) -> Step {
         let (before, committed) = (self.epoch(), self.high_watermark());
         assert!(role.epoch() >= before, "{}: {role:?} comes after epoch {before}", self.key);
@@ -166,7 +168,7 @@ impl<D: Disk> Partition<D> {
                 let leader = Leader::new(self.host.me, leadership, rules, ends, committed, now);
                 let to = leader.high_watermark();
                 self.tenure = Tenure::Leader(leader);
-                // A follower's consumers wait for it, too.
+                // Consumers that fetched from this replica as a follower wait for the high watermark too.
                 let advance = (to > committed).then_some(Advance { from: committed, to });
                 Step { advance, propose: None }
             }
@@ -179,7 +181,8 @@ impl<D: Disk> Partition<D> {
         }
     }
 
-    /// Its leader's log begins at `start`. If this one has lost what that one still has it is damaged.
+    /// Compares the log start with the leader's `start`, and reports corruption if this log has lost records
+    /// that the leader has.
     pub(super) fn compare_start(&mut self, start: Offset) {
         match &mut self.lost_start {
             Some(lost) if lost.is_confirmed(self.log.start(), start) => {
@@ -189,12 +192,12 @@ impl<D: Disk> Partition<D> {
         }
     }
 
-    /// Where the checkpoint is to say that the log begins, if the disk may have lost what is between.
+    /// The log start offset to keep in the checkpoint, if the log may have lost its prefix.
     pub(super) fn start_before_loss(&self) -> Option<Offset> {
         self.lost_start.as_ref()?.to_note(self.log.start())
     }
 
-    /// The epoch of the role that is played.
+    /// The leader epoch of the current role.
     pub fn epoch(&self) -> LeaderEpoch {
         match &self.tenure {
             Tenure::Leader(leader) => leader.epoch(),
@@ -202,7 +205,7 @@ impl<D: Disk> Partition<D> {
         }
     }
 
-    /// One past the last record that is known here to be committed.
+    /// This replica's high watermark.
     pub fn high_watermark(&self) -> Offset {
         match &self.tenure {
             Tenure::Leader(leader) => leader.high_watermark(),
@@ -210,7 +213,7 @@ impl<D: Disk> Partition<D> {
         }
     }
 
-    /// What only the leader knows, or the refusal of whoever asks another replica for it.
+    /// The leader state, or NOT_LEADER_OR_FOLLOWER.
     pub fn leader(&self) -> Result<&Leader, ErrorCode> {
         match &self.tenure {
             Tenure::Leader(leader) => Ok(leader),
@@ -218,7 +221,7 @@ impl<D: Disk> Partition<D> {
         }
     }
 
-    /// Whom it follows, and where it is; none for a leader, or while nothing may be fetched.
+    /// The leader and the fetch position. `None` for a leader, or while the follower must not fetch.
     pub fn position(&self) -> Option<(BrokerId, Position)> {
         let Tenure::Follower(follower) = &self.tenure else { return None };
         let position = Position {
@@ -230,12 +233,12 @@ impl<D: Disk> Partition<D> {
         Some((follower.leader()?, position))
     }
 
-    /// Whether it is led here, and time alone may change who is in sync or what is committed.
+    /// Whether this broker leads the partition and time alone may change its ISR or high watermark.
     pub fn is_restless(&self) -> bool {
         matches!(&self.tenure, Tenure::Leader(leader) if !leader.is_at_rest())
     }
 
-    /// The follower, if it follows that leader in that epoch.
+    /// The follower state, if it follows `leader` in `epoch`.
     pub fn follower(&self, leader: BrokerId, epoch: LeaderEpoch) -> Option<&Follower> {
         match &self.tenure {
             Tenure::Follower(follower) => {
@@ -245,7 +248,7 @@ impl<D: Disk> Partition<D> {
         }
     }
 
-    /// The follower, to be told what happened.
+    /// The mutable follower state, if this replica is a follower.
     pub fn following(&mut self) -> Option<&mut Follower> {
         match &mut self.tenure {
             Tenure::Follower(follower) => Some(follower),
@@ -253,7 +256,7 @@ impl<D: Disk> Partition<D> {
         }
     }
 
-    /// Who is in sync, where it is led here and the partition has changed since the last time.
+    /// The ISR event, if this broker leads and the partition epoch has changed since the last call.
     pub fn in_sync_news(&mut self) -> Option<Event> {
         let Tenure::Leader(leader) = &self.tenure else {
             self.in_sync_told = None;
@@ -267,17 +270,17 @@ impl<D: Disk> Partition<D> {
         Some(Event::InSync { partition: self.key, epoch: leader.epoch(), partition_epoch, members })
     }
 
-    /// The ends of its log.
+    /// The log's start offset, durable end and log end.
     pub fn ends(&self) -> Ends {
         ends(&self.log)
     }
 
-    /// What is read of the log as it was is of no use from here on.
+    /// Invalidates all reads in progress, before the log is truncated.
     pub fn renew(&mut self) {
         self.open = Arc::new(());
     }
 
-    /// Its log may begin later than it did. Whether it does.
+    /// Passes the log start offset to the replication state. Returns whether it has changed.
     pub fn start_moved(&mut self) -> bool {
         let start = self.log.start();
         let before = match &mut self.tenure {
@@ -292,7 +295,7 @@ impl<D: Disk> Partition<D> {
         true
     }
 
-    /// The leader, to be told what happened.
+    /// The mutable leader state, or NOT_LEADER_OR_FOLLOWER.
     pub fn leader_mut(&mut self) -> Result<&mut Leader, ErrorCode> {
         match &mut self.tenure {
             Tenure::Leader(leader) => Ok(leader),
@@ -300,7 +303,7 @@ impl<D: Disk> Partition<D> {
         }
     }
 
-    /// Obeys another configuration from here on.
+    /// Applies a new topic config.
     pub fn configure(&mut self, config: TopicConfig, now: Instant) -> Step {
         self.log.set_config(log_config(&config));
         let durability = config.durability();
@@ -317,7 +320,7 @@ impl<D: Disk> Partition<D> {
         }
     }
 
-    /// Whether a batch may be appended that is to be acknowledged so. Who leads is asked later.
+    /// Checks `min.insync.replicas` for a batch with `acks`. Leadership is checked later.
     pub fn admit(&mut self, batch: &[u8], acks: Acks, now: Instant) -> Result<(), Refused> {
         let Tenure::Leader(leader) = &self.tenure else { return Ok(()) };
         leader.admit(acks).map_err(|refusal| {
@@ -329,7 +332,8 @@ impl<D: Disk> Partition<D> {
         })
     }
 
-    /// Appends `parts`, one batch each, in order and as one write. On a disk error nobody's batch is in the log.
+    /// Appends `parts`, one batch each, in order and as one write. After a disk error none of them is in the
+    /// log.
     pub async fn append(
         &mut self,
         parts: Vec<ProducePart>,
@@ -345,7 +349,8 @@ impl<D: Disk> Partition<D> {
         let mut next = base;
         let mut results = Vec::with_capacity(parts.len());
         let (mut appends, mut entries) = (Vec::with_capacity(parts.len()), Vec::with_capacity(parts.len()));
-        // What one part leaves is what the next one is judged by, though nothing is written yet.
+        // Each part is validated against the producer state that the earlier parts leave, before anything is
+        // written.
         let mut producers = self.log.producers().draft();
         let mut early = std::mem::take(&mut self.early);
         for part in parts {
@@ -388,18 +393,19 @@ impl<D: Disk> Partition<D> {
 
     /// Whether the log knows every producer that has written to the partition.
     fn producer_history(&self) -> History {
-        // A replica that copies a trimmed or compacted log misses producers, and a full table drops a tenth of them.
+        // A replica that copies a log with a deleted prefix or a compacted log misses producers, and a full
+        // table drops a tenth of them.
         let is_whole = self.log.start() == Offset::ZERO && !self.config.cleanup.compact;
         let was_full = self.log.producers().len() > log::producers::PRODUCERS_MAX / 2;
         if is_whole && !was_full && !self.forgot_producers { History::Complete } else { History::Partial }
     }
 
-    /// Everything below may be acknowledged to a producer that waits for the leader alone.
+    /// Offset below which `acks=1` requests may be acknowledged.
     pub fn local_line(&self) -> Offset {
         self.leader().map_or(Offset::ZERO, |leader| leader.acknowledged_below(Acks::Leader))
     }
 
-    /// A sync of the log is done. How far it is durable, and what follows.
+    /// Records a completed fsync. Returns the durable end and the effects.
     pub fn synced(&mut self, done: SyncDone, now: Instant) -> (DurableEnd, Step) {
         let end = self.log.finish_sync(done);
         let step = match &mut self.tenure {
@@ -412,8 +418,8 @@ impl<D: Disk> Partition<D> {
         (end, step)
     }
 
-    /// Checks one batch and gives it its place in the log: base offset, epoch and, if the topic asks for it,
-    /// the time. One that an idempotent producer sends again has its place already.
+    /// Validates one batch and assigns its base offset, its epoch and, for LogAppendTime, its timestamp. A
+    /// duplicate from an idempotent producer keeps its original offsets.
     fn place(
         &self,
         part: ProducePart,
@@ -441,12 +447,12 @@ impl<D: Disk> Partition<D> {
             }
             None => validate(&batch, &rules, faults_max).map_err(error_codes::rejected)?,
         };
-        // Shorter segments are those of tests (`internal.segment.bytes`), which may have one for each batch.
+        // Only tests have smaller segments (`internal.segment.bytes`), possibly one for each batch.
         if led_in.is_none() && batch.len() > self.config.segment_bytes.max(SEGMENT_BYTES_MIN) as usize {
             return Err(ErrorCode::RecordListTooLarge.into());
         }
         if header.is_transactional() {
-            // The request names no transaction: that it might be somebody else's is what Kafka says.
+            // The request has no transactional ID. Kafka reports that as an authorization failure.
             return Err(ErrorCode::TransactionalIdAuthorizationFailed.into());
         }
         let mut log_append_time = Timestamp::NONE;
@@ -487,7 +493,7 @@ impl<D: Disk> Partition<D> {
     }
 }
 
-/// What a topic with this configuration demands of a batch. `zstd`: whether its request's version may carry that.
+/// The validation rules for a topic's batches. `zstd` is whether the request's version allows that codec.
 pub fn produce_rules(config: &TopicConfig, zstd: bool, now: Timestamp) -> ProduceRules {
     ProduceRules {
         now,

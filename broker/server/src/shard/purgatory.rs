@@ -1,45 +1,46 @@
-//! The purgatory: everything in a shard that waits for a line to be passed, or for its deadline.
+//! The purgatory: a shard's delayed operations, each waiting for an offset to reach a threshold or for its
+//! deadline.
 //!
-//! A line is a partition's local end (what acks=1 waits for), its high watermark (acks=all, and a consumer's fetch that
-//! found too little), the end of its log (a follower's fetch) or the beginning of all its replicas' logs (DeleteRecords). Nobody
-//! polls: whoever moves a line calls `passed`, and gets back what was waiting for it.
-//! Pure: `now` is an argument, tokens are numbers, and what is parked is the caller's own type.
+//! The watched offset is a partition's local end (acks=1), its high watermark (acks=all and consumer
+//! fetches), its log end (follower fetches) or its low watermark (DeleteRecords). There is no polling: the
+//! code that advances an offset calls `advance` and gets back the completed operations. The type is pure:
+//! `now` is an argument, and the operation type is the caller's.
 //!
 //! ```text
-//! park ──▶ parked ──passed (Any: one of its waits, All: the last of them)──▶ returned
-//!            ├────expire (deadline reached)──────────────────────────────▶ returned, with what was not passed
-//!            └────evict (its partition goes away)───────────────────────────▶ returned, unless others are left to wait for
+//! delay ─▶ delayed ──advance (Any: one wait satisfied, All: the last one)──▶ returned
+//!            ├───────expire (deadline reached)──▶ returned, with the unsatisfied waits
+//!            └───────evict (partition removed)──▶ returned, unless it waits for other partitions
 //! ```
 
 use model::{Instant, Offset, PartitionKey};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
-/// Which line of a partition is waited for.
+/// The offset of a partition that an operation waits for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Line {
-    /// The leader's own log, as far as the partition's durability mode counts it.
+    /// The leader's durable end or log end, depending on the partition's durability mode.
     Local,
     /// The high watermark.
     Committed,
-    /// The end of the log: what a follower's fetch waits for.
+    /// The log end offset, for a follower's fetch.
     End,
-    /// The lowest first offset of the replicas that live: what a deletion of records waits for.
+    /// The lowest log start offset of the live replicas, for DeleteRecords.
     Deleted,
 }
 
-/// One condition: `line` of `partition` at or above `at`.
+/// One condition: the `watched` offset of `partition` is at least `threshold`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Wait {
-    /// Whose line.
+    /// The partition.
     pub partition: PartitionKey,
-    /// Which one.
+    /// The offset to watch.
     pub line: Line,
-    /// The lowest value that satisfies it.
+    /// The lowest value that satisfies the condition.
     pub at: Offset,
 }
 
-/// When what is parked comes back.
+/// When a delayed operation completes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Until {
     /// One of its waits is satisfied.
@@ -48,17 +49,18 @@ pub enum Until {
     All,
 }
 
-/// Names something parked. Never used twice.
+/// Unique identifier of a delayed operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Token(u64);
 
-/// What a shard has parked.
+/// The delayed operations of one shard.
 #[derive(Debug)]
 pub struct Waiters<T> {
-    /// Everything parked. Invariant: each of its `waits` stands in `lines`, its deadline in `deadlines`.
+    /// All delayed operations. Invariant: each one's `waits` are in `watchers`, and its deadline is in
+    /// `deadlines`.
     parked: BTreeMap<Token, Parked<T>>,
-    /// The waits of everything parked, those of one line in the order in which it satisfies them as it rises. One set for all lines: a
-    /// follower's fetch waits for thousands, and hardly any of them has two waiters.
+    /// All waits, ordered by partition, watched offset and threshold. One set serves all partitions, because
+    /// a follower's fetch watches thousands, and few have more than one waiter.
     lines: BTreeSet<(Wait, Token)>,
     deadlines: BTreeSet<(Instant, Token)>,
     next: u64,
@@ -69,13 +71,13 @@ pub struct Waiters<T> {
 struct Parked<T> {
     what: T,
     until: Until,
-    /// Not satisfied yet. Never empty while parked.
+    /// The unsatisfied waits. Never empty.
     waits: Vec<Wait>,
     deadline: Instant,
 }
 
 impl<T> Waiters<T> {
-    /// At most `parked_max` things wait at a time.
+    /// Creates a purgatory for at most `delayed_max` operations.
     pub fn new(parked_max: usize) -> Waiters<T> {
         Waiters {
             parked: BTreeMap::new(),
@@ -86,9 +88,10 @@ impl<T> Waiters<T> {
         }
     }
 
-    /// Parks `what`. Gives it back when the house is full: the caller answers it as if its deadline had come.
+    /// Delays `operation`. Returns it as the error if the purgatory is full; the caller then treats it as
+    /// expired.
     ///
-    /// The waits must be unsatisfied at the time of the call and not empty.
+    /// `waits` must not be empty, and none of them may be satisfied yet.
     pub fn park(
         &mut self,
         what: T,
@@ -110,7 +113,8 @@ impl<T> Waiters<T> {
         Ok(token)
     }
 
-    /// `line` of `partition` is at `to` now. Appends what that frees to `freed`, in the order of their offsets.
+    /// Reports that the `watched` offset of `partition` is now `to`. Appends the completed operations to
+    /// `completed`, in threshold order.
     pub fn passed(&mut self, partition: PartitionKey, line: Line, to: Offset, freed: &mut Vec<T>) {
         let satisfied: Vec<_> = self.lines.extract_if(waits_up_to(partition, line, to), |_| true).collect();
         for (over, token) in satisfied {
@@ -122,7 +126,7 @@ impl<T> Waiters<T> {
         }
     }
 
-    /// Whatever has reached its deadline, with the waits that were still open.
+    /// Removes and returns the operations that have reached their deadline, with their unsatisfied waits.
     pub fn expire(&mut self, now: Instant) -> Vec<(T, Vec<Wait>)> {
         let mut expired = Vec::new();
         while let Some(&(deadline, token)) = self.deadlines.first() {
@@ -135,8 +139,9 @@ impl<T> Waiters<T> {
         expired
     }
 
-    /// Nobody waits any longer for these lines of `partition`: it is going away, or they don't move. `lost` hears of each thing
-    /// that has, which comes back unless it waits for all of its waits and has others left.
+    /// Cancels all waits for these offsets of `partition`, because it is being removed or they no longer
+    /// advance. Calls `lost` on each affected operation. Returns those operations, except `Until::All` ones
+    /// that have other waits left.
     pub fn evict(&mut self, partition: PartitionKey, lines: &[Line], mut lost: impl FnMut(&mut T)) -> Vec<T> {
         let mut tokens = BTreeSet::new();
         for line in lines.iter().copied() {
@@ -155,7 +160,7 @@ impl<T> Waiters<T> {
         freed
     }
 
-    /// Takes back everything for which `keep` says no.
+    /// Drops the operations for which `keep` returns false.
     pub fn retain(&mut self, mut keep: impl FnMut(&T) -> bool) {
         let gone: Vec<Token> = self.parked.iter().filter(|(_, p)| !keep(&p.what)).map(|(t, _)| *t).collect();
         for token in gone {
@@ -163,19 +168,19 @@ impl<T> Waiters<T> {
         }
     }
 
-    /// The partitions of which somebody waits for this line, each once.
+    /// The distinct partitions with a wait on the `watched` offset.
     pub fn waited_for(&self, line: Line) -> impl Iterator<Item = PartitionKey> + '_ {
         let waits = self.lines.iter().map(|(wait, _)| *wait).filter(move |wait| wait.line == line);
         let mut last = None;
         waits.map(|wait| wait.partition).filter(move |partition| last.replace(*partition) != Some(*partition))
     }
 
-    /// When `expire` has something to do next.
+    /// The earliest deadline.
     pub fn next_deadline(&self) -> Option<Instant> {
         self.deadlines.first().map(|(deadline, _)| *deadline)
     }
 
-    /// How many are parked.
+    /// Number of delayed operations.
     pub fn parked(&self) -> usize {
         self.parked.len()
     }
@@ -191,7 +196,7 @@ impl<T> Waiters<T> {
     }
 }
 
-/// What waits for a line to be at `to`, or below.
+/// The key range of the waits with a threshold up to `to`.
 fn waits_up_to(partition: PartitionKey, line: Line, to: Offset) -> RangeInclusive<(Wait, Token)> {
     let wait = |at| Wait { partition, line, at };
     (wait(Offset(i64::MIN)), Token(0))..=(wait(to), Token(u64::MAX))

@@ -1,4 +1,4 @@
-//! The purgatory against a model that checks every wait at every step.
+//! Tests of the purgatory, including a model that checks every wait at every step.
 
 use super::*;
 use model::{PartitionIndex, TopicId};
@@ -86,7 +86,7 @@ fn line(local: bool) -> Line {
 }
 
 proptest! {
-    /// Whatever happens, a waiter is still parked exactly when the model says that its condition does not hold.
+    /// An operation is delayed exactly as long as its condition does not hold in the model.
     #[test]
     fn nobody_waits_in_vain_and_nobody_leaves_early(steps in prop::collection::vec(step(), 1..60)) {
         let mut waiters = Waiters::new(1000);

@@ -1,14 +1,15 @@
-//! The task that owns the data directory's own files: recovery points, log starts, how far logs are clean, high watermarks, what time it
-//! is, the clean-shutdown file.
+//! The task that writes the data directory's checkpoint files: recovery points, log start offsets, cleaner
+//! offsets, high watermarks, the time, and the clean-shutdown file.
 //!
-//! High watermarks are written down so that after a restart of everything readers get what was committed before all replicas
-//! are back. They lag behind, which harms nobody: a partition's watermark is at least as high. Where a log is cut below its own, the lower
-//! one is durable before that: what is written there later would be taken for committed after a crash.
+//! Checkpointed high watermarks let consumers read committed records after a full restart, before all
+//! replicas are back. They may lag, which is safe. Before a log is truncated below its checkpointed high
+//! watermark, the lower value is made durable; otherwise records written there later would count as committed
+//! after a crash.
 //!
-//! Recovery points only save work at the next start, so they are written now and then, and a note that finds
-//! the inbox full comes again later. What the files said at the start is kept for logs that nobody has opened. The clean-shutdown
-//! file is different: it vouches for every log, and is written once, after all of them have been closed. Behind a
-//! raised fence nothing is written, and what can't be written raises it, unless the disk is full.
+//! Recovery points only shorten the next start, so they are written periodically, and an update that finds
+//! the inbox full is sent again later. Entries of logs that were never opened are preserved. The
+//! clean-shutdown file covers every log, so it is written once, after all logs are closed. Nothing is written
+//! after a log directory failure. A write error causes such a failure, unless the disk is full.
 
 use super::dir_failure::Fences;
 use log::{Directory, OffsetCheckpoint, PartitionName, Recovery};
@@ -21,32 +22,33 @@ use std::sync::Arc;
 use tokio::sync::{SetOnce, mpsc, oneshot};
 use tracing::{info, warn};
 
-/// Notes that may wait to be taken down.
+/// Capacity of the task's inbox.
 const INBOX_MAX: usize = 4096;
 /// How often changed recovery points are written: Kafka's `log.flush.offset.checkpoint.interval.ms`.
 const WRITE_EVERY: Duration = Duration::from_secs(60);
 
-/// How long what is to be written out of turn waits, so that it is written once for all shards that ask.
+/// Delay of a requested early write, so that one write serves all shards that request it.
 const WRITE_SOON: Duration = Duration::from_millis(50);
 
 /// A handle to the task. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct Checkpoints {
     notes: mpsc::Sender<Note>,
-    /// As it was when the task started.
+    /// The retention clock as of the task's start.
     calendar: Calendar,
-    /// Behind a raised fence: nothing vouches for the replicas any more, or it can't be helped.
+    /// Set after a log directory failure, once the task has tried to mark the replicas as possibly
+    /// incomplete.
     distrusted: Arc<SetOnce<()>>,
 }
 
-/// How far one log needs no recovery, and where it begins.
+/// A log's recovery point and log start offset.
 #[derive(Clone, Debug)]
 pub struct Points {
-    /// Whose.
+    /// The partition.
     pub name: PartitionName,
     /// Everything below is in stable storage.
     pub recovery_point: Offset,
-    /// The first offset.
+    /// The log start offset.
     pub log_start: Offset,
 }
 
@@ -65,26 +67,26 @@ enum Note {
     Close { epoch: BrokerEpoch, reply: oneshot::Sender<bool> },
 }
 
-/// What is known of a log that is not open.
+/// Checkpointed state of a log that is not open.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Known {
-    /// How it is to be recovered.
+    /// How to recover the log.
     pub recovery: Recovery,
-    /// Records below were committed; the log may end before that.
+    /// The checkpointed high watermark. It may be beyond the log end.
     pub high_watermark: Offset,
 }
 
-/// What the files are to say: one entry for each log ever noted.
+/// Contents of the checkpoint files, with one entry for each known log.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 struct Table {
     recovery_points: OffsetCheckpoint,
     log_starts: OffsetCheckpoint,
-    /// Of logs that have been compacted.
+    /// Cleaner offsets of the logs that have been compacted.
     cleaned: OffsetCheckpoint,
-    /// Whether their file says something else.
+    /// Whether `cleaned` differs from its file.
     cleaned_changed: bool,
     high_watermarks: OffsetCheckpoint,
-    /// Whether their file has one that is too high.
+    /// Whether the file has a high watermark that a truncation has lowered.
     high_watermark_cut: bool,
 }
 
@@ -105,7 +107,7 @@ impl Table {
         self.cleaned_changed |= self.cleaned.remove(name).is_some();
     }
 
-    /// Nothing is left of a log from `to` on, whatever was committed.
+    /// Lowers a log's high watermark to the truncation offset `to`.
     fn cut(&mut self, name: &PartitionName, to: Offset) {
         if let Some(committed) = self.high_watermarks.get_mut(name).filter(|committed| **committed > to) {
             *committed = to;
@@ -136,13 +138,13 @@ impl Checkpoints {
         Checkpoints { notes, calendar, distrusted }
     }
 
-    /// By what time to judge what is too old: to begin with, whenever that is.
+    /// The retention clock as of the task's start.
     pub fn calendar(&self) -> Calendar {
         self.calendar
     }
 
-    /// What is known of the log of `name`, which is not open: by what was on disk when the process started, or by where it
-    /// was closed since.
+    /// Checkpointed state of the log of `name`, which must not be open. It comes from the files read at
+    /// startup, or from the log's last close.
     pub async fn known(&self, name: PartitionName) -> Known {
         let (reply, answer) = oneshot::channel();
         if self.notes.send(Note::Known { name, reply }).await.is_err() {
@@ -151,61 +153,64 @@ impl Checkpoints {
         answer.await.unwrap_or_default()
     }
 
-    /// Nothing is known any more of the logs of `names`, none of which is open: durably, when this returns.
+    /// Durably removes all entries of the logs `names`, which must not be open.
     pub async fn forget(&self, names: Vec<PartitionName>) -> Result<(), DiskError> {
         let (reply, answer) = oneshot::channel();
         if self.notes.send(Note::Forget { names, reply }).await.is_err() {
             return Ok(());
         }
-        // Without an answer the broker is at its end, and nothing is opened any more.
+        // No reply means that the broker is stopping and opens no more logs.
         answer.await.unwrap_or(Ok(()))
     }
 
-    /// Takes down that the broker is about to register as `incarnation`, in this run of the machine's kernel, with the
-    /// replicas that were left whole under the epoch `found`: before it does, when this returns. A node that is no broker says so when it
-    /// has opened its log, which the next start knows then for what a kill has left.
+    /// Durably records that the broker is about to register as `incarnation` in this kernel boot. `found` is
+    /// the broker epoch under which the replicas were left intact. A controller-only node calls this after
+    /// opening its log, so that the next start can tell a process kill from a power loss.
     pub async fn note_registering(&self, boot: String, incarnation: Uuid, found: Option<BrokerEpoch>) {
         let (reply, answer) = oneshot::channel();
         let _ = self.notes.send(Note::Registering { boot, incarnation, found, reply }).await;
         let _ = answer.await;
     }
 
-    /// Waits, behind a raised fence, until the next start does not take the replicas for whole any more.
+    /// After a log directory failure, waits until the replicas are marked as possibly incomplete for the next
+    /// start.
     pub async fn distrusted(&self) {
         self.distrusted.wait().await;
     }
 
-    /// Takes down how far partitions are committed, if there is room.
+    /// Records high watermarks, unless the inbox is full.
     pub fn note_high_watermarks(&self, of: Vec<(PartitionName, Offset)>) {
-        // What is lost here is noted again when it has grown.
+        // A dropped update is replaced when the high watermark next advances.
         let _ = self.notes.try_send(Note::HighWatermarks(of));
     }
 
-    /// Takes a log's points down, if there is room. Whether there was: without them the next recovery takes longer, and may take damage
-    /// for what a power cut has torn.
+    /// Records a log's offsets. Returns false if the inbox is full. Without them the next recovery takes
+    /// longer and may mistake corruption for a torn write.
     pub fn note(&self, points: Points) -> bool {
         self.notes.try_send(Note::Points(points)).is_ok()
     }
 
-    /// Has the points that were taken down written soon, if there is room.
+    /// Requests an early write of the recorded offsets, unless the inbox is full.
     pub fn hasten(&self) {
-        // Who has asked in vain asks again when it has synced as much once more.
+        // If the request is dropped, the shard repeats it after fsyncing the same amount again.
         let _ = self.notes.try_send(Note::Hasten);
     }
 
-    /// Takes down up to where a log is clean, if there is room.
+    /// Records the offset up to which a log is compacted, unless the inbox is full.
     pub fn note_cleaned(&self, name: PartitionName, to: Offset) {
-        // What is lost here is cleaned once more.
+        // If the update is dropped, that range is compacted again.
         let _ = self.notes.try_send(Note::Cleaned(name, to));
     }
 
-    /// Takes the points down of a log that is about to be cut at `to`, and that nothing of it is clean, nor committed from there on:
-    /// durably, when this returns. After an error, as behind a raised fence, the log has to stay as it is.
+    /// Prepares a truncation to `to`: durably records the log's offsets, removes its cleaner offset and
+    /// lowers its high watermark. After an error, which includes a failed log directory, the caller must not
+    /// truncate.
     pub async fn note_cut(&self, points: Points, to: Offset) -> Result<(), DiskError> {
         self.durably(points, Some(to)).await
     }
 
-    /// Takes a log's points down, and that nothing of it is clean: durably, when this returns. For one that has no high watermark here.
+    /// Durably records a log's offsets and removes its cleaner offset. For a log without a checkpointed high
+    /// watermark.
     pub async fn note_durably(&self, points: Points) -> Result<(), DiskError> {
         self.durably(points, None).await
     }
@@ -215,27 +220,27 @@ impl Checkpoints {
         if self.notes.send(Note::Durably { points, cut_to, reply }).await.is_err() {
             return Ok(());
         }
-        // Without an answer the broker is at its end, and nothing is written any more.
+        // No reply means that the broker is stopping and writes nothing more.
         answer.await.unwrap_or(Ok(()))
     }
 
-    /// Takes down where logs are to begin: durably, when this returns.
+    /// Durably records new log start offsets.
     pub async fn note_starts(&self, of: Vec<(PartitionName, Offset)>) -> Result<(), DiskError> {
         let (reply, answer) = oneshot::channel();
         if self.notes.send(Note::Starts { of, reply }).await.is_err() {
             return Ok(());
         }
-        // As above.
+        // No reply means that the broker is stopping and writes nothing more.
         answer.await.unwrap_or(Ok(()))
     }
 
-    /// Takes a closed log's points down for certain.
+    /// Records a closed log's offsets, waiting for space in the inbox.
     pub async fn note_closed(&self, points: Points) {
         let _ = self.notes.send(Note::Closed(points)).await;
     }
 
-    /// Writes everything, then the clean-shutdown file. Every log must have been closed without an error. True
-    /// when all of it was written; otherwise the next start recovers.
+    /// Writes all checkpoints, then the clean-shutdown file. Every log must have been closed without an
+    /// error. Returns whether all writes succeeded; otherwise the next start runs recovery.
     pub async fn close(&self, epoch: BrokerEpoch) -> bool {
         let (reply, answer) = oneshot::channel();
         if self.notes.send(Note::Close { epoch, reply }).await.is_err() {
@@ -262,17 +267,18 @@ async fn run<R: Runtime>(
         high_watermarks: directory.high_watermarks().clone(),
         high_watermark_cut: false,
     };
-    // Where logs were closed that may be opened again. One entry for each at most.
+    // Recovery state of closed logs that may be reopened. At most one entry for each log.
     let mut closed_at: BTreeMap<PartitionName, Recovery> = BTreeMap::new();
     let mut changed = false;
     let mut next_write = rt.now() + WRITE_EVERY;
-    // When high watermarks are to be written; none while nothing has changed.
+    // When to write the high watermarks; `None` while they are unchanged.
     let mut high_watermarks_at = None;
     loop {
         let note = tokio::select! { biased;
             why = fences.fenced(), if !distrusted.initialized() => {
-                // What was written may be gone from the page cache: the next start must not vouch for it. Otherwise there is what a kill leaves,
-                // and a start that did not know that would cut off whatever else is damaged.
+                // After an I/O error the page cache may have lost written data, so the next start must not
+                // trust it. Other failures leave the same state as a kill. The next start must know that, or
+                // it would truncate at any corruption.
                 if matches!(why, Fence::SyncFailed | Fence::WriteFailed | Fence::Unreadable)
                     && let Err(error) = directory.forget_boot().await
                 {
@@ -313,7 +319,7 @@ async fn run<R: Runtime>(
                 let clean_to = table.cleaned.get(&name).copied().unwrap_or(Offset::ZERO);
                 let at = Recovery { clean: true, recovery_point, log_start, clean_to, ..Recovery::default() };
                 closed_at.insert(name, at);
-                // It is written now and then too: without it, less would be believed at the next start.
+                // Include it in the periodic write, so that the next start has less to recover.
                 changed = true;
                 table.note(points);
             }
@@ -372,7 +378,7 @@ async fn run<R: Runtime>(
                     directory.forget(name);
                     recovered(&rt, &fences, &mut directory, name).await;
                     closed_at.remove(name);
-                    // What was left here of it was not closed, though the last incarnation has vouched for it.
+                    // Any remains of this log were not closed cleanly, despite the clean-shutdown file.
                     if directory.clean_shutdown().is_some() {
                         closed_at.insert(name.clone(), Recovery::default());
                     }
@@ -397,8 +403,8 @@ async fn run<R: Runtime>(
     }
 }
 
-/// The log of `name` is open, or gone. Until there is space for the note that it may bring about the next start takes damage for torn writes,
-/// as after a power cut.
+/// Records that the log of `name` has been opened or removed, which may write a marker file. Until there is
+/// space for that file, the next start treats corruption as torn writes, as after a power loss.
 async fn recovered<R: Runtime>(
     rt: &R,
     fences: &Fences,
@@ -412,14 +418,15 @@ async fn recovered<R: Runtime>(
     }
 }
 
-/// What a failure means that nobody is told of: a full disk can wait, and after any other one nothing may be written any more.
+/// Handles an error of a background write. A full disk is tolerated; any other error fails the log directory.
 fn judge<R: Runtime>(rt: &R, fences: &Fences, error: &DiskError) {
     if error.kind != DiskErrorKind::NoSpace && fences.fence(Fence::WriteFailed) {
         rt.observe(Event::Fenced(Fence::WriteFailed));
     }
 }
 
-/// Nothing is noted behind a raised fence. Whoever asks is about to change a log: the next start would look for what is gone then.
+/// The error for a durable update after a log directory failure. It stops the caller from changing a log,
+/// which would then disagree with the checkpoints.
 fn refused() -> DiskError {
     let detail = "the data directory is fenced".to_owned();
     DiskError { kind: DiskErrorKind::Io, op: "write", path: PathBuf::new(), detail }
@@ -439,7 +446,7 @@ async fn write<D: Disk>(directory: &Directory<D>, table: &mut Table) -> Result<(
     Ok(())
 }
 
-/// With the time at which it is written.
+/// Writes the checkpoints and the current time.
 async fn write_at<D: Disk>(
     directory: &Directory<D>,
     table: &mut Table,
@@ -449,7 +456,7 @@ async fn write_at<D: Disk>(
     directory.write_time(today).await
 }
 
-/// With high watermarks too: what is left of a log that is gone would be believed of the next one of its name.
+/// Also writes the high watermarks, so that a removed log's entry cannot apply to the next log of that name.
 async fn write_all<D: Disk>(directory: &Directory<D>, table: &mut Table) -> Result<(), DiskError> {
     write(directory, table).await?;
     directory.write_high_watermarks(&table.high_watermarks).await
@@ -465,7 +472,8 @@ async fn close<D: Disk>(
     write_all(&directory, table).await?;
     directory.write_time(today).await?;
     if epoch.0 < 0 && directory.clean_shutdown().is_none() {
-        // What is no broker opens no logs but the metadata's: those that one has left here may have to be recovered yet.
+        // A controller-only node opens only the metadata log. Logs that a broker left here may still need
+        // recovery.
         let unopened = |name: &PartitionName| !closed_at.contains_key(name);
         if directory.partitions().await?.iter().any(unopened) {
             return Ok(false);

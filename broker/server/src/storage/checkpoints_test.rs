@@ -1,4 +1,4 @@
-//! What is written keeps what nobody has noted since.
+//! Tests of the in-memory checkpoint table.
 
 use super::*;
 use model::PartitionIndex;
@@ -11,7 +11,7 @@ fn logs_that_were_not_opened_keep_their_points() {
         table.recovery_points.insert(name(topic), Offset(7));
         table.log_starts.insert(name(topic), Offset(2));
     }
-    // A truncation may have taken the point back: the last word counts.
+    // A truncation may lower the recovery point, so the latest update wins.
     table.note(Points { name: name("opened"), recovery_point: Offset(5), log_start: Offset(3) });
     let offsets = |map: &OffsetCheckpoint| map.values().map(|offset| offset.0).collect::<Vec<_>>();
     assert_eq!(offsets(&table.recovery_points), [5, 7]);

@@ -1,7 +1,7 @@
-//! The task that removes what was set aside as deleted, a file at a time, while the broker serves.
+//! The task that deletes directories renamed for deletion, one file at a time, in the background.
 //!
-//! What is to be removed is what is there under such a name: nothing has to be remembered, and what one incarnation has
-//! not finished the next one goes on with. Nothing of it needs to be durable: what a power cut brings back is met again.
+//! The directory names are the only state, so a restarted broker continues where the last one stopped.
+//! Deletions need no fsync: files that reappear after a power loss are deleted again.
 
 use super::dir_failure::Fences;
 use super::dir_rename;
@@ -12,7 +12,7 @@ use std::path::Path;
 use tokio::sync::mpsc;
 use tracing::{debug, error, warn};
 
-/// How long it rests after something could not be removed.
+/// Delay before a failed deletion is retried.
 const REST: Duration = Duration::from_secs(60);
 
 /// A handle to the task. Cheap to clone.
@@ -22,16 +22,16 @@ pub struct Removals {
 }
 
 impl Removals {
-    /// Starts the task, which begins with what an earlier incarnation has left.
+    /// Starts the task, which first deletes what an earlier process left.
     pub fn start<R: Runtime>(rt: &R, fences: Fences) -> Removals {
         let (wake, woken) = mpsc::channel(1);
         rt.spawn_detached("removals", run(rt.clone(), fences, woken));
         Removals { wake }
     }
 
-    /// There is more to remove.
+    /// Notifies the task that there are more directories to delete.
     pub fn wake(&self) {
-        // One wake is enough: a full channel has one.
+        // A full channel already holds a notification.
         let _ = self.wake.try_send(());
     }
 }
@@ -59,22 +59,22 @@ async fn run<R: Runtime>(rt: R, fences: Fences, mut woken: mpsc::Receiver<()>) {
     }
 }
 
-/// Why something is still there.
+/// Why a deletion failed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Failed {
-    /// Nothing may be written any more.
+    /// An fsync failed, which fails the log directory.
     Sync(DiskError),
-    /// Trying again later may help.
+    /// Listing or removing failed; a retry may succeed.
     Remove(DiskError),
 }
 
-/// Removes every directory that is to be removed. The first failure is told when all others have been tried.
+/// Deletes all directories marked for deletion. Returns the first error after trying all of them.
 async fn remove_all<D: Disk>(disk: &D, fences: &Fences) -> Result<(), Failed> {
     let dirs = dir_rename::dirs(disk).await.map_err(Failed::Remove)?;
     let dirs: Vec<String> = dirs.into_iter().filter(|dir| is_deleted_dir(dir)).collect();
     if !dirs.is_empty() {
-        // A process that was killed may have left a name that a power cut would take back: what is left of the log then
-        // must be all of it, or it might not be known for what it is.
+        // A killed process may have left a rename that is not durable. Fsync it first, or a power loss could
+        // restore a partly deleted log under its old name.
         disk.sync_dir(Path::new("")).await.map_err(Failed::Sync)?;
     }
     let mut failed = Ok(());

@@ -1,37 +1,37 @@
-//! The fence round the data directory: once a sync or a write has failed, nothing may be written any more.
+//! Log directory failure: after a failed fsync or write, nothing more may be written.
 //!
-//! There is one directory, so one fence: whoever meets the failure raises it, every writer looks at it, and the
-//! broker that owns the process ends when it is up. It never comes down in this incarnation.
+//! There is one directory, so there is one flag. The task that hits the error sets it, every writer checks
+//! it, and the broker then exits. It is never cleared within a process.
 
 use runtime::Fence;
 use std::sync::Arc;
 use tokio::sync::SetOnce;
 
-/// A handle to the fence. Cheap to clone; every clone is the same fence.
+/// The failure flag of the log directory. Cheap to clone; all clones share it.
 #[derive(Clone, Debug)]
 pub struct Fences {
-    /// Wakes in the order in which its readers came. A `watch` does not: its order differs from process to process, and a
-    /// simulation would not be the same twice.
+    /// Wakes waiters in arrival order. A `watch` channel's order varies between processes, which would make
+    /// simulations nondeterministic.
     up: Arc<SetOnce<Fence>>,
 }
 
 impl Fences {
-    /// A fence that is down.
+    /// Creates the flag for a healthy directory.
     pub fn new() -> Fences {
         Fences { up: Arc::new(SetOnce::new()) }
     }
 
-    /// Raises the fence. True when it was down: the first reason is the one that counts.
+    /// Marks the directory as failed. Returns true for the first failure, whose reason is the one kept.
     pub fn fence(&self, why: Fence) -> bool {
         self.up.set(why).is_ok()
     }
 
-    /// Whether it is up.
+    /// Whether the directory has failed.
     pub fn is_fenced(&self) -> bool {
         self.up.initialized()
     }
 
-    /// Waits until it is up.
+    /// Waits until the directory fails, and returns the reason.
     pub async fn fenced(&self) -> Fence {
         *self.up.wait().await
     }

@@ -1,7 +1,8 @@
-//! Directories of partitions that are set aside: renamed, durably, so that nothing is left under the partition's name.
+//! Durable renames of partition directories for deletion or quarantine, which free the partition's directory
+//! name.
 //!
-//! What is checkpointed under the name goes first: it would be asked of the log that comes in its place. Everything here
-//! may be cut short and done again.
+//! The partition's checkpoint entries are removed first, because they would otherwise apply to the next log
+//! of that name. Every operation can be interrupted and repeated.
 
 use super::checkpoints::Checkpoints;
 use log::{Aside, CheckpointError, PartitionName, kept_of, partition_metadata};
@@ -11,18 +12,18 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use tracing::{info, warn};
 
-/// Whose a partition's directory is.
+/// The topic that a partition directory belongs to.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Owner {
-    /// There is no such directory, or nothing in it says whose it is: so nothing was ever written to its log.
+    /// The directory or its `partition.metadata` does not exist, so nothing was ever written to the log.
     Nobody,
-    /// This topic's.
+    /// The topic with this ID.
     Topic(TopicId),
-    /// What says whose it is can't be read, or says something else.
+    /// `partition.metadata` is unreadable or malformed.
     Unknown(CheckpointError),
 }
 
-/// Whose the directory of `name` is.
+/// Reads which topic the directory of `name` belongs to.
 pub async fn owner<D: Disk>(disk: &D, name: &PartitionName) -> Result<Owner, DiskError> {
     match partition_metadata::read(disk, &name.dir()).await {
         Ok(Some(topic)) => Ok(Owner::Topic(topic)),
@@ -35,7 +36,8 @@ pub async fn owner<D: Disk>(disk: &D, name: &PartitionName) -> Result<Owner, Dis
     }
 }
 
-/// Renames the directories of partitions, none of whose logs is open, as far as there are any. Durable when this returns.
+/// Renames the directories of the partitions `names` that exist. Their logs must be closed. The renames are
+/// durable when this returns.
 pub async fn set_aside<D: Disk>(
     disk: &D,
     checkpoints: &Checkpoints,
@@ -67,8 +69,8 @@ pub async fn set_aside<D: Disk>(
     disk.sync_dir(Path::new("")).await
 }
 
-/// Whether the log of `name` may be kept beside a copy of it: there is space for both, and nothing of that name is kept already. A disk
-/// that damages one copy after the other would fill itself with them.
+/// Whether the log of `name` may be quarantined: the disk has space for a second copy, and the partition has
+/// no quarantined log yet. Otherwise a disk that corrupts every copy would fill up with them.
 pub async fn may_keep<D: Disk>(disk: &D, name: &PartitionName) -> Result<bool, DiskError> {
     if dirs(disk).await?.contains(&aside_name(name, 1, Aside::Damaged)) {
         return Ok(false);
@@ -81,20 +83,20 @@ pub async fn may_keep<D: Disk>(disk: &D, name: &PartitionName) -> Result<bool, D
     Ok(disk.free().await? > bytes)
 }
 
-/// How many damaged logs are kept beside copies of them.
+/// Number of quarantined logs whose partition has a new directory.
 pub async fn kept<D: Disk>(disk: &D) -> Result<usize, DiskError> {
     let dirs = dirs(disk).await?;
     let is_copied = |dir: &&String| kept_of(dir).is_some_and(|partition| dirs.contains(partition));
     Ok(dirs.iter().filter(is_copied).count())
 }
 
-/// The names of all directories.
+/// The names of all directories in the data directory.
 pub async fn dirs<D: Disk>(disk: &D) -> Result<BTreeSet<String>, DiskError> {
     let entries = disk.list(Path::new("")).await?;
     Ok(entries.into_iter().filter(|entry| entry.kind == EntryKind::Dir).map(|entry| entry.name).collect())
 }
 
-/// A name that nothing has. What is set aside may still be there when the partition comes and goes once more.
+/// An unused directory name. An earlier renamed directory of the same partition may still exist.
 fn free_name(taken: &BTreeSet<String>, name: &PartitionName, why: Aside) -> String {
     let mut candidates = (1..).map(|number| aside_name(name, number, why));
     candidates.find(|aside| !taken.contains(aside)).expect("more numbers than directories")

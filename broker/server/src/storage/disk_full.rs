@@ -1,27 +1,28 @@
-//! Where a full disk is met: noted each time, and told seldom, for it is met with every write, and each line wants space
-//! as well.
+//! Reporting of disk-full errors. Every error is recorded, but logging is rate-limited, because every write
+//! fails and log lines need space too.
 
 use super::disk_space::Space;
 use model::time::{Duration, Instant};
 
-/// Between two times that it is told.
+/// Minimum interval between disk-full log messages.
 const TELL_EVERY: Duration = Duration::from_secs(10);
 
-/// When somebody told last that the disk is full.
+/// Rate limiter for disk-full log messages.
 #[derive(Default)]
 pub struct Full {
     told: Option<Instant>,
-    /// Where it is noted. None for the metadata log, which keeps an account of its own (`Handle::is_stuck`).
+    /// The monitor that is notified of every error. `None` for the metadata log, which tracks a full disk
+    /// itself (`Handle::is_stuck`).
     space: Option<Space>,
 }
 
 impl Full {
-    /// One that is noted in `space`.
+    /// Creates a reporter that notifies `space`.
     pub fn noted_in(space: Space) -> Full {
         Full { told: None, space: Some(space) }
     }
 
-    /// The disk is full: whether that is to be told now.
+    /// Records a disk-full error. Returns whether the caller should log it.
     pub fn met(&mut self, now: Instant) -> bool {
         if let Some(space) = &self.space {
             space.refused();

@@ -1,4 +1,4 @@
-//! Lines about a full disk want space themselves.
+//! Tests of the rate limit on disk-full log messages.
 
 use super::*;
 

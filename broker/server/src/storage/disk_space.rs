@@ -1,17 +1,17 @@
-//! Whether the disk has space for what is to be written, and whether others should lead while it has none.
+//! Disk space monitor: decides whether the broker should resign its leaderships because its disk is full.
 //!
 //! ```text
-//!             refused                        still, after SHORT_AFTER
-//!   enough ────────────▶ in doubt ──────────────────────────────────▶ short
-//!      ▲                    │                                           │
-//!      └────────────────────┴── ENOUGH bytes are free, and nothing was ─┘
-//!                               refused for a while (CALM)
+//!          write fails              still full after SHORT_AFTER
+//!  enough ────────────▶ suspect ───────────────────────────────────▶ short
+//!     ▲                    │                                           │
+//!     └────────────────────┴── ENOUGH_BYTES are free, and no write ────┘
+//!                              has failed for QUIET_PERIOD
 //! ```
 //!
-//! A file that comes and goes fills a disk for moments; a producer tries again that long. After that it needs a leader
-//! that has space, and a follower without any keeps everybody waiting until it is out of the ISR: the broker asks to be
-//! fenced, and is available again when there is space. Not where it alone has what is committed: what can't be written
-//! can still be read.
+//! A temporary file can fill a disk briefly, and producers retry for that long. After that they need a leader
+//! with space, and a follower without space blocks commits until it leaves the ISR. The broker therefore asks
+//! to be fenced until it has space again. It does not if it is the only replica with all committed records,
+//! because those can still be read.
 
 use controller::ClusterImage;
 use model::BrokerId;
@@ -22,16 +22,16 @@ use sync::Snapshot;
 use tokio::sync::{Notify, mpsc};
 use tracing::{info, warn};
 
-/// So long may appends be refused before others are to lead.
+/// Time for which the disk must stay full before the broker resigns.
 const SHORT_AFTER: Duration = Duration::from_secs(1);
-/// Between two looks at a disk that is in doubt, or short of space.
+/// Interval between checks of a disk that is or may be full.
 const LOOK_EVERY: Duration = Duration::from_millis(250);
-/// Bytes that are free again on a disk that is not short of space any more. A few batches more than one request brings.
+/// Free bytes needed to recover: a few batches more than one request can hold.
 const ENOUGH_BYTES: u64 = 16 * 1024 * 1024;
-/// So long has nothing been refused on a disk that is not short of space any more. Followers try again once a second.
+/// Time without a failed write needed to recover. Followers retry once a second.
 const CALM: Duration = Duration::from_millis(1250);
 
-/// What is known of the disk's space. Cheap to clone; every clone is of the same disk.
+/// Handle to the disk space monitor. Cheap to clone.
 #[derive(Clone)]
 pub struct Space {
     refused: mpsc::Sender<()>,
@@ -40,9 +40,9 @@ pub struct Space {
 }
 
 impl Space {
-    /// Starts the task that looks at the disk of `rt` when something was refused for want of space.
+    /// Starts the task, which polls the disk of `rt` after a write fails for lack of space.
     pub fn start<R: Runtime>(rt: &R) -> Space {
-        // One that waits to be seen says as much as many.
+        // One pending notification is enough.
         let (refused, refusals) = mpsc::channel(1);
         let space = Space { refused, short: Arc::new(Snapshot::new(false)), turned: Arc::new(Notify::new()) };
         let (short, turned) = (space.short.clone(), space.turned.clone());
@@ -50,18 +50,18 @@ impl Space {
         space
     }
 
-    /// Something was not written for want of space.
+    /// Reports a write that failed for lack of space.
     pub fn refused(&self) {
-        // Full: one is waiting to be seen. Closed: the process ends.
+        // A full channel already holds a notification; a closed one means that the process is ending.
         let _ = self.refused.try_send(());
     }
 
-    /// Whether others are to lead, if there are any that can.
+    /// Whether the disk has been full long enough for the broker to resign.
     pub fn is_short(&self) -> bool {
         *self.short.load()
     }
 
-    /// Waits until the answer to [`Space::is_short`] has changed. One waits at a time.
+    /// Waits until [`DiskSpaceMonitor::is_short`] changes. Supports one waiter at a time.
     pub async fn turned(&self) {
         self.turned.notified().await;
     }
@@ -81,7 +81,7 @@ async fn watch<R: Runtime>(
             if refusals.try_recv().is_ok() {
                 latest = rt.now();
             }
-            // Whoever can't say how much is free learns by what is refused.
+            // If the free space is unknown, only failed writes count.
             let free = rt.disk().free().await.unwrap_or(u64::MAX);
             if free >= ENOUGH_BYTES && rt.now() >= latest + CALM {
                 break;
@@ -101,9 +101,9 @@ async fn watch<R: Runtime>(
     }
 }
 
-/// Whether a broker that is short of space does better to be fenced, by what it has applied of the metadata: others are in sync
-/// with what it holds, or it is fenced already; and nothing waits for it alone that others could copy from it. A topic
-/// of one replica does not count: nobody will ever lead that in its place.
+/// Whether a broker with a full disk should ask to be fenced, according to its image. It should if it shares
+/// an ISR with others or is already fenced, and no replicated partition depends on it alone. Partitions with
+/// one replica are ignored, because no other broker can lead them.
 pub fn gives_way(image: &ClusterImage, me: BrokerId) -> bool {
     let Some(broker) = image.broker(me) else { return false };
     let mut shared = false;

@@ -1,10 +1,10 @@
-//! Who asks to be fenced for want of space.
+//! Tests of when a broker with a full disk asks to be fenced.
 
 use super::*;
 use model::{ClusterId, Offset, Uuid};
 use records::metadata::{MetadataRecord, PartitionRecord, RegisterBrokerRecord, TopicRecord};
 
-/// One partition: its replicas, who is in sync, who else may lead, who leads.
+/// One partition: replicas, ISR, ELR and leader.
 type Of = (&'static [i32], &'static [i32], &'static [i32], i32);
 
 /// An image of brokers 1 to 3, of which some are fenced, with these partitions.
@@ -69,7 +69,7 @@ fn nobody_gives_way_for_nothing() {
 fn what_is_here_alone_can_still_be_read() {
     check(false, &[], &[SHARED, LAST]);
     check(false, &[1], &[(&[1, 2], &[1], &[], -1)]);
-    // Nobody is in sync: the first of these to be available leads.
+    // The ISR is empty, so the first available ELR member will lead.
     check(false, &[1, 2], &[(&[1, 2], &[], &[1, 2], -1)]);
 }
 
@@ -77,7 +77,7 @@ fn what_is_here_alone_can_still_be_read() {
 fn whoever_is_fenced_stays_it_while_others_lead() {
     check(true, &[1], &[OTHERS]);
     check(true, &[1], &[OTHERS, (&[1], &[1], &[], -1)]);
-    // Nobody leads, but not for want of this one.
+    // The partition is leaderless, but this broker could not be elected.
     check(true, &[1, 3], &[(&[1, 3], &[3], &[], -1)]);
 }
 

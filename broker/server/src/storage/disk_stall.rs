@@ -1,31 +1,32 @@
-//! Whether the disk has stopped answering: a sync that somebody waits for does not come back, of a device or a file system that hangs.
+//! Detection of a stalled disk: an fsync that requests wait for does not return, because the device or file
+//! system hangs.
 //!
-//! Such a broker lives, and says so. It would lead on for as long as that lasts, and nobody could write, though others have everything.
-//! So it gives way to them, as one whose disk is full does (`space`), and is available again when its disk is.
+//! Such a broker still sends heartbeats, so it would stay the leader and block all writes, although other
+//! replicas are complete. It therefore resigns, as with a full disk (`space`), until the disk responds again.
 //!
-//! A sync round tells by itself that it is late: its shard may hang too, in a write to the same disk.
+//! The group commit task reports its own delay, because its shard may hang too, in a write to the same disk.
 
 use model::Instant;
 use model::time::Duration;
 use std::sync::Arc;
 use sync::Snapshot;
 
-/// Between two times that a round which is late says so.
+/// Interval at which an overdue group commit reports the stall.
 pub const TELL_EVERY: Duration = Duration::from_millis(500);
 
-/// When a sync was found late last. Cheap to clone; every clone is of the same disk.
+/// Time of the last report of an overdue fsync. Cheap to clone; all clones share it.
 #[derive(Clone, Debug, Default)]
 pub struct Stall {
     told: Arc<Snapshot<Option<Instant>>>,
 }
 
 impl Stall {
-    /// A sync is late.
+    /// Reports an overdue fsync.
     pub fn tell(&self, now: Instant) {
         self.told.publish(Some(now));
     }
 
-    /// Whether one still is.
+    /// Whether an fsync is still overdue.
     pub fn lasts(&self, now: Instant) -> bool {
         self.told.load().is_some_and(|told| now < told + 2 * TELL_EVERY)
     }

@@ -1,4 +1,4 @@
-//! A stall is over when nobody tells of it any more.
+//! Tests of disk stall detection.
 
 use super::*;
 

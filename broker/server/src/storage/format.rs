@@ -1,12 +1,13 @@
-//! Whose data directory it is: formatted on purpose (`tidemark format`) or by a first start, checked by every start.
+//! Formatting of the data directory, by `tidemark format` or a first start, and the identity check at every
+//! start.
 //!
 //! ```text
-//! new ──▶ quorum-state, of a voter of a new cluster ──▶ meta.properties: formatted
+//! new ──▶ quorum-state, for a voter of a new cluster ──▶ meta.properties: formatted
 //! ```
 //!
-//! A voter of several that finds no `quorum-state` can't know whether it ever voted: it may be new, or its disk may have been
-//! replaced. It takes no part in elections until it knows better. So a new cluster is formatted with such files, and
-//! a voter whose disk was lost is formatted without one.
+//! In a quorum of several, a voter without `quorum-state` cannot know whether it has voted, because its disk
+//! may have been replaced. It does not vote until it has contacted the other voters. So the voters of a new
+//! cluster are formatted with that file, and a voter with a replaced disk is formatted without it.
 
 use crate::error::StartError;
 use bytes::Bytes;
@@ -19,27 +20,27 @@ use runtime::{Disk, DiskErrorKind, EntryKind, Runtime};
 use std::path::Path;
 use tracing::info;
 
-/// How a data directory is formatted.
+/// Options for formatting a data directory.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Formatting {
-    /// The cluster is not new: the node was a part of it, and has lost what it stored.
+    /// Whether the node belongs to an existing cluster and has lost its data.
     pub replacement: bool,
-    /// A directory that is this node's already is left as it is.
+    /// Whether to accept, unchanged, a directory that is already formatted for this node.
     pub ignore_formatted: bool,
 }
 
-/// What has become of a directory.
+/// Result of formatting a directory.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Formatted {
-    /// It is this node's from now on.
+    /// The directory was formatted by this call.
     Now(MetaProperties),
-    /// It was before, and nothing has changed.
+    /// The directory was already formatted and is unchanged.
     Before(MetaProperties),
 }
 
-/// Makes the runtime's data directory the node's that `settings` describe, durably. The cluster's id is
-/// `settings.cluster_id`, or is drawn where the node is a cluster by itself. After an error or a crash the directory is
-/// formatted or can be formatted again.
+/// Durably formats the runtime's data directory for the node that `settings` describe. The cluster ID is
+/// `settings.cluster_id`, or a random one for a single-node cluster. After an error or a crash, the directory
+/// is either formatted or can be formatted again.
 pub async fn format<R: Runtime>(
     rt: &R,
     settings: &BrokerSettings,
@@ -78,12 +79,13 @@ pub async fn format<R: Runtime>(
     Ok(Formatted::Now(meta))
 }
 
-/// Whose the runtime's data directory is; `None` if it has to be formatted. Somebody may be using it.
+/// Reads the identity of the runtime's data directory; `None` if it is not formatted. The directory may be in
+/// use.
 pub async fn identity<R: Runtime>(rt: &R) -> Result<Option<MetaProperties>, StartError> {
     MetaProperties::read(rt.disk()).await.map_err(|error| StartError::Directory(error.into()))
 }
 
-/// Formats a new directory, or checks that an old one is this node's.
+/// Formats a new directory, or checks that an existing one belongs to this node.
 pub(crate) async fn identify<R: Runtime>(
     rt: &R,
     directory: &mut Directory<R::Disk>,
@@ -101,7 +103,7 @@ pub(crate) async fn identify<R: Runtime>(
     Ok(meta)
 }
 
-/// Fails where [`identify`] would refuse the directory. Writes nothing.
+/// Fails if [`identify`] would reject the directory. Writes nothing.
 pub(crate) async fn check_identity<D: Disk>(disk: &D, settings: &BrokerSettings) -> Result<(), StartError> {
     match MetaProperties::read(disk).await.map_err(|error| StartError::Directory(error.into()))? {
         Some(meta) => check(&meta, settings),
@@ -113,7 +115,7 @@ pub(crate) async fn check_identity<D: Disk>(disk: &D, settings: &BrokerSettings)
 async fn check_unformatted<D: Disk>(disk: &D, settings: &BrokerSettings) -> Result<(), StartError> {
     refuse_foreign(disk).await?;
     if is_one_of_several(settings) && settings.cluster_id.is_none() {
-        // Each node would found a cluster of its own.
+        // Otherwise each node would create its own cluster.
         let why = "it is not formatted, and this node is one of several: run `tidemark format`, or set \
                    tidemark.cluster.id to the same on all of them";
         return Err(StartError::Identity(why.to_owned()));
@@ -121,7 +123,7 @@ async fn check_unformatted<D: Disk>(disk: &D, settings: &BrokerSettings) -> Resu
     Ok(())
 }
 
-/// Whether others have to agree with this node on the cluster's id before any has started.
+/// Whether the cluster has other nodes, which must agree on the cluster ID before any of them starts.
 fn is_one_of_several(settings: &BrokerSettings) -> bool {
     settings.quorum_voters.len() > 1 || !settings.roles.controller
 }
@@ -146,7 +148,8 @@ fn check(meta: &MetaProperties, settings: &BrokerSettings) -> Result<(), StartEr
     )))
 }
 
-/// Another node's data would be taken over under a new identity, or left to rot beside ours.
+/// Rejects an unformatted directory that holds partitions. They may be another node's, and would be adopted
+/// under a new identity or left unused.
 async fn refuse_foreign<D: Disk>(disk: &D) -> Result<(), StartError> {
     let failed = |error: runtime::DiskError| StartError::Directory(error.into());
     let entries = disk.list(Path::new("")).await.map_err(failed)?;
@@ -155,7 +158,7 @@ async fn refuse_foreign<D: Disk>(disk: &D) -> Result<(), StartError> {
         dirs.filter_map(|entry| PartitionName::from_dir(&entry.name)).collect();
     for partition in partitions {
         let dir = partition.dir();
-        // A formatting that was cut short leaves this behind.
+        // An interrupted format can leave a metadata directory with only the election state.
         let entries = disk.list(&dir).await.map_err(failed)?;
         let election_only = |entry: &runtime::Entry| entry.name.starts_with(ELECTION_FILE_NAME);
         if partition == metadata() && entries.iter().all(election_only) {
@@ -182,7 +185,7 @@ fn meta_properties<R: Runtime>(rt: &R, settings: &BrokerSettings) -> MetaPropert
     }
 }
 
-/// A new cluster's id: one that command lines don't take for an option.
+/// Generates a cluster ID that does not start with `-`, so that command lines do not parse it as an option.
 pub fn random_cluster_id(mut draw: impl FnMut() -> u64) -> ClusterId {
     loop {
         let id = Uuid::from_draws(draw(), draw()).to_string();
@@ -196,7 +199,7 @@ fn metadata() -> PartitionName {
     PartitionName::new(METADATA_TOPIC, PartitionIndex(0))
 }
 
-/// Says that this voter has never voted.
+/// Writes the election state of a voter that has never voted.
 async fn write_election_state<D: Disk>(
     disk: &D,
     settings: &BrokerSettings,
@@ -211,7 +214,7 @@ async fn write_election_state<D: Disk>(
     log::replace(disk, &dir, ELECTION_FILE_NAME, Bytes::from(never)).await
 }
 
-/// Takes back what a formatting that was cut short has said.
+/// Removes the election state that an interrupted format may have left.
 async fn remove_election_state<D: Disk>(disk: &D) -> Result<(), runtime::DiskError> {
     let dir = metadata().dir();
     match disk.remove_file(&dir.join(ELECTION_FILE_NAME)).await {

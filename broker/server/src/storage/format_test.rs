@@ -1,4 +1,4 @@
-//! What is said of a directory that is another's.
+//! Tests of the error for a directory that belongs to another node or cluster.
 
 use super::*;
 use model::BrokerId;

@@ -8,7 +8,7 @@ use runtime::Event;
 use runtime::Runtime;
 use tracing::info;
 
-/// Tells what opening a log has found.
+/// Reports the result of a log's recovery.
 pub fn announce<R: Runtime>(rt: &R, partition: PartitionKey, log: &Log<R::Disk>, recovered: &Recovered) {
     let (start, end) = (log.start(), log.end());
     if recovered.truncated_bytes > 0 {

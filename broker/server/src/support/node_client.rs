@@ -1,4 +1,5 @@
-//! A connection to another node, opened when there is something to say, and what that node speaks.
+//! Client for another node: a connection that is opened on demand, with the API versions that the node
+//! supports.
 
 use client::{CallError, ConnectError, Connection, Ending, Pending};
 use controller::{NodeEndpoint, features};
@@ -12,10 +13,10 @@ use std::io;
 use std::net::SocketAddr;
 use std::ops::RangeInclusive;
 
-/// The version of the first question: every broker since Kafka 2.4 answers it.
+/// Version of the initial ApiVersions request. Every broker since Kafka 2.4 supports it.
 const ASK_VERSIONS: i16 = 3;
 
-/// A way to one node. At most one call is under way.
+/// A client for one node. At most one `call` is in progress.
 pub struct Link<R: Runtime> {
     rt: R,
     to: NodeEndpoint,
@@ -28,12 +29,12 @@ struct Open<R: Runtime> {
     spoken: ApiVersionsResponse,
 }
 
-/// Why a call has no answer, or none that helps.
+/// Why a call failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LinkError {
-    /// There is no answer.
+    /// There was no response.
     Failed(Failure),
-    /// The node does not speak the API in any version that would do.
+    /// The node supports no suitable version of the API.
     Unspoken,
 }
 
@@ -44,14 +45,14 @@ impl From<Failure> for LinkError {
 }
 
 impl<R: Runtime> Link<R> {
-    /// A way to `to` that nothing has been sent on.
+    /// Creates a client for `to` without connecting.
     pub fn new(rt: R, to: NodeEndpoint, client_id: String) -> Link<R> {
         Link { rt, to, client_id, open: None }
     }
 
-    /// Asks, and waits for the answer until `deadline`. `make` gets the highest version within `versions` that the node
-    /// speaks, which comes back with the answer. After a failure, or a call that was dropped before it was answered, the next
-    /// call connects anew.
+    /// Sends a request and waits for the response until `deadline`. `make` gets the highest version in
+    /// `versions` that the node supports, which is also returned. After a failed or cancelled call, the next
+    /// call reconnects.
     pub async fn call<Q: Request>(
         &mut self,
         versions: RangeInclusive<i16>,
@@ -73,7 +74,7 @@ impl<R: Runtime> Link<R> {
         Ok((version, answer))
     }
 
-    /// Connects, unless it is connected. A call that fails before this has succeeded was not heard.
+    /// Connects if necessary. If this fails, no request has reached the node.
     pub async fn ready(&mut self, deadline: Instant) -> Result<(), Failure> {
         if !self.open.as_ref().is_some_and(|open| open.connection.is_open()) {
             self.open = Some(self.connect(deadline).await?);
@@ -81,7 +82,7 @@ impl<R: Runtime> Link<R> {
         Ok(())
     }
 
-    /// Asks without waiting: the answer is waited for elsewhere. The link must be ready.
+    /// Sends a request and returns a handle to its response. The caller must have called `ready`.
     pub async fn send<Q: Request>(
         &mut self,
         versions: RangeInclusive<i16>,
@@ -105,12 +106,12 @@ impl<R: Runtime> Link<R> {
         finalized.map(|feature| (feature.name.as_str(), feature.max_version_level))
     }
 
-    /// Where it leads.
+    /// The node's endpoint.
     pub fn to(&self) -> &NodeEndpoint {
         &self.to
     }
 
-    /// Whether the node answers on a new connection. Nothing else is asked of it.
+    /// Checks that the node responds to ApiVersions on a new connection.
     pub async fn answers(&mut self, deadline: Instant) -> Result<(), Failure> {
         self.connect(deadline).await.map(drop)
     }
@@ -127,7 +128,7 @@ impl<R: Runtime> Link<R> {
             let share = client::share(self.rt.now(), deadline, addrs.len() - tried);
             match self.connect_to(*addr, share).await {
                 Ok(open) => return Ok(open),
-                // That the process is gone takes all of them to say so.
+                // Report `Refused` only if every address refuses.
                 Err(Failure::Refused) if failed.is_some() => {}
                 Err(failure) => failed = Some(failure),
             }
@@ -155,7 +156,7 @@ impl<R: Runtime> Link<R> {
         Ok(Open { connection, spoken: answer })
     }
 
-    /// So long may a call take that the node answers at once.
+    /// The deadline for a call that starts now.
     pub fn deadline(&self, patience: Duration) -> Instant {
         self.rt.now() + patience
     }

@@ -1,4 +1,4 @@
-//! Telling Tidemark from Apache Kafka.
+//! Tests of distinguishing Tidemark from Apache Kafka.
 
 use super::*;
 use protocol::messages::api_versions::SupportedFeatureKey;

@@ -1,27 +1,28 @@
-//! Whether brokers that may be gone are gone: the active controller asks them, and fences those that can't answer.
+//! Broker failure detector: the active controller probes brokers that may be dead, and fences those that are.
 //!
 //! ```text
-//! the connection of its heartbeats ends ─┐             ┌─ answered ─────────────────▶ nothing: it lives
-//! it is silent (`suspicion`)            ─┼─▶ asked ────┼─ refused where it answered ─▶ fenced: its process is gone
-//! this controller has just been elected ─┘     ▲       ├─ refused elsewhere ─────────▶ if it is lost (`suspicion`), fenced
-//!                                              ├───────┼─ broken off ────────────────▶ asked again; then the same
-//!                                              └───────┴─ no answer ─────────────────▶ asked again; if it is mute, fenced
+//! heartbeat connection closes ──┐             ┌─ response ───────────────────▶ alive
+//! broker is silent (suspicion) ─┼─▶ probe ────┼─ refused, address verified ──▶ fenced: no process
+//! this controller was elected ──┘     ▲       ├─ refused, not verified ──────▶ fenced if lost (suspicion)
+//!                                     ├───────┼─ connection lost ────────────▶ retried, then the same
+//!                                     └───────┴─ timeout ────────────────────▶ retried; fenced if silent
 //! ```
 //!
-//! What ends a connection (an idle close, a controller that restarts, a link that breaks) says nothing about a process. It
-//! is asked where clients find it, for ApiVersions, which a broker answers by itself.
+//! A closed connection (idle timeout, controller restart, network fault) does not show that the process is
+//! dead. The probe sends ApiVersions, which a broker handles by itself, to the broker's advertised address.
 //!
-//! An address that refuses says that there is no process if this broker's was there before: clients may reach it by a way
-//! that this node has not (a forwarded port, a name that means another machine here). So every controller, the active one
-//! or not, asks each available broker until it has answered once: then whoever is elected next can tell at once. Who it
-//! is that answers is not known: ApiVersions names nobody, nor does anything else of Kafka's that a broker answers by
-//! itself. Should another process stand at the address, a death is noticed by its silence, after
-//! `broker.session.timeout.ms`, as by Apache Kafka; of an address that two brokers name, nothing is believed but silence.
+//! A refused connection proves that there is no process only if the broker has responded at that address
+//! before. Clients may have a route that this node lacks, such as a forwarded port or a name that resolves
+//! differently. So every controller, active or not, probes each unfenced broker until it responds once, and a
+//! new active controller can act at once.
 //!
-//! A controller that was found mute (`peers`) is asked on while the next one is elected, which fences it for that.
+//! The responder's identity is unknown, because ApiVersions and Kafka's other locally handled APIs do not
+//! include it. If another process has the address, a death is detected after `broker.session.timeout.ms`, as
+//! in Apache Kafka. For an address that two brokers share, only silence counts.
 //!
-//! Should another incarnation have taken the place meanwhile, its registration decides. A broker that has been heard of
-//! since it was asked is not gone. Each is asked by one task at a time, and a few at once.
+//! A quorum leader found unresponsive (`peers`) is probed during the election, and its successor fences it. A
+//! newer registration overrides a probe's result, and so does a heartbeat received after the probe began.
+//! Each broker has at most one probe at a time, and the total is limited.
 
 pub(crate) mod probe;
 pub(crate) mod suspicion;
@@ -41,27 +42,27 @@ use suspicion::Watched;
 use tokio::sync::mpsc;
 use tracing::{debug, warn};
 
-/// Alarms that may wait for the task. Further ones are dropped: silence is noticed soon after.
+/// Capacity of the alert queue. Further alerts are dropped; the broker's silence is noticed soon after.
 pub(super) const ALARMS_MAX: usize = 256;
-/// Between two looks at who is silent, at least.
+/// Minimum interval between scans for silent brokers.
 const LOOK_EVERY: Duration = Duration::from_millis(50);
-/// And at most: a broker that is new is to be met.
+/// Maximum interval between scans, so that new brokers are probed soon.
 const LOOK_EVERY_MAX: Duration = Duration::from_millis(250);
-/// Between two looks at who is new, of a controller that is not the active one.
+/// Interval between scans for new brokers on a standby controller.
 const STANDBY_LOOK_EVERY: Duration = Duration::from_secs(1);
-/// Brokers that are asked at once; others wait for them.
+/// Maximum number of concurrent probes.
 const ASKED_MAX: usize = 32;
-/// How long a broker is not asked again of which nothing has become known but that it lives, or that there is no saying.
+/// Minimum interval between routine probes of one broker.
 const REST: Duration = Duration::from_secs(1);
 
-/// Who may be gone.
+/// An event that may require a probe.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Alarm {
-    /// The connection of its heartbeats has ended.
+    /// The broker's heartbeat connection has closed.
     CutOff(BrokerId),
-    /// The quorum's leader, which should have answered, was found mute.
+    /// The quorum's leader is unresponsive.
     Mute(BrokerId),
-    /// Another one leads the quorum, or nobody does.
+    /// The quorum's leadership has changed.
     Turned,
 }
 
@@ -69,50 +70,50 @@ pub(super) enum Alarm {
 pub(super) struct Probes<R: Runtime> {
     rt: R,
     me: BrokerId,
-    /// The listener that brokers are asked at.
+    /// The listener at which brokers are probed.
     listener: String,
     heartbeat_every: Duration,
     metadata: Handle,
     alarms: mpsc::Receiver<Alarm>,
-    /// Brokers that have been asked, whatever came of it.
+    /// Results of finished probes.
     done: mpsc::Receiver<Judged>,
     told: mpsc::Sender<Judged>,
-    /// In which epoch this node is the active controller, and since when.
+    /// The epoch in which this node is the active controller, and its start time.
     leading: Option<(LeaderEpoch, Instant)>,
-    /// When to look next where this node is not the active controller.
+    /// Time of the next scan while this node is a standby.
     standby_look: Instant,
-    /// To be asked.
+    /// Brokers to probe.
     wanted: BTreeSet<BrokerId>,
-    /// The quorum's leader, once it was found mute: it is asked on and on, until it answers or another one leads. Whether a
-    /// further question has gone unanswered.
+    /// The quorum's leader, once found unresponsive, and whether a further probe has timed out. It is probed
+    /// until it responds or is replaced.
     mute: Option<(BrokerId, bool)>,
-    /// What became of it, where this node has been elected in its place: it is to be fenced.
+    /// That same state after this node has been elected in its place. The old leader is to be fenced.
     deposed: Option<(BrokerId, bool)>,
-    /// Being asked.
+    /// Brokers with a probe in progress.
     asked: BTreeSet<BrokerId>,
-    /// Those that were asked, and until when they are left alone.
+    /// Recently probed brokers, with the earliest time of their next routine probe.
     resting: BTreeMap<BrokerId, Instant>,
-    /// Available brokers that have answered at their addresses, as these incarnations.
+    /// Unfenced brokers that have responded at their address, with their broker epoch.
     met: BTreeMap<BrokerId, BrokerEpoch>,
-    /// Available brokers that can't be reached, as was told.
+    /// Unfenced brokers already logged as unreachable.
     unreachable: BTreeMap<BrokerId, BrokerEpoch>,
 }
 
-/// A broker that was asked, and what came of it.
+/// A probed broker and the outcome.
 type Judged = (BrokerId, BrokerEpoch, Verdict);
 
-/// What came of asking.
+/// Outcome of a probe.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Verdict {
-    /// It lives.
+    /// The broker responded.
     Answered,
-    /// Its process is gone, or does not answer.
+    /// The broker was dead or unresponsive and has been fenced.
     Fenced,
-    /// Its address refuses, and never answered here; but it was heard of.
+    /// The address refuses connections and has never responded, but the broker is in contact.
     Unreachable,
-    /// The quorum's leader, found mute before, has not answered again.
+    /// The unresponsive quorum leader timed out again.
     Mute,
-    /// There is no saying.
+    /// The probe was inconclusive.
     Open,
 }
 
@@ -145,7 +146,7 @@ impl<R: Runtime> Probes<R> {
         }
     }
 
-    /// Watches until the metadata task has stopped.
+    /// Runs until the metadata task stops.
     pub(super) async fn run(mut self) {
         let mut next = self.rt.now() + LOOK_EVERY;
         loop {
@@ -181,7 +182,7 @@ impl<R: Runtime> Probes<R> {
         }
     }
 
-    /// When to look again: when somebody will have been silent for too long, or may be asked once more.
+    /// Time of the next scan: when a broker will have been silent too long, or may be probed again.
     fn next_look(&self, watched: &BTreeMap<BrokerId, Watched>) -> Instant {
         let soon = self.rt.now() + LOOK_EVERY;
         let Some((_, since)) = self.leading else { return soon.max(self.standby_look) };
@@ -220,7 +221,7 @@ impl<R: Runtime> Probes<R> {
         }
     }
 
-    /// Decides who may be gone.
+    /// Selects the suspect brokers.
     fn consider(&mut self, active: Option<LeaderEpoch>, watched: &BTreeMap<BrokerId, Watched>) {
         let now = self.rt.now();
         self.resting.retain(|_, until| now < *until);
@@ -231,7 +232,7 @@ impl<R: Runtime> Probes<R> {
         self.unreachable.retain(is_available);
         let Some(epoch) = active else { return self.wanted.clear() };
         if self.leading.is_none_or(|(before, _)| before != epoch) {
-            // What was noticed of those who are gone was noticed by another.
+            // Earlier alerts went to the previous controller, so probe every broker.
             self.leading = Some((epoch, now));
             self.wanted.extend(watched.keys());
             self.deposed = self.mute.take();
@@ -242,11 +243,11 @@ impl<R: Runtime> Probes<R> {
                 self.wanted.insert(*id);
             }
         }
-        // Its own process lives, and those that are not available are of no interest.
+        // This node is alive, and fenced brokers need no probe.
         self.wanted.retain(|id| *id != self.me && watched.contains_key(id));
     }
 
-    /// Asks those who may be gone, and those who have never answered here.
+    /// Probes the suspect brokers, and those that have never responded to this node.
     fn ask(&mut self, watched: &BTreeMap<BrokerId, Watched>) {
         let is_stranger =
             |id: &&BrokerId| **id != self.me && !self.met.contains_key(id) && !self.resting.contains_key(id);
@@ -292,7 +293,7 @@ impl<R: Runtime> Probes<R> {
     }
 }
 
-/// The epoch of the active controller, if that is this node, and the brokers that are available.
+/// This node's epoch if it is the active controller, and the unfenced brokers.
 fn watched(seen: &Seen<'_>) -> (Option<LeaderEpoch>, BTreeMap<BrokerId, Watched>) {
     let available = seen.controller.speculative().brokers().filter(|broker| !broker.fenced);
     let mut watched: BTreeMap<BrokerId, Watched> = available
@@ -316,7 +317,7 @@ fn endpoint(broker: &Broker, listener: &str) -> Option<NodeEndpoint> {
     named.or(broker.endpoints.first()).cloned()
 }
 
-/// Whether another broker is to be found where `id` is: then it says nothing of either who answers there.
+/// Whether another broker advertises the same address as `id`. A response there identifies neither.
 fn is_shared(watched: &BTreeMap<BrokerId, Watched>, id: BrokerId, at: &NodeEndpoint, listener: &str) -> bool {
     let mut others = watched.values().filter(|other| other.broker.id != id);
     others.any(|other| {
@@ -325,21 +326,21 @@ fn is_shared(watched: &BTreeMap<BrokerId, Watched>, id: BrokerId, at: &NodeEndpo
     })
 }
 
-/// What a broker's silence must be for it to be fenced.
+/// The kind of silence required to fence a broker.
 #[derive(Clone, Copy)]
 enum Silence {
-    /// Every sign is missing for long.
+    /// No heartbeat or fetch has arrived for a long time.
     Lost,
-    /// Nothing came while it was asked, nor for a while before.
+    /// Nothing arrived during the probe or shortly before it.
     Mute,
 }
 
-/// One broker that is asked.
+/// A probe of one broker.
 struct Probe<R: Runtime> {
     rt: R,
     id: BrokerId,
     epoch: BrokerEpoch,
-    /// Whether it has answered at its address, which is no other broker's.
+    /// Whether the broker has responded at its address, and no other broker shares it.
     known: bool,
     /// Since when this node is the active controller.
     since: Instant,
@@ -349,7 +350,7 @@ struct Probe<R: Runtime> {
 }
 
 impl<R: Runtime> Probe<R> {
-    /// Whether it answers at all.
+    /// Checks once whether the broker responds at its address.
     async fn meet(mut self) -> Verdict {
         let deadline = self.link.deadline(ANSWER_MAX);
         match self.link.answers(deadline).await {
@@ -358,7 +359,7 @@ impl<R: Runtime> Probe<R> {
         }
     }
 
-    /// Whether it does not answer still.
+    /// Checks whether an unresponsive broker still times out.
     async fn ask_again(&mut self) -> Verdict {
         let deadline = self.link.deadline(ANSWER_MAX);
         match self.link.answers(deadline).await {
@@ -368,8 +369,9 @@ impl<R: Runtime> Probe<R> {
         }
     }
 
-    /// Fences one that led before this node, and was deposed because it was mute, unless it has been heard of since: three
-    /// questions have gone unanswered by now, and its silence as a leader was as long as that for which others are fenced.
+    /// Fences the previous quorum leader, which was replaced for being unresponsive, unless it has made
+    /// contact since. By now three probes have timed out, and it has been silent as long as any broker that
+    /// is fenced.
     async fn depose(mut self, asked_again: bool) -> Verdict {
         if !asked_again {
             let verdict = self.ask_again().await;
@@ -388,7 +390,7 @@ impl<R: Runtime> Probe<R> {
         }
     }
 
-    /// Whether it is gone: then it is fenced.
+    /// Probes a suspect broker and fences it if it is dead.
     async fn judge(mut self) -> Verdict {
         let began = self.rt.now();
         match inquire(&self.rt, &mut self.link).await {
@@ -404,7 +406,7 @@ impl<R: Runtime> Probe<R> {
         }
     }
 
-    /// Fences the broker if it should have been heard of by now: one that does not answer may be busy, or out of reach.
+    /// Fences the broker only if it is also silent. A broker that fails a probe may be busy or unreachable.
     async fn fence_if(&mut self, began: Instant, silence: Silence) -> Verdict {
         let (id, since, heartbeat_every) = (self.id, self.since, self.heartbeat_every);
         let is_gone = move |seen: &Seen<'_>| {
@@ -420,7 +422,7 @@ impl<R: Runtime> Probe<R> {
         }
     }
 
-    /// Fences the broker, unless it was heard of after `asked`.
+    /// Fences the broker, unless it has sent a heartbeat after `probed_at`.
     async fn fence(&mut self, asked: Instant, sign: Sign) -> Verdict {
         let (id, epoch) = (self.id, self.epoch);
         let decided = self.metadata.decide(move |desk| {
@@ -437,7 +439,7 @@ impl<R: Runtime> Probe<R> {
                 self.rt.observe(Event::BrokerFenced { broker: id, epoch, sign });
                 Verdict::Fenced
             }
-            // Another incarnation has registered, another controller decides, or the decision could not be written.
+            // Another incarnation has registered, another controller is active, or the write failed.
             Ok(_) => Verdict::Open,
             Err(refusal) => {
                 debug!(%id, %refusal, "a broker that is gone is not fenced");

@@ -1,4 +1,4 @@
-//! Who is asked where, and what an address says of whom.
+//! Tests of the choice of probe addresses.
 
 use super::*;
 use crate::kraft::fixture_test::available;

@@ -1,8 +1,8 @@
-//! Whether a node's process answers: asked on new connections for ApiVersions, which it answers by itself.
+//! Liveness probe: sends ApiVersions on a new connection, which a node handles without other nodes.
 //!
 //! ```text
-//! answered ─▶ it lives            broken off ─▶ asked again, a few times
-//! refused  ─▶ nobody is there     no answer  ─▶ asked once more: mute
+//! response           ─▶ alive         connection lost ─▶ retried a few times
+//! connection refused ─▶ no process    timeout         ─▶ retried once, then unresponsive
 //! ```
 
 use crate::support::node_client::Link;
@@ -12,38 +12,38 @@ use raft::Failure;
 use runtime::Runtime;
 use tracing::debug;
 
-/// How long a node may take to answer, the connection included.
+/// Timeout of one probe, including the connect.
 pub(crate) const ANSWER_MAX: Duration = Duration::from_millis(250);
-/// A timer that fires so much later says that this process was held up: its question proves nothing.
+/// A timer that fires this late shows that this process was stalled, so the timeout proves nothing.
 const LATE_MAX: Duration = Duration::from_millis(100);
-/// Before one is asked again whose connection broke, as it does while a process is ending. Doubled each time.
+/// Backoff after a lost connection, which happens while a process exits. It doubles each time.
 const BROKEN_PAUSE: Duration = Duration::from_millis(25);
-/// So often it may break.
+/// Maximum number of lost connections.
 const BROKEN_MAX: u32 = 4;
-/// So often it may not answer.
+/// Maximum number of timeouts.
 const UNANSWERED_MAX: u32 = 2;
 
-/// What came of asking.
+/// Result of probing a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Found {
-    /// It lives.
+    /// The node responded.
     Answered,
-    /// Nobody listens there: so it was said of a question put then.
+    /// The connection was refused. Holds the start time of that attempt.
     Refused(Instant),
-    /// No connection lasted until an answer.
+    /// Every connection closed before a response.
     Broken,
-    /// Questions were not answered in time, one after the other.
+    /// The probes timed out repeatedly.
     Mute,
-    /// This process was held up itself.
+    /// This process was stalled, so the result is unknown.
     Late,
 }
 
-/// Whether a timer for `deadline` that fires `now` tells more of this process than of whom it asks.
+/// Whether a timer for `deadline` that fires at `now` shows a stall of this process.
 pub(crate) fn is_late(now: Instant, deadline: Instant) -> bool {
     now > deadline + LATE_MAX
 }
 
-/// Asks until there is something to tell.
+/// Probes the node until there is a result.
 pub(crate) async fn inquire<R: Runtime>(rt: &R, link: &mut Link<R>) -> Found {
     let (mut broken, mut unanswered) = (0, 0);
     loop {

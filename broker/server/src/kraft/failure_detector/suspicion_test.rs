@@ -1,4 +1,4 @@
-//! Who speaks in time is left alone, whoever else was asked before.
+//! Tests of the thresholds for silent, lost and unresponsive brokers.
 
 use super::*;
 use crate::kraft::fixture_test::available;

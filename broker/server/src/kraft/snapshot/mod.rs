@@ -1,13 +1,14 @@
-//! Snapshots of the metadata, taken, served, fetched and installed (KIP-630).
+//! Taking, serving, fetching and installing metadata snapshots (KIP-630).
 //!
 //! ```text
-//! taken      a task writes the committed image as a file ─▶ the quorum knows it ─▶ the log is trimmed, older files go
-//! installed  pieces written in order ─▶ whole, durable, loaded ─▶ recovery point lowered ─▶ the log starts over behind it
-//!                                                                 ─▶ older files go ─▶ the controller has its image
+//! take     a task writes the committed image ─▶ quorum notified ─▶ log start advances, old files removed
+//! install  chunks written in order ─▶ complete, fsynced, loaded ─▶ recovery point lowered
+//!          ─▶ log restarts at its end ─▶ old files removed ─▶ controller loads the image
 //! ```
 //!
-//! The node goes on while a snapshot is taken: the image is a persistent map. Inside a metadata transaction none is, as
-//! the transaction may be aborted. Snapshots of one id are the same bytes on every node.
+//! The driver keeps running while a snapshot is written, because the image is a persistent map. No snapshot
+//! is taken inside a metadata transaction, which may be aborted. Snapshots with the same ID are
+//! byte-identical on all nodes.
 
 pub(crate) mod policy;
 pub(crate) mod restore;
@@ -38,12 +39,12 @@ pub(super) struct Taking {
 
 enum Outcome {
     Awaited(oneshot::Receiver<Result<u64, SnapshotError>>),
-    /// None where a fence ended it.
+    /// `None` if a log directory failure ended the write.
     Known(Option<Result<u64, SnapshotError>>),
 }
 
 impl Taking {
-    /// Waits until it is known what has become of it.
+    /// Waits until the snapshot's outcome is known.
     pub(super) async fn ended(&mut self) {
         if let Outcome::Awaited(told) = &mut self.outcome {
             self.outcome = Outcome::Known(told.await.ok());
@@ -52,7 +53,7 @@ impl Taking {
 }
 
 impl<R: Runtime> Node<R> {
-    /// Takes note of a snapshot that was taken, and begins one that is due.
+    /// Handles a finished snapshot, and begins one if it is due.
     pub(super) async fn see_to_snapshots(&mut self) -> Result<(), NodeError> {
         if matches!(&self.taking, Some(Taking { outcome: Outcome::Known(_), .. })) {
             let Taking { id, last_contained, outcome } = self.taking.take().expect("just looked at");
@@ -91,7 +92,7 @@ impl<R: Runtime> Node<R> {
         self.taking = Some(Taking { id, last_contained, outcome: Outcome::Awaited(told) });
         self.rt.spawn_detached("snapshot", async move {
             if let Some(written) = write(&files, &fences, id, &image, last_contained).await {
-                // The node may have ended.
+                // The driver may have stopped.
                 let _ = tell.send(written);
             }
         });
@@ -107,14 +108,14 @@ impl<R: Runtime> Node<R> {
         let bytes = match outcome {
             Ok(bytes) => bytes,
             Err(error) => {
-                // Later there may be space, or another image.
+                // A retry may find disk space, or a different image.
                 self.shelf.postpone(self.rt.now());
                 self.postpone_purge();
                 return self.give_up(id, error).await;
             }
         };
         if self.shelf.latest() >= Some(id) {
-            // The leader's has come meanwhile, and stands for more.
+            // The leader's snapshot was installed meanwhile and covers at least as much.
             return match self.shelf.latest() == Some(id) {
                 true => Ok(()),
                 false => self.snapshots.remove(id).await.map_err(NodeError::Disk),
@@ -127,7 +128,7 @@ impl<R: Runtime> Node<R> {
         self.trim().await
     }
 
-    /// Removes snapshots that are too old or too many, and the log below the oldest that is left.
+    /// Removes the snapshots that exceed retention, and the log below the oldest remaining one.
     pub(super) async fn trim(&mut self) -> Result<(), NodeError> {
         while let Some(to) = self.shelf.surplus(self.log.size_bytes(), self.wall()) {
             if !self.trim_to(to).await? {
@@ -142,7 +143,7 @@ impl<R: Runtime> Node<R> {
     pub(super) async fn trim_to(&mut self, to: SnapshotId) -> Result<bool, NodeError> {
         self.unfenced()?;
         if self.log.active_base() < to.end {
-            // So that the next time the file goes, and not only the right to read it.
+            // Roll, so that the next advance can delete the segment file.
             match self.log.roll().await {
                 Ok(()) | Err(AppendError::NoSpace(_)) => {}
                 Err(error) => return Err(NodeError::Append(error)),
@@ -168,7 +169,7 @@ impl<R: Runtime> Node<R> {
         Ok(true)
     }
 
-    /// The piece of a snapshot that another replica asks for: its bytes, and those of the whole.
+    /// Reads the snapshot chunk that another replica requests. Returns its bytes and the snapshot's size.
     pub(super) async fn piece(
         &mut self,
         piece: &SnapshotPiece,
@@ -183,12 +184,12 @@ impl<R: Runtime> Node<R> {
         Ok(Ok((bytes, snapshot.len())))
     }
 
-    /// Writes a piece of the leader's snapshot.
+    /// Writes a chunk of the leader's snapshot.
     pub(super) async fn write_piece(&mut self, piece: SnapshotPiece) -> Result<Option<Input>, NodeError> {
         let SnapshotPiece { id, position, bytes, .. } = piece;
         self.unfenced()?;
         if position == 0 {
-            // It may be the same one that is being taken here.
+            // This node may be taking a snapshot with the same ID.
             if let Some(taking) = &mut self.taking {
                 taking.ended().await;
             }
@@ -198,7 +199,7 @@ impl<R: Runtime> Node<R> {
                 Err(error) => return self.not_installed(id, error.into()).await.map(Some),
             }
         }
-        // The piece before could not be written, and the quorum knows: it asked for this one before.
+        // The previous chunk's write failed after the quorum had already requested this one.
         let Some(incoming) = self.incoming.as_mut().filter(|incoming| incoming.id() == id) else {
             return Ok(Some(Input::SnapshotFailed(id)));
         };
@@ -211,7 +212,7 @@ impl<R: Runtime> Node<R> {
         }
     }
 
-    /// Makes the snapshot whose pieces have all been written the beginning of everything.
+    /// Installs a completely fetched snapshot, which replaces the log and the image.
     pub(super) async fn install(&mut self, id: SnapshotId) -> Result<Input, NodeError> {
         self.unfenced()?;
         let Some(incoming) = self.incoming.take().filter(|incoming| incoming.id() == id) else {
@@ -258,13 +259,13 @@ impl<R: Runtime> Node<R> {
         Ok(Input::SnapshotInstalled(id))
     }
 
-    /// What was written of the leader's snapshot is no use.
+    /// Discards the leader's snapshot after an error.
     async fn not_installed(&mut self, id: SnapshotId, error: SnapshotError) -> Result<Input, NodeError> {
         self.give_up(id, error).await?;
         Ok(Input::SnapshotFailed(id))
     }
 
-    /// Removes what was written of the leader's snapshot, if anything was.
+    /// Removes the partly fetched snapshot, if any.
     pub(super) async fn give_incoming_up(&mut self) -> Result<(), NodeError> {
         match self.incoming.take() {
             Some(incoming) => self.snapshots.discard(incoming.id()).await.map_err(NodeError::Disk),
@@ -272,8 +273,7 @@ impl<R: Runtime> Node<R> {
         }
     }
 
-    /// Removes what there is of a snapshot that could not be written. A full disk is no reason to end, and what can't
-    /// be written, or was no snapshot, isn't either.
+    /// Removes a snapshot whose write failed. Only disk errors other than a full disk are fatal.
     async fn give_up(&mut self, id: SnapshotId, error: SnapshotError) -> Result<(), NodeError> {
         if let Some(error) = disk(error.clone())
             && error.kind != DiskErrorKind::NoSpace
@@ -292,7 +292,7 @@ fn disk(error: SnapshotError) -> Option<DiskError> {
     }
 }
 
-/// Writes a snapshot of `image`: the bytes of its file. `None` behind a fence.
+/// Writes a snapshot of `image` and returns its size in bytes. `None` if the log directory has failed.
 async fn write<D: Disk>(
     files: &Snapshots<D>,
     fences: &Fences,
@@ -300,7 +300,7 @@ async fn write<D: Disk>(
     image: &ClusterImage,
     last_contained: Timestamp,
 ) -> Option<Result<u64, SnapshotError>> {
-    // Stamped by the log and not by this node's clock: other nodes write the same.
+    // Use the log's timestamp instead of this node's clock, so that all nodes write the same bytes.
     let batches = records::snapshot::write(image.records(), id.epoch, last_contained, last_contained);
     let mut writer = match files.begin(id).await {
         Ok(writer) => writer,

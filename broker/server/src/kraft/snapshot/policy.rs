@@ -1,30 +1,30 @@
-//! Which snapshots of the metadata there are, when the next one is due, and when the oldest has been kept long enough
-//! (KIP-630). No file is touched here.
+//! Snapshot policy: tracks the metadata snapshots, when the next one is due, and when the oldest expires
+//! (KIP-630). It does no I/O.
 //!
-//! A log begins at 0 or at the oldest snapshot kept: so what it begins with has an id, and followers that are behind it
-//! can be told which snapshot they need. To remove the oldest snapshot is therefore to move the log's start up to the
-//! next one, and the latest is never removed.
+//! The log begins at offset 0 or at the oldest retained snapshot, so a follower below the log start can
+//! always be sent a snapshot ID. Removing the oldest snapshot therefore advances the log start offset to the
+//! next one. The latest snapshot is never removed.
 
 use model::config::SnapshotSettings;
 use model::time::Duration;
 use model::{Instant, SnapshotId, Timestamp};
 use std::collections::VecDeque;
 
-/// Before a snapshot that could not be taken is tried again.
+/// Delay before a failed snapshot is retried.
 const RETRY_AFTER: Duration = Duration::from_secs(60);
 
-/// A snapshot that is there.
+/// An existing snapshot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Kept {
-    /// Which.
+    /// Its end offset and epoch.
     pub(crate) id: SnapshotId,
-    /// Bytes of its file.
+    /// Size of its file in bytes.
     pub(crate) bytes: u64,
-    /// When the last record that it stands for was appended.
+    /// Timestamp of the last log record that it covers.
     pub(crate) last_contained: Timestamp,
 }
 
-/// See the file's header.
+/// The retained snapshots, and the state that triggers the next one.
 #[derive(Debug)]
 pub(crate) struct Shelf {
     settings: SnapshotSettings,
@@ -34,12 +34,12 @@ pub(crate) struct Shelf {
     appended_bytes: u64,
     /// Committed bytes of the log since the last snapshot was begun.
     log_bytes: u64,
-    /// When the next snapshot is due whatever has come: none while nothing has.
+    /// When the next snapshot is due by time; `None` while nothing new has committed.
     due: Option<Instant>,
 }
 
 impl Shelf {
-    /// With these snapshots, oldest first.
+    /// Creates the policy with the existing snapshots, oldest first.
     pub(crate) fn new(settings: SnapshotSettings, kept: Vec<Kept>) -> Shelf {
         let shelf = Shelf { settings, kept: kept.into(), appended_bytes: 0, log_bytes: 0, due: None };
         shelf.assert_invariants();
@@ -51,12 +51,12 @@ impl Shelf {
         self.kept.back().map(|kept| kept.id)
     }
 
-    /// So many bytes were appended by this node as the leader.
+    /// Records bytes that this node appended as the leader.
     pub(crate) fn appended(&mut self, bytes: u64) {
         self.appended_bytes += bytes;
     }
 
-    /// More is committed: what was appended here, and `replayed` bytes of another leader's.
+    /// Records a commit of the locally appended bytes and of `replayed` bytes from another leader.
     pub(crate) fn committed(&mut self, replayed: u64, now: Instant) {
         let bytes = replayed + std::mem::take(&mut self.appended_bytes);
         if bytes == 0 {
@@ -68,7 +68,7 @@ impl Shelf {
         }
     }
 
-    /// What was appended here may never be committed.
+    /// Discards the count of appended bytes, which may never commit.
     pub(crate) fn resigned(&mut self) {
         self.appended_bytes = 0;
     }
@@ -83,36 +83,37 @@ impl Shelf {
         self.log_bytes >= self.settings.log_bytes_max || self.due.is_some_and(|due| due <= now)
     }
 
-    /// A snapshot of everything committed is being taken, or there would be nothing new in it.
+    /// Resets the triggers, because a snapshot has begun or would have nothing new.
     pub(crate) fn begun(&mut self) {
         (self.log_bytes, self.due) = (0, None);
     }
 
-    /// A snapshot could not be taken: the disk is full, or a transaction is under way.
+    /// Delays the next snapshot, because the disk is full or a transaction is open.
     pub(crate) fn postpone(&mut self, now: Instant) {
         (self.log_bytes, self.due) = (0, Some(now + RETRY_AFTER));
     }
 
-    /// There is another one.
+    /// Adds a new snapshot.
     pub(crate) fn add(&mut self, kept: Kept) {
         self.kept.push_back(kept);
         self.assert_invariants();
     }
 
-    /// This one stands for the whole log, and is the only one left.
+    /// Replaces all snapshots with one that replaces the whole log.
     pub(crate) fn replace(&mut self, kept: Kept) {
         self.kept = VecDeque::from([kept]);
         self.begun();
     }
 
-    /// Those before `id` are gone.
+    /// Records the removal of the snapshots before `id`.
     pub(crate) fn removed_before(&mut self, id: SnapshotId) {
         self.kept.retain(|kept| kept.id >= id);
         assert!(!self.kept.is_empty(), "the latest snapshot stays");
     }
 
-    /// Where the log is to begin next, if it and its snapshots are more or older than they may be: at the second
-    /// snapshot. `log_bytes` is the size of the log. As Kafka does, whose time is that of the last record below.
+    /// The second-oldest snapshot, as the next log start, if the retention size or age is exceeded.
+    /// `log_bytes` is the size of the log. As in Kafka, a snapshot's age is that of the last record that it
+    /// covers.
     pub(crate) fn surplus(&self, log_bytes: u64, now: Timestamp) -> Option<SnapshotId> {
         let (oldest, next) = (self.kept.front()?, self.kept.get(1)?);
         let bytes = self.kept.iter().fold(log_bytes, |sum, kept| sum.saturating_add(kept.bytes));

@@ -1,4 +1,4 @@
-//! When snapshots are due, and which go.
+//! Tests of snapshot triggers and retention.
 
 use super::*;
 use model::{LeaderEpoch, Offset};
@@ -68,7 +68,7 @@ fn the_oldest_goes_when_there_is_too_much_or_it_is_too_old_and_the_latest_never(
     assert_eq!(surplus(&three, 200, 11_000), None);
     assert_eq!(surplus(&three, 201, 11_000), Some(7));
     assert_eq!(surplus(&three, 200, 11_001), Some(7));
-    // A wall clock that went back makes nothing old.
+    // A wall clock that moved back expires nothing.
     assert_eq!(surplus(&three, 200, 0), None);
     let mut shelf = Shelf::new(SETTINGS, three.to_vec());
     shelf.removed_before(three[1].id);

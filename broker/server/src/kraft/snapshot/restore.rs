@@ -1,14 +1,15 @@
-//! What a start makes of the snapshots and the log that it finds.
+//! Restores the metadata at startup from the snapshots and the log.
 //!
 //! ```text
-//! the latest snapshot is whole, the log holds its end         the usual: its image, and the log behind it
-//! .., the log ends before it, or went another way             it was being installed: finished now
-//! it is damaged, an older one or none is left, and the log
-//!     goes back that far                                      that one, and the log behind it; the damaged one is removed
-//!     does not                                                the node does not start
-//! it is whole, and nobody here knows what is in it            the node does not start, and leaves everything as it is
-//! snapshots from below the log's start                        removed: a crash has saved them
+//! latest snapshot                                   action
+//! intact, and the log contains its end              load it, then replay the log after it
+//! intact, and the log is shorter or diverges        finish its interrupted installation
+//! corrupt, and the log reaches an older one or 0    use that, and remove the corrupt snapshot
+//! corrupt, and the log does not                     fail the start
+//! intact, with records that cannot be replayed      fail the start and change nothing
 //! ```
+//!
+//! Snapshots below the log start offset, which a crash can leave behind, are removed.
 
 use super::policy::Kept;
 use crate::kraft::driver::METADATA;
@@ -25,19 +26,19 @@ use runtime::{Disk, Event, Runtime};
 use std::fmt;
 use tracing::{info, warn};
 
-/// What was found.
+/// The restored state.
 pub(crate) struct Restored<D: Disk> {
-    /// The snapshots' files.
+    /// The snapshot files.
     pub(crate) snapshots: Snapshots<D>,
-    /// Those that are there, oldest first.
+    /// The existing snapshots, oldest first.
     pub(crate) kept: Vec<Kept>,
-    /// The latest one's image.
+    /// The image of the latest snapshot.
     pub(crate) image: Option<ClusterImage>,
-    /// What the quorum is to know of the log.
+    /// The Raft core's view of the log.
     pub(crate) view: LogView,
 }
 
-/// Restores the metadata from `log`, which was just opened, and from what lies beside it.
+/// Restores the metadata from `log`, which was just opened, and the snapshots in its directory.
 pub(crate) async fn restore<R: Runtime>(
     rt: &R,
     log: &mut Log<R::Disk>,
@@ -48,7 +49,7 @@ pub(crate) async fn restore<R: Runtime>(
     let failed = |error: &dyn fmt::Display| BootError(error.to_string());
     let opened = Snapshots::open(rt.disk().clone(), log.dir().to_owned()).await;
     let (snapshots, mut ids) = opened.map_err(|error| failed(&error))?;
-    // Kafka keeps one of offset 0 where it was told how the cluster begins: it stands for no record of the log.
+    // Kafka may keep a bootstrap snapshot at offset 0. It covers no record of the log.
     ids.retain(|id| id.end > Offset::ZERO);
     let chosen = choose(&snapshots, &ids, log.start(), cluster).await?;
     let latest = chosen.as_ref().map(|(id, _)| *id);
@@ -81,7 +82,7 @@ pub(crate) async fn restore<R: Runtime>(
     Ok(Restored { snapshots, kept, image: chosen.map(|(_, image)| image), view })
 }
 
-/// The latest snapshot that can be loaded. None where none is needed: the log has everything.
+/// Loads the latest usable snapshot. `None` if there is none and the log starts at offset 0.
 async fn choose<D: Disk>(
     snapshots: &Snapshots<D>,
     ids: &[SnapshotId],
@@ -96,7 +97,7 @@ async fn choose<D: Disk>(
             Err(LoadError::Snapshot(SnapshotError::Disk(error))) => {
                 return Err(BootError(format!("snapshot {id} of the metadata: {error}")));
             }
-            // Of another Kafka, most likely: its own broker can go on with it.
+            // Probably written by another Kafka version, which can still use it.
             Err(error @ (LoadError::Read(_) | LoadError::Meaning(_))) => {
                 return Err(BootError(format!("snapshot {id} of the metadata can't be understood: {error}")));
             }
@@ -136,34 +137,34 @@ pub(crate) async fn replace_log<R: Runtime>(
     Ok(())
 }
 
-/// The epoch of the log's first record; of one without records nothing is known.
+/// The epoch of the log's first record; 0 if the log is empty or starts at offset 0.
 fn first_epoch<D: Disk>(log: &Log<D>) -> LeaderEpoch {
     let known = log.start() > Offset::ZERO && log.end().0 > log.start();
     known.then(|| log.epoch_at(log.start())).flatten().unwrap_or(LeaderEpoch(0))
 }
 
-/// What the quorum is to know of a log that begins at `base`.
+/// The Raft core's view of a log that begins at `base`.
 fn log_view<D: Disk>(
     log: &Log<D>,
     base: SnapshotId,
     latest: Option<SnapshotId>,
 ) -> Result<LogView, BootError> {
-    // An epoch that had no record yet when the process ended left no trace but here.
+    // Skip epochs that had no records when the process ended.
     let with_records = log.epochs().iter().filter(|entry| entry.start < log.end().0);
     let epochs = with_records.map(|entry| EpochStart { epoch: entry.epoch, start: entry.start }).collect();
     LogView::recovered(base, latest, epochs, log.end()).map_err(|error| BootError(error.to_string()))
 }
 
-/// A snapshot can't be loaded.
+/// Why a snapshot cannot be loaded.
 #[derive(Debug)]
 pub(crate) enum LoadError {
-    /// It is no snapshot, or the disk failed.
+    /// The file is not a valid snapshot, or the disk failed.
     Snapshot(SnapshotError),
-    /// What is in it can't be read.
+    /// Its records cannot be decoded.
     Read(ReadError),
-    /// A record does not fit what came before it.
+    /// A record is inconsistent with the earlier ones.
     Meaning(controller::ReplayError),
-    /// It has more records than the log that it stands for.
+    /// It has more records than the log prefix that it replaces.
     Long,
 }
 
@@ -178,7 +179,7 @@ impl fmt::Display for LoadError {
     }
 }
 
-/// The image that a snapshot stands for; `None` when it is not there.
+/// Loads the image of a snapshot; `None` if the snapshot does not exist.
 pub(crate) async fn load<D: Disk>(
     snapshots: &Snapshots<D>,
     id: SnapshotId,
@@ -202,7 +203,8 @@ pub(crate) async fn load<D: Disk>(
     Ok(Some(image))
 }
 
-/// When the last record was appended that a snapshot stands for. One that can't be read is taken for an old one.
+/// Timestamp of the last log record that a snapshot covers. Returns 0 if the header is invalid, so that the
+/// snapshot counts as old.
 pub(crate) async fn last_contained<D: Disk>(snapshot: &Snapshot<D>) -> Result<Timestamp, SnapshotError> {
     match snapshot.parts().next().await {
         Ok(Some(Part::Control(notes))) => match notes.first() {

@@ -1,4 +1,4 @@
-//! Fetched batches of the metadata log, as the quorum takes them.
+//! Validation of fetched metadata batches for the Raft core.
 
 use bytes::Bytes;
 use model::{LeaderEpoch, Offset};
@@ -7,16 +7,16 @@ pub use records::batch::Unfit;
 use records::batch::{Place, check_copied};
 use std::ops::RangeInclusive;
 
-/// Where fetched batches belong.
+/// The position that fetched batches must have in the log.
 #[derive(Clone, Debug)]
 pub struct Batched {
     /// The first offset.
     pub from: Offset,
-    /// The epochs that they may be of: from that of the record before to that which the leader is in.
+    /// The permitted epochs: from that of the preceding record to the leader's current one.
     pub epochs: RangeInclusive<LeaderEpoch>,
 }
 
-/// The whole batches in `bytes`, which have to fit `place`. `None` when there are no bytes at all.
+/// Validates the whole batches in `bytes` against `expected`. `None` if `bytes` is empty.
 pub fn check(bytes: Bytes, place: Batched) -> Result<Option<Batches>, Unfit> {
     let Batched { from, epochs } = place;
     let batches = check_copied(&bytes, Place { from, epochs, holes: false })?;

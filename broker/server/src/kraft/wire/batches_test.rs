@@ -1,4 +1,4 @@
-//! Fetched bytes that fit, and each way in which they don't.
+//! Tests of the validation of fetched metadata batches.
 
 use super::*;
 use model::Timestamp;
@@ -42,7 +42,8 @@ fn a_last_batch_cut_short_is_left_out_wherever_it_is_cut() {
     }
 }
 
-/// A leader sends at least one whole batch. To take less for "nothing new" would ask it again at once, for ever.
+/// A leader sends at least one whole batch. Treating less as an empty response would repeat the fetch
+/// forever.
 #[test]
 fn a_first_batch_cut_short_is_not_nothing() {
     let whole = batch(10, 3, 2);
@@ -93,7 +94,7 @@ fn another_format_is_refused() {
     assert_eq!(fetched(bytes), Err(Unfit::Damaged(BatchError::LengthTooSmall(-1))));
 }
 
-/// Compaction leaves such batches; this log is never compacted.
+/// Only compaction produces such batches, and this log is never compacted.
 #[test]
 fn a_batch_with_fewer_records_than_offsets_is_refused() {
     let whole = batch(10, 3, 2);

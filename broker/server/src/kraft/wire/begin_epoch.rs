@@ -1,6 +1,6 @@
-//! BeginQuorumEpoch: a leader tells a voter that its epoch has begun.
+//! BeginQuorumEpoch: a leader announces its new epoch to a voter.
 //!
-//! Version 1 is flexible, names the receiver, and tells where the leader listens.
+//! Version 1 is flexible and adds the receiver's key and the leader's endpoints.
 
 use super::{
     Local, PARTITION, Senseless, check_top, directory_id, leader_at, leader_id, only, rejection,
@@ -16,13 +16,13 @@ use protocol::messages::begin_quorum_epoch::{
 use raft::{Answer, ReplicaKey, Request, Response};
 use std::ops::RangeInclusive;
 
-/// The versions that are spoken.
+/// The supported versions.
 pub const VERSIONS: RangeInclusive<i16> = 0..=1;
 
-/// The first version that tells where the leader listens.
+/// The first version with the leader's endpoints.
 const ENDPOINTS: i16 = 1;
 
-/// As a request to `to`: `leader`, which is this replica, leads `epoch`.
+/// Builds the request that announces to `to` that this replica, `leader`, leads `epoch`.
 pub fn request(
     local: &Local,
     to: ReplicaKey,
@@ -48,7 +48,7 @@ pub fn request(
     }
 }
 
-/// What a request tells this replica, or the error to [refuse](refused) it with.
+/// Validates and converts a request. Returns the code for an [`error_response`] if it is invalid.
 pub fn read(local: &Local, request: BeginQuorumEpochRequest) -> Result<Request, ErrorCode> {
     let BeginQuorumEpochRequest { cluster_id, voter_id, topics, .. } = request;
     local.check_cluster(cluster_id.as_deref())?;
@@ -64,7 +64,7 @@ pub fn read(local: &Local, request: BeginQuorumEpochRequest) -> Result<Request, 
     Ok(Request::BeginEpoch { epoch, leader })
 }
 
-/// The answer of the quorum, with where the leader listens if that is known.
+/// Builds the response from the quorum's result, with the leader's endpoint if known.
 pub fn response(
     version: i16,
     response: &Response,
@@ -89,12 +89,12 @@ pub fn response(
     }
 }
 
-/// The answer to a request that [`read`] has refused.
+/// The response to a request that [`read`] has rejected.
 pub fn refused(code: ErrorCode) -> BeginQuorumEpochResponse {
     BeginQuorumEpochResponse { error_code: code as i16, ..BeginQuorumEpochResponse::default() }
 }
 
-/// What a response says.
+/// Validates and converts a response.
 pub fn answer(response: BeginQuorumEpochResponse) -> Result<Response, Senseless> {
     check_top(response.error_code)?;
     let topic = only(response.topics).filter(|topic| topic.topic_name == METADATA_TOPIC);

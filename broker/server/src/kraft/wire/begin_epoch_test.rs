@@ -1,11 +1,11 @@
-//! Beginnings of epochs that are refused before the quorum hears of them, and responses that say nothing.
+//! Tests of invalid BeginQuorumEpoch requests and responses.
 
 use super::*;
 use crate::kraft::wire::tests::local;
 use model::Uuid;
 use raft::Rejection;
 
-/// What becomes of a request that was changed on its way.
+/// Reads a valid request after applying `change` to it.
 fn changed(change: impl FnOnce(&mut BeginQuorumEpochRequest)) -> Result<Request, ErrorCode> {
     let (from, to) = (local(2, Some(2)), local(1, Some(1)));
     let mut request = request(&from, to.me, 1, LeaderEpoch(5), BrokerId(2));

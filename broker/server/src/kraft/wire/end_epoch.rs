@@ -1,7 +1,7 @@
-//! EndQuorumEpoch: a leader tells a voter that it gives its epoch up, and who should stand for election.
+//! EndQuorumEpoch: a leader announces its resignation and its preferred successors to a voter.
 //!
-//! Version 1 is flexible, names the successors with their directories, and tells where the leader listens. The directories are
-//! left out, which Kafka reads as "any": a node has one.
+//! Version 1 is flexible and adds the successors' directory IDs and the leader's endpoints. Tidemark leaves
+//! the directory IDs empty, which Kafka reads as "any", because a node has only one.
 
 use super::{
     Local, PARTITION, Senseless, check_top, leader_at, leader_id, only, rejection, rejection_code, standing,
@@ -16,13 +16,14 @@ use protocol::messages::end_quorum_epoch::{
 use raft::{Answer, Request, Response};
 use std::ops::RangeInclusive;
 
-/// The versions that are spoken.
+/// The supported versions.
 pub const VERSIONS: RangeInclusive<i16> = 0..=1;
 
-/// The first version that tells where the leader listens, and names successors as replicas.
+/// The first version with the leader's endpoints and with successors as replica keys.
 const ENDPOINTS: i16 = 1;
 
-/// As a request: `leader`, which is this replica, led `epoch` and gives it up to the best of `successors`.
+/// Builds the request in which this replica, `leader`, resigns from `epoch`. `successors` are in order of
+/// preference.
 pub fn request(
     local: &Local,
     version: i16,
@@ -55,7 +56,7 @@ pub fn request(
     }
 }
 
-/// What a request tells this replica, or the error to [refuse](refused) it with.
+/// Validates and converts a request. Returns the code for an [`error_response`] if it is invalid.
 pub fn read(local: &Local, request: EndQuorumEpochRequest) -> Result<Request, ErrorCode> {
     let EndQuorumEpochRequest { cluster_id, topics, .. } = request;
     local.check_cluster(cluster_id.as_deref())?;
@@ -67,13 +68,13 @@ pub fn read(local: &Local, request: EndQuorumEpochRequest) -> Result<Request, Er
         return Err(ErrorCode::InvalidRequest);
     }
     let (epoch, leader) = (LeaderEpoch(partition.leader_epoch), BrokerId(partition.leader_id));
-    // A version has one of the two.
+    // Each version has only one of the two lists.
     let candidates = partition.preferred_candidates.iter().map(|replica| replica.candidate_id);
     let successors = partition.preferred_successors.iter().copied().chain(candidates).map(BrokerId).collect();
     Ok(Request::EndEpoch { epoch, leader, successors })
 }
 
-/// The answer of the quorum, with where the leader listens if that is known.
+/// Builds the response from the quorum's result, with the leader's endpoint if known.
 pub fn response(version: i16, response: &Response, leader: Option<&NodeEndpoint>) -> EndQuorumEpochResponse {
     if let Ok(body) = &response.body {
         assert_eq!(*body, Answer::Noted, "the end of an epoch was answered");
@@ -94,12 +95,12 @@ pub fn response(version: i16, response: &Response, leader: Option<&NodeEndpoint>
     }
 }
 
-/// The answer to a request that [`read`] has refused.
+/// The response to a request that [`read`] has rejected.
 pub fn refused(code: ErrorCode) -> EndQuorumEpochResponse {
     EndQuorumEpochResponse { error_code: code as i16, ..EndQuorumEpochResponse::default() }
 }
 
-/// What a response says.
+/// Validates and converts a response.
 pub fn answer(response: EndQuorumEpochResponse) -> Result<Response, Senseless> {
     check_top(response.error_code)?;
     let topic = only(response.topics).filter(|topic| topic.topic_name == METADATA_TOPIC);

@@ -1,11 +1,11 @@
-//! Fetch of the metadata log: a follower asks what comes next, and says by that what it has.
+//! Fetch of the metadata log. The fetch offset also reports the follower's progress.
 //!
-//! Kafka's replicas send the newest version that both know. Before version 12 there is no epoch of the last record in it, without
-//! which logs can't be compared; 12 names the topic by its name, 13 by its id, 15 the asker within a structure of its
-//! own, 17 the asker's directory. From 18 on the asker tells its high watermark, so that it hears of another at once; one that
-//! does not tell is not to be told, which is what the highest offset stands for.
+//! Kafka's replicas send the newest common version. Version 12 is the first with the last fetched epoch,
+//! which divergence detection needs. Version 13 identifies the topic by ID, 15 moves the replica ID into a
+//! structure, and 17 adds the replica's directory ID. From 18 on the follower sends its high watermark, so
+//! that the leader responds at once when it changes. The default, the maximum offset, disables that.
 //!
-//! Sessions and minimum sizes have no place here: Kafka's replicas send neither.
+//! Fetch sessions and minimum sizes are ignored, because Kafka's replicas use neither.
 
 use super::batches;
 use super::batches::Batched;
@@ -25,35 +25,36 @@ use raft::{Answer, EpochEnd, Fetch, Records, Response, SnapshotId};
 use records::RecordBytes;
 use std::ops::RangeInclusive;
 
-/// The versions that are spoken.
+/// The supported versions.
 pub const VERSIONS: RangeInclusive<i16> = 12..=18;
 
 /// The first version that names topics by id.
 const TOPIC_IDS: i16 = 13;
-/// The first version with the asker in a structure.
+/// The first version with the `replica_state` structure.
 const REPLICA_STATE: i16 = 15;
-/// The first version in which the leader's place is told. Version 16 has room for it, but Kafka's replicas leave it empty.
+/// The first version that carries the leader's endpoint. Version 16 has the field, but Kafka's replicas leave
+/// it empty.
 const ENDPOINTS: i16 = 17;
 
-/// A fetch as it was asked.
+/// A validated Fetch request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Asked {
-    /// The question.
+    /// The request for the Raft core.
     pub fetch: Fetch,
-    /// Most bytes of the answer, but for a first batch, which comes whole. Never more than [`BYTES_MAX`].
+    /// Maximum bytes of records in the response, at most [`BYTES_MAX`]. The first batch may exceed it.
     pub bytes_max: usize,
 }
 
-/// What the log has for a fetch that fits.
+/// The log data for a Fetch response.
 #[derive(Clone, Debug)]
 pub struct Read {
-    /// The batches from the offset asked for, as many as fit; none for another answer.
+    /// The batches from the fetch offset on; empty for any other kind of result.
     pub records: RecordBytes,
-    /// The first offset kept.
+    /// The log start offset.
     pub log_start: Offset,
 }
 
-/// `fetch` as a request.
+/// Builds the request for `fetch`.
 pub fn request(local: &Local, version: i16, fetch: &Fetch) -> FetchRequest {
     let Fetch { replica, epoch, from, last_epoch, high_watermark, wait } = *fetch;
     let bytes_max = local.portions.log;
@@ -83,7 +84,7 @@ pub fn request(local: &Local, version: i16, fetch: &Fetch) -> FetchRequest {
     }
 }
 
-/// What a request asks, or the error to [refuse](refused) it with.
+/// Validates and converts a request. Returns the code for an [`error_response`] if it is invalid.
 pub fn read(local: &Local, version: i16, request: FetchRequest) -> Result<Asked, ErrorCode> {
     if !VERSIONS.contains(&version) {
         return Err(ErrorCode::UnsupportedVersion);
@@ -115,8 +116,8 @@ pub fn read(local: &Local, version: i16, request: FetchRequest) -> Result<Asked,
     Ok(Asked { fetch, bytes_max })
 }
 
-/// The answer of the quorum, with what the log has for it, and with where the leader listens if that is known. The
-/// batches that the quorum's answer itself may hold are not looked at.
+/// Builds the response from the quorum's result and the log data, with the leader's endpoint if known. Any
+/// batches in the quorum's result are ignored.
 pub fn response(
     version: i16,
     response: &Response,
@@ -160,12 +161,12 @@ pub fn response(
     }
 }
 
-/// The answer to a request that [`read`](fn@read) has refused.
+/// The response to a request that [`read`](fn@read) has rejected.
 pub fn refused(code: ErrorCode) -> FetchResponse {
     FetchResponse { error_code: code as i16, ..FetchResponse::default() }
 }
 
-/// What a response to `asked` says. Its records are checked.
+/// Validates and converts the response to `sent`, including its records.
 pub fn answer(version: i16, asked: &Fetch, response: FetchResponse) -> Result<Response, Senseless> {
     check_top(response.error_code)?;
     let named = named(version);
@@ -184,7 +185,7 @@ pub fn answer(version: i16, asked: &Fetch, response: FetchResponse) -> Result<Re
     Ok(Response { epoch, leader, body })
 }
 
-/// What comes next: the logs differ, or a snapshot, or records, and Kafka looks for them in this order.
+/// Extracts the diverging epoch, the snapshot ID or the records, checking in the same order as Kafka.
 fn served(asked: &Fetch, epoch: LeaderEpoch, partition: PartitionData) -> Result<Answer, Senseless> {
     let EpochEndOffset { epoch: diverging, end_offset } = partition.diverging_epoch;
     if (diverging, end_offset) != (-1, -1) {
@@ -206,7 +207,7 @@ fn served(asked: &Fetch, epoch: LeaderEpoch, partition: PartitionData) -> Result
     Ok(Answer::Records(Records { from: asked.from, high_watermark, batches }))
 }
 
-/// The metadata log's name, or its id, as a version has it.
+/// The metadata topic's name and ID, as `version` encodes them.
 fn named(version: i16) -> (String, Uuid) {
     if version >= TOPIC_IDS {
         (String::new(), Uuid::METADATA_TOPIC)

@@ -1,9 +1,9 @@
-//! FetchSnapshot: a follower asks for a piece of a snapshot, because what it lacks is not in the log any more.
+//! FetchSnapshot: a follower that is below the leader's log start offset requests a chunk of a snapshot.
 //!
-//! Version 1 names the asker's directory and tells where the leader listens.
+//! Version 1 adds the follower's directory ID and the leader's endpoint.
 //!
-//! A leader of Kafka's (4.1) can't write its own errors beside the partition, for want of records there: SNAPSHOT_NOT_FOUND and
-//! the others arrive as UNKNOWN_SERVER_ERROR at the top, which says nothing of epochs.
+//! A Kafka 4.1 leader fails to serialize partition-level errors, because they have no records field.
+//! SNAPSHOT_NOT_FOUND and the others arrive as a top-level UNKNOWN_SERVER_ERROR, without an epoch.
 
 use super::{
     BYTES_MAX, Local, PARTITION, Senseless, asker, check_top, directory_id, leader_at, leader_id, only,
@@ -20,22 +20,22 @@ use protocol::messages::fetch_snapshot::{
 use raft::{Answer, FetchSnapshot, Rejection, Response, SnapshotId, SnapshotPiece};
 use std::ops::RangeInclusive;
 
-/// The versions that are spoken.
+/// The supported versions.
 pub const VERSIONS: RangeInclusive<i16> = 0..=1;
 
-/// The first version that tells where the leader listens.
+/// The first version with the leader's endpoint.
 const ENDPOINTS: i16 = 1;
 
-/// A fetch of a snapshot as it was asked.
+/// A validated FetchSnapshot request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Asked {
-    /// The question.
+    /// The request for the Raft core.
     pub fetch: FetchSnapshot,
-    /// Most bytes of the piece: at least 1, at most [`BYTES_MAX`].
+    /// Maximum size of the chunk in bytes: at least 1, at most [`BYTES_MAX`].
     pub bytes_max: usize,
 }
 
-/// `fetch` as a request.
+/// Builds the request for `fetch`.
 pub fn request(local: &Local, fetch: &FetchSnapshot) -> FetchSnapshotRequest {
     let FetchSnapshot { replica, epoch, id, position } = *fetch;
     let partition = RequestedPartitionSnapshot {
@@ -53,7 +53,7 @@ pub fn request(local: &Local, fetch: &FetchSnapshot) -> FetchSnapshotRequest {
     }
 }
 
-/// What a request asks, or the error to [refuse](refused) it with.
+/// Validates and converts a request. Returns the code for an [`error_response`] if it is invalid.
 pub fn read(local: &Local, request: FetchSnapshotRequest) -> Result<Asked, ErrorCode> {
     local.check_cluster(request.cluster_id.as_deref())?;
     let topic = only(request.topics).ok_or(ErrorCode::InvalidRequest)?;
@@ -63,7 +63,7 @@ pub fn read(local: &Local, request: FetchSnapshotRequest) -> Result<Asked, Error
     }
     let replica = asker(request.replica_id, partition.replica_directory_id)?;
     let position = u64::try_from(partition.position).map_err(|_| ErrorCode::PositionOutOfRange)?;
-    // A piece of nothing would be asked for for ever.
+    // With empty chunks the follower would repeat the request forever.
     let bytes_max = usize::try_from(request.max_bytes).ok().filter(|bytes| *bytes > 0);
     let bytes_max = bytes_max.ok_or(ErrorCode::InvalidRequest)?.min(BYTES_MAX);
     let RequestedSnapshotId { end_offset, epoch } = partition.snapshot_id;
@@ -76,8 +76,8 @@ pub fn read(local: &Local, request: FetchSnapshotRequest) -> Result<Asked, Error
     Ok(Asked { fetch, bytes_max })
 }
 
-/// The answer of the quorum, into which whoever carries it has put the piece, with where the leader listens if that is
-/// known.
+/// Builds the response from the quorum's result, with the leader's endpoint if known. The caller has added
+/// the chunk's bytes to the result.
 pub fn response(version: i16, response: &Response, leader: Option<&NodeEndpoint>) -> FetchSnapshotResponse {
     let mut partition = AnsweredPartitionSnapshot {
         index: PARTITION,
@@ -104,12 +104,12 @@ pub fn response(version: i16, response: &Response, leader: Option<&NodeEndpoint>
     }
 }
 
-/// The answer to a request that [`read`] has refused.
+/// The response to a request that [`read`] has rejected.
 pub fn refused(code: ErrorCode) -> FetchSnapshotResponse {
     FetchSnapshotResponse { error_code: code as i16, ..FetchSnapshotResponse::default() }
 }
 
-/// What a response says.
+/// Validates and converts a response.
 pub fn answer(response: FetchSnapshotResponse) -> Result<Response, Senseless> {
     check_top(response.error_code)?;
     let topic = only(response.topics).filter(|topic| topic.name == METADATA_TOPIC);
@@ -128,7 +128,7 @@ pub fn answer(response: FetchSnapshotResponse) -> Result<Response, Senseless> {
 fn piece(partition: AnsweredPartitionSnapshot) -> Result<Result<SnapshotPiece, Rejection>, Senseless> {
     let AnsweredSnapshotId { end_offset, epoch } = partition.snapshot_id;
     if end_offset < 0 || epoch < 0 {
-        // Kafka's way to say so without an error.
+        // Kafka can report a missing snapshot this way, without an error code.
         return Ok(Err(Rejection::SnapshotNotFound));
     }
     let id = SnapshotId { end: Offset(end_offset), epoch: LeaderEpoch(epoch) };
@@ -142,7 +142,7 @@ fn piece(partition: AnsweredPartitionSnapshot) -> Result<Result<SnapshotPiece, R
     Ok(Ok(SnapshotPiece { id, size, position, bytes }))
 }
 
-/// No file is longer than an int64 tells.
+/// Converts a file size or position, which always fits an int64.
 fn signed(bytes: u64) -> i64 {
     i64::try_from(bytes).expect("a length within a file")
 }

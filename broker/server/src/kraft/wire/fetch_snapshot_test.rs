@@ -1,4 +1,4 @@
-//! Fetches of snapshots that are refused before the quorum is asked, and responses that say nothing.
+//! Tests of invalid FetchSnapshot requests and responses.
 
 use super::*;
 use crate::kraft::wire::tests::{PORTIONS, local};
@@ -15,7 +15,7 @@ const FETCH: FetchSnapshot = FetchSnapshot {
     position: 7,
 };
 
-/// What becomes of a request that was changed on its way.
+/// Reads a valid request after applying `change` to it.
 fn changed(change: impl FnOnce(&mut FetchSnapshotRequest)) -> Result<Asked, ErrorCode> {
     let mut request = request(&local(2, None), &FETCH);
     change(&mut request);
@@ -44,7 +44,7 @@ fn a_fetch_of_another_cluster_or_topic_is_refused() {
     assert_eq!(changed(|request| request.max_bytes = i32::MAX).unwrap().bytes_max, BYTES_MAX);
 }
 
-/// What a response with a piece of five bytes says that was changed on its way.
+/// Reads a response with a five-byte chunk after applying `change` to it.
 fn said(change: impl FnOnce(&mut AnsweredPartitionSnapshot)) -> Result<Result<Answer, Rejection>, Senseless> {
     let piece = SnapshotPiece { id: ID, size: 12, position: 7, bytes: Bytes::from_static(b"piece") };
     let body = Ok(Answer::SnapshotPiece(piece));
@@ -73,7 +73,8 @@ fn a_snapshot_that_is_gone_is_told_in_two_ways() {
     assert_eq!(said(|piece| piece.snapshot_id.end_offset = -1), gone);
 }
 
-/// Kafka's replicas say so beside the partition, and leave the leader out: leader 0 of epoch 0 is not meant.
+/// Kafka returns this error for the partition and omits the leader. The default values must not be read as a
+/// leader and epoch.
 #[test]
 fn an_unknown_topic_tells_nothing_of_epochs() {
     let unknown = said(|piece| {

@@ -1,4 +1,4 @@
-//! Fetches that are refused before the quorum is asked, and responses that say nothing.
+//! Tests of invalid metadata Fetch requests and responses.
 
 use super::*;
 use crate::kraft::wire::batches::Unfit;
@@ -17,7 +17,7 @@ const FETCH: Fetch = Fetch {
     wait: Duration::from_millis(500),
 };
 
-/// What becomes of a request that was changed on its way.
+/// Reads a valid request after applying `change` to it.
 fn changed(version: i16, change: impl FnOnce(&mut FetchRequest)) -> Result<Asked, ErrorCode> {
     let mut request = request(&local(2, None), version, &FETCH);
     change(&mut request);
@@ -123,7 +123,7 @@ fn a_response_about_something_else_is_senseless() {
     assert_eq!(said(|sent| sent.responses.clear()), Err(Senseless::Partition));
     assert_eq!(said(|sent| sent.responses[0].topic_id = Uuid::ZERO), Err(Senseless::Partition));
     assert_eq!(said(|sent| sent.responses[0].partitions[0].partition_index = 1), Err(Senseless::Partition));
-    // What a broker answers that knows nothing of quorums.
+    // A broker that is not in a quorum responds like this.
     let unled = said(|sent| sent.responses[0].partitions[0].current_leader = LeaderIdAndEpoch::default());
     assert_eq!(unled, Err(Senseless::Number("leader epoch")));
 }

@@ -1,25 +1,25 @@
-//! What replicas of the metadata quorum say to each other, between values of `raft` and Kafka's messages.
+//! Conversion between the `raft` crate's values and Kafka's quorum messages.
 //!
-//! Pure functions, four for each message: a question becomes a request (`request`), a request becomes a question or an error
-//! code (`read`), an answer becomes a response (`response`), a response becomes an answer or is [`Senseless`] (`answer`).
+//! Each message has four pure functions. `request` and `response` build Kafka's messages. `read` validates a
+//! request or returns an error code. `read_response` validates a response or returns [`InvalidResponse`].
 //!
 //! | file | message | versions |
 //! |---|---|---|
-//! | `vote` | Vote | 0 to 2: 1 names directories (KIP-853), 2 knows pre-votes (KIP-996) |
-//! | `begin_epoch` | BeginQuorumEpoch | 0 to 1: 1 tells where the leader listens (KIP-853) |
-//! | `end_epoch` | EndQuorumEpoch | 0 to 1: the same |
-//! | `fetch` | Fetch of `__cluster_metadata` | 12 to 18: 13 names the topic by id, 17 directories, 18 high watermarks (KIP-1166) |
-//! | `fetch_snapshot` | FetchSnapshot | 0 to 1: 1 names directories, and tells where the leader listens |
+//! | `vote` | Vote | 0 to 2: 1 adds directory IDs (KIP-853), 2 pre-votes (KIP-996) |
+//! | `begin_epoch` | BeginQuorumEpoch | 0 to 1: 1 adds the leader's endpoints (KIP-853) |
+//! | `end_epoch` | EndQuorumEpoch | 0 to 1: 1 adds the leader's endpoints (KIP-853) |
+//! | `fetch` | Fetch | 12 to 18: 13 adds topic IDs, 17 directory IDs, 18 high watermarks (KIP-1166) |
+//! | `fetch_snapshot` | FetchSnapshot | 0 to 1: 1 adds directory IDs and the leader's endpoint |
 //!
-//! An error of the quorum, a [`Rejection`], stands beside the partition, with the epoch and its leader, as Kafka puts it. What is
-//! wrong with a request before the quorum is asked (another cluster, another topic, another receiver, a number that can't be)
-//! stands at the top of the response, which then says nothing of epochs: Kafka's replicas try again after a pause. Kafka itself
-//! puts some of these beside the partition (INVALID_VOTER_KEY, INVALID_REQUEST of numbers, UNKNOWN_TOPIC_OR_PARTITION of a
-//! snapshot), after it has taken in the epoch; a request for somebody else changes nothing here. An error at either
-//! place is understood.
+//! As in Kafka, a [`Rejection`] by the quorum is a partition-level error with the epoch and its leader. A
+//! request that fails validation (wrong cluster, topic or receiver, or an invalid number) gets a top-level
+//! error without an epoch, and Kafka's replicas retry it after a backoff. Kafka returns some of these at
+//! partition level, after adopting the request's epoch: INVALID_VOTER_KEY, INVALID_REQUEST for numbers, and
+//! UNKNOWN_TOPIC_OR_PARTITION for a snapshot. Here a misdirected request changes nothing. Errors are
+//! understood at both levels.
 //!
-//! Requests and responses come from strangers: whatever they hold, nothing panics, and nothing is held that the frame did
-//! not pay for. Directories: the zero id is "none", as where voters are configured by id alone (`kraft.version` 0).
+//! Requests and responses are untrusted. No input causes a panic, and memory use is bounded by the frame's
+//! size. The zero directory ID means "none", as for voters configured by node ID only (`kraft.version` 0).
 
 pub mod batches;
 pub mod begin_epoch;
@@ -38,41 +38,41 @@ use std::fmt;
 /// The metadata log's one partition.
 const PARTITION: i32 = 0;
 
-/// Bytes that are given at most, whatever is asked for, but for a first batch, which comes whole.
+/// Maximum bytes in a fetch response, whatever the request allows. The first batch may exceed it.
 pub const BYTES_MAX: usize = 8 * 1024 * 1024;
 
-/// This replica, as others know it.
+/// This replica's identity and fetch limits.
 #[derive(Clone, Debug)]
 pub struct Local {
-    /// The cluster's id: whoever names another one is refused.
+    /// The cluster ID. Requests with a different one are rejected.
     pub cluster: ClusterId,
-    /// Who is addressed when a request comes here, and who asks when one leaves.
+    /// This replica's key, as the receiver and the sender of requests.
     pub me: ReplicaKey,
-    /// Where this replica listens for the others.
+    /// This replica's controller endpoints.
     pub endpoints: Vec<NodeEndpoint>,
-    /// How much it asks for at once.
+    /// The size limits of its fetches.
     pub portions: Portions,
 }
 
-/// How much a replica asks its leader for at once, in bytes.
+/// Maximum bytes that a replica requests from its leader in one fetch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Portions {
-    /// Of the log: `controller.quorum.fetch.max.bytes`.
+    /// Limit for the log: `controller.quorum.fetch.max.bytes`.
     pub log: i32,
-    /// Of a snapshot: `controller.quorum.fetch.snapshot.max.bytes`. At least 1.
+    /// Limit for a snapshot: `controller.quorum.fetch.snapshot.max.bytes`. At least 1.
     pub snapshot: i32,
 }
 
-/// A response that tells nothing. Whoever asked has no answer.
+/// Why a response is unusable. The sender treats it as a failed request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Senseless {
-    /// The question was not taken.
+    /// The request was rejected before it reached the quorum.
     Refused(ErrorCode),
-    /// It is not about the metadata log's one partition.
+    /// The response is not for the metadata partition.
     Partition,
-    /// The number of this name can't be.
+    /// The named field has an invalid value.
     Number(&'static str),
-    /// The records are not what comes next in a log.
+    /// The records do not continue the log.
     Records(Unfit),
 }
 
@@ -84,7 +84,8 @@ impl Local {
         }
     }
 
-    /// Whether a request with this voter's key is meant for this replica. -1 names nobody, the zero directory any.
+    /// Checks that a request's voter key matches this replica. A negative ID or the zero directory ID matches
+    /// any.
     fn check_voter(&self, id: i32, directory: Uuid) -> Result<(), ErrorCode> {
         let directory = directory_of(directory);
         let mine = id == self.me.id.0 && (directory.is_none() || directory == self.me.directory);
@@ -104,7 +105,7 @@ fn directory_id(directory: Option<DirectoryId>) -> Uuid {
     directory.map_or(Uuid::ZERO, |directory| directory.0)
 }
 
-/// Who asks. A negative id is nobody: an administrator's tool, which has no place in the quorum.
+/// The sender's replica key. A negative ID, as admin tools send, is not valid in the quorum.
 fn asker(id: i32, directory: Uuid) -> Result<ReplicaKey, ErrorCode> {
     if id < 0 {
         return Err(ErrorCode::InvalidRequest);
@@ -123,12 +124,12 @@ fn leader_id(response: &Response) -> i32 {
     response.leader.unwrap_or(BrokerId::NONE).0
 }
 
-/// Where the leader listens, if the version of the response has a place for it and the leader is known.
+/// The leader's ID and endpoint, if both are known.
 fn leader_at<'a>(response: &Response, endpoint: Option<&'a NodeEndpoint>) -> Option<(i32, &'a NodeEndpoint)> {
     Some((response.leader?.0, endpoint?))
 }
 
-/// The error code beside the partition.
+/// The partition-level error code.
 fn rejection_code<T>(body: &Result<T, Rejection>) -> i16 {
     let code = match body {
         Ok(_) => ErrorCode::None,
@@ -143,7 +144,7 @@ fn rejection_code<T>(body: &Result<T, Rejection>) -> i16 {
     code as i16
 }
 
-/// What the error code beside the partition says. One that no quorum gives says nothing.
+/// Converts a partition-level error code. A code that no quorum returns makes the response invalid.
 fn rejection(code: i16) -> Result<Result<(), Rejection>, Senseless> {
     Ok(match ErrorCode::from_code(code) {
         ErrorCode::None => Ok(()),
@@ -158,7 +159,7 @@ fn rejection(code: i16) -> Result<Result<(), Rejection>, Senseless> {
     })
 }
 
-/// Refuses a response with an error at its top.
+/// Fails if a response has a top-level error.
 fn check_top(code: i16) -> Result<(), Senseless> {
     match ErrorCode::from_code(code) {
         ErrorCode::None => Ok(()),
@@ -166,7 +167,7 @@ fn check_top(code: i16) -> Result<(), Senseless> {
     }
 }
 
-/// Who leads which epoch, as a response tells it. Any negative leader is none, as in Kafka.
+/// Validates a response's epoch and leader. As in Kafka, any negative leader ID means none.
 fn standing(leader_id: i32, leader_epoch: i32) -> Result<(LeaderEpoch, Option<BrokerId>), Senseless> {
     if leader_epoch < 0 {
         return Err(Senseless::Number("leader epoch"));

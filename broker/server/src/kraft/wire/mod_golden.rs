@@ -1,4 +1,5 @@
-//! What a controller of Apache Kafka answered is understood, and the same answers of ours are its bytes.
+//! Golden tests: responses recorded from an Apache Kafka controller are decoded, and Tidemark's equivalent
+//! responses have the same bytes.
 
 use super::*;
 use bytes::Bytes;
@@ -13,7 +14,7 @@ use raft::{Answer, EpochEnd, EpochStart, Fetch, Records, SnapshotId, SnapshotPie
 
 const RECORDED: &str = include_str!("testdata/kafka-4.1.0.txt");
 
-/// The recorded answers to a question: version and frame.
+/// The recorded responses for a test case, as version and frame.
 fn recorded(question: &str) -> impl Iterator<Item = (i16, Bytes)> {
     let lines = RECORDED.lines().filter(|line| !line.starts_with('#'));
     lines.filter_map(move |line| {
@@ -34,7 +35,7 @@ fn frame<R: protocol::Response>(version: i16, response: &R) -> Bytes {
     Bytes::from(Frame::response(1, version, response).expect("it can be written").concat()).slice(4..)
 }
 
-/// Where the controller that was asked listens.
+/// The endpoint of the recorded controller.
 fn endpoint() -> NodeEndpoint {
     NodeEndpoint { name: "CONTROLLER".into(), host: "127.0.0.1".into(), port: 29193, security_protocol: 0 }
 }
@@ -46,7 +47,7 @@ fn response(body: Result<Answer, Rejection>) -> Response {
 const ID: SnapshotId = SnapshotId { end: Offset(347), epoch: LeaderEpoch(4) };
 const HIGH_WATERMARK: Offset = Offset(351);
 
-/// Asked by an observer.
+/// An observer's fetch.
 fn fetch(from: i64, last_epoch: i32) -> Fetch {
     Fetch {
         replica: ReplicaKey { id: BrokerId(2), directory: None },
@@ -58,7 +59,7 @@ fn fetch(from: i64, last_epoch: i32) -> Fetch {
     }
 }
 
-/// What a recorded answer to a fetch says, once it was seen that ours is its bytes.
+/// Decodes a recorded Fetch response, and checks that Tidemark encodes the same bytes.
 fn fetched(version: i16, frame_of_kafka: &Bytes, asked: &Fetch) -> Response {
     let theirs = decoded::<fetch_wire::FetchRequest>(version, frame_of_kafka);
     let said = fetch::answer(version, asked, theirs.clone()).expect("an answer that makes sense");
@@ -66,7 +67,7 @@ fn fetched(version: i16, frame_of_kafka: &Bytes, asked: &Fetch) -> Response {
     let read = fetch::Read { records: theirs.records.clone(), log_start: Offset(theirs.log_start_offset) };
     let mut ours = fetch::response(version, &said, read, Some(&endpoint()));
     if !matches!(said.body, Ok(Answer::Records(_))) {
-        // Kafka tells its high watermark whatever else it says; whoever hears that its log differs has no use for it.
+        // Kafka always includes its high watermark. A follower uses it only with records.
         ours.responses[0].partitions[0].high_watermark = theirs.high_watermark;
     }
     assert_eq!(frame(version, &ours), frame_of_kafka, "{said}");
@@ -122,7 +123,7 @@ fn a_leaders_snapshot_is_taken_piece_by_piece() {
         assert_eq!((*id, *size, *position, piece.len()), (ID, 5474, 100, 20));
         assert_eq!(frame(version, &fetch_snapshot::response(version, &said, Some(&endpoint()))), bytes);
     }
-    // Kafka 4.1 can't write its own errors beside a snapshot's partition: they arrive as unexpected ones of the server.
+    // Kafka 4.1 fails to serialize partition-level snapshot errors, which arrive as UNKNOWN_SERVER_ERROR.
     for (version, bytes) in recorded("snapshot-none") {
         let theirs = decoded::<snapshot_wire::FetchSnapshotRequest>(version, &bytes);
         let refused = Senseless::Refused(ErrorCode::UnknownServerError);

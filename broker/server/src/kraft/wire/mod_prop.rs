@@ -1,4 +1,5 @@
-//! Any value that a version can carry survives the way through its bytes, and whatever the messages hold, nothing panics.
+//! Property tests: every value that a version can carry round-trips through its encoding, and no input causes
+//! a panic.
 
 use super::batches::{Batched, check};
 use super::*;
@@ -67,7 +68,7 @@ fn rejected() -> impl Strategy<Value = Rejection> {
     ])
 }
 
-/// An answer of a quorum with this body, or a rejection; and whether it is known where the leader listens.
+/// A quorum response with this body or a rejection, and whether the leader's endpoint is known.
 fn response_of(answer: impl Strategy<Value = Answer>) -> impl Strategy<Value = (Response, bool)> {
     let body = prop_oneof![3 => answer.prop_map(Ok), 1 => rejected().prop_map(Err)];
     (epoch(), prop::option::of(id()), body, any::<bool>())
@@ -78,7 +79,7 @@ fn vote() -> impl Strategy<Value = Vote> {
     (epoch(), 0..=i32::MAX, replica(), offset(), any::<bool>()).prop_map(
         |(last, later, candidate, end, pre_vote)| {
             let at_least = last.0.saturating_add(if pre_vote { 0 } else { 1 });
-            // The last epoch of all is followed by none.
+            // The maximum epoch has no successor.
             let last = LeaderEpoch(last.0.min(i32::MAX - 1));
             Vote {
                 epoch: LeaderEpoch(at_least.max(later)),
@@ -129,12 +130,13 @@ fn through_bytes<M: Message>(message: &M, version: i16) -> M {
     message
 }
 
-/// What a version of a replica's key keeps.
+/// The part of a replica key that a version preserves.
 fn keyed(replica: ReplicaKey, with_directory: bool) -> ReplicaKey {
     ReplicaKey { directory: replica.directory.filter(|_| with_directory), ..replica }
 }
 
-/// Where the leader listens stands in a response if it is known, the leader is, and the version has the place.
+/// The leader's endpoint, if `known`. A response has it only if it also has a leader and its version has the
+/// field.
 fn at(known: bool) -> Option<NodeEndpoint> {
     known.then(endpoint)
 }
@@ -266,7 +268,7 @@ proptest! {
     }
 }
 
-/// Bytes that are mostly a message: one that was made, damaged here and there.
+/// Encodes `message`, overwrites some bytes, and decodes the result.
 fn damaged<M: Message>(message: &M, version: i16, damage: &[(prop::sample::Index, u8)]) -> Option<M> {
     let mut writer = records::codec::Writer::new();
     message.encode(&mut writer, version).ok()?;
@@ -283,7 +285,7 @@ fn damage() -> impl Strategy<Value = Vec<(prop::sample::Index, u8)>> {
     prop::collection::vec((any::<prop::sample::Index>(), byte), 0..6)
 }
 
-/// Whatever `bytes` decode to, if they do, is read and answered without a panic.
+/// Decodes `bytes` as every request and response type, and validates whatever decodes. Nothing may panic.
 fn take(local: &Local, asked: &Fetch, bytes: &Bytes) {
     fn body<R: WireRequest>(bytes: &Bytes, version: i16) -> Option<R> {
         R::decode_body(bytes.clone(), version).ok()
@@ -376,8 +378,8 @@ proptest! {
         }
     }
 
-    /// Whatever bytes come, what is accepted of them can be appended: it is a prefix of them in whole batches, which begin
-    /// where they should, follow each other and are of ascending epochs.
+    /// For any input, the accepted part can be appended: it is a prefix of whole, consecutive batches with
+    /// the expected first offset and ascending epochs.
     #[test]
     fn accepted_batches_can_be_appended(
         from in prop_oneof![4 => Just(3), 1 => 0..5i64],

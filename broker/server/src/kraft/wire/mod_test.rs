@@ -1,4 +1,4 @@
-//! Refusals that every message shares, and the codes of rejections.
+//! Tests of the validation common to all quorum messages, and of the rejection codes.
 
 use super::*;
 use model::ClusterId;

@@ -1,7 +1,7 @@
-//! Vote: a voter asks another for its vote, or, before it disturbs anybody, whether it would get it.
+//! Vote: a voter requests another's vote, or a pre-vote that changes no state.
 //!
-//! Version 1 names the asker's and the receiver's directories, 2 knows pre-votes. A peer that does not know them can't be
-//! asked: Kafka's replica then stands for election at once.
+//! Version 1 adds the sender's and receiver's directory IDs, and version 2 pre-votes. A pre-vote cannot be
+//! sent to an older peer; Kafka's replica then becomes a candidate at once.
 
 use super::{
     Local, PARTITION, Senseless, asker, check_top, directory_id, leader_at, leader_id, only, rejection,
@@ -17,16 +17,16 @@ use protocol::messages::vote::{
 use raft::{Answer, EpochEnd, ReplicaKey, Response, Vote};
 use std::ops::RangeInclusive;
 
-/// The versions that are spoken.
+/// The supported versions.
 pub const VERSIONS: RangeInclusive<i16> = 0..=2;
 
 /// The first version with pre-votes.
 pub const PRE_VOTE: i16 = 2;
 
-/// The first version that tells where the leader listens.
+/// The first version with the leader's endpoint.
 const ENDPOINTS: i16 = 1;
 
-/// `vote` as a request to `to`. `None` when the version does not know pre-votes.
+/// Builds the request of `vote` for `to`. `None` for a pre-vote if the version does not support it.
 pub fn request(local: &Local, to: ReplicaKey, version: i16, vote: &Vote) -> Option<VoteRequest> {
     let Vote { epoch, candidate, last, pre_vote } = *vote;
     if pre_vote && version < PRE_VOTE {
@@ -46,7 +46,7 @@ pub fn request(local: &Local, to: ReplicaKey, version: i16, vote: &Vote) -> Opti
     Some(VoteRequest { cluster_id: local.cluster_text(), voter_id: to.id.0, topics: vec![topic] })
 }
 
-/// What a request asks of this replica, or the error to [refuse](refused) it with.
+/// Validates and converts a request. Returns the code for an [`error_response`] if it is invalid.
 pub fn read(local: &Local, request: VoteRequest) -> Result<Vote, ErrorCode> {
     let VoteRequest { cluster_id, voter_id, topics } = request;
     local.check_cluster(cluster_id.as_deref())?;
@@ -58,7 +58,7 @@ pub fn read(local: &Local, request: VoteRequest) -> Result<Vote, ErrorCode> {
     let candidate = asker(partition.replica_id, partition.replica_directory_id)?;
     let (epoch, last_epoch, pre_vote) =
         (partition.replica_epoch, partition.last_offset_epoch, partition.pre_vote);
-    // A candidate has moved on from the epoch of its last record. Who only asks may still be in it.
+    // A candidate's epoch is later than that of its last record. For a pre-vote the two may be equal.
     let in_order = last_epoch < epoch || (pre_vote && last_epoch == epoch);
     if partition.last_offset < 0 || last_epoch < 0 || !in_order {
         return Err(ErrorCode::InvalidRequest);
@@ -67,7 +67,7 @@ pub fn read(local: &Local, request: VoteRequest) -> Result<Vote, ErrorCode> {
     Ok(Vote { epoch: LeaderEpoch(epoch), candidate, last, pre_vote })
 }
 
-/// The answer of the quorum to a vote, with where the leader listens if that is known.
+/// Builds the response from the quorum's result, with the leader's endpoint if known.
 pub fn response(version: i16, response: &Response, leader: Option<&NodeEndpoint>) -> VoteResponse {
     let vote_granted = match &response.body {
         Ok(Answer::Vote { granted }) => *granted,
@@ -91,12 +91,12 @@ pub fn response(version: i16, response: &Response, leader: Option<&NodeEndpoint>
     }
 }
 
-/// The answer to a request that [`read`] has refused.
+/// The response to a request that [`read`] has rejected.
 pub fn refused(code: ErrorCode) -> VoteResponse {
     VoteResponse { error_code: code as i16, ..VoteResponse::default() }
 }
 
-/// What a response says.
+/// Validates and converts a response.
 pub fn answer(response: VoteResponse) -> Result<Response, Senseless> {
     check_top(response.error_code)?;
     let topic = only(response.topics).filter(|topic| topic.topic_name == METADATA_TOPIC);

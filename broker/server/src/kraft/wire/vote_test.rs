@@ -1,4 +1,4 @@
-//! Votes that are refused before the quorum is asked, and responses that say nothing.
+//! Tests of invalid Vote requests and responses.
 
 use super::*;
 use crate::kraft::wire::tests::local;
@@ -12,7 +12,7 @@ const VOTE: Vote = Vote {
     pre_vote: false,
 };
 
-/// What becomes of a request that was changed on its way.
+/// Reads a valid request after applying `change` to it.
 fn changed(change: impl FnOnce(&mut VoteRequest)) -> Result<Vote, ErrorCode> {
     let (from, to) = (local(2, Some(2)), local(1, Some(1)));
     let mut request = request(&from, to.me, 2, &VOTE).unwrap();
@@ -108,7 +108,7 @@ fn a_response_about_something_else_is_senseless() {
     let mut negative = sent();
     negative.topics[0].partitions[0].leader_epoch = -1;
     assert_eq!(answer(negative), Err(Senseless::Number("leader epoch")));
-    // A Kafka replica says so beside the partition, with an epoch that may be anything.
+    // Kafka returns this error at partition level, with an arbitrary epoch.
     let mut misdirected = sent();
     misdirected.topics[0].partitions[0].error_code = ErrorCode::InvalidVoterKey as i16;
     assert_eq!(answer(misdirected), Err(Senseless::Refused(ErrorCode::InvalidVoterKey)));

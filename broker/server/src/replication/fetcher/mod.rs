@@ -1,13 +1,14 @@
-//! Copying partitions from their leaders: a task and a connection for each broker that leads something that is followed here.
+//! Replica fetcher manager: one fetcher task and one connection for each broker that leads a partition
+//! followed here.
 //!
 //! ```text
-//! shards ──Want──▶ fetchers ──▶ line to broker 1 ──Fetch──▶ broker 1
-//!   ▲                  │   └──▶ line to broker 2 ──Fetch──▶ broker 2
-//!   └──────Copied──────┴──────────────┘
+//! shards ──assignment──▶ manager ──▶ fetcher for broker 1 ──Fetch──▶ broker 1
+//!  ▲                        └──────▶ fetcher for broker 2 ──Fetch──▶ broker 2
+//!  └──────fetched data──────────────────┘
 //! ```
 //!
-//! A shard says of each partition that it follows where it is, whenever that is somewhere to go on from: each time once, so
-//! that as many wants are on the way as there are partitions, and no shard ever waits for a fetcher.
+//! A shard sends a partition's position once each time the partition is ready to fetch. The queued
+//! assignments are therefore bounded by the number of partitions, and a shard never waits for a fetcher.
 
 mod replica_fetcher;
 mod session;
@@ -29,20 +30,20 @@ use std::sync::Arc;
 use sync::Snapshot;
 use tokio::sync::mpsc;
 
-/// What a fetch says of this broker, and where the others are.
+/// This broker's identity and its view of the cluster.
 #[derive(Clone)]
 pub struct Cluster {
     /// This broker's settings.
     pub settings: Arc<BrokerSettings>,
-    /// This broker's incarnation; -1 before it is registered.
+    /// This broker's epoch; -1 before it is registered.
     pub epoch: Arc<Snapshot<BrokerEpoch>>,
-    /// The cluster as this broker has applied it.
+    /// This broker's metadata image.
     pub image: Arc<Snapshot<ClusterImage>>,
-    /// What fetches go by of what it says.
+    /// The dynamic settings derived from the image.
     pub request_settings: Arc<Snapshot<RequestSettings>>,
 }
 
-/// The task that knows who is asked for what.
+/// The task that routes assignments to the fetchers.
 struct Fetchers<R: Runtime> {
     rt: R,
     cluster: Cluster,
@@ -50,11 +51,11 @@ struct Fetchers<R: Runtime> {
     doubts: Doubts,
     quotas: Quotas,
     lines: BTreeMap<BrokerId, mpsc::UnboundedSender<Wanted>>,
-    /// Who is asked for what. Bound: partitions that are followed.
+    /// The leader that each partition is fetched from. Bound: the followed partitions.
     routes: BTreeMap<PartitionKey, BrokerId>,
 }
 
-/// Fetches what is wanted until nobody wants anything any more.
+/// Starts the manager, which runs until all senders are dropped.
 pub fn start<R: Runtime>(
     rt: &R,
     cluster: Cluster,
@@ -94,12 +95,13 @@ impl<R: Runtime> Fetchers<R> {
             self.rt.spawn_detached("fetcher", line.run(wanted));
             sender
         });
-        // A line ends only when this task does.
+        // A fetcher ends only when this task does.
         let _ = line.send((partition, position));
     }
 }
 
-/// A way to the broker's present incarnation, by its address for other brokers; none while it has none.
+/// A client for the broker's inter-broker listener, with its current epoch. `None` if it has no such
+/// endpoint.
 fn link<R: Runtime>(rt: &R, cluster: &Cluster, to: BrokerId) -> Option<(BrokerEpoch, Link<R>)> {
     let image = cluster.image.load();
     let broker = image.broker(to)?;

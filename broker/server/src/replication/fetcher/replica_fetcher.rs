@@ -1,15 +1,15 @@
-//! What one leader is asked for: one fetch after the other, and the next one at once when something is to be said.
+//! The replica fetcher for one leader. It sends fetches back to back, and sends one at once when a fetch
+//! offset changes.
 //!
-//! A fetch waits at the leader until there are records. A second one, sent meanwhile, ends that wait: so what has been synced
-//! here is told at once. More than two are never under way.
+//! A fetch waits at the leader until there are records. A second fetch ends that wait, so the leader learns
+//! of a local fsync at once. At most two are in flight.
 //!
-//! A Kafka leader serves the requests of a connection one after the other, so a second fetch would wait
-//! behind the first. It gets one fetch at a time, and none that it may delay while an fsync is under way
-//! here: the fetcher waits for the fsync, and polls for the other partitions every [`FSYNC_WAIT_MAX`]
-//! meanwhile.
+//! A Kafka leader handles a connection's requests one at a time, so a second fetch would wait behind the
+//! first. It gets one fetch at a time, and none that it may delay while a local fsync is running. The fetcher
+//! waits for the fsync, and polls for the other partitions every [`FSYNC_WAIT_MAX`] meanwhile.
 //!
-//! A connection that was cut off for long stays silent for as long again, since the kernel retransmits ever more rarely. So what is
-//! wanted while an answer is overdue is asked for on a new one.
+//! After a long network partition a connection stays silent about as long again, because TCP retransmission
+//! backs off. If an assignment arrives while a response is overdue, the fetcher therefore reconnects.
 
 use super::session::{Ask, Plan};
 use super::throttle::Throttling;
@@ -38,42 +38,41 @@ use std::pin::Pin;
 use tokio::sync::{mpsc, oneshot};
 use tracing::{debug, warn};
 
-/// Versions of Fetch: from 15 on a follower tells its incarnation.
+/// Versions of Fetch. Version 15 is the first with the follower's broker epoch.
 const FETCH: RangeInclusive<i16> = 15..=17;
 /// Versions of ListOffsets.
 const LIST_OFFSETS: RangeInclusive<i16> = 4..=9;
-/// Fetches under way at once.
+/// Maximum number of fetches in flight.
 const UNDER_WAY_MAX: usize = 2;
-/// How long the next fetch from a Kafka leader waits for the fsync of what the last one brought.
+/// How long the next fetch from a Kafka leader waits for the fsync of the previous response's records.
 const FSYNC_WAIT_MAX: Duration = Duration::from_millis(10);
-/// How long a leader may take, beyond what the fetch lets it wait.
+/// Request timeout, in addition to the fetch's maximum wait.
 const ANSWER_MAX: Duration = Duration::from_secs(30);
-/// After so long of that an answer is overdue.
+/// Time past the fetch's maximum wait after which a response is overdue.
 const OVERDUE_AFTER: Duration = Duration::from_secs(2);
-/// How long a connection may take to be made. The kernel tries ever more rarely to reach a machine that is gone: dialled anew,
-/// one that is back is found soon.
+/// Connect timeout. TCP backs off while a host is down, so a new attempt finds a restarted host sooner.
 const CONNECT_MAX: Duration = Duration::from_secs(2);
-/// Between a failure and the next try; doubled from the first to the last.
+/// Backoff after a failure. It doubles from the minimum to the maximum.
 const PAUSE_MIN: Duration = Duration::from_millis(20);
 const PAUSE_MAX: Duration = Duration::from_secs(1);
-/// Between two looks whether the leader's process is still the one that is asked.
+/// Interval between checks for a restart of the leader.
 const LOOK_EVERY: Duration = Duration::from_millis(100);
-/// The name of ListOffsets for the first offset.
+/// The ListOffsets timestamp that selects the log start offset.
 const EARLIEST: i64 = -2;
 
-/// A partition, and where it is to be fetched from; none: no more.
+/// A partition and its fetch position; `None` stops fetching it.
 pub(super) type Wanted = (PartitionKey, Option<Position>);
 
 type Answer = Pin<Box<dyn Future<Output = Result<FetchResponse, CallError>> + Send>>;
 
-/// A fetch under way.
+/// A fetch in flight.
 struct UnderWay {
     answer: Answer,
-    /// Its number.
+    /// The request's sequence number.
     number: u64,
-    /// Whether it begins a session.
+    /// Whether the request begins a session.
     begins: bool,
-    /// From then on it is overdue.
+    /// When the response becomes overdue.
     due: Instant,
 }
 
@@ -84,16 +83,16 @@ pub(super) struct Line<R: Runtime> {
     cluster: Cluster,
     shards: Shards,
     lost: Lost,
-    /// The way to it, and to which of its incarnations.
+    /// The connection to the leader, and the leader's broker epoch when it was created.
     link: Option<(BrokerEpoch, Link<R>)>,
     plan: Plan,
     under_way: VecDeque<UnderWay>,
-    /// How often in a row the leader could not be asked.
+    /// Number of consecutive failures.
     failures: u32,
-    /// Whether an overdue fetch has been given up since the last answer. Then the next one has all of its time, so that an answer
-    /// comes over the slowest link too.
+    /// Whether an overdue fetch was abandoned since the last response. The next one then gets its full
+    /// timeout, so that a slow link still makes progress.
     has_redialled: bool,
-    /// Not before then.
+    /// End of the current backoff.
     paused: Instant,
     /// When the last response was handed to the shards.
     handed_over: Instant,
@@ -126,7 +125,7 @@ impl<R: Runtime> Line<R> {
         }
     }
 
-    /// Fetches until nobody can want anything any more.
+    /// Fetches until the assignment channel closes.
     pub(super) async fn run(mut self, mut wanted: mpsc::UnboundedReceiver<Wanted>) {
         let rt = self.rt.clone();
         let mut is_wanted_anew = false;
@@ -153,7 +152,7 @@ impl<R: Runtime> Line<R> {
                     if want.is_none() {
                         return;
                     }
-                    // One sync brings several: the leader is asked for all of them at once.
+                    // One group commit updates several partitions. Drain them all into one request.
                     let mut next = want;
                     while let Some((key, position)) = next {
                         is_wanted_anew |= position.is_some();
@@ -177,7 +176,8 @@ impl<R: Runtime> Line<R> {
                         Err(error) => self.failed(&error.to_string()),
                     }
                 }
-                // After the answer: one that has come while this task was busy is not overdue.
+                // This branch comes after the response's: a response that arrived while the task was busy is
+                // not overdue.
                 () = std::future::ready(()), if is_held_up => {
                     debug!(leader = %self.leader, "a fetch is overdue: the leader is dialled anew");
                     self.has_redialled = true;
@@ -188,8 +188,8 @@ impl<R: Runtime> Line<R> {
         }
     }
 
-    /// What was asked of an incarnation in whose place there is another will never be answered, and nothing tells so where a
-    /// machine has lost its power: everything is asked for again, at once.
+    /// Reconnects at once if the leader has a new broker epoch. After a power loss the old connection reports
+    /// no error, and its requests never get a response.
     fn forget_the_dead(&mut self) {
         let Some((asked, _)) = &self.link else { return };
         if is_replaced(&self.cluster, self.leader, *asked) {
@@ -199,14 +199,14 @@ impl<R: Runtime> Line<R> {
         }
     }
 
-    /// Gives up the connection, and with it the session and what is under way.
+    /// Drops the connection, the session and the fetches in flight.
     fn hang_up(&mut self) {
         self.link = None;
         self.under_way.clear();
         self.plan.lost();
     }
 
-    /// Whether the leader is connected, and is one that a second fetch does not interrupt.
+    /// Whether the connected leader is a Kafka broker, where a second fetch does not interrupt the first.
     fn is_sequential(&self) -> bool {
         self.link.as_ref().is_some_and(|(_, link)| !link.is_to_tidemark())
     }
@@ -240,7 +240,7 @@ impl<R: Runtime> Line<R> {
         let (number, begins) = (ask.number, ask.epoch == 0);
         let mut wait = Duration::from_millis(self.cluster.settings.replication.fetch_wait_ms.into());
         if !link.is_to_tidemark() {
-            // The fetch has to be back when a partition is wanted again.
+            // The response must arrive before a partition is due to be fetched again.
             let wanted_again = if self.plan.has_in_hand() { Some(asked) } else { self.plan.next_deadline() };
             wait = wanted_again.map_or(wait, |at| wait.min(at.max(asked).since(asked)));
         }
@@ -259,7 +259,7 @@ impl<R: Runtime> Line<R> {
         }
     }
 
-    /// The leader could not be asked, or has not answered: everything is asked for again, after a pause.
+    /// Handles a failed request: disconnects and backs off. The next fetch is a full one.
     fn failed(&mut self, why: &str) {
         debug!(leader = %self.leader, why, "a leader can't be fetched from");
         if self.failures == 0 {
@@ -276,7 +276,7 @@ impl<R: Runtime> Line<R> {
             ErrorCode::FetchSessionIdNotFound
             | ErrorCode::InvalidFetchSessionEpoch
             | ErrorCode::FetchSessionTopicIdError => {
-                // What was sent after it was about the same session.
+                // Later requests in flight use the same session, so they fail too.
                 return self.hang_up();
             }
             code => return self.failed(&code.to_string()),
@@ -300,7 +300,7 @@ impl<R: Runtime> Line<R> {
         self.handed_over = self.rt.now();
     }
 
-    /// What a shard is to be told of an answer about a partition; none when the leader is to be asked again.
+    /// Converts one partition's response into input for its shard. `None` if the fetch must be retried.
     async fn judge(&mut self, key: PartitionKey, asked: Position, data: PartitionData) -> Option<CopiedPart> {
         let part = |found| CopiedPart {
             partition: key,
@@ -345,7 +345,7 @@ impl<R: Runtime> Line<R> {
         self.plan.rest(key, position, self.rt.now() + pause(failures));
     }
 
-    /// The first offset of the leader's log.
+    /// Requests the leader's log start offset.
     async fn start(&mut self, key: PartitionKey, epoch: LeaderEpoch) -> Option<Offset> {
         let request = ListOffsetsRequest {
             replica_id: self.cluster.settings.node_id.0,
@@ -363,15 +363,15 @@ impl<R: Runtime> Line<R> {
         let deadline = link.deadline(ANSWER_MAX);
         let (_, response) = tokio::select! { biased;
             answered = link.call(LIST_OFFSETS, deadline, |_| Some(request)) => answered.ok()?,
-            // Nothing else is heard here meanwhile: neither that it is gone, nor that it is back.
+            // The main loop is blocked during this call, so watch for a leader restart here.
             () = replaced(&self.rt, &self.cluster, self.leader, *asked) => return None,
         };
         let partition = response.topics.first()?.partitions.first()?;
         (partition.error_code == 0 && partition.offset >= 0).then_some(Offset(partition.offset))
     }
 
-    /// Gives shards what was copied, and hears where each goes on. Nothing is heard from elsewhere meanwhile: what a shard
-    /// says later is heard later.
+    /// Passes fetched data to the shards and applies the next position of each partition. No assignments are
+    /// read meanwhile, which keeps a shard's messages in order.
     async fn hand_over(&mut self, parts: Vec<(CopiedPart, Position)>) {
         let mut by_shard: BTreeMap<usize, Vec<CopiedPart>> = BTreeMap::new();
         let mut asked = BTreeMap::new();
@@ -396,11 +396,12 @@ impl<R: Runtime> Line<R> {
                     Next::From(position) => self.plan.want(key, position),
                     Next::Same => self.plan.want(key, position),
                     Next::Again => {
-                        // A disk that is full stays so for long, and the leader would send the same fifty times a second.
+                        // Back off exponentially: a full disk stays full, and the leader would resend the
+                        // same data fifty times a second.
                         let times = self.plan.refused(key, position);
                         self.rest(key, position, times);
                     }
-                    // A want will come, or has come already.
+                    // The shard sends, or has sent, a new assignment.
                     Next::Later => {}
                     Next::Gone => self.plan.leave(key),
                 }
@@ -409,19 +410,19 @@ impl<R: Runtime> Line<R> {
     }
 }
 
-/// Whether another incarnation of the leader has taken the place of the one that is `asked`.
+/// Whether the leader's broker epoch is no longer `connected_epoch`.
 fn is_replaced(cluster: &Cluster, leader: BrokerId, asked: BrokerEpoch) -> bool {
     cluster.image.load().broker(leader).is_some_and(|present| present.epoch != asked)
 }
 
-/// Completes when one has.
+/// Completes when the leader has a new broker epoch.
 async fn replaced<R: Runtime>(rt: &R, cluster: &Cluster, leader: BrokerId, asked: BrokerEpoch) {
     while !is_replaced(cluster, leader, asked) {
         rt.sleep_until(rt.now() + LOOK_EVERY).await;
     }
 }
 
-/// How long to wait after so many failures in a row and one more.
+/// Backoff after a failure that follows `failures` consecutive ones.
 fn pause(failures: u32) -> Duration {
     (PAUSE_MIN * (1 << failures.min(16))).min(PAUSE_MAX)
 }

@@ -1,59 +1,60 @@
-//! What one leader is to be asked for, and what it knows of that: a fetch session (KIP-227) from the follower's side.
+//! The follower's side of a fetch session (KIP-227): the partitions to fetch from one leader, and the state
+//! that the leader has cached.
 //!
 //! ```text
-//!          want             ask                 answered: something     taken: From
-//! nothing ─────▶ wanted ──────────▶ in session ─────────────────▶ in hand ─────────▶ wanted, from there
-//!    ▲             ▲                    │   ▲                       │ │ └─ Again ─▶ resting ─▶ wanted
-//!    │             └── the session is   │   └── answered: nothing ──┘ └─── Later ─▶ out, until it is wanted
-//!    └─ unwanted       lost ────────────┘
+//!       assign          next_fetch              data received             Next::From
+//! none ───────▶ assigned ─────────▶ in session ──────────────▶ processing ──────────▶ assigned
+//!   ▲             ▲                  │   ▲                      │ │ └─ Again ─▶ delayed ─▶ assigned
+//!   └─ remove     └── session lost ──┘   └──── no data ─────────┘ └─── Later ─▶ none, until assigned
 //! ```
 //!
-//! What is in hand is out of the session: the leader would send the same once more. Pure: what is sent and heard is told.
+//! A partition leaves the session while its shard processes a response, or the leader would send the same
+//! data again. The type is pure: the caller reports requests and responses.
 
 use crate::shard::replica::messages::Position;
 use model::{Instant, PartitionKey};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A fetch.
+/// The session fields and partitions of one fetch request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Ask {
-    /// The session, 0 for none yet.
+    /// The session ID; 0 if there is no session yet.
     pub session: i32,
-    /// The request's place in it; 0 begins one.
+    /// The session epoch; 0 begins a session.
     pub epoch: i32,
-    /// The request's number, ascending: its answer is about what was asked by then.
+    /// Ascending request number. The response covers only the positions sent up to this request.
     pub number: u64,
-    /// What is new or has moved.
+    /// Partitions that are new or have a new position.
     pub wanted: Vec<(PartitionKey, Position)>,
-    /// What is not wanted any more, or not now.
+    /// Partitions to remove from the session.
     pub forgotten: Vec<PartitionKey>,
 }
 
-/// See the file's header.
+/// Fetch session state for one leader.
 #[derive(Debug, Default)]
 pub struct Plan {
-    /// What is to be fetched, from where on. Written by `set` only. Bound: partitions that are followed.
+    /// The partitions to fetch and their positions. Written by `set` only. Bound: the followed partitions.
     wanted: BTreeMap<PartitionKey, Position>,
-    /// What may be wanted otherwise than the session has it. Of all others, which are most, there is nothing to say. Bound: partitions that
-    /// have been followed.
+    /// Partitions that may differ from the session, so that a request need not scan the others. Bound: the
+    /// partitions ever followed.
     changed: BTreeSet<PartitionKey>,
-    /// What a shard has been handed and has not wanted again, usually because its fsync is under way. Bound:
-    /// partitions that are followed.
+    /// Partitions whose data a shard is still processing, usually in an fsync. Bound: the followed
+    /// partitions.
     in_hand: BTreeSet<PartitionKey>,
-    /// What waits for its pause to be over.
+    /// Partitions that are backing off, with the end of the backoff.
     resting: BTreeMap<PartitionKey, (Instant, Position)>,
-    /// What could not be taken though it came, from there, and how often: each time it rests for twice as long.
+    /// Position and count of a partition's consecutive failed appends. Each failure doubles the backoff.
     refused: BTreeMap<PartitionKey, (Position, u32)>,
-    /// What the leader's session has, and since which request.
+    /// Positions in the leader's session, with the number of the request that sent each.
     session: BTreeMap<PartitionKey, (Position, u64)>,
     id: i32,
-    /// Of the next request.
+    /// Session epoch of the next request.
     epoch: i32,
     number: u64,
 }
 
 impl Plan {
-    /// A partition is to be fetched from there.
+    /// Sets the position to fetch a partition from.
     pub fn want(&mut self, key: PartitionKey, position: Position) {
         self.resting.remove(&key);
         if self.refused.get(&key).is_some_and(|(refused, _)| *refused != position) {
@@ -62,14 +63,14 @@ impl Plan {
         self.set(key, Some(position));
     }
 
-    /// A partition is not to be fetched, or not before it is wanted again.
+    /// Stops fetching a partition until it is assigned again.
     pub fn leave(&mut self, key: PartitionKey) {
         self.set(key, None);
         self.resting.remove(&key);
         self.refused.remove(&key);
     }
 
-    /// What was fetched from there could not be taken: how often in a row before this.
+    /// Records a failed append at `position`. Returns the number of consecutive failures before this one.
     pub fn refused(&mut self, key: PartitionKey, position: Position) -> u32 {
         let (refused, times) = self.refused.entry(key).or_insert((position, 0));
         if *refused != position {
@@ -79,13 +80,13 @@ impl Plan {
         *times - 1
     }
 
-    /// A partition is to be fetched from there, after a pause.
+    /// Delays fetching a partition from `position` until `until`.
     pub fn rest(&mut self, key: PartitionKey, position: Position, until: Instant) {
         self.set(key, None);
         self.resting.insert(key, (until, position));
     }
 
-    /// Wakes what has rested.
+    /// Resumes the partitions whose backoff has ended.
     pub fn wake(&mut self, now: Instant) {
         let rested: Vec<_> = self.resting.extract_if(.., |_, (until, _)| *until <= now).collect();
         for (key, (_, position)) in rested {
@@ -93,40 +94,40 @@ impl Plan {
         }
     }
 
-    /// What is to be fetched now, from where on.
+    /// The partitions to fetch now and their positions.
     pub fn wanted(&self) -> impl Iterator<Item = (PartitionKey, Position)> + '_ {
         self.wanted.iter().map(|(key, position)| (*key, *position))
     }
 
-    /// When something has rested.
+    /// The earliest end of a backoff.
     pub fn next_deadline(&self) -> Option<Instant> {
         self.resting.values().map(|(until, _)| *until).min()
     }
 
-    /// Whether there is nothing to fetch, now or after a pause.
+    /// Whether there is nothing to fetch, now or after a backoff.
     pub fn is_empty(&self) -> bool {
         self.wanted.is_empty() && self.resting.is_empty()
     }
 
-    /// Where a partition was asked for by request `number`, if that is where it is wanted from still.
+    /// The partition's position as of request `number`, if that is still its current position.
     pub fn asked(&self, key: PartitionKey, number: u64) -> Option<Position> {
         let (position, since) = self.session.get(&key)?;
         let current = *since <= number && self.wanted.get(&key) == Some(position);
         current.then_some(*position)
     }
 
-    /// Whether the leader does not know yet what is wanted, and may be told before it has answered.
+    /// Whether a session exists and there are positions to send, which justifies a second fetch in flight.
     pub fn has_news(&self) -> bool {
         self.id != 0 && self.changed.iter().any(|key| self.news(*key).is_some())
     }
 
-    /// Where a partition is wanted from, if the session does not have it so.
+    /// The partition's position, if it differs from the session's.
     fn news(&self, key: PartitionKey) -> Option<Position> {
         let told = self.session.get(&key).map(|(told, _)| *told);
         self.wanted.get(&key).copied().filter(|position| told != Some(*position))
     }
 
-    /// What to ask now; `None` when nothing is wanted.
+    /// Builds the next request; `None` if there is nothing to fetch.
     pub fn ask(&mut self) -> Option<Ask> {
         if self.wanted.is_empty() {
             return None;
@@ -153,29 +154,29 @@ impl Plan {
         Some(Ask { session: self.id, epoch, number, wanted, forgotten })
     }
 
-    /// The leader has answered a request that began a session: with its id, or 0 when it keeps none.
+    /// Records the session ID from the response to a full fetch; 0 if the leader created no session.
     pub fn begun(&mut self, id: i32) {
         (self.id, self.epoch) = (id, 1);
     }
 
-    /// The leader's session is gone, or the connection is.
+    /// Records the loss of the session or the connection.
     pub fn lost(&mut self) {
         self.id = 0;
         self.forget_session();
     }
 
-    /// The leader has answered about a partition something that is to be taken: it is in hand from now on.
+    /// Records that a shard is processing fetched data for the partition.
     pub fn in_hand(&mut self, key: PartitionKey) {
         self.set(key, None);
         self.in_hand.insert(key);
     }
 
-    /// Whether a partition is in hand: it will be wanted again soon.
+    /// Whether a shard is processing any partition, which it will soon assign again.
     pub fn has_in_hand(&self) -> bool {
         !self.in_hand.is_empty()
     }
 
-    /// The leader has to be told everything again.
+    /// Clears the session, so that the next request lists all partitions.
     fn forget_session(&mut self) {
         self.session.clear();
         self.changed = self.wanted.keys().copied().collect();

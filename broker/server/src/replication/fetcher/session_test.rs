@@ -1,4 +1,4 @@
-//! What is asked after what has happened.
+//! Tests of the follower's fetch session state.
 
 use super::*;
 use model::time::Duration;
@@ -107,7 +107,8 @@ fn an_answer_is_about_what_its_request_asked() {
 }
 
 proptest! {
-    /// Whatever happens: with each request the leader's session becomes what is wanted, and there is news when it is not.
+    /// After each request the leader's session equals the assigned partitions, and `has_updates` is true
+    /// exactly when a position is unsent.
     #[test]
     fn the_session_follows_what_is_wanted(steps in prop::collection::vec((0..9u8, 0..4i32, 0..3i64), 1..60)) {
         let mut plan = Plan::default();

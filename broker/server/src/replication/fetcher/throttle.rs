@@ -1,4 +1,5 @@
-//! Throttled replication on the follower's side: what a line does not ask for now (`quotas::Throttle`).
+//! Replication throttling on the follower: delays throttled partitions while the quota is exceeded
+//! (`quotas::Throttle`).
 
 use super::Cluster;
 use super::session::Plan;
@@ -9,14 +10,14 @@ use model::time::Duration;
 use model::{Instant, Offset, PartitionKey};
 use std::collections::BTreeMap;
 
-/// So often it is looked whether the throttle still holds: it may have been lifted.
+/// Maximum delay before the throttle is checked again, since it may have been lifted.
 const LOOK_AFTER: Duration = Duration::from_secs(1);
 
-/// What one line has to know for it.
+/// Throttling state of one replica fetcher.
 pub(super) struct Throttling {
     quotas: Quotas,
-    /// How far partitions are committed, as their leader has said last. Whoever has that much is about to be in sync, and waited
-    /// for. Bound: partitions that are followed; nothing without a throttle.
+    /// The leader's last reported high watermarks. A follower that has reached one is about to join the ISR
+    /// and is not throttled. Bound: the followed partitions; empty without a throttle.
     committed: BTreeMap<PartitionKey, Offset>,
 }
 
@@ -25,7 +26,7 @@ impl Throttling {
         Throttling { quotas, committed: BTreeMap::new() }
     }
 
-    /// Charges what was copied.
+    /// Charges the fetched bytes of throttled partitions to the quota.
     pub(super) async fn copied(&mut self, cluster: &Cluster, parts: &[(CopiedPart, Position)], now: Instant) {
         let Some(mut throttle) = follower_throttle(cluster) else { return self.committed.clear() };
         let mut bytes = 0;
@@ -42,7 +43,7 @@ impl Throttling {
         }
     }
 
-    /// Has partitions rest that are behind and throttled, while more has been copied of such than may be.
+    /// Delays the lagging throttled partitions while the quota is exceeded.
     pub(super) async fn hold_back(&self, cluster: &Cluster, plan: &mut Plan, now: Instant) {
         let Some(mut throttle) = follower_throttle(cluster) else { return };
         let me = cluster.settings.node_id;

@@ -1,14 +1,15 @@
-//! The log of this shard that is being compacted, if it is one of this shard's turn: the broker's `cleaner` does it in its own
-//! task, and asks here for whatever touches the log itself.
+//! The shard's part of log compaction. The log cleaner runs the job in its own task, and sends the shard a
+//! request for every change to the log itself.
 //!
 //! ```text
-//! Dirty ─▶ what there is to clean
-//! Clean ─▶ the work, to be awaited elsewhere ──▶ Swap     new segments: readers go to them from now on
-//!                                            ──▶ Swapped  their files are in place
-//!                                            ──▶ Over
+//! Dirty ─▶ the logs that may need compaction
+//! Clean ─▶ a job for the cleaner task ──▶ Swap      readers switch to the new segments
+//!                                     ──▶ Swapped   their files are in place
+//!                                     ──▶ Finished
 //! ```
 //!
-//! Until it is over no file of the log is removed; while files are being swapped it is neither cut nor closed. Everything else goes on.
+//! No file of the log is removed until the job has finished. While files are being swapped, the log is
+//! neither truncated nor closed. All other operations continue.
 
 use super::log_cleaner::{Pace, Rate};
 use super::messages::{CleaningWork, DirtyLog};
@@ -23,17 +24,17 @@ use std::sync::Arc;
 use tokio::sync::{SetOnce, mpsc, oneshot};
 use tracing::{error, warn};
 
-/// What a cleaning asks for.
+/// A request from a compaction job to the shard.
 pub(crate) enum Asked<D: Disk> {
-    /// To put segments in the place of others. `None`: the log is not what it was.
+    /// Replace segments. The reply is `None` if the log has changed.
     Swap(Replacement<D>, oneshot::Sender<Option<Swap<D>>>),
-    /// To take note that their files are there.
+    /// The new segment files are in place.
     Swapped(Swapped),
-    /// To go on without it.
+    /// The job has ended.
     Over(Result<Cleaned, Unclean>),
 }
 
-/// The cleaning that is under way, at most one.
+/// The shard's running compaction, if any.
 pub(crate) struct Cleaning<D: Disk> {
     of: Option<Of>,
     asking: mpsc::Sender<Asked<D>>,
@@ -44,18 +45,18 @@ struct Of {
     partition: PartitionKey,
     /// Whether files are being swapped.
     swapping: bool,
-    /// Ends the cleaner's waits: nobody wants its work any more.
+    /// Set to cancel the job.
     left: Arc<SetOnce<()>>,
 }
 
 impl<D: Disk> Cleaning<D> {
     pub(crate) fn new() -> Cleaning<D> {
-        // One question at a time, and the last word.
+        // Space for one request and the final `Finished`.
         let (asking, asked) = mpsc::channel(2);
         Cleaning { of: None, asking, asked }
     }
 
-    /// Whether one is under way.
+    /// Whether a compaction is running.
     pub(crate) fn under_way(&self) -> bool {
         self.of.is_some()
     }
@@ -70,12 +71,12 @@ impl<D: Disk> Cleaning<D> {
         self.of.as_ref().is_some_and(|of| of.partition == partition && of.swapping)
     }
 
-    /// Waits for what the cleaning asks next. Safe to drop and call again.
+    /// Waits for the job's next request. Cancel-safe.
     pub(crate) async fn asks(&mut self) -> Asked<D> {
         self.asked.recv().await.expect("self has a sender")
     }
 
-    /// `partition` is left: its cleaning is to end soon.
+    /// Cancels the compaction of `partition`, which is being removed.
     pub(crate) fn leave(&self, partition: PartitionKey) {
         if let Some(of) = self.of.as_ref().filter(|of| of.partition == partition) {
             let _ = of.left.set(());
@@ -84,7 +85,7 @@ impl<D: Disk> Cleaning<D> {
 }
 
 impl<R: Runtime> Shard<R> {
-    /// The logs that may have to be cleaned, as far as memory tells.
+    /// The logs that may need compaction, according to in-memory state.
     pub(crate) fn dirty(&self) -> Vec<DirtyLog> {
         let now = Timestamp(self.rt.wall_ms());
         let mut found = Vec::new();
@@ -102,7 +103,7 @@ impl<R: Runtime> Shard<R> {
         found
     }
 
-    /// Has a log cleaned by whoever awaits the work. `None` if it is gone, or has changed.
+    /// Returns a compaction job for the caller to run. `None` if the log was removed or has changed.
     pub(crate) fn clean(
         &mut self,
         key: PartitionKey,
@@ -134,17 +135,17 @@ impl<R: Runtime> Shard<R> {
         }))
     }
 
-    /// Does what the cleaning asks for.
+    /// Handles a request from the compaction job.
     pub(crate) fn asked(&mut self, asked: Asked<R::Disk>) {
         let of = self.cleaning.of.as_mut().expect("what asks is under way");
         let key = of.partition;
-        // It may have been left meanwhile.
+        // The partition may have been removed meanwhile.
         let partition = self.partitions.get_mut(&key).filter(|_| !self.fences.is_fenced());
         match asked {
             Asked::Swap(replacement, reply) => {
                 let swap = partition.and_then(|partition| partition.log.begin_swap(replacement));
                 of.swapping = swap.is_some();
-                // The cleaner is gone only when the process is.
+                // The cleaner ends only with the process.
                 let _ = reply.send(swap);
             }
             Asked::Swapped(swapped) => {
@@ -166,25 +167,25 @@ impl<R: Runtime> Shard<R> {
         }
     }
 
-    /// The log is clean up to `to`, or was not cleaned.
+    /// Finishes a compaction. `to` is the offset up to which the log is clean; `None` if the job failed.
     fn over(&mut self, key: PartitionKey, to: Option<Offset>) {
         let partition = self.partitions.get_mut(&key).expect("looked at by the caller");
         partition.log.end_cleaning(to);
         if to.is_some() {
-            // Less than that, if it was cut in the end.
+            // This is lower than `to` if the log was truncated meanwhile.
             let to = partition.log.clean_to();
             self.checkpoints.note_cleaned(partition.name.clone(), to);
-            // Readers who come from now on see what is left.
+            // Later reads must see the compacted log.
             self.tail.forget_below(key, to);
             self.rt.observe(Event::Cleaned { partition: key, to });
         }
         if partition.log.has_garbage() {
-            // It had to stay until now.
+            // Delete the files that the compaction had to keep.
             self.trims.sweep(key, partition.log.first_needed(), self.rt.now());
         }
     }
 
-    /// Waits until no file is being swapped any more. Nothing else is swapped.
+    /// Cancels the compaction, and waits until any file swap in progress has finished.
     pub(crate) async fn stop_cleaning(&mut self) {
         let Some(key) = self.cleaning.of.as_ref().map(|of| of.partition) else { return };
         if let Some(partition) = self.partitions.get_mut(&key) {
@@ -197,7 +198,7 @@ impl<R: Runtime> Shard<R> {
     }
 }
 
-/// When a topic says that its logs are to be cleaned.
+/// The compaction thresholds from a topic's config.
 fn when(config: &TopicConfig) -> When {
     When {
         ratio_min: config.min_cleanable_dirty_ratio,
@@ -210,7 +211,7 @@ fn signed(ms: u64) -> i64 {
     i64::try_from(ms).unwrap_or(i64::MAX)
 }
 
-/// What a cleaning has of its broker.
+/// The services that a compaction job gets from the broker.
 struct Hands<R: Runtime> {
     partition: PartitionKey,
     pace: Pace<R>,
@@ -220,7 +221,7 @@ struct Hands<R: Runtime> {
 
 impl<R: Runtime> Hands<R> {
     async fn ask(&self, asked: Asked<R::Disk>) {
-        // A shard that has stopped has closed its logs, and wants nothing.
+        // A stopped shard has closed its logs and needs no more requests.
         let _ = self.shard.send(asked).await;
     }
 }

@@ -1,5 +1,5 @@
-//! Records that are deleted on request (DeleteRecords, KIP-107): the leader's log begins later, and so do, when they have heard
-//! of it, those of the other replicas. Whoever asked waits for all of them whose brokers live.
+//! DeleteRecords (KIP-107). The leader advances its log start offset, and the followers do so when they see
+//! it. The response waits for all replicas on live brokers.
 
 use super::messages::{DeletePart, DeleteRecords, Deleted};
 use crate::shard::partition::Partition;
@@ -10,14 +10,14 @@ use protocol::ErrorCode;
 use runtime::{Disk, Runtime};
 use tokio::sync::oneshot;
 
-/// A deletion that waits for replicas.
+/// A DeleteRecords request that waits for the replicas.
 pub(crate) struct Deleting {
     parts: Vec<(PartitionKey, Deleted)>,
     done: oneshot::Sender<Vec<Deleted>>,
 }
 
 impl Deleting {
-    /// Nothing comes of the parts of this partition.
+    /// Fails all parts of this partition with `code`.
     pub(crate) fn refuse(&mut self, partition: PartitionKey, code: ErrorCode) {
         self.parts
             .iter_mut()
@@ -25,14 +25,14 @@ impl Deleting {
             .for_each(|(_, part)| part.result = Err(code));
     }
 
-    /// Answers: what the `open` waits are about was not done in time.
+    /// Fails the parts of the `open` waits with `code`, and sends the response.
     pub(crate) fn failed(mut self, open: &[Wait], code: ErrorCode) {
         open.iter().for_each(|wait| self.refuse(wait.partition, code));
         self.answer();
     }
 
     fn answer(self) {
-        // Nobody listens any more when the connection is gone.
+        // The connection may have closed.
         let _ = self.done.send(self.parts.into_iter().map(|(_, deleted)| deleted).collect());
     }
 }
@@ -71,7 +71,7 @@ impl<R: Runtime> Shard<R> {
         }
     }
 
-    /// Answers that everything is gone that was to go, and with where the replicas begin now.
+    /// Completes the request with each partition's current low watermark.
     pub(crate) fn deleted(&self, mut deleting: Deleting) {
         for (key, Deleted { result, .. }) in &mut deleting.parts {
             if let Ok(to) = result {
@@ -81,7 +81,7 @@ impl<R: Runtime> Shard<R> {
         deleting.answer();
     }
 
-    /// The lowest first offset of the replicas that live, where that is known.
+    /// The lowest log start offset of the live replicas, if known.
     pub(crate) fn low_watermark(&self, key: PartitionKey) -> Option<Offset> {
         let leader = self.partitions.get(&key)?.leader().ok()?;
         leader.low_watermark(|broker| self.brokers.contains_key(&broker))
@@ -89,7 +89,7 @@ impl<R: Runtime> Shard<R> {
 }
 
 impl<D: Disk> Partition<D> {
-    /// Where its log is to begin, by Kafka's rules.
+    /// Validates the request by Kafka's rules and returns the new log start offset.
     fn deletable(&self, part: &DeletePart) -> Result<Offset, ErrorCode> {
         let committed = self.leader()?.high_watermark();
         let cleanup = self.config.cleanup;

@@ -1,8 +1,10 @@
-//! The task that compacts logs (`cleanup.policy=compact`), one at a time, the dirtiest first: as Kafka's `LogCleaner` with one thread.
+//! The log cleaner task. It compacts logs (`cleanup.policy=compact`) one at a time, dirtiest first, like
+//! Kafka's `LogCleaner` with one thread.
 //!
-//! It asks the shards what there is to clean, awaits the work that one of them gives it, and rests for `log.cleaner.backoff.ms` when there
-//! is nothing. How a log is cleaned is `log::cleaner`'s; what the log itself has to do for that is its shard's (`shard/cleaning.rs`).
-//! A log that can't be read is said so of once, and left alone until the next start, or until it is copied anew (`damage`).
+//! It collects the dirty logs from the shards and runs the compaction job that a shard returns. With nothing
+//! to do, it sleeps for `log.cleaner.backoff.ms`. The algorithm is in `log::cleaner`, and the shard's part is
+//! in `shard/cleaning.rs`. An unreadable log is reported once and skipped until the next start, or until it
+//! is replicated again (`damage`).
 
 use super::messages::DirtyLog;
 use crate::shard::corruption;
@@ -22,16 +24,17 @@ use sync::Snapshot;
 use tokio::sync::{SetOnce, oneshot};
 use tracing::{info, warn};
 
-/// So far ahead of its rate may a cleaning be before it waits.
+/// How far a compaction may run ahead of its rate limit before it sleeps.
 const AHEAD_MAX: Duration = Duration::from_millis(50);
 
-/// So long it waits before it asks for its rate again, which may have been raised.
+/// Maximum sleep before the rate limit is read again, since it may have been raised.
 const ASK_AFTER: Duration = Duration::from_secs(1);
 
-/// So long a log rests that there was no space to compact: others may need less, and make some.
+/// Time for which a log is skipped after its compaction ran out of disk space. Other logs may need less space
+/// and free some.
 const FULL_REST_MS: i64 = 60_000;
 
-/// How many bytes a second a cleaning may read and write (`log.cleaner.io.max.bytes.per.second`), as it is set now.
+/// Returns the current `log.cleaner.io.max.bytes.per.second`, which covers reads and writes.
 pub type Rate = Arc<dyn Fn() -> f64 + Send + Sync>;
 
 /// Starts the task.
@@ -53,30 +56,31 @@ pub fn start<R: Runtime>(
 struct Cleaner<R: Runtime> {
     rt: R,
     me: BrokerId,
-    /// The configs of the broker's file.
+    /// Configs from the broker's properties file.
     given: Overrides,
     image: Arc<Snapshot<ClusterImage>>,
     shards: Shards,
     damage: Damage,
-    /// Whether the shards are about to be gone.
+    /// Whether the shards are stopping.
     stopped: bool,
-    /// Logs that are left alone. Bound: those that are dirty.
+    /// Logs that are skipped because they are unreadable. Bound: the dirty logs.
     unreadable: BTreeSet<PartitionKey>,
-    /// Logs that have time until then, unless more of them is dirty or they obey other configs. Bound: those that are dirty.
+    /// Logs that are not due before the timestamp, unless their dirty range or configs change. Bound: the
+    /// dirty logs.
     waiting: BTreeMap<PartitionKey, (Offset, When, Timestamp)>,
 }
 
-/// A log that is to be cleaned.
+/// The next log to compact.
 struct Next {
     partition: PartitionKey,
-    /// Up to where.
+    /// Offset to compact up to.
     up_to: Offset,
-    /// How far it was dirty, and its configs.
+    /// The end of the dirty range and the configs when the log was chosen.
     as_it_was: (Offset, When),
 }
 
 impl<R: Runtime> Cleaner<R> {
-    /// What is set now.
+    /// The current cleaner settings.
     fn settings(&self) -> CleanerSettings {
         CleanerSettings::resolve(&self.image.load().layers_below(self.me, &self.given))
     }
@@ -93,7 +97,7 @@ impl<R: Runtime> Cleaner<R> {
         }
     }
 
-    /// The log with the largest dirty share of those that are to be cleaned.
+    /// The log with the highest dirty ratio among those that are due.
     async fn dirtiest(&mut self) -> Option<Next> {
         let mut found: Vec<DirtyLog> = Vec::new();
         for shard in 0..self.shards.count() {
@@ -115,7 +119,7 @@ impl<R: Runtime> Cleaner<R> {
             match judge.await {
                 Ok(Due::Now(due)) => return Some(Next { partition, up_to: due, as_it_was: (up_to, when) }),
                 Ok(Due::Later(until)) => drop(self.waiting.insert(partition, (up_to, when, until))),
-                // It is looked at again.
+                // The next scan checks the log again.
                 Err(ReadError::Replaced | ReadError::Gone) => {}
                 Err(ReadError::Disk(error)) if error.kind == DiskErrorKind::NoSpace => {}
                 Err(error) => self.leave_alone(partition, &Unclean::Unreadable(error)),
@@ -124,7 +128,7 @@ impl<R: Runtime> Cleaner<R> {
         None
     }
 
-    /// Cleans a log. Whether to go on with the next one at once.
+    /// Compacts a log. Returns whether to continue with the next one at once.
     async fn clean(&mut self, next: Next) -> bool {
         let Next { partition: key, up_to, as_it_was: (all, when) } = next;
         let (reply, answer) = oneshot::channel();
@@ -143,7 +147,7 @@ impl<R: Runtime> Cleaner<R> {
                 info!(partition = %key, %to, read, written, took_ms, "a log was compacted");
                 true
             }
-            // It is looked at again, whatever has become of it.
+            // The log changed during compaction. The next scan checks it again.
             Err(Unclean::Over) => true,
             Err(error @ Unclean::Full(_)) => {
                 warn!(partition = %key, %error, "there is no space to compact a log");
@@ -155,7 +159,7 @@ impl<R: Runtime> Cleaner<R> {
                 self.leave_alone(key, &error);
                 true
             }
-            // The shard has said so, and nothing is written any more.
+            // The shard has logged the error and failed the log directory.
             Err(Unclean::Failed(_)) => false,
         }
     }
@@ -171,28 +175,28 @@ impl<R: Runtime> Cleaner<R> {
     }
 }
 
-/// Holds a cleaning back.
+/// I/O throttler for one compaction.
 pub struct Pace<R: Runtime> {
     rt: R,
     rate: Rate,
-    /// Bytes that were moved and have not been waited for.
+    /// Bytes transferred that the rate limit has not covered yet.
     owed: f64,
-    /// Since when.
+    /// When `owed` was last updated.
     since: Instant,
-    /// Bytes that were moved in this turn.
+    /// Bytes transferred since the last yield.
     turn: u64,
-    /// Set when nobody wants the work any more.
+    /// Set when the compaction is cancelled.
     pub left: Arc<SetOnce<()>>,
 }
 
 impl<R: Runtime> Pace<R> {
-    /// From now on.
+    /// Creates a throttler that starts now.
     pub fn new(rt: R, rate: Rate, left: Arc<SetOnce<()>>) -> Pace<R> {
         let since = rt.now();
         Pace { rt, rate, owed: 0.0, since, turn: 0, left }
     }
 
-    /// So many bytes have been read or written: waits as long as that should have taken.
+    /// Accounts for `bytes` read or written, and sleeps as long as the rate limit requires.
     pub async fn moved(&mut self, bytes: u64) {
         self.turn += bytes;
         if self.turn < YIELD_BYTES as u64 {
@@ -204,7 +208,7 @@ impl<R: Runtime> Pace<R> {
             let (now, rate) = (self.rt.now(), (self.rate)());
             self.owed = (self.owed - now.since(self.since).as_secs_f64() * rate).max(0.0);
             self.since = now;
-            // No log is ever clean that may not be read: so zero is no limit.
+            // A rate of zero would never finish, so it means no limit.
             if rate <= 0.0 || self.owed <= AHEAD_MAX.as_secs_f64() * rate {
                 return;
             }

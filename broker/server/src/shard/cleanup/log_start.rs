@@ -1,14 +1,15 @@
-//! Logs that are to begin later, because of retention, DeleteRecords or their leader: one round at a time, in another task.
+//! Advances log start offsets for retention, DeleteRecords or the leader's log start. The I/O runs in another
+//! task, one job at a time.
 //!
 //! ```text
-//! wanted ──durable here──▶ noted in the log-start checkpoint ──▶ the start moves: readers, followers and waiters hear of it
-//!                             └── no space ─▶ whole segments go first ─┘    │
-//!                                                              garbage ◀────┘
-//!                                                                 └──after file.delete.delay.ms──▶ files are removed
+//! requested ──fsynced──▶ checkpointed ──────▶ log start advances: visible to fetches and the purgatory
+//!                 └── disk full ─▶ whole segments are deleted first ─┘    │
+//!                                                     garbage ◀───────────┘
+//!                                                        └── after file.delete.delay.ms ──▶ files removed
 //! ```
 //!
-//! Fetches that are under way when a start moves read on for as long as the files are there. While a round is about a log,
-//! that one may be appended to and synced, but is neither cut nor closed.
+//! Fetches in progress keep reading while the files exist. While a job covers a log, the log may be appended
+//! to and fsynced, but not truncated or closed.
 
 use crate::shard::Shard;
 use crate::storage::checkpoints::Checkpoints;
@@ -20,30 +21,31 @@ use runtime::{DiskError, DiskErrorKind, Event, Fence, Runtime};
 use std::collections::{BTreeMap, BTreeSet};
 use tracing::{debug, error, warn};
 
-/// Logs that one round removes files of: each takes a few syncs of its directory.
+/// Maximum number of logs whose files one job removes. Each needs a few directory fsyncs.
 const REMOVED_AT_ONCE_MAX: usize = 8;
-/// After so long is tried again what found no space.
+/// Backoff after the disk was full.
 const REST: Duration = Duration::from_secs(1);
 
-/// See the file's header.
+/// Pending log start offsets and segment deletions of a shard.
 pub(crate) struct Trims<R: Runtime> {
-    /// Where logs are to begin. Bound: the shard's partitions.
+    /// The requested log start offsets. Bound: the shard's partitions.
     wanted: BTreeMap<PartitionKey, Offset>,
-    /// No space was found for them: not before then.
+    /// End of the backoff after the disk was full.
     rests: Option<Instant>,
-    /// What nobody reads any more: from when on which log's segments below an offset go. Bound: segments.
+    /// Segments to delete: by due time and log, the offset below which they lie. Bound: the number of
+    /// segments.
     garbage: BTreeMap<(Instant, PartitionKey), Offset>,
-    /// At most one.
+    /// The running job, if any.
     round: Option<R::Task<Outcome>>,
-    /// The logs that it is about.
+    /// The logs that the running job covers.
     covered: BTreeSet<PartitionKey>,
 }
 
-/// How a round ended.
+/// The result of a job.
 pub(crate) enum Outcome {
-    /// The checkpoint says where these logs begin, or it could not be written.
+    /// The result of checkpointing these log start offsets.
     Noted(BTreeMap<PartitionKey, Offset>, Result<(), DiskError>),
-    /// Files of these logs are gone: not all that were to go, where these are many.
+    /// The result of removing files of these logs. A log with many files may have some left.
     Removed(Vec<(PartitionKey, Offset)>, Result<Vec<Removed>, DiskError>),
 }
 
@@ -58,33 +60,34 @@ impl<R: Runtime> Trims<R> {
         }
     }
 
-    /// A log is to begin at `to`, where it is committed.
+    /// Requests that a log begin at `to`, which must be committed.
     pub(crate) fn want(&mut self, key: PartitionKey, to: Offset) {
         let wanted = self.wanted.entry(key).or_insert(to);
         *wanted = to.max(*wanted);
     }
 
-    /// A log that has just been opened has segments that nobody may read: a crash has saved them.
+    /// Schedules the immediate deletion of a log's segments below `below`, such as those that a crash left
+    /// behind.
     pub(crate) fn sweep(&mut self, key: PartitionKey, below: Offset, now: Instant) {
         self.garbage.insert((now, key), below);
     }
 
-    /// A log is gone, or another one by now.
+    /// Cancels the request of a log that is removed or truncated.
     pub(crate) fn forget(&mut self, key: PartitionKey) {
         self.wanted.remove(&key);
     }
 
-    /// Whether the round on its way is about `key`.
+    /// Whether the running job covers `key`.
     pub(crate) fn covers(&self, key: PartitionKey) -> bool {
         self.covered.contains(&key)
     }
 
-    /// Whether a round is on its way.
+    /// Whether a job is running.
     pub(crate) fn under_way(&self) -> bool {
         self.round.is_some()
     }
 
-    /// Waits for the round, which must be on its way. Safe to drop and call again before it is done.
+    /// Waits for the job, which must be running. Cancel-safe.
     pub(crate) async fn done(&mut self) -> Outcome {
         let round = self.round.as_mut().expect("asked for a round that is not there");
         let outcome = round.await.expect("nobody aborts a round");
@@ -93,7 +96,7 @@ impl<R: Runtime> Trims<R> {
         outcome
     }
 
-    /// When there is something to do though nothing happens.
+    /// When the shard must next start a job.
     pub(crate) fn due(&self) -> Option<Instant> {
         let garbage = self.garbage.first_key_value().map(|((at, _), _)| *at);
         let rests = self.rests.filter(|_| !self.wanted.is_empty());
@@ -116,7 +119,7 @@ impl<R: Runtime> Trims<R> {
         }));
     }
 
-    /// Removes files of logs, if there are any to be removed: those below an offset.
+    /// Starts a job that runs `removals`, if there are any. `below` has each log's offset.
     fn remove(&mut self, rt: &R, below: Vec<(PartitionKey, Offset)>, removals: Vec<Removal<R::Disk>>) {
         if removals.is_empty() {
             return;
@@ -136,7 +139,7 @@ impl<R: Runtime> Trims<R> {
 }
 
 impl<R: Runtime> Shard<R> {
-    /// Starts a round, if there is anything to do and none is on its way.
+    /// Starts a job, if there is work and none is running.
     pub(crate) fn start_trims(&mut self, now: Instant) {
         let idle = self.trims.wanted.is_empty() && self.trims.garbage.is_empty();
         if idle || self.trims.under_way() || self.fences.is_fenced() {
@@ -151,10 +154,11 @@ impl<R: Runtime> Shard<R> {
         }
     }
 
-    /// Notes where logs are to begin that are durable up to there; the others are synced first.
+    /// Checkpoints the requested start offsets of logs that are durable up to them, and schedules an fsync
+    /// for the others.
     fn note_starts(&mut self) {
         let mut starts = Vec::new();
-        // A start that was told never goes back.
+        // A published log start offset never decreases.
         self.trims.wanted.retain(|key, to| *to > self.partitions[key].log.start());
         for (key, to) in &self.trims.wanted {
             let partition = self.partitions.get_mut(key).expect("what is left is forgotten");
@@ -174,7 +178,8 @@ impl<R: Runtime> Shard<R> {
         self.trims.note(&self.rt, &self.checkpoints, starts);
     }
 
-    /// Removes what nobody has read for `file.delete.delay.ms`; on a disk that is short of space, at once.
+    /// Removes the segments whose `file.delete.delay.ms` has passed, or all garbage if the disk is short of
+    /// space.
     fn remove_garbage(&mut self, now: Instant) {
         let now = if self.others.space.is_short() { Instant(u64::MAX) } else { now };
         let mut due: BTreeMap<PartitionKey, Offset> = BTreeMap::new();
@@ -189,7 +194,7 @@ impl<R: Runtime> Shard<R> {
         let (mut of, mut removals) = (Vec::new(), Vec::new());
         for (key, below) in due {
             let Some(partition) = self.partitions.get_mut(&key) else { continue };
-            // It may have begun anew since.
+            // The log may have been reset since.
             let below = below.min(partition.log.start());
             if let Some(removal) = partition.log.begin_removal(below) {
                 of.push((key, below));
@@ -207,7 +212,7 @@ impl<R: Runtime> Shard<R> {
         match outcome {
             Outcome::Noted(starts, Ok(())) => {
                 for (key, to) in starts {
-                    // It may have been left meanwhile.
+                    // The partition may have been removed meanwhile.
                     let Some(partition) = self.partitions.get_mut(&key) else { continue };
                     partition.moving_to = None;
                     let needed = partition.log.first_needed();
@@ -242,7 +247,8 @@ impl<R: Runtime> Shard<R> {
         }
     }
 
-    /// There is no space to note where logs are to begin: whole segments go first, which says the same, and makes some.
+    /// Deletes whole segments because there is no space for the checkpoint. That also advances the start
+    /// durably, and frees space.
     fn make_space(&mut self, starts: BTreeMap<PartitionKey, Offset>) {
         self.trims.rests = Some(self.rt.now() + REST);
         let (mut of, mut removals) = (Vec::new(), Vec::new());
@@ -258,7 +264,7 @@ impl<R: Runtime> Shard<R> {
         self.trims.remove(&self.rt, of, removals);
     }
 
-    /// Tells everybody where a log begins, if that has changed.
+    /// Publishes a log's start offset, if it has changed.
     fn start_moved(&mut self, key: PartitionKey) {
         let partition = self.partitions.get_mut(&key).expect("looked at by the caller");
         if !partition.start_moved() {
@@ -269,7 +275,7 @@ impl<R: Runtime> Shard<R> {
         self.tail.forget_below(key, start);
         self.rt.observe(Event::Trimmed { partition: key, start });
         if partition.position().is_some() {
-            // The leader waits to hear of it.
+            // The leader needs the follower's new log start offset for DeleteRecords.
             self.want(key);
         }
         self.moved(key, Step::default());

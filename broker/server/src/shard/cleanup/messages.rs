@@ -13,48 +13,48 @@ use std::future::Future;
 use std::pin::Pin;
 use tokio::sync::oneshot;
 
-/// A log that may have to be compacted.
+/// A log that may need compaction.
 pub struct DirtyLog {
     /// Whose.
     pub partition: PartitionKey,
-    /// How much of it is dirty, from 0 to 1.
+    /// Its dirty ratio, from 0 to 1.
     pub ratio: f64,
-    /// How far it could be cleaned.
+    /// The offset up to which it can be compacted.
     pub up_to: Offset,
-    /// When it is to be, by its topic's configs.
+    /// The compaction thresholds from its topic's config.
     pub when: When,
-    /// Finds out whether that is now.
+    /// Future that checks whether compaction is due.
     pub judge: Pin<Box<dyn Future<Output = Result<Due, ReadError>> + Send>>,
 }
 
-/// The compaction of a log, done where it is awaited.
+/// A compaction job, which runs in the task that awaits it.
 pub type CleaningWork = Pin<Box<dyn Future<Output = Result<Cleaned, Unclean>> + Send>>;
 
-/// Let logs begin later, for good: on all replicas.
+/// A request to advance log start offsets on all replicas.
 pub struct DeleteRecords {
-    /// Which ones.
+    /// The partitions.
     pub parts: Vec<DeletePart>,
     /// When to stop waiting for the replicas.
     pub deadline: Instant,
-    /// Sent when all replicas that live have let go of the records, or the deadline has come.
+    /// Sent when all live replicas have deleted the records, or at the deadline.
     pub done: oneshot::Sender<Vec<Deleted>>,
 }
 
 /// One partition of a DeleteRecords.
 #[derive(Clone, Copy, Debug)]
 pub struct DeletePart {
-    /// The asker's number for it.
+    /// The sender's index for this part.
     pub slot: usize,
     /// Which one.
     pub partition: PartitionKey,
-    /// The first offset that is kept; none for all that is committed to go.
+    /// The new log start offset; `None` for the high watermark.
     pub to: Option<Offset>,
 }
 
-/// What became of a `DeletePart`.
+/// The result of a `DeletePart`.
 pub struct Deleted {
-    /// The asker's number.
+    /// The sender's index for the part.
     pub slot: usize,
-    /// The lowest first offset of the replicas that live, or why it is not as asked.
+    /// The low watermark, or an error.
     pub result: Result<Offset, ErrorCode>,
 }

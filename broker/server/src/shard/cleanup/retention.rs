@@ -1,11 +1,12 @@
-//! What is over of the partitions' records (`retention.ms`, `retention.bytes`), looked for every
-//! `log.retention.check.interval.ms`, whatever the broker's role: `log::Retention` has the rules.
+//! Retention by `retention.ms` and `retention.bytes`, checked every `log.retention.check.interval.ms` in any
+//! role. `log::Retention` has the rules.
 //!
-//! Most logs are judged in memory. Where files have to be read for it, another task does, and what it finds counts if the log
-//! has not been cut meanwhile. Where everything is over, the active segment is closed first: one log at a time, since that takes
-//! syncs that the shard waits for.
+//! Most logs are checked in memory. If files must be read, another task does that, and its result is used
+//! unless the log was truncated meanwhile. If all records have expired, the active segment is rolled first.
+//! That is done one log at a time, because the shard waits for its fsyncs.
 //!
-//! What goes here goes on all replicas, and a clock that was set wrong brings nothing back: see [`Calendar`].
+//! A deletion here spreads to all replicas and cannot be undone after a wrong clock is corrected: see
+//! [`Calendar`].
 
 use crate::shard::Shard;
 use crate::shard::partition::Partition;
@@ -17,26 +18,26 @@ use std::collections::VecDeque;
 use std::sync::{Arc, Weak};
 use tracing::{error, warn};
 
-/// Logs whose files are looked at by one task.
+/// Maximum number of logs that one task checks.
 const LOOKS_MAX: usize = 64;
 
-/// When to look, and what has been found.
+/// Schedule and state of the retention checks.
 pub(crate) struct Looks<R: Runtime> {
     next: Instant,
     every: Duration,
-    /// Still to be looked at. Bound: the shard's partitions.
+    /// Logs still to be checked. Bound: the shard's partitions.
     left: VecDeque<PartitionKey>,
-    /// At most one.
+    /// The running check task, if any.
     round: Option<R::Task<Vec<Found>>>,
-    /// Logs all of whose records up to an offset are over. Bound: the shard's partitions.
+    /// Logs whose records have expired up to an offset in the active segment. Bound: the shard's partitions.
     over: VecDeque<(PartitionKey, Offset, Weak<()>)>,
     calendar: Calendar,
 }
 
-/// What was found out about one log.
+/// The result of checking one log.
 pub(crate) struct Found {
     key: PartitionKey,
-    /// Whether the log is still the one that was looked at.
+    /// Alive while the log has not been closed or truncated.
     open: Weak<()>,
     looked: Result<Looked, ReadError>,
 }
@@ -47,17 +48,17 @@ impl<R: Runtime> Looks<R> {
         Looks { next: now + every, every, left, round: None, over, calendar }
     }
 
-    /// When there is something to do though nothing happens.
+    /// When the shard must next run retention work.
     pub(crate) fn due(&self) -> Instant {
         if self.over.is_empty() { self.next } else { Instant::default() }
     }
 
-    /// Whether a task is looking.
+    /// Whether a check task is running.
     pub(crate) fn under_way(&self) -> bool {
         self.round.is_some()
     }
 
-    /// Waits for the task, which must be under way. Safe to drop and call again before it is done.
+    /// Waits for the task, which must be running. Cancel-safe.
     pub(crate) async fn done(&mut self) -> Vec<Found> {
         let round = self.round.as_mut().expect("asked for a look that is not there");
         let found = round.await.expect("nobody aborts a look");
@@ -67,7 +68,7 @@ impl<R: Runtime> Looks<R> {
 }
 
 impl<R: Runtime> Shard<R> {
-    /// By what time to judge what is too old.
+    /// The current time of the retention clock.
     pub(crate) fn today(&mut self) -> Timestamp {
         let calendar = &mut self.looks.calendar;
         let doubted = calendar.is_in_doubt();
@@ -78,7 +79,7 @@ impl<R: Runtime> Shard<R> {
         today
     }
 
-    /// Looks for what is over, if it is time.
+    /// Starts retention checks if they are due.
     pub(crate) fn start_looks(&mut self, now: Instant) {
         if now >= self.looks.next {
             self.looks.next = now + self.looks.every;
@@ -112,7 +113,7 @@ impl<R: Runtime> Shard<R> {
         }));
     }
 
-    /// Has logs begin where what is over ends.
+    /// Advances log start offsets past the expired records.
     pub(crate) fn looked(&mut self, found: Vec<Found>) {
         for Found { key, open, looked } in found {
             let Some(partition) = self.partitions.get_mut(&key) else { continue };
@@ -121,7 +122,7 @@ impl<R: Runtime> Shard<R> {
             }
             let to = match looked {
                 Ok(looked) => partition.log.looked(looked),
-                // It has been compacted: the next look sees more.
+                // The segment was compacted meanwhile. The next check reads the new one.
                 Err(ReadError::Replaced) => continue,
                 Err(error) => {
                     warn!(partition = %key, %error, "nobody can tell how old a segment is: it is kept");
@@ -136,7 +137,8 @@ impl<R: Runtime> Shard<R> {
         }
     }
 
-    /// Closes the active segment of a log all of whose records are over, unless others have come. The rest may go in any case.
+    /// Rolls the active segment of one fully expired log, unless it has new records. The older segments are
+    /// deleted either way.
     pub(crate) async fn close_over(&mut self) {
         let Some((key, to, open)) = self.looks.over.pop_front() else { return };
         if self.fences.is_fenced() || open.strong_count() == 0 {
@@ -149,7 +151,7 @@ impl<R: Runtime> Shard<R> {
                     self.syncs.mark(key);
                     self.rt.observe(Event::Rolled { partition: key, base: to });
                 }
-                // It is looked at again.
+                // The next check retries.
                 Err(AppendError::NoSpace(_)) => {}
                 Err(error) => {
                     error!(partition = %key, %error, "a segment can't be closed");
@@ -165,7 +167,7 @@ impl<R: Runtime> Shard<R> {
 }
 
 impl<D: Disk> Partition<D> {
-    /// What its topic says about how much is kept; none where everything is, but for what is deleted on request.
+    /// The topic's retention limits; `None` if only DeleteRecords removes records.
     fn retention(&self) -> Option<Retention> {
         let config = &self.config;
         let ms = config.retention_ms.map(|ms| i64::try_from(ms).unwrap_or(i64::MAX));

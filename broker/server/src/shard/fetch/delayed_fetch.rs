@@ -1,4 +1,4 @@
-//! What a shard answers readers, and how those wait that found too little.
+//! A shard's handling of fetches and offset lookups, and the delaying of fetches that found too little data.
 
 use super::messages::{Fetch, Fetched, Park, Records, Wake};
 use super::offset_messages::{ListOffsets, Listed};
@@ -22,7 +22,7 @@ impl<R: Runtime> Shard<R> {
         for part in &fetch.parts {
             let room = Room { bytes_max: part.bytes_max.min(left), at_least_one: !any, tail: &self.tail };
             let result = match (self.partitions.get_mut(&part.partition), &part.replica) {
-                // Whoever waits for data here would wait in vain.
+                // No more data will arrive here, so the client must not wait.
                 _ if self.fences.is_fenced() => Err(ErrorCode::KafkaStorageError),
                 (None, _) => Err(ErrorCode::NotLeaderOrFollower),
                 (Some(partition), None) => partition.find(part, heard_since, room),
@@ -30,7 +30,7 @@ impl<R: Runtime> Shard<R> {
                     let eligible = isr::is_eligible(&self.brokers, replica.id, replica.broker);
                     let found = partition.find_for_replica(part, replica, eligible, now, room);
                     found.map(|(found, bytes, step)| {
-                        // Of most partitions nothing has moved that anybody waits for.
+                        // For most partitions nothing has changed that a request waits for.
                         if step != Step::default() || partition.is_restless() || is_deleting {
                             steps.push((part.partition, step));
                         }
@@ -41,7 +41,7 @@ impl<R: Runtime> Shard<R> {
             let result = result.map(|(mut found, bytes)| {
                 left = left.saturating_sub(bytes);
                 any |= !matches!(found.records, Records::None);
-                // It matters to a consumer that has everything.
+                // This matters only to a consumer that has read everything.
                 found.is_alone =
                     part.replica.is_none() && part.from >= found.line && self.is_alone(part.partition);
                 found
@@ -54,7 +54,7 @@ impl<R: Runtime> Shard<R> {
         }
     }
 
-    /// Parks a fetch, unless one of its lines has moved since it looked.
+    /// Delays a fetch, unless a watched offset has advanced since its read.
     pub(crate) fn park(&mut self, park: Park) {
         let Park { line, beyond, deadline, wake } = park;
         let waits: Vec<_> = beyond
@@ -73,11 +73,11 @@ impl<R: Runtime> Shard<R> {
         }
     }
 
-    /// Forgets parked fetches that nobody waits for any more, once there is no room for others.
+    /// Purges abandoned fetches from the purgatory once it has reached the purge threshold.
     pub(crate) fn make_room(&mut self) {
         if self.waiters.parked() >= self.sweep_at {
             self.waiters.retain(|parked| !matches!(parked, Parked::Fetch(wake) if wake.is_closed()));
-            // Sweeping again is worth its cost only when about as much has come as was left.
+            // Purge again after the size has doubled, which amortizes the cost.
             self.sweep_at = (2 * self.waiters.parked()).clamp(SWEEP_MIN, PARKED_MAX);
         }
     }
@@ -95,8 +95,8 @@ impl<R: Runtime> Shard<R> {
     }
 }
 
-/// Has a parked fetch look again.
+/// Wakes a delayed fetch so that it reads again.
 pub(crate) fn wake_fetch(wake: &mpsc::Sender<Wake>) {
-    // One wake is enough: a full channel has one, a closed one needs none.
+    // A full channel already has a wake-up, and a closed one needs none.
     let _ = wake.try_send(Wake::Look);
 }

@@ -17,13 +17,13 @@ use std::sync::Arc;
 use tokio::sync::mpsc;
 use tokio::sync::oneshot;
 
-/// Find records in several partitions.
+/// A read of several partitions.
 pub struct Fetch {
-    /// What to look for.
+    /// The partitions to read.
     pub parts: Vec<FetchPart>,
-    /// Bytes that the answer may hold over all parts (its first batch may be longer).
+    /// Maximum bytes over all parts. The first batch may exceed it.
     pub bytes_max: usize,
-    /// The answer, one `Fetched` for each part.
+    /// Channel for the results, one for each part.
     pub reply: oneshot::Sender<Vec<Fetched>>,
 }
 
@@ -36,88 +36,88 @@ pub struct FetchPart {
     pub partition: PartitionKey,
     /// The leader epoch that the client knows, or `LeaderEpoch::UNKNOWN`.
     pub epoch: LeaderEpoch,
-    /// From which offset on.
+    /// The fetch offset.
     pub from: Offset,
-    /// The epoch of the asker's record before that; unknown for an empty log, or one that does not say (before version 12).
+    /// The last fetched epoch; unknown for an empty log, or before version 12.
     pub last: LeaderEpoch,
-    /// Bytes at most (the request's first batch may be longer).
+    /// Maximum bytes for this partition. The request's first batch may exceed it.
     pub bytes_max: usize,
-    /// The follower that asks; none for a consumer.
+    /// The fetching follower; `None` for a consumer.
     pub replica: Option<ReplicaFetch>,
-    /// Who may serve it.
+    /// The replicas that may serve the fetch.
     pub from_whom: FromWhom,
 }
 
 /// Which replicas may serve a fetch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FromWhom {
-    /// The leader: followers ask nobody else, nor do consumers that can't be sent elsewhere.
+    /// Only the leader. For followers, and for consumers that cannot be redirected.
     Leader,
-    /// Any; a follower serves what it knows to be committed (KIP-392).
+    /// Any replica. A follower serves up to its own high watermark (KIP-392).
     Any,
-    /// Any, and the leader tells who else could.
+    /// Any replica, and the leader also lists the followers that could serve it.
     Nearest,
-    /// The leader, for a coordinator of its own: that one is told what is not committed, too.
+    /// Only the leader, up to its log end. For this broker's own coordinators.
     Itself,
 }
 
-/// What a follower's fetch says of its log, which ends where it fetches from.
+/// The follower's state in a fetch request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ReplicaFetch {
-    /// The broker.
+    /// The follower's broker ID.
     pub id: BrokerId,
-    /// Its incarnation, if it says (from version 15 of Fetch on).
+    /// Its broker epoch, from version 15 of Fetch on.
     pub broker: Option<BrokerEpoch>,
-    /// Its first offset.
+    /// Its log start offset.
     pub start: Offset,
-    /// Whether it gets no records now, unless it is waited for: it is throttled, and has got too many.
+    /// Whether it has exceeded its replication quota. It then gets no records, unless commits wait for it.
     pub held_back: bool,
 }
 
-/// What a `FetchPart` found.
+/// The result of a `FetchPart`.
 pub struct Fetched {
-    /// The asker's number.
+    /// The sender's index for the part.
     pub slot: usize,
-    /// Records, or why not.
+    /// The records, or an error.
     pub result: Result<Found, ErrorCode>,
 }
 
-/// Records of one partition, and its lines at the moment they were found.
+/// Records of one partition, and its offsets at the time of the read.
 pub struct Found {
     /// One past the last committed record.
     pub high_watermark: Offset,
-    /// The first offset there is.
+    /// The log start offset.
     pub log_start: Offset,
-    /// What a fetch that found too little waits to see moved: the high watermark for a consumer, the log's end for a
-    /// follower.
+    /// The offset that limits the read, and that a delayed fetch watches: the high watermark for a consumer,
+    /// the log end for a follower.
     pub line: Offset,
-    /// How the asker's log parts from this one, if it does: then there are no records.
+    /// How the fetcher's log diverges from this one, if it does. There are then no records.
     pub parting: Option<Parting>,
-    /// Whether the leader has found it, and not a follower.
+    /// Whether the leader served the read.
     pub is_led: bool,
-    /// Whether more is waited for in vain, most probably: the others in sync are silent, and may follow another leader; or a follower is
-    /// left behind.
+    /// Whether waiting for more is probably pointless: the leader is out of contact with its ISR, which may
+    /// have a new leader, or this follower has fallen behind.
     pub is_alone: bool,
-    /// The followers that could serve it, and how far each is known to be, where that was asked for.
+    /// The followers that could serve the fetch, with their log end offsets, if requested.
     pub followers: Vec<(BrokerId, Offset)>,
-    /// Where the records are counted that an answer carries; none if there are none.
+    /// The topic's counters for the bytes sent; `None` if there are no records.
     pub traffic: Option<Arc<Traffic>>,
     /// The log's aborted transactions.
     pub aborted: log::AbortedTransactions,
-    /// The records: whole batches below that line.
+    /// Whole batches below `read_limit`.
     pub records: Records,
 }
 
-/// What the asker has, and this log has not.
+/// How a fetcher's log diverges from this one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Parting {
-    /// Records of an epoch that ends here in this log.
+    /// The diverging epoch, and its end offset in this log.
     At(EpochEnd),
-    /// It is beyond the end, and nothing tells where the logs part.
+    /// The fetch position is beyond this log, and the divergence cannot be located.
     Beyond,
 }
 
-/// Where found records are.
+/// Location of the records of a read.
 pub enum Records {
     /// There are none.
     None,
@@ -125,16 +125,16 @@ pub enum Records {
     Memory {
         /// The batches.
         pieces: Vec<Bytes>,
-        /// Their length together.
+        /// Their total length.
         bytes: usize,
         /// One past the last record.
         to: Offset,
     },
-    /// On disk: still to be read, outside the shard.
+    /// On disk, to be read outside the shard.
     Disk {
-        /// Bytes that `read` gives at most, unless its first batch alone is longer.
+        /// Maximum bytes that `read` returns. The first batch may exceed it.
         bytes_max: usize,
-        /// Reads them.
+        /// The future that reads them.
         read: ColdRead,
     },
 }
@@ -143,23 +143,23 @@ pub enum Records {
 /// the disk failed or the bytes are corrupt.
 pub type ColdRead = Pin<Box<dyn Future<Output = Result<(Bytes, Offset), ErrorCode>> + Send>>;
 
-/// Send one `Wake` when one of the lines has passed its offset, or at the deadline.
+/// A delayed fetch. The shard sends one `Wake` when a watched offset advances, or at the deadline.
 pub struct Park {
-    /// Which line.
+    /// The offset to watch.
     pub line: Line,
-    /// What it has to exceed, by partition.
+    /// The value that it must exceed, for each partition.
     pub beyond: Vec<(PartitionKey, Offset)>,
-    /// When to give up.
+    /// When the fetch expires.
     pub deadline: Instant,
-    /// Whom to wake. Closed when nobody waits there any more: then the shard may forget it.
+    /// Channel for the wake-up. The shard may drop the fetch once it is closed.
     pub wake: mpsc::Sender<Wake>,
 }
 
-/// What a parked fetch is told.
+/// The signal to a delayed fetch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Wake {
-    /// There may be more now.
+    /// There may be more data: read again.
     Look,
-    /// Nothing more may be parked: answer with what there is.
+    /// The purgatory is full: respond with the data found so far.
     GiveUp,
 }

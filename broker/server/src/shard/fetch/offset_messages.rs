@@ -10,11 +10,11 @@ use std::future::Future;
 use std::pin::Pin;
 use tokio::sync::oneshot;
 
-/// Find offsets by timestamp or by name.
+/// A lookup of offsets in several partitions.
 pub struct ListOffsets {
-    /// What to look for.
+    /// The lookups.
     pub parts: Vec<OffsetQuery>,
-    /// The answer, one `Listed` for each part.
+    /// Channel for the results, one for each part.
     pub reply: oneshot::Sender<Vec<Listed>>,
 }
 
@@ -27,20 +27,20 @@ pub struct OffsetQuery {
     pub partition: PartitionKey,
     /// The leader epoch that the client knows, or `LeaderEpoch::UNKNOWN`.
     pub epoch: LeaderEpoch,
-    /// Which offset.
+    /// The offset to look up.
     pub target: Target,
-    /// Who wants to know.
+    /// The kind of client.
     pub asker: Asker,
 }
 
-/// Who asks for offsets: what is told of a log depends on it.
+/// The kind of client that looks up offsets, which decides how much of the log is visible.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Asker {
-    /// A consumer. The leader tells it of what is committed.
+    /// A consumer. The leader serves it up to the high watermark.
     Consumer,
-    /// A replica. The leader tells it of its whole log.
+    /// A replica. The leader serves it up to the log end.
     Replica,
-    /// Somebody who looks for a fault. Any replica tells of its own log.
+    /// A debugging client (replica ID -2). Any replica serves it up to its log end.
     Debugger,
 }
 
@@ -49,7 +49,7 @@ pub enum Asker {
 pub enum Target {
     /// The first offset (-2), or the first in local storage (-4): the same without tiered storage.
     Earliest,
-    /// The end of what the asker may know (-1): the high watermark for a consumer.
+    /// The end of the visible log (-1): the high watermark for a consumer.
     Latest,
     /// The record with the greatest timestamp (-3, KIP-734).
     MaxTimestamp,
@@ -59,19 +59,20 @@ pub enum Target {
     LatestTiered,
     /// One past the last offset of this epoch, or of the last one before it (OffsetForLeaderEpoch).
     EndOf(LeaderEpoch),
-    /// The same of epochs that have records here, which any replica tells: the start of the log, in no epoch, if none has.
+    /// Like `EndOf`, but only for epochs with records here, and served by any replica. If there is none, the
+    /// log start offset without an epoch.
     RecordsUpTo(LeaderEpoch),
 }
 
-/// What an `OffsetQuery` found.
+/// The result of an `OffsetQuery`.
 pub struct Listed {
-    /// The asker's number.
+    /// The sender's index for the part.
     pub slot: usize,
-    /// The offset, or why not.
+    /// The offset, or an error.
     pub result: Result<Listing, ErrorCode>,
 }
 
-/// An offset that is known, or where to look for it.
+/// An offset that is known, or a search for it.
 pub enum Listing {
     /// It is known; `None`: there is no such record.
     Known(Option<FoundOffset>),
@@ -86,7 +87,7 @@ pub type OffsetSearch =
 /// The outer `None`: the search exceeded its limits. The inner one: there is no such record below the high watermark.
 pub type Searched = Option<Result<Option<FoundOffset>, ErrorCode>>;
 
-/// An offset with what the answer says about it.
+/// An offset with its timestamp and leader epoch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FoundOffset {
     /// The offset.

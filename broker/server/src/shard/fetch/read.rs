@@ -1,4 +1,4 @@
-//! What is read of a partition: records for consumers and followers, offsets by name and by time.
+//! Reads of a partition: records for consumers and followers, and offset lookups.
 
 use super::messages::{FetchPart, Found, FromWhom, Parting, Records, ReplicaFetch};
 use super::offset_messages::{Asker, FoundOffset, Listing, OffsetQuery, Target};
@@ -18,22 +18,22 @@ use runtime::Disk;
 use std::sync::{Arc, Weak};
 use tracing::error;
 
-/// No log ever ends beyond it.
+/// An offset that no log reaches.
 const NEVER: Offset = Offset(i64::MAX - 1);
 
-/// How much a fetch may get.
+/// The size limits of a read, and the cache that may serve it.
 #[derive(Clone, Copy)]
 pub struct Room<'a> {
-    /// Bytes, but for a first batch that is longer.
+    /// Maximum bytes, subject to `at_least_one`.
     pub bytes_max: usize,
-    /// Whether the first batch may be longer.
+    /// Whether the first batch may exceed `bytes_max`.
     pub at_least_one: bool,
-    /// Where recent batches are.
+    /// The cache of recent batches.
     pub tail: &'a TailCache,
 }
 
 impl<D: Disk> Partition<D> {
-    /// How large its log is.
+    /// The log's size and offsets.
     pub fn measured(&self) -> Measured {
         Measured {
             partition: self.key,
@@ -45,7 +45,7 @@ impl<D: Disk> Partition<D> {
         }
     }
 
-    /// Refuses a client whose idea of the leader's epoch is not ours (KIP-320).
+    /// Rejects a request whose leader epoch differs from this replica's (KIP-320).
     fn check_epoch(&self, theirs: LeaderEpoch) -> Result<(), ErrorCode> {
         match theirs {
             LeaderEpoch::UNKNOWN => Ok(()),
@@ -55,9 +55,10 @@ impl<D: Disk> Partition<D> {
         }
     }
 
-    /// The records that a consumer gets: whole batches from `part.from` on, all below the high watermark. A follower's
-    /// may be behind the leader's: then there is nothing yet, and who has more than it has, or asks for what is gone, is to ask the
-    /// leader. That one sends nobody to followers of which it has heard nothing since `heard_since`.
+    /// Reads for a consumer: whole batches from `part.from` up to the high watermark.
+    ///
+    /// A follower whose high watermark lags returns no records. It redirects to the leader if the offset is
+    /// outside its log. The leader suggests only followers that have fetched since `heard_since`.
     pub fn find(
         &self,
         part: &FetchPart,
@@ -66,12 +67,13 @@ impl<D: Disk> Partition<D> {
     ) -> Result<(Found, usize), ErrorCode> {
         self.check_epoch(part.epoch)?;
         if part.from_whom == FromWhom::Leader {
-            // First: a consumer that hears of a range begins elsewhere, and this replica's may be shorter than the leader's.
+            // Check leadership before the range. A consumer resets its offset on a range error, and this log
+            // may be shorter than the leader's.
             self.leader()?;
         }
         let parting = self.parting(part);
         if !matches!(parting, Ok(None)) {
-            // What is gone here, or has not come yet, the leader may have.
+            // The leader may have records that this follower has deleted or not yet fetched.
             self.leader()?;
         }
         let parting = parting?;
@@ -102,7 +104,7 @@ impl<D: Disk> Partition<D> {
         Ok(self.fill(found, part.from, room))
     }
 
-    /// How the asker's log parts from this one, if it does. What it asks for may be gone, too.
+    /// How the fetcher's log diverges from this one, if it does. Fails if the offset is below the log start.
     fn parting(&self, part: &FetchPart) -> Result<Option<Parting>, ErrorCode> {
         let start = self.log.start();
         let known = self.log.epoch_end_offset(part.last);
@@ -114,8 +116,8 @@ impl<D: Disk> Partition<D> {
         }
     }
 
-    /// What a follower gets: whole batches up to the end of the log, and what follows from where it is; or where its log
-    /// parts from this one.
+    /// Reads for a follower: whole batches up to the log end, or the divergence. Also returns the effects of
+    /// the follower's new position.
     pub fn find_for_replica(
         &mut self,
         part: &FetchPart,
@@ -139,7 +141,7 @@ impl<D: Disk> Partition<D> {
             step = leader.follower_fetched(id, &fetched, now).map_err(error_codes::stranger)?;
         }
         let held_back = replica.held_back && !leader.waits_for(replica.id, now);
-        // Where nothing is given there is nothing to wait for, but the time.
+        // A throttled fetch waits only for its deadline.
         let line = if held_back { NEVER } else { end.0 };
         let found = Found {
             high_watermark: leader.high_watermark(),
@@ -160,9 +162,9 @@ impl<D: Disk> Partition<D> {
         Ok((found, bytes, step))
     }
 
-    /// Who judges what is read of the log as it is now.
+    /// The validator for reads of the log in its current state.
     fn judge(&self) -> Judge {
-        // A follower has a leader somewhere.
+        // A follower always has another replica: its leader.
         let has_others = match self.leader() {
             Ok(leader) => leader.isr().replicas().count() > 1,
             Err(_) => true,
@@ -171,7 +173,7 @@ impl<D: Disk> Partition<D> {
         Judge { key: self.key, open, damage, has_others }
     }
 
-    /// Adds the records from `from` up to the line.
+    /// Adds the records from `from` up to the read limit.
     fn fill(&self, mut found: Found, from: Offset, room: Room<'_>) -> (Found, usize) {
         let Room { bytes_max, at_least_one, tail } = room;
         let below = found.line;
@@ -190,7 +192,7 @@ impl<D: Disk> Partition<D> {
         let judge = self.judge();
         let read = Box::pin(async move {
             let read = match slice.read().await {
-                // It has been compacted since: nothing for now, and the next fetch looks again.
+                // The segment was compacted meanwhile. Return nothing; the next fetch reads the new one.
                 Err(ReadError::Replaced) => Ok(Bytes::new()),
                 read => read,
             };
@@ -202,8 +204,8 @@ impl<D: Disk> Partition<D> {
         (found, bytes_max)
     }
 
-    /// The offset that somebody asked for by name, or by time. OFFSET_NOT_AVAILABLE: it is below what is known to be committed
-    /// only when this leader knows as much as those before it (KIP-207).
+    /// Looks up an offset. Returns OFFSET_NOT_AVAILABLE if the result depends on a high watermark that may
+    /// still be below an earlier leader's (KIP-207).
     pub fn offset(&self, query: &OffsetQuery) -> Result<Listing, ErrorCode> {
         self.check_epoch(query.epoch)?;
         let (below, knows_all) = match (self.leader(), query.asker) {
@@ -253,18 +255,18 @@ impl<D: Disk> Partition<D> {
     }
 }
 
-/// Judges what has been read of a log's files, outside of its shard.
+/// Validates the results of disk reads, outside the shard.
 struct Judge {
     key: PartitionKey,
-    /// Dead when the files are not that log's any more: when it is closed, another one may come under the same name.
+    /// Dead once the log is closed or truncated. The files may then belong to another log of the same name.
     open: Weak<()>,
     damage: Damage,
-    /// Whether others may have whole what is damaged here.
+    /// Whether other replicas may have an intact copy.
     has_others: bool,
 }
 
 impl Judge {
-    /// What was read, or why that is of no use.
+    /// Converts a read's result, and rejects it if the log has changed meanwhile.
     fn read<T>(&self, read: Result<T, ReadError>) -> Result<T, ErrorCode> {
         if self.open.strong_count() == 0 {
             return Err(ErrorCode::NotLeaderOrFollower);
@@ -275,8 +277,9 @@ impl Judge {
         })
     }
 
-    /// The header of the last of whole batches that follow each other. Where there are others, each is checked: they are asked instead. A
-    /// reader checks what it gets, too, and has nobody else to ask where there are none.
+    /// The header of the last of consecutive whole batches. If other replicas exist, every checksum is
+    /// verified, so that the client can read an intact copy there instead. Otherwise the check is left to the
+    /// client.
     fn last_of(&self, batches: &[u8]) -> Result<Option<BatchHeader>, ErrorCode> {
         let mut rest = batches;
         let mut last = None;
@@ -294,7 +297,7 @@ impl Judge {
         Ok(last)
     }
 
-    /// Tells that something is damaged. What whoever reads there is told: where there are others, to try again.
+    /// Reports corruption, and returns the client's error: a retriable one if other replicas exist.
     fn damaged(&self, code: ErrorCode) -> ErrorCode {
         self.damage.found(self.key);
         if self.has_others { ErrorCode::KafkaStorageError } else { code }

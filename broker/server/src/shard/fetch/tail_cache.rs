@@ -1,11 +1,12 @@
-//! The tail cache: the newest batches of a shard's partitions, as the bytes that went to the segment.
+//! The tail cache: the newest batches of a shard's partitions, as the bytes written to the segment.
 //!
-//! Consumers that keep up never touch a file. All shards share one byte budget, charged by the memory that an
-//! entry really keeps alive (a batch sliced out of a request keeps the whole request alive), not by its length, and by
-//! what it costs to remember it, which for the shortest batches is several times as much.
-//! When the budget is spent, a shard lets go of its own oldest entries; a batch that still finds no room is not
-//! cached, and then nothing older of that partition is kept either: a tail has no holes. What is old goes by itself: a shard
-//! that nobody writes to any more would keep the budget from the others for ever.
+//! Consumers that keep up never read a file. All shards share one byte budget. An entry is charged for the
+//! memory that it keeps allocated (a batch sliced from a request keeps the whole request), plus its
+//! bookkeeping, which can be several times the size of a small batch.
+//!
+//! When the budget is spent, a shard evicts its own oldest entries. If a batch still does not fit, the
+//! partition's whole tail is dropped, because a tail has no gaps. Entries also expire by age, so that an idle
+//! shard does not hold the budget forever.
 
 use bytes::Bytes;
 use model::time::Duration;
@@ -39,14 +40,14 @@ impl Entry {
     }
 }
 
-/// Batches of one partition that follow each other.
+/// Consecutive batches of one partition.
 #[derive(Debug)]
 pub struct Slice {
     /// Their bytes.
     pub pieces: Vec<Bytes>,
-    /// How many bytes.
+    /// Total length of the pieces.
     pub bytes: usize,
-    /// One past the last record; where the slice was asked to begin if it is empty.
+    /// One past the last record, or the requested offset if the slice is empty.
     pub to: Offset,
 }
 
@@ -56,38 +57,38 @@ pub struct TailCache {
     budget: Arc<Budget>,
     /// Each tail is contiguous: an entry's `base` is at or above the `end` of the one before it.
     tails: BTreeMap<PartitionKey, VecDeque<Entry>>,
-    /// One element per entry, oldest first: whose front goes next. Elements of forgotten tails stay behind
-    /// until they come up or outnumber the living: `entries <= order.len() <= 2 * entries + STALE_MAX`.
+    /// Eviction order: one element per entry, oldest first. Elements of dropped entries stay until they reach
+    /// the front or outnumber the live ones: `entries <= order.len() <= 2 * entries + STALE_MAX`.
     order: VecDeque<Turn>,
     entries: usize,
 }
 
-/// Which entry goes when it comes up.
+/// An entry's element in the eviction order.
 #[derive(Clone, Copy, Debug)]
 struct Turn {
     partition: PartitionKey,
     base: Offset,
-    /// When the entry came.
+    /// When the entry was added.
     at: Instant,
 }
 
-/// How long an entry stays: whoever keeps up has read it by then.
+/// Lifetime of an entry. A consumer that keeps up has read it by then.
 const KEPT_FOR: Duration = Duration::from_secs(30);
 
-/// How much later it may go, together with others.
+/// Extra delay that lets entries expire in groups.
 const SLACK: Duration = Duration::from_secs(1);
 
 /// How many elements of `order` may be stale before it is swept, beyond one for each that is not.
 const STALE_MAX: usize = 64;
 
-/// Memory of an entry besides its bytes: its places in two queues, which grow by doubling (the second holds up to two
-/// elements for each entry), and what its two buffers cost in the allocator.
+/// Overhead of an entry in bytes: its slots in two queues, which grow by doubling (the second holds up to two
+/// elements for each entry), and the allocator overhead of its two buffers.
 const ENTRY_BYTES: usize = 2 * size_of::<Entry>() + 4 * size_of::<Turn>() + 2 * BUFFER_BYTES;
 
-/// Memory of a shared buffer besides its bytes: a count of its owners, and two allocations' heads.
+/// Overhead of a shared buffer in bytes: its reference count and two allocation headers.
 const BUFFER_BYTES: usize = 3 * size_of::<usize>() + 2 * 16;
 
-/// A queue gives memory back when it uses less than one place in so many.
+/// A queue shrinks when its capacity exceeds its length by this factor.
 const ROOM_FOR_EACH: usize = 4;
 
 impl TailCache {
@@ -96,7 +97,7 @@ impl TailCache {
         TailCache { budget, tails: BTreeMap::new(), order: VecDeque::new(), entries: 0 }
     }
 
-    /// Adds the batch that was appended to `partition` just `now`.
+    /// Adds a batch that was appended to `partition` at `now`.
     pub fn push(&mut self, partition: PartitionKey, entry: Entry, now: Instant) {
         while !self.budget.try_charge(entry.charge()) {
             if !self.evict_oldest() {
@@ -116,9 +117,9 @@ impl TailCache {
         }
     }
 
-    /// The batches from the one that holds `from` on, none of which reaches past `below`, at most `bytes_max`
-    /// long together; when `at_least_one`, the first of them even if it is longer. `None` when `from` lies
-    /// before the cached tail, or behind it.
+    /// The batches from the one that holds `from`, ending at or before `below`, with at most `bytes_max`
+    /// bytes in total. With `at_least_one`, the first batch may exceed that limit. `None` if `from` is
+    /// outside the cached tail.
     pub fn slice(
         &self,
         partition: PartitionKey,
@@ -145,7 +146,7 @@ impl TailCache {
         (first < tail.len()).then_some(slice)
     }
 
-    /// Drops the tail of `partition`: it was truncated, closed, or an append went round the cache.
+    /// Drops the tail of `partition` after a truncation, a close, or an append that bypassed the cache.
     pub fn forget(&mut self, partition: PartitionKey) {
         for entry in self.tails.remove(&partition).into_iter().flatten() {
             self.entries -= 1;
@@ -153,7 +154,7 @@ impl TailCache {
         }
     }
 
-    /// Drops what lies wholly below `start`: nobody may read it any more, or less of it is left.
+    /// Drops the entries entirely below `start`, because those records were deleted or compacted.
     pub fn forget_below(&mut self, partition: PartitionKey, start: Offset) {
         let Some(tail) = self.tails.get_mut(&partition) else { return };
         while tail.front().is_some_and(|first| first.end <= start)
@@ -167,12 +168,12 @@ impl TailCache {
         }
     }
 
-    /// When there is something old to let go though nothing comes.
+    /// When to call `expire` next.
     pub fn due(&self) -> Option<Instant> {
         self.order.front().map(|turn| turn.at + KEPT_FOR + SLACK)
     }
 
-    /// Lets go of what is old.
+    /// Evicts the entries older than `KEPT_FOR`.
     pub fn expire(&mut self, now: Instant) {
         while self.order.front().is_some_and(|turn| turn.at + KEPT_FOR <= now) {
             self.evict_first();
@@ -188,7 +189,7 @@ impl TailCache {
         give_back(&mut self.order);
     }
 
-    /// Lets the oldest entry go. False when there is none.
+    /// Evicts the oldest entry. Returns false if there is none.
     fn evict_oldest(&mut self) -> bool {
         while !self.order.is_empty() {
             if self.evict_first() {
@@ -198,7 +199,7 @@ impl TailCache {
         false
     }
 
-    /// Takes the first of `order`, and lets its entry go if that is still there. Whether it was.
+    /// Pops the front of `order` and evicts its entry. Returns false if the element was stale.
     fn evict_first(&mut self) -> bool {
         let Some(Turn { partition, base, .. }) = self.order.pop_front() else { return false };
         let Some(tail) = self.tails.get_mut(&partition) else { return false };
@@ -218,7 +219,7 @@ impl TailCache {
     }
 }
 
-/// Frees places that a queue has stopped using, seldom enough that it costs each element nothing.
+/// Releases a queue's unused capacity, at amortized constant cost.
 fn give_back<T>(queue: &mut VecDeque<T>) {
     if queue.capacity() > ROOM_FOR_EACH * queue.len() + STALE_MAX {
         queue.shrink_to(2 * queue.len());

@@ -1,4 +1,4 @@
-//! The tail cache against a list of everything that was ever appended.
+//! Tests of the tail cache, including a comparison with a list of all appended batches.
 
 use super::*;
 use model::{PartitionIndex, TopicId};
@@ -16,7 +16,7 @@ fn entry(base: i64, records: i64, len: usize) -> Entry {
     Entry { base: Offset(base), end: Offset(base + records), pieces, keeps_alive: len }
 }
 
-/// A cache with room for `limit` bytes in `entries`.
+/// A cache whose budget fits `entries` entries with `limit` bytes in total.
 fn cache(limit: usize, entries: usize) -> (TailCache, Arc<Budget>) {
     let budget = Arc::new(Budget::new((limit + entries * ENTRY_BYTES) as u64));
     (TailCache::new(budget.clone()), budget)
@@ -66,8 +66,8 @@ fn the_first_batch_comes_whole_only_when_asked_for() {
     assert_eq!((len(true), len(false)), (60, 0));
 }
 
-/// Entries of a byte: what it costs to remember them is within the budget too, while they fill it, while they go round
-/// in it, and when other partitions have taken it over.
+/// With one-byte entries, the overhead stays within the budget while the cache fills, while it evicts, and
+/// after other partitions take over.
 #[test]
 fn what_it_costs_to_remember_an_entry_is_charged() {
     let (mut cache, budget) = cache(1 << 20, 0);
@@ -86,7 +86,7 @@ fn what_it_costs_to_remember_an_entry_is_charged() {
 }
 
 proptest! {
-    /// A slice is what a scan of all appended batches would give, whenever the cache claims to have it.
+    /// Every slice that the cache returns equals a scan of all appended batches.
     #[test]
     fn slices_equal_a_scan(
         appends in prop::collection::vec((0..2i32, 1..5i64, 1..40usize, prop::option::weighted(0.2, 0..60i64)), 1..60),

@@ -1,9 +1,9 @@
-//! The sync rounds of one shard: one at a time, each over everything that was dirty when it began.
+//! Group commit: a shard fsyncs all its dirty logs together, one group at a time.
 //!
-//! This is the group commit. While a round is on its way appends go on, and the next round covers all of them. One task carries out all
-//! rounds of a shard: one for each would cost more than what it does besides.
+//! Appends continue during a group commit, and the next one covers them. One long-lived task runs all of a
+//! shard's group commits, because spawning a task for each would cost more than its other work.
 //!
-//! A round that somebody waits for says so when it is late (`stall`).
+//! A group commit that requests wait for reports when it is overdue (`stall`).
 
 use crate::shard::partition::Partition;
 use crate::storage::disk_stall::{Stall, TELL_EVERY};
@@ -17,33 +17,33 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::pin::pin;
 use tokio::sync::mpsc;
 
-/// What a round made durable, or why it did not: then none of it may be trusted.
+/// The fsyncs that a group commit completed. After an error, none of its data may be trusted.
 pub type Outcome = Result<Vec<(PartitionKey, SyncDone)>, DiskError>;
 
-/// What is dirty, and the round on its way.
+/// The dirty logs, and the running group commit.
 pub struct Syncs<R: Runtime> {
-    /// Partitions with something to sync that no round has begun to cover.
+    /// Partitions with data that no group commit covers yet.
     dirty: BTreeSet<PartitionKey>,
-    /// To the task that carries rounds out.
+    /// Requests to the fsync task.
     rounds: mpsc::Sender<Round<R::Disk>>,
-    /// And back.
+    /// Results from the fsync task.
     outcomes: mpsc::Receiver<Outcome>,
-    /// Whether a round is on its way: at most one is.
+    /// Whether a group commit is running. At most one is.
     under_way: bool,
-    /// What it covers.
+    /// The partitions in the running group commit.
     covered: BTreeSet<PartitionKey>,
 }
 
-/// A round. Everything in it was appended before it began.
+/// One group commit. All its data was appended before it began.
 struct Round<D: Disk> {
     keys: Vec<PartitionKey>,
     tickets: Vec<SyncTicket<D>>,
-    /// Whether somebody waits for it.
+    /// Whether requests wait for it.
     awaited: bool,
 }
 
 impl<R: Runtime> Syncs<R> {
-    /// Nothing dirty, no round. One that takes longer than `late_after` is told of in `stall`.
+    /// Starts the fsync task. A group commit that takes longer than `late_after` is reported to `stall`.
     pub fn new(rt: &R, stall: Stall, late_after: Duration) -> Syncs<R> {
         let (rounds, inbox) = mpsc::channel(1);
         let (done, outcomes) = mpsc::channel(1);
@@ -51,18 +51,18 @@ impl<R: Runtime> Syncs<R> {
         Syncs { dirty: BTreeSet::new(), rounds, outcomes, under_way: false, covered: BTreeSet::new() }
     }
 
-    /// `partition` has something to sync.
+    /// Marks `partition` as dirty.
     pub fn mark(&mut self, partition: PartitionKey) {
         self.dirty.insert(partition);
     }
 
-    /// Starts a round over everything dirty, unless one is on its way or nothing is.
+    /// Starts a group commit of all dirty logs, unless one is running or none is dirty.
     pub fn start(&mut self, partitions: &mut BTreeMap<PartitionKey, Box<Partition<R::Disk>>>) {
         if self.under_way {
             return;
         }
         let (mut keys, mut tickets) = (Vec::new(), Vec::new());
-        // Of topics that leave durability to the page cache nobody waits for a sync.
+        // No request waits for the fsync of a topic in page-cache mode.
         let mut awaited = false;
         for key in std::mem::take(&mut self.dirty) {
             let Some(partition) = partitions.get_mut(&key) else { continue };
@@ -80,17 +80,17 @@ impl<R: Runtime> Syncs<R> {
         assert!(self.under_way, "nobody else sends rounds, and nobody aborts the task that carries them out");
     }
 
-    /// Whether the round on its way covers `partition`: then its files are in use.
+    /// Whether the running group commit covers `partition`, so that its files are in use.
     pub fn covers(&self, partition: PartitionKey) -> bool {
         self.covered.contains(&partition)
     }
 
-    /// Whether a round is on its way.
+    /// Whether a group commit is running.
     pub fn under_way(&self) -> bool {
         self.under_way
     }
 
-    /// Waits for the round, which must be on its way. Safe to drop and call again before it is done.
+    /// Waits for the group commit, which must be running. Cancel-safe.
     pub async fn done(&mut self) -> Outcome {
         assert!(self.under_way, "asked for a sync round that is not there");
         let outcome = self.outcomes.recv().await.expect("nobody aborts the task that carries rounds out");
@@ -121,7 +121,7 @@ async fn carry_out<R: Runtime>(
             }
         };
         let outcome = done.map(|done| keys.into_iter().zip(done).collect());
-        // The shard is gone only when the process is.
+        // The shard ends only with the process.
         let _ = outcomes.send(outcome).await;
     }
 }

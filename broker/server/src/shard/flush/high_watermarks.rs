@@ -1,12 +1,13 @@
-//! How far partitions are committed, written down from time to time: after a restart readers get what was committed before
-//! all replicas are back (`replica.high.watermark.checkpoint.interval.ms`, Kafka's `replication-offset-checkpoint`).
+//! Periodic checkpointing of high watermarks, so that after a restart consumers can read committed records
+//! before all replicas are back (`replica.high.watermark.checkpoint.interval.ms`, Kafka's
+//! `replication-offset-checkpoint`).
 
 use crate::shard::Shard;
 use model::Instant;
 use model::time::Duration;
 use runtime::Runtime;
 
-/// When to look. What was noted last, each partition knows.
+/// The checkpoint schedule. Each partition stores its last checkpointed value.
 pub(crate) struct Noting {
     next: Instant,
     every: Duration,
@@ -17,7 +18,7 @@ impl Noting {
         Noting { next: now + every, every }
     }
 
-    /// When to look next.
+    /// Time of the next checkpoint.
     pub(crate) fn due(&self) -> Instant {
         self.next
     }
@@ -30,7 +31,7 @@ impl<R: Runtime> Shard<R> {
         }
     }
 
-    /// Notes those that have moved.
+    /// Sends the changed high watermarks to the checkpoint task.
     pub(crate) fn note_high_watermarks(&mut self) {
         self.noting.next = self.rt.now() + self.noting.every;
         let mut moved = Vec::new();

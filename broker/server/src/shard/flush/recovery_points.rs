@@ -1,9 +1,11 @@
-//! How far logs need no recovery, told to the task that writes it down once a minute (`checkpoints`): behind the answers that a sync
-//! owes, and of many syncs at once, because each telling wakes that task. What has not been told when it writes is read again at the next
-//! start, with all that came since: the records of a second, beside those of a minute.
+//! Reports recovery points to the checkpoint task, which writes them once a minute (`checkpoints`).
 //!
-//! A minute of a fast producer is tens of gigabytes, which a start would check and copy. So much as `tidemark.recovery.point.bytes` is
-//! told at once, and written down soon: by default 64 MiB, which a start recovers in a tenth of a second.
+//! Reports are sent after an fsync's responses, and in batches, because each one wakes that task. An
+//! unreported point adds at most a second of records to the minute that the next start recovers.
+//!
+//! A fast producer writes tens of gigabytes in a minute, all of which a start would verify and copy. After
+//! `tidemark.recovery.point.bytes`, the points are therefore reported at once and written early. The default
+//! is 64 MiB, which a start recovers in a tenth of a second.
 
 use crate::shard::{Shard, points};
 use model::time::Duration;
@@ -11,18 +13,18 @@ use model::{Instant, PartitionKey};
 use runtime::Runtime;
 use std::collections::BTreeSet;
 
-/// Between two tellings.
+/// Minimum interval between reports.
 const EVERY: Duration = Duration::from_secs(1);
 
-/// The logs that have been synced since they were told of.
+/// The logs that have been fsynced since their last report.
 pub(crate) struct Untold {
     /// Bound: the shard's partitions.
     logs: BTreeSet<PartitionKey>,
-    /// Nobody is told before.
+    /// Earliest time of the next report.
     next: Instant,
-    /// Synced since recovery points were last asked to be written out of turn.
+    /// Bytes fsynced since the last request for an early write.
     bytes: u64,
-    /// When they are.
+    /// Threshold of `bytes` for an early write.
     bytes_max: u64,
 }
 
@@ -31,13 +33,13 @@ impl Untold {
         Untold { logs: BTreeSet::new(), next: now, bytes: 0, bytes_max }
     }
 
-    /// So many bytes of a log have been synced, or there was no room for what was told of it.
+    /// Records that `bytes` of a log were fsynced, or with 0 that its report was dropped.
     pub(crate) fn add(&mut self, key: PartitionKey, bytes: u64) {
         self.logs.insert(key);
         self.bytes += bytes;
     }
 
-    /// Whether so much has been synced that it must not wait: then everything is due.
+    /// Whether the byte threshold is reached. If so, resets it and makes all reports due.
     fn is_urgent(&mut self, now: Instant) -> bool {
         if self.bytes < self.bytes_max {
             return false;
@@ -46,12 +48,12 @@ impl Untold {
         true
     }
 
-    /// When there is something to tell.
+    /// When the next report is due, if there is anything to report.
     pub(crate) fn due(&self) -> Option<Instant> {
         (!self.logs.is_empty()).then_some(self.next)
     }
 
-    /// Those to tell of now.
+    /// Removes and returns the logs to report now.
     fn take(&mut self, now: Instant) -> BTreeSet<PartitionKey> {
         if self.due().is_none_or(|due| now < due) {
             return BTreeSet::new();
@@ -62,11 +64,11 @@ impl Untold {
 }
 
 impl<R: Runtime> Shard<R> {
-    /// Tells how far logs are that have been synced, unless others were told of a moment ago.
+    /// Reports the recovery points that are due.
     pub(crate) fn tell_recovery_points(&mut self, now: Instant) {
         let is_urgent = self.untold.is_urgent(now);
         for key in self.untold.take(now) {
-            // It may have been left meanwhile.
+            // The partition may have been removed meanwhile.
             if let Some(partition) = self.partitions.get(&key)
                 && !self.checkpoints.note(points(partition))
             {

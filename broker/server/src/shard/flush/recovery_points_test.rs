@@ -1,4 +1,4 @@
-//! The first sync is told of at once, and those that follow closely together.
+//! Tests of the batching of recovery point reports.
 
 use super::*;
 use model::{PartitionIndex, TopicId, Uuid};
@@ -32,7 +32,7 @@ fn many_bytes_do_not_wait_for_their_turn() {
     let soon = begin + EVERY / 2;
     untold.add(key(2), 199);
     assert!(!untold.is_urgent(soon) && untold.take(soon).is_empty());
-    // What was told in its turn is not written yet, and counts.
+    // Bytes that were reported on schedule are not checkpointed yet, so they count too.
     untold.add(key(2), 1);
     assert!(untold.is_urgent(soon));
     assert_eq!(untold.take(soon), BTreeSet::from([key(2)]));

@@ -1,5 +1,5 @@
-//! What is synced though nobody waits for it: logs of topics that leave durability to the page cache, but not for longer than `flush.ms`, nor
-//! for more than `flush.messages` records.
+//! Scheduled fsyncs that no request waits for: a topic in page-cache mode is fsynced after `flush.ms` or
+//! `flush.messages` records.
 
 use crate::shard::Shard;
 use model::time::Duration;
@@ -7,36 +7,36 @@ use model::{Instant, PartitionKey};
 use runtime::Runtime;
 use std::collections::BTreeMap;
 
-/// `flush.ms` that is no limit.
+/// The `flush.ms` value that means no limit.
 const NO_LIMIT: u64 = i64::MAX as u64;
 
-/// When logs are to be synced at the latest.
+/// The fsync deadlines of a shard's logs.
 #[derive(Debug, Default)]
 pub(crate) struct Flushes {
     /// Bound: the shard's partitions.
     due: BTreeMap<PartitionKey, Instant>,
-    /// The earliest of them, or earlier.
+    /// A lower bound of the earliest deadline.
     next: Option<Instant>,
 }
 
 impl Flushes {
-    /// A log has something that is to be synced by then. What is due earlier stays so.
+    /// Schedules an fsync of a log for `at`, unless one is due earlier.
     fn by(&mut self, key: PartitionKey, at: Instant) {
         self.due.entry(key).and_modify(|due| *due = at.min(*due)).or_insert(at);
         self.next = Some(self.next.map_or(at, |next| next.min(at)));
     }
 
-    /// A log is held no more.
+    /// Cancels the fsync of a removed log.
     pub(crate) fn forget(&mut self, key: PartitionKey) {
         self.due.remove(&key);
     }
 
-    /// When there is something to sync though nothing happens.
+    /// When the shard must next check for due fsyncs.
     pub(crate) fn due(&self) -> Option<Instant> {
         self.next
     }
 
-    /// The logs whose time has come.
+    /// Removes and returns the logs that are due.
     fn take(&mut self, now: Instant) -> Vec<PartitionKey> {
         if self.next.is_none_or(|next| next > now) {
             return Vec::new();
@@ -48,7 +48,8 @@ impl Flushes {
 }
 
 impl<R: Runtime> Shard<R> {
-    /// Has a log synced that has grown, as soon as its topic asks for it. A segment that was closed is put to rest in any case.
+    /// Schedules the fsync of a log after an append, as its topic's config requires. A rolled segment is
+    /// always fsynced.
     pub(crate) fn sync_in_time(&mut self, key: PartitionKey, rolled: bool) {
         let Some(partition) = self.partitions.get(&key) else { return };
         let unsynced = partition.log.end().0.0 - partition.log.durable_end().0.0;
@@ -59,7 +60,7 @@ impl<R: Runtime> Shard<R> {
         }
     }
 
-    /// Marks what is to be synced by now.
+    /// Adds the logs that are due to the next group commit.
     pub(crate) fn flush(&mut self, now: Instant) {
         for key in self.flushes.take(now) {
             self.syncs.mark(key);

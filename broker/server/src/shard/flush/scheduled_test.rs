@@ -1,4 +1,4 @@
-//! Logs are due once, as early as anybody said, and the shard wakes for the first of them.
+//! Property test of the flush schedule: each log is due once, at its earliest deadline.
 
 use super::*;
 use model::{PartitionIndex, TopicId, Uuid};

@@ -21,17 +21,18 @@ use std::collections::BTreeMap;
 use tracing::error;
 use tracing::warn;
 
-/// Batches that go into one write: with each batch's limits this keeps a write far within the log's own.
+/// Maximum batches in one write. With the limits per batch, this keeps a write well within the log's own
+/// limits.
 const WRITE_BATCHES_MAX: usize = 32;
 
-/// Bytes that go into one write, unless a single batch is longer.
+/// Maximum bytes in one write, unless a single batch is larger.
 const WRITE_BYTES_MAX: usize = 64 * 1024 * 1024;
 
 /// The parts that a run of produce requests has for one partition.
 #[derive(Default)]
 struct Grouped {
     parts: Vec<ProducePart>,
-    /// For each part the request in the run, and the slot there.
+    /// For each part, the index of its request in the run, and its slot in that request.
     from: Vec<(usize, usize)>,
 }
 
@@ -89,7 +90,7 @@ impl<R: Runtime> Shard<R> {
         }
     }
 
-    /// Appends batches to one partition, in as few writes as may be. One answer for each of them, in order.
+    /// Appends batches to one partition in as few writes as possible. Returns one result for each, in order.
     pub(crate) async fn append(
         &mut self,
         key: PartitionKey,

@@ -17,7 +17,7 @@ const FSYNC_WAIT: Duration = Duration::from_secs(30);
 /// The shortest extension of a deadline.
 const EXTENSION_MIN: Duration = Duration::from_millis(10);
 
-/// What became of each part so far, and whom to tell.
+/// A produce request's results so far, and its response channel.
 pub struct Acking {
     parts: Vec<(PartitionKey, Produced)>,
     done: oneshot::Sender<Vec<Produced>>,
@@ -50,17 +50,17 @@ impl<R: Runtime> Shard<R> {
 }
 
 impl Acking {
-    /// With no part known yet.
+    /// Creates the state with no results yet.
     pub fn new(done: oneshot::Sender<Vec<Produced>>, parts: usize, began: Instant) -> Acking {
         Acking { parts: Vec::with_capacity(parts), done, began }
     }
 
-    /// One part's fate.
+    /// Records the result of one part.
     pub fn add(&mut self, partition: PartitionKey, slot: usize, result: Result<Placed, Refused>) {
         self.parts.push((partition, Produced { slot, result }));
     }
 
-    /// What the answer has to wait for: each part that was appended, at the line that `acks` names.
+    /// The waits for the response: each appended part must reach the offset that `acks` selects.
     pub fn waits(&self, acks: Acks) -> Vec<Wait> {
         let line = match acks {
             Acks::None => return Vec::new(),
@@ -74,7 +74,7 @@ impl Acking {
         self.parts.iter().filter_map(placed).collect()
     }
 
-    /// The parts of this partition never reach their line.
+    /// Fails all parts of this partition with `code`.
     pub fn refuse(&mut self, partition: PartitionKey, code: ErrorCode) {
         for (_, produced) in self.parts.iter_mut().filter(|(of, _)| *of == partition) {
             let appended = match &produced.result {
@@ -85,13 +85,13 @@ impl Acking {
         }
     }
 
-    /// Answers that every part has reached its line, or was refused.
+    /// Sends the response. Every part has completed or failed.
     pub fn done(self) {
-        // Nobody listens any more when the connection is gone.
+        // The connection may have closed.
         let _ = self.done.send(self.parts.into_iter().map(|(_, produced)| produced).collect());
     }
 
-    /// Answers that the parts of the `open` waits have not reached their line: the others did.
+    /// Fails the parts of the `open` waits with `code`, and sends the response.
     pub fn failed(mut self, open: &[Wait], code: ErrorCode) {
         open.iter().for_each(|wait| self.refuse(wait.partition, code));
         self.done();

@@ -1,7 +1,7 @@
-//! Who has produced to partitions, as their logs tell it.
+//! DescribeProducers: the producer state of a shard's partitions.
 //!
-//! A log may know a hundred thousand producers, and a request may name as many partitions: so an answer has room for so many
-//! and no more.
+//! A log may have a hundred thousand producers, and a request may name as many partitions, so the response
+//! size is limited.
 
 use crate::shard::Shard;
 use log::producers::{Producer, Producers};
@@ -10,25 +10,25 @@ use protocol::ErrorCode;
 use runtime::Runtime;
 use tokio::sync::oneshot;
 
-/// Say who has produced to several partitions.
+/// A request for the active producers of several partitions.
 pub struct DescribeProducers {
-    /// Which ones, each with the asker's number for it.
+    /// The partitions, each with the sender's index for it.
     pub parts: Vec<(usize, PartitionKey)>,
-    /// Producers that the answer may hold, over all parts.
+    /// Maximum number of producers over all parts.
     pub producers_max: usize,
-    /// The answer, one `Described` for each part.
+    /// Channel for the results, one for each part.
     pub reply: oneshot::Sender<Vec<Described>>,
 }
 
-/// Who has produced to a partition.
+/// The active producers of one partition.
 pub struct Described {
-    /// The asker's number for it.
+    /// The sender's index for the part.
     pub slot: usize,
-    /// All producers that its log knows, by their ids. INVALID_REQUEST where the answer has no room for them.
+    /// All producers in the log's state, ordered by ID. INVALID_REQUEST if they exceed the limit.
     pub result: Result<Vec<ActiveProducer>, ErrorCode>,
 }
 
-/// What a log knows of a producer.
+/// The log's state for one producer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ActiveProducer {
     /// Its id.
@@ -37,11 +37,11 @@ pub struct ActiveProducer {
     pub epoch: i16,
     /// Sequence number of its last record; -1 where none is known.
     pub last_sequence: i32,
-    /// The highest timestamp of its last batch, or that of the marker behind it.
+    /// The highest timestamp of its last batch, or that of a later transaction marker.
     pub timestamp: Timestamp,
     /// Epoch of the coordinator that ended its last transaction; -1 before that.
     pub coordinator_epoch: i32,
-    /// The first offset of its transaction that is open.
+    /// The first offset of its open transaction.
     pub transaction: Option<Offset>,
 }
 
@@ -59,7 +59,7 @@ impl ActiveProducer {
 }
 
 impl<R: Runtime> Shard<R> {
-    /// Says what is known here of those who have produced, whatever this broker's role.
+    /// Reports the local producer state, in any role.
     pub(crate) fn describe_producers(&self, describe: DescribeProducers) {
         let DescribeProducers { parts, producers_max, reply } = describe;
         let mut left = producers_max;
@@ -73,12 +73,12 @@ impl<R: Runtime> Shard<R> {
             left -= result.as_ref().map_or(0, Vec::len);
             answer.push(Described { slot, result });
         }
-        // Whoever asked may have gone.
+        // The caller may have stopped waiting.
         let _ = reply.send(answer);
     }
 }
 
-/// Everybody whom a log knows, if they are no more than `max`.
+/// All producers in `known`, unless there are more than `max`.
 fn active(known: &Producers, max: usize) -> Result<Vec<ActiveProducer>, ErrorCode> {
     if known.len() > max {
         return Err(ErrorCode::InvalidRequest);

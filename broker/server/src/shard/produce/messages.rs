@@ -10,28 +10,28 @@ use tokio::sync::oneshot;
 
 /// Append at most one batch to each of several partitions.
 pub struct Produce {
-    /// What goes where.
+    /// The batches and their partitions.
     pub parts: Vec<ProducePart>,
-    /// What the answer waits for.
+    /// The acknowledgement level that the response waits for.
     pub acks: Acks,
-    /// Whether it is to be said how long that keeps the shard busy.
+    /// Whether to measure the shard's time on this request, for the request quota.
     pub timed: bool,
-    /// When it stops waiting for followers. The leader's own fsync may take longer: see `acking`.
+    /// When the request stops waiting for followers. The leader's own fsync may take longer: see `acking`.
     pub deadline: Instant,
-    /// Sent when every part has been appended or refused: the next request of the connection may start. With it goes how long that took, or
-    /// nothing.
+    /// Sent when every part is appended or rejected, so that the connection's next request may start. Carries
+    /// the time taken if `timed`, otherwise zero.
     pub applied: oneshot::Sender<Duration>,
-    /// Sent when every part has reached what `acks` asks for.
+    /// Sent when every part has satisfied `acks` or failed.
     pub done: oneshot::Sender<Vec<Produced>>,
 }
 
-/// The records for one partition, as they came.
+/// The records for one partition, as received.
 pub struct ProducePart {
-    /// The asker's number for it.
+    /// The sender's index for this part.
     pub slot: usize,
-    /// Where to.
+    /// The partition.
     pub partition: PartitionKey,
-    /// What the client says is one batch.
+    /// The client's bytes, which should be one batch.
     pub batch: Bytes,
     /// Memory that `batch` keeps allocated.
     pub keeps_alive: usize,
@@ -39,31 +39,32 @@ pub struct ProducePart {
     pub zstd: bool,
     /// The result of validating `batch`, or `None` if the shard has to validate it.
     pub validated: Option<Result<BatchHeader, Refused>>,
-    /// How many records that are at fault are named at most, if `batch` is refused for them.
+    /// Maximum number of invalid records to report if `batch` is rejected for them.
     pub faults_max: usize,
-    /// Of a coordinator of this broker: the only epoch in which it may write. What it has decided counts already, so that it is
-    /// appended whatever its size, and though fewer are in sync than are to be: then it waits to be committed.
+    /// Set by this broker's coordinators: the only leader epoch in which the write is allowed. The
+    /// coordinator has already applied the change, so the batch is appended regardless of its size and of
+    /// `min.insync.replicas`, and then waits to commit.
     pub led_in: Option<LeaderEpoch>,
 }
 
-/// What became of a `ProducePart`.
+/// The result of a `ProducePart`.
 pub struct Produced {
-    /// The asker's number.
+    /// The sender's index for the part.
     pub slot: usize,
-    /// Where it went, or why not.
+    /// The batch's offsets, or the error.
     pub result: Result<Placed, Refused>,
 }
 
 /// Why a batch was not appended, or not acknowledged.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Refused {
-    /// For the client's program.
+    /// The error code.
     pub code: ErrorCode,
-    /// For its people, if the batch itself was at fault.
+    /// The reason for the error message, if the batch itself is invalid.
     pub why: Option<ProduceRefusal>,
-    /// What is wrong with single records, in their order, if that is why.
+    /// The errors of individual records, in order, if they are the cause.
     pub faults: Vec<ProduceRefusal>,
-    /// One past its last record, if it was appended all the same: it may be committed yet.
+    /// One past its last record, if the batch was appended despite the error. It may still commit.
     pub appended: Option<Offset>,
     /// The partition's log start offset, if the response reports it.
     pub log_start: Option<Offset>,
@@ -75,7 +76,7 @@ impl From<ErrorCode> for Refused {
     }
 }
 
-/// Where a batch was placed.
+/// The offsets and timestamp of an appended batch.
 #[derive(Clone, Copy, Debug)]
 pub struct Placed {
     /// Offset of its first record; `None` for a duplicate that is older than the batches in the producer state.
@@ -84,6 +85,6 @@ pub struct Placed {
     pub end: Offset,
     /// The broker's time, for topics with LogAppendTime; `Timestamp::NONE` otherwise.
     pub log_append_time: Timestamp,
-    /// The partition's first offset.
+    /// The partition's log start offset.
     pub log_start: Offset,
 }

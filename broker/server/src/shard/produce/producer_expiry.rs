@@ -1,5 +1,4 @@
-//! Producers that have been silent for long: every partition of a shard forgets them, whatever its role
-//! (`producer.id.expiration.ms`).
+//! Producer ID expiration (`producer.id.expiration.ms`), for all partitions of a shard in any role.
 
 use crate::shard::Shard;
 use model::time::Duration;
@@ -7,7 +6,7 @@ use model::{Instant, Timestamp};
 use runtime::Runtime;
 use tracing::debug;
 
-/// When to look for them, and for whom.
+/// The schedule and threshold of the expiration check.
 pub(crate) struct Forgetting {
     next: Instant,
     every: Duration,
@@ -22,12 +21,12 @@ impl Forgetting {
         forgetting
     }
 
-    /// How long they must have been silent from now on, in milliseconds.
+    /// Sets the idle time after which a producer expires, in milliseconds.
     pub(crate) fn after(&mut self, ms: u64) {
         self.after_ms = i64::try_from(ms).unwrap_or(i64::MAX);
     }
 
-    /// When to look next.
+    /// Time of the next check.
     pub(crate) fn due(&self) -> Instant {
         self.next
     }

@@ -1,16 +1,19 @@
-//! Batches that a producer has sent ahead of others that are still to come, again or from elsewhere.
+//! The sequence gate: rejects an idempotent producer's batch with a retriable error while earlier batches are
+//! still to be retried.
 //!
-//! A client has several requests on their way. When the first one is refused for a reason that passes (a full disk, too few in
-//! sync, another leader), the next may find it gone, and is a gap. Apache Kafka says that it is out of order, upon which librdkafka
-//! numbers everything anew, on all partitions, what another leader has taken and not answered yet included: that is there twice. Or,
-//! as the first one that is seen of its producer, it is taken, and stands for what was refused before it, which is nowhere.
-//! Whoever is early is asked to come again instead, with what belongs before it.
+//! A client has several requests in flight. If the first gets a transient error (full disk, ISR too small,
+//! leader change), the next may arrive after the condition has cleared, leaving a sequence gap. Apache Kafka
+//! returns OUT_OF_ORDER_SEQUENCE_NUMBER. librdkafka then renumbers the batches of all partitions, including
+//! those that another leader has appended but not acknowledged, which duplicates them. If the batch is the
+//! first seen from its producer, Kafka accepts it, and the rejected batches before it are lost. The gate
+//! instead makes the producer retry the early batch after its predecessors.
 //!
-//! A new leader may get a batch of an unknown producer whose sequence is not 0. Either the producer's first batches are still in
-//! flight to the old leader, or this replica no longer has the producer's state. Where [`History`] rules out the second case, the
-//! leader rejects the batch until the earlier ones arrive. Otherwise it rejects the batch once. A client retries its oldest
-//! unacknowledged batch first, and only when no earlier one is in flight, so the leader accepts the lowest rejected batch when
-//! it comes again. That costs the producer one retry.
+//! A new leader may get a batch of an unknown producer whose sequence is not 0. Either the producer's first
+//! batches are still in flight to the old leader, or this replica no longer has the producer's state. Where
+//! [`History`] rules out the second case, the leader rejects the batch until the earlier ones arrive.
+//! Otherwise it rejects the batch once. A client retries its oldest unacknowledged batch first, and only when
+//! no earlier one is in flight, so the leader accepts the lowest rejected batch when it comes again. That
+//! costs the producer one retry.
 
 use log::producers::Producer;
 use model::time::{Duration, Instant};
@@ -19,15 +22,16 @@ use protocol::ErrorCode;
 use records::batch::BatchHeader;
 use std::collections::BTreeMap;
 
-/// So long a client may wait for what another leader owes it, or before it comes again: librdkafka's `socket.timeout.ms`, the
-/// longest default.
+/// Maximum time that a client waits for a previous leader's response, or before a retry: librdkafka's
+/// `socket.timeout.ms`, the longest default.
 const ANSWERS_MAX: Duration = Duration::from_secs(60);
-/// So long after a partition's first leader has opened its log there may be requests behind one that it has refused before.
+/// Time after a partition's first leader opens its log during which requests may follow one that was rejected
+/// before the log was open.
 const OPENED_MAX: Duration = Duration::from_secs(1);
-/// Producers that are remembered of one partition. Others are judged by the log alone.
+/// Maximum number of producers tracked per partition. Others are validated by the log alone.
 const PRODUCERS_MAX: usize = 1000;
 
-/// As many batches an idempotent producer has on their way to a partition, at most.
+/// Maximum number of batches that an idempotent producer has in flight to a partition.
 const IN_FLIGHT_MAX: usize = 5;
 
 /// Whether a replica's producer state covers the partition's whole history.
@@ -39,42 +43,43 @@ pub enum History {
     Partial,
 }
 
-/// What a leader has refused of each producer, and may come again.
+/// The sequence numbers of each producer that a leader has rejected and expects again.
 #[derive(Debug, Default)]
 pub struct Early {
     refused: BTreeMap<ProducerId, Run>,
-    /// Where the log ended when this broker began to lead.
+    /// Log end offset when this broker became the leader.
     led_from: Offset,
-    /// When nobody is owed an answer by whoever led before any more; in the first epoch, by this broker as it opened the log.
+    /// Until when clients may still await responses from the previous leader or, in the first epoch, from
+    /// before the log was open.
     owed_until: Instant,
 }
 
-/// Batches of one producer that follow each other.
+/// A range of one producer's rejected sequence numbers.
 #[derive(Debug)]
 struct Run {
     epoch: i16,
     /// First sequence number.
     first: i32,
-    /// Last one.
+    /// Last sequence number.
     last: i32,
-    /// Why.
+    /// The error that the batches were rejected with.
     code: ErrorCode,
-    /// When it is not waited for any more.
+    /// When the range expires.
     until: Instant,
-    /// The first sequence numbers of batches that were early since one was last refused for itself, or taken; the first
-    /// [`IN_FLIGHT_MAX`] of them. Whoever is told that the missing one is refused sends it again before any of these: if one of them
-    /// comes a second time, the missing one was given up.
+    /// Base sequences of the first [`IN_FLIGHT_MAX`] batches that the gate has rejected since the last append
+    /// or other rejection. A client retries the missing batch before any of these, so if one of them comes
+    /// again, the client has abandoned the missing batch.
     early: Vec<i32>,
 }
 
 impl Early {
-    /// A broker begins to lead in an epoch, when its log ends there.
+    /// Creates the gate for a leader of `epoch` whose log ends at `led_from`.
     pub fn new(epoch: LeaderEpoch, led_from: Offset, now: Instant) -> Early {
         let max = if epoch > LeaderEpoch(0) { ANSWERS_MAX } else { OPENED_MAX };
         Early { refused: BTreeMap::new(), led_from, owed_until: now + max }
     }
 
-    /// A batch is refused that is as it should be, so that it may come again.
+    /// Records that a valid batch was rejected with a retriable error.
     pub fn refused(&mut self, batch: &BatchHeader, code: ErrorCode, now: Instant) {
         if !batch.has_producer_id() {
             return;
@@ -95,7 +100,7 @@ impl Early {
         }
     }
 
-    /// A batch was appended.
+    /// Records that a batch was appended.
     pub fn appended(&mut self, batch: &BatchHeader) {
         let Some(run) = self.refused.get_mut(&batch.producer_id) else { return };
         run.early.clear();
@@ -104,7 +109,8 @@ impl Early {
         }
     }
 
-    /// Refuses a batch that has to come again, with those before it. `producer` is what the log knows of who sends it.
+    /// Rejects a batch that must be retried after earlier ones. `producer` is the log's state for the batch's
+    /// producer.
     pub fn judge(
         &mut self,
         batch: &BatchHeader,
@@ -117,7 +123,7 @@ impl Early {
             return Ok(());
         }
         let first = batch.base_sequence;
-        // What comes next: anything, if nothing is known of the producer.
+        // The expected sequence; `None` for an unknown producer.
         let next = match producer {
             Some(known) if batch.producer_epoch < known.epoch() => return Ok(()),
             Some(known) if batch.producer_epoch == known.epoch() => Some(after(known.last_sequence())),
@@ -145,7 +151,8 @@ impl Early {
         {
             return Ok(());
         }
-        // Of what came since this broker leads nothing was taken: what is missing may be on its way from the leader before.
+        // This leader has appended nothing from the producer, so the missing batches may still be in flight
+        // to the previous leader.
         let is_unheard = producer.is_none_or(|known| known.last_offset() < self.led_from);
         if is_owed && is_unheard && next.map_or(first != 0, |next| is_after(first, next)) {
             self.refused(batch, ErrorCode::NotLeaderOrFollower, now);
@@ -156,7 +163,7 @@ impl Early {
 }
 
 impl Run {
-    /// With others, and what is between them.
+    /// Extends the range to cover `first..=last` and any gap in between.
     fn with(self, first: i32, last: i32) -> Run {
         let first = if is_after(first, self.first) { self.first } else { first };
         Run { first, last: latest(last, self.last), ..self }
@@ -172,7 +179,7 @@ fn after(sequence: i32) -> i32 {
     sequence.wrapping_add(1) & i32::MAX
 }
 
-/// Whether a sequence number comes after another one, which is less than half of all of them away.
+/// Whether `sequence` follows `other` by less than half of the sequence space.
 fn is_after(sequence: i32, other: i32) -> bool {
     let ahead = sequence.wrapping_sub(other) & i32::MAX;
     (1..=i32::MAX / 2).contains(&ahead)

@@ -1,4 +1,4 @@
-//! Clients with several requests on their way, of which some are refused.
+//! Tests of the sequence gate with clients that have several requests in flight, some of which are rejected.
 
 use super::*;
 use ::log::producers::Verdict;
@@ -16,7 +16,8 @@ fn batch(sequence: i32) -> BatchHeader {
     BatchHeader::parse(&batch.build()).unwrap()
 }
 
-/// What a leader with a complete history does with a batch: its code, or that the log says no.
+/// Submits a batch to a leader with a complete history. The inner error is the gate's, and the outer one the
+/// log's.
 fn place(
     early: &mut Early,
     log: &mut Draft<'_>,
@@ -98,7 +99,7 @@ fn a_new_leader_takes_no_batch_for_the_first_one_while_those_before_it_may_be_on
         for _ in 0..3 {
             assert_eq!([place(first, now), place(after(first), now)], [later, later], "{first}");
         }
-        // By then `first` was refused, and what is behind it does not pass for it.
+        // `first` has been rejected by then, so the batch after it is not accepted in its place.
         let nearly = now + (ANSWERS_MAX - Duration::from_nanos(1));
         assert_eq!([place(after(first), nearly), place(after(first), now + ANSWERS_MAX)], [later, later]);
         assert_eq!(place(first, now + ANSWERS_MAX), Ok(Ok(Verdict::Append)));
@@ -112,7 +113,7 @@ fn a_producer_that_may_have_been_forgotten_continues_with_the_retry_of_its_oldes
     let (retry, appended) = (Ok(Err(ErrorCode::NotLeaderOrFollower)), Ok(Ok(Verdict::Append)));
     let cases: [&[(i32, _)]; 3] = [
         &[(7, retry), (8, retry), (7, appended), (8, appended)],
-        // The old leader still had batch 6: batch 7 must not pass for the first one.
+        // The old leader still had batch 6, so batch 7 must not be accepted as the first one.
         &[(7, retry), (6, retry), (7, retry), (7, retry), (6, appended), (7, appended)],
         &[(1, retry), (0, appended), (1, appended)],
     ];
@@ -140,7 +141,8 @@ fn no_more_producers_are_remembered_than_there_is_room_for() {
 }
 
 proptest! {
-    /// Whatever is refused in passing, the log gets each batch once and in order, and its client never hears that one is out of order.
+    /// With any pattern of transient errors, the log gets each batch once and in order, and the client never
+    /// gets an out-of-order error.
     #[test]
     fn whoever_sends_all_that_is_refused_again_is_never_out_of_order(
         from in prop_oneof![Just(0), Just(i32::MAX - 7), 1..1000],
@@ -176,7 +178,7 @@ proptest! {
                 }
                 answers.push_back((at, answer));
             }
-            // Its client hears of it sooner or later.
+            // The client receives the responses after a delay.
             while answers.len() > delays.next().unwrap_or(0) {
                 let (at, answer) = answers.pop_front().unwrap();
                 if answer.is_err() {

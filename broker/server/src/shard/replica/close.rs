@@ -1,4 +1,4 @@
-//! Closing a shard's logs when the broker stops: several at a time, as each waits for the device now and then.
+//! Closes a shard's logs at shutdown, several at a time because each waits for the disk.
 
 use crate::shard::Shard;
 use crate::shard::partition::Partition;
@@ -9,7 +9,7 @@ use runtime::{DiskError, DiskErrorKind, Event, Fence, Runtime};
 use std::collections::VecDeque;
 use tracing::{error, warn};
 
-/// Logs that one shard closes at once: as many as it opens.
+/// Maximum number of logs that one shard closes concurrently, the same as for opening.
 const AT_ONCE_MAX: usize = 16;
 
 /// A log that a task is closing.
@@ -17,12 +17,13 @@ struct Closing<R: Runtime> {
     key: PartitionKey,
     name: PartitionName,
     log_start: Offset,
-    /// Gives the log's recovery point.
+    /// Returns the log's recovery point.
     task: R::Task<Result<Offset, DiskError>>,
 }
 
 impl<R: Runtime> Shard<R> {
-    /// Syncs and closes every log. How many are left for the next start to recover; behind a fence, it has to look at all of them.
+    /// Fsyncs and closes every log. Returns how many the next start must recover. After a log directory
+    /// failure it recovers all of them.
     pub(crate) async fn close_logs(&mut self) -> usize {
         let mut open = std::mem::take(&mut self.partitions).into_iter();
         let mut under_way: VecDeque<Closing<R>> = VecDeque::with_capacity(AT_ONCE_MAX);
@@ -32,7 +33,8 @@ impl<R: Runtime> Shard<R> {
                 && !self.fences.is_fenced()
                 && let Some((key, partition)) = open.next()
             {
-                // After a stop in order nothing would be suspected.
+                // Count a log with a missing prefix as unclean. After a clean shutdown the next start would
+                // not detect the loss.
                 let before_loss = partition.start_before_loss();
                 restless += usize::from(before_loss.is_some());
                 let Partition { name, log, .. } = *partition;

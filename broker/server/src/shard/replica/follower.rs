@@ -1,14 +1,15 @@
-//! What a shard does as a follower: it takes what fetchers have copied, and says where they are to go on.
+//! The follower role of a shard: applies the data that replica fetchers deliver, and returns the next fetch
+//! positions.
 //!
 //! ```text
-//! a role begins ─▶ wanted ─▶ copied ─┬─ records ─▶ appended ─┬─ page cache ──────────▶ wanted from there, at once
-//!                                    │                       └─ durable ─▶ synced ──▶ wanted from there
-//!                                    ├─ the logs part ─▶ cut, or begun anew ────────▶ wanted from there, at once
-//!                                    └─ nothing new, or it can't be taken now ──────▶ as before
+//! new role ─▶ assigned ─▶ response ─┬─ records ─▶ appended ─┬─ page cache ─────────▶ new position at once
+//!                                   │                       └─ durable ─▶ fsynced ─▶ new position
+//!                                   ├─ logs diverge ─▶ truncated or reset ─────────▶ new position at once
+//!                                   └─ no records, or cannot be applied now ───────▶ same position
 //! ```
 //!
-//! What a fetcher brings may be of a role that is over: then it is dropped. A log that a round is about (`syncs`, `trims`) is
-//! not cut: the fetcher comes again.
+//! Data fetched for an earlier role is dropped. A log is not truncated during a group commit or a log start
+//! update (`syncs`, `trims`); the fetcher retries.
 
 use super::messages::{Copied, CopiedPart, Copy, Next, Position, Want};
 use crate::shard::Shard;
@@ -27,11 +28,11 @@ impl<R: Runtime> Shard<R> {
             let key = part.partition;
             next.push((key, self.take(part).await));
         }
-        // A fetcher that is gone has left the partition to another.
+        // If the fetcher has stopped, the partition has moved to another one.
         let _ = copied.reply.send(next);
     }
 
-    /// Has a partition that is followed fetched from where it is, or from nobody.
+    /// Sends a partition's current fetch position to the fetchers, or unassigns it if it has none.
     pub(crate) fn want(&mut self, key: PartitionKey) {
         let from = self.partitions.get(&key).and_then(|partition| partition.position());
         self.others.wants.want(Want { partition: key, from });
@@ -66,7 +67,7 @@ impl<R: Runtime> Shard<R> {
             }
             (Todo::Cut(to), _) => self.cut(key, to).await,
             (Todo::StartOver(at), _) => self.start_over(key, at).await,
-            // What its leader said of its range is not true any more.
+            // The leader's offset range has changed since it responded.
             (Todo::Nothing, Copy::OutOfRange) => Ok(false),
             _ => Ok(true),
         };
@@ -83,7 +84,7 @@ impl<R: Runtime> Shard<R> {
         next(todo, answer.from, position)
     }
 
-    /// Appends what a leader has sent. False when it can't be now, or is not what comes next.
+    /// Appends a leader's batches. Returns false if the disk is full or they do not continue the log.
     async fn append_copied(&mut self, key: PartitionKey, bytes: Bytes) -> Result<bool, Fence> {
         let partition = self.partitions.get_mut(&key).expect("looked at by the caller");
         let from = partition.log.end().0;
@@ -98,7 +99,8 @@ impl<R: Runtime> Shard<R> {
         };
         let whole = |(header, batch)| AppendBatch::whole(header, batch);
         let mut batches: Vec<AppendBatch> = batches.into_iter().map(whole).collect();
-        // Few bytes may span many offsets, after compaction or by what producers claim. The rest comes again.
+        // A few bytes can span many offsets, after compaction or through a producer's header. The rest is
+        // fetched again.
         let first = batches.first().map_or(from, |first| first.header.base_offset);
         batches.truncate(batches.partition_point(|batch| batch.header.next_offset().0 - first.0 <= SPAN_MAX));
         let Some(AppendBatch { header: last, .. }) = batches.last() else { return Ok(true) };
@@ -127,21 +129,22 @@ impl<R: Runtime> Shard<R> {
         Ok(true)
     }
 
-    /// Whether a log that is cut at `to` may not have everything that its leader has below: where it was compacted, a record may be gone
-    /// for the sake of one that is cut off. (Kafka leaves such a replica without either.)
+    /// Whether a truncation to `to` may leave the log without records that the leader has. Compaction may
+    /// have removed a record in favor of a later one that is now truncated. Kafka leaves such a replica with
+    /// neither.
     fn lacks_what_is_below(&self, key: PartitionKey, to: Offset) -> bool {
         let partition = &self.partitions[&key];
-        // What is committed may be in the midst of being compacted, but for the active segment.
+        // Committed records outside the active segment may be under compaction right now.
         let compacted = partition.high_watermark().min(partition.log.active_base());
         partition.config.cleanup.compact && to < partition.log.clean_to().max(compacted)
     }
 
-    /// Cuts off what the leader's log does not have.
+    /// Truncates the records that the leader's log does not have.
     async fn cut(&mut self, key: PartitionKey, to: Offset) -> Result<bool, Fence> {
         self.trims.forget(key);
         let partition = self.partitions.get_mut(&key).expect("looked at by the caller");
         if to >= partition.log.end().0 {
-            // An epoch in which nothing was written: of that there is nothing on disk that could come back.
+            // Only an epoch without records is removed, so a crash cannot restore anything.
             partition.log.truncate(to).await.map_err(|error| cut_failed(key, &error))?;
             let ends = partition.ends();
             let _nothing = partition.following().expect("looked at by the caller").cut(ends);
@@ -149,7 +152,7 @@ impl<R: Runtime> Shard<R> {
             return Ok(true);
         }
         info!(partition = %key, %to, end = %partition.log.end(), "the log is cut where the leader's differs");
-        // What is written in its place later must not be believed unchecked.
+        // Lower the recovery point first, so that recovery validates the records written there later.
         let end = partition.log.end_if_cut(to).await;
         let mut points = crate::shard::points(partition);
         points.recovery_point = points.recovery_point.min(end);
@@ -168,12 +171,14 @@ impl<R: Runtime> Shard<R> {
         Ok(true)
     }
 
-    /// Begins the log anew where the leader's begins, or where nothing agrees.
+    /// Replaces the log with an empty one at `at`: the leader's log start, or the offset from which the logs
+    /// diverge.
     async fn start_over(&mut self, key: PartitionKey, at: Offset) -> Result<bool, Fence> {
         self.trims.forget(key);
         let partition = self.partitions.get_mut(&key).expect("looked at by the caller");
         info!(partition = %key, %at, end = %partition.log.end(), "the log begins anew: nothing of it is in the leader's");
-        // What is written there later must not be believed unchecked, nor taken for deleted.
+        // Lower both checkpoints first, so that recovery validates later records and does not treat them as
+        // deleted.
         let mut points = crate::shard::points(partition);
         points.recovery_point = points.recovery_point.min(at);
         points.log_start = points.log_start.min(at);
@@ -193,7 +198,7 @@ impl<R: Runtime> Shard<R> {
         Ok(true)
     }
 
-    /// Learns what is committed, and lets go of what the leader has deleted.
+    /// Applies the leader's high watermark and log start offset.
     fn learn(&mut self, key: PartitionKey, answer: &Answer) {
         let partition = self.partitions.get_mut(&key).expect("looked at by the caller");
         if !matches!(answer.found, Found::Records { .. }) {
@@ -209,7 +214,7 @@ impl<R: Runtime> Shard<R> {
         }
     }
 
-    /// A log was not changed: for want of space, or for good.
+    /// Handles a disk error that prevented a change to a log. Only a full disk allows a retry.
     fn not_now(&mut self, key: PartitionKey, error: &DiskError) -> Result<bool, Fence> {
         if error.kind != DiskErrorKind::NoSpace {
             return Err(failed(key, error));
@@ -225,8 +230,8 @@ impl<R: Runtime> Shard<R> {
     }
 }
 
-/// Where to go on after what was fetched `from` there: never again from a place where the log does not end any more. A fetcher
-/// may hear of such a place late, and would come with it for ever.
+/// The next step after a fetch from `from`. If the log no longer ends there, the fetcher gets the current
+/// position, because it may have received a stale one and would use it forever.
 fn next(todo: Todo, from: Offset, position: Option<Position>) -> Next {
     match position {
         Some(position) if todo == Todo::Nothing && position.from == from => Next::Same,
@@ -235,9 +240,9 @@ fn next(todo: Todo, from: Offset, position: Option<Position>) -> Next {
     }
 }
 
-/// Where the records begin that were fetched `from` there, if there are any.
+/// Base offset of the first batch fetched from `from`, if there is one.
 fn first_of(bytes: &Bytes, from: Offset) -> Option<Offset> {
-    // What is no batch is refused when it is to be appended.
+    // Invalid bytes are rejected later, by the append.
     (!bytes.is_empty()).then(|| BatchHeader::parse(bytes).map_or(from, |first| first.base_offset))
 }
 
@@ -249,7 +254,7 @@ fn failed(key: PartitionKey, error: &DiskError) -> Fence {
 fn cut_failed(key: PartitionKey, error: &TruncateError) -> Fence {
     error!(partition = %key, %error, "a log can't be cut");
     match error {
-        // The next start looks at what is left from there on, and meets the same.
+        // The next start recovers the log from that offset and finds the same corruption.
         TruncateError::Corrupt { .. } => Fence::Damaged,
         TruncateError::Disk(_) => Fence::WriteFailed,
     }

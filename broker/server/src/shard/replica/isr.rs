@@ -1,8 +1,8 @@
-//! Who is in sync with the partitions that a shard leads: followers that are behind for too long, brokers that come and go,
-//! and what the controller says of it.
+//! ISR maintenance for the partitions that a shard leads: lagging followers, broker changes and the
+//! controller's responses.
 //!
-//! Most partitions are at rest, and cost nothing while they are: time passes for the *restless* ones alone, where a follower in sync lacks
-//! something, or one that is not is about to join.
+//! Most partitions are idle and cost nothing. The periodic tick visits only those where an ISR member lags or
+//! a follower is about to join.
 
 use super::messages::Altered;
 use crate::shard::purgatory::Line;
@@ -14,16 +14,16 @@ use runtime::Runtime;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// So long after their fetches should have come, followers of which nothing is heard are waited for.
+/// Time past the fetch wait after which followers that have not fetched count as out of contact.
 const ALONE_AFTER: Duration = Duration::from_secs(3);
 
 impl<R: Runtime> Shard<R> {
-    /// When to look for followers that are behind; never, while there may be none and nobody waits for any.
+    /// Time of the next tick; `None` while no partition needs one and the purgatory is empty.
     pub(crate) fn tick_due(&self) -> Option<Instant> {
         (!self.restless.is_empty() || self.waiters.parked() > 0).then_some(self.next_tick)
     }
 
-    /// Tells who is in sync in a partition that is led here, if that has not been told.
+    /// Reports a led partition's ISR as an event, if it has changed.
     pub(crate) fn tell_in_sync(&mut self, key: PartitionKey) {
         let news = self.partitions.get_mut(&key).and_then(|partition| partition.in_sync_news());
         if let Some(news) = news {
@@ -50,9 +50,9 @@ impl<R: Runtime> Shard<R> {
         self.give_up_alone();
     }
 
-    /// Answers whoever waits for followers of which nothing has been heard for long: another leader may have been elected behind
-    /// this one's back, and clients that wait here would not look for it. What they sent may yet be committed, as when a leader
-    /// is deposed.
+    /// Fails the requests that wait for the high watermark of an isolated leader. Another leader may have
+    /// been elected, and clients that wait here would not find it. Their records may still commit, as after
+    /// any leader change.
     fn give_up_alone(&mut self) {
         let is_alone = |key: &PartitionKey| self.is_alone(*key);
         for key in self.waiters.waited_for(Line::Committed).filter(is_alone).collect::<Vec<_>>() {
@@ -60,13 +60,13 @@ impl<R: Runtime> Shard<R> {
         }
     }
 
-    /// Whether a partition is led here, and nothing has been heard for long of the others that are in sync.
+    /// Whether this broker leads the partition and is out of contact with all other ISR members.
     pub(crate) fn is_alone(&self, key: PartitionKey) -> bool {
         let leader = self.partitions.get(&key).and_then(|partition| partition.leader().ok());
         leader.is_some_and(|leader| leader.is_alone(self.rt.now(), self.silent_after()))
     }
 
-    /// Followers that were last heard of before then are out of touch.
+    /// Followers whose last fetch was before this time are out of contact.
     pub(crate) fn silent_before(&self, now: Instant) -> Instant {
         let after = u64::try_from(self.silent_after().as_nanos()).unwrap_or(u64::MAX);
         Instant(now.0.saturating_sub(after))
@@ -76,7 +76,7 @@ impl<R: Runtime> Shard<R> {
         ALONE_AFTER + Duration::from_millis(self.settings.fetch_wait_ms.into())
     }
 
-    /// The brokers that may be in an ISR, as the latest image has them.
+    /// Updates the brokers that are eligible for an ISR.
     pub(crate) fn know(&mut self, brokers: Arc<BTreeMap<BrokerId, BrokerEpoch>>) {
         self.brokers = brokers.clone();
         let now = self.rt.now();
@@ -87,7 +87,7 @@ impl<R: Runtime> Shard<R> {
         let restless = self.partitions.iter().filter(|(_, partition)| partition.is_restless());
         self.restless.extend(restless.map(|(key, _)| *key));
         if self.deleting_until.is_some() {
-            // Nobody waits for a broker that is gone.
+            // DeleteRecords requests stop waiting for a fenced broker.
             let all: Vec<PartitionKey> = self.partitions.keys().copied().collect();
             all.into_iter().for_each(|key| self.moved(key, replica::Step::default()));
         }
@@ -101,7 +101,7 @@ impl<R: Runtime> Shard<R> {
         self.moved(altered.partition, step);
     }
 
-    /// Lets every partition that is led take an input.
+    /// Applies an input to every partition that this shard leads.
     fn lead(&mut self, input: impl Fn(&mut replica::Leader) -> replica::Step) {
         let led = self.partitions.iter_mut().filter_map(|(key, partition)| {
             let step = input(partition.leader_mut().ok()?);
@@ -115,7 +115,7 @@ impl<R: Runtime> Shard<R> {
     }
 }
 
-/// Whether a broker, in the incarnation that was heard of, may be in an ISR.
+/// Whether a broker may be in an ISR, given the broker epoch of its last fetch.
 pub(crate) fn is_eligible(
     brokers: &BTreeMap<BrokerId, BrokerEpoch>,
     id: BrokerId,

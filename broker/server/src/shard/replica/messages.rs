@@ -15,125 +15,125 @@ use replica::Verdict;
 use std::sync::Arc;
 use tokio::sync::oneshot;
 
-/// Take what was copied of partitions that are followed here.
+/// Data that a replica fetcher got from a leader.
 pub struct Copied {
-    /// What the leader answered, partition by partition.
+    /// The leader's response for each partition.
     pub parts: Vec<CopiedPart>,
-    /// Where each goes on.
+    /// Channel for each partition's next step.
     pub reply: oneshot::Sender<Vec<(PartitionKey, Next)>>,
 }
 
-/// A leader's answer about one partition.
+/// A leader's response for one partition.
 pub struct CopiedPart {
     /// Which one.
     pub partition: PartitionKey,
-    /// Who answered.
+    /// The leader.
     pub leader: BrokerId,
-    /// In which epoch it was asked.
+    /// The leader epoch of the request.
     pub epoch: LeaderEpoch,
-    /// From which offset on.
+    /// The fetch offset of the request.
     pub from: Offset,
-    /// What it knows to be committed.
+    /// The leader's high watermark.
     pub high_watermark: Offset,
-    /// Its first offset.
+    /// The leader's log start offset.
     pub log_start: Offset,
-    /// What it has found.
+    /// The result of the fetch.
     pub found: Copy,
 }
 
-/// What a leader has found for a follower.
+/// The result of a follower's fetch for one partition.
 pub enum Copy {
     /// Batches as they are stored; empty when there is nothing new.
     Records(Bytes),
-    /// The logs part: where the leader's epoch ends.
+    /// The logs diverge. Holds the leader's diverging epoch and its end offset.
     Diverges(EpochEnd),
-    /// There is nothing at that offset.
+    /// The fetch offset is out of range.
     OutOfRange,
 }
 
-/// How a followed partition goes on.
+/// The fetcher's next step for a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Next {
-    /// It is to be fetched from here.
+    /// Fetch from this position.
     From(Position),
-    /// As before.
+    /// Fetch from the same position.
     Same,
-    /// When what was appended is synced: a [`Want`] will say so.
+    /// Wait for the [`FetchAssignment`] that follows the fsync.
     Later,
-    /// It could not be taken. As before, after a pause.
+    /// The data could not be applied. Fetch from the same position after a backoff.
     Again,
-    /// It is not followed any more, or not in that epoch.
+    /// Stop: the partition is no longer followed in that epoch.
     Gone,
 }
 
-/// Where a follower's log ends, and what its fetch says of it.
+/// A follower's fetch position.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Position {
-    /// The epoch in which it follows.
+    /// The current leader epoch.
     pub epoch: LeaderEpoch,
-    /// Where the next record goes.
+    /// The fetch offset: the follower's log end.
     pub from: Offset,
     /// The epoch of the last record; unknown when there is none.
     pub last: LeaderEpoch,
-    /// The first offset.
+    /// The follower's log start offset.
     pub start: Offset,
 }
 
-/// A partition is to be fetched from a leader, or from nobody any more.
+/// A shard's instruction to start, move or stop the fetching of a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Want {
     /// Which one.
     pub partition: PartitionKey,
-    /// From whom, and from where on.
+    /// The leader and the position; `None` stops fetching.
     pub from: Option<(BrokerId, Position)>,
 }
 
-/// What became of a proposal.
+/// The result of an ISR proposal.
 #[derive(Clone, Debug)]
 pub struct Altered {
-    /// Of which partition.
+    /// The partition.
     pub partition: PartitionKey,
-    /// Which proposal: that of this partition epoch.
+    /// The partition epoch that identifies the proposal.
     pub of: PartitionEpoch,
     /// What became of it.
     pub verdict: Verdict,
 }
 
-/// Hold a replica of a partition: open or create its log, unless it is open, and play a role.
+/// Assigns a replica to the shard: opens or creates its log if necessary, and applies the role.
 pub struct Hold {
     /// Which one.
     pub partition: PartitionKey,
     /// Its topic's name, for the directory.
     pub topic: Arc<str>,
-    /// What to be, as the latest image has it.
+    /// The role in the latest image.
     pub role: Role,
     /// Whether other brokers have replicas too.
     pub has_others: bool,
     /// The topic's configuration.
     pub config: TopicConfig,
-    /// What is counted of the topic.
+    /// The topic's counters.
     pub traffic: Arc<Traffic>,
-    /// Sent when the log is open and the role played, when there is no space to open it (then it is tried again until
-    /// there is), or when it has failed.
+    /// Sent when the role is applied, or on failure. A full disk counts as success, and the shard keeps
+    /// retrying.
     pub done: oneshot::Sender<Result<(), ErrorCode>>,
 }
 
-/// What a broker is to a partition of which it has a replica.
+/// A broker's role for one of its replicas.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Role {
-    /// Its leader, itself in sync.
+    /// The leader, which is in the ISR.
     Leader(Leadership),
-    /// Not its leader.
+    /// A follower.
     Follower {
-        /// The epoch of the leader, or in which there came to be none.
+        /// The current leader epoch, even if it has no leader.
         epoch: LeaderEpoch,
-        /// Who leads, if anybody does.
+        /// The leader, if there is one.
         leader: Option<BrokerId>,
     },
 }
 
 impl Role {
-    /// The epoch in which it is played.
+    /// The role's leader epoch.
     pub fn epoch(&self) -> LeaderEpoch {
         match self {
             Role::Leader(leadership) => leadership.epoch,
@@ -142,10 +142,10 @@ impl Role {
     }
 }
 
-/// Hold a partition's replica no more, if it is held or about to be: nothing of its log needs to be on disk.
+/// Removes a replica that is open or being opened. Its log is not fsynced.
 pub struct Leave {
     /// Which one.
     pub partition: PartitionKey,
-    /// Sent when nothing is done to its files any more, or when that has failed.
+    /// Sent when its files are no longer in use, or on failure.
     pub done: oneshot::Sender<Result<(), ErrorCode>>,
 }

@@ -1,45 +1,49 @@
-//! A log that begins later than its checkpoint says: the disk may have lost what was before, until a leader's log begins no earlier.
+//! Detection of a missing log prefix. A log that begins after its checkpointed start offset may have lost
+//! segments, until a leader's log is seen to begin no earlier.
 //!
-//! As a leader such a replica would have all others delete those records too. A start is noted before segments go, but not on a full
-//! disk, nor by Apache Kafka: then a sound log may be copied anew.
+//! As the leader, such a replica would make all others delete those records too. The log start offset is
+//! normally checkpointed before segments are deleted, but not on a full disk or by Apache Kafka. In those
+//! cases a healthy log may be replicated again.
 
 use crate::shard::corruption::Damage;
 use model::{Offset, PartitionKey};
 use std::sync::Arc;
 
-/// The suspicion.
+/// A suspected loss of a log's prefix.
 #[derive(Debug)]
 pub struct LostStart {
-    /// What the checkpoint said. Below `found`; none once the replica has led.
+    /// The checkpointed log start offset, which is below `found`. `None` once the replica has led.
     noted: Option<Offset>,
-    /// Where the log began when it was opened.
+    /// The log start offset when the log was opened.
     found: Offset,
-    /// Since it was told as damage, which is seen to for as long as this lives.
+    /// Set once the loss is reported as corruption. The repair is retried while this is alive.
     told: Option<Arc<()>>,
 }
 
 impl LostStart {
-    /// Of a log that was not closed in order; none if it begins where it was to.
+    /// Checks a log that was not closed cleanly. `None` if it does not begin after its checkpointed start.
     pub fn suspect(noted: Offset, found: Offset) -> Option<LostStart> {
         (found > noted).then_some(LostStart { noted: Some(noted), found, told: None })
     }
 
-    /// What the checkpoint has to go on saying of a log that begins at `ours`, for the next start to suspect the same.
+    /// The start offset to keep in the checkpoint of a log that begins at `ours`, so that the next start
+    /// suspects the same loss.
     pub fn to_note(&self, ours: Offset) -> Option<Offset> {
         self.noted.filter(|_| ours == self.found)
     }
 
-    /// The replica leads: the next start suspects nothing. One that has no others would never hear that all is well.
+    /// Accepts the log start because the replica leads, so that the next start suspects nothing. A sole
+    /// replica would otherwise never clear the suspicion.
     pub fn believe(&mut self) {
         self.noted = None;
     }
 
-    /// Whether a log that begins at `ours` lacks what its leader's has, which begins at `theirs`.
+    /// Whether a log that begins at `ours` lacks records of the leader's log, which begins at `theirs`.
     pub fn is_confirmed(&self, ours: Offset, theirs: Offset) -> bool {
         self.found.min(ours) > theirs
     }
 
-    /// Tells it, once.
+    /// Reports the loss as corruption, once.
     pub fn tell(&mut self, damage: &Damage, partition: PartitionKey) {
         if self.told.is_none() {
             let lasts = Arc::new(());

@@ -1,4 +1,4 @@
-//! What is noted of a log that may have lost its beginning, and when a leader confirms the loss.
+//! Tests of the checkpoint of a log that may have lost its prefix, and of confirming the loss.
 
 use super::*;
 

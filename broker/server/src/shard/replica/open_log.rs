@@ -1,4 +1,4 @@
-//! Opening a partition's log: whose directory it is, how it is to be kept, what was found.
+//! Opens a partition's log: checks the directory's topic ID, applies the config, and runs recovery.
 
 use super::missing_prefix::LostStart;
 use crate::shard::corruption;
@@ -15,24 +15,24 @@ use std::fmt;
 pub struct Opened<D: Disk> {
     /// The log.
     pub log: Log<D>,
-    /// What was found.
+    /// The result of recovery.
     pub recovered: Recovered,
-    /// What was known to be committed: the log may end before that.
+    /// The checkpointed high watermark. It may be beyond the log end.
     pub high_watermark: Offset,
-    /// If it was not closed in order, and nothing says that it was to begin where it does.
+    /// Set if the log was not closed cleanly and begins after its checkpointed start offset.
     pub lost_start: Option<LostStart>,
 }
 
-/// A log could not be opened. What was done so far may be done again.
+/// Why a log could not be opened. The attempt can safely be repeated.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Unopened {
-    /// There was no space, or no descriptor: later there may be.
+    /// There was no disk space or no file descriptor. A retry may succeed.
     NoSpace(DiskError),
-    /// What is there is not all of what was synced once, or something else.
+    /// Data that was fsynced is missing or has changed.
     Damaged(String),
-    /// The disk does not give back all of what is there: now, or ever.
+    /// A read failed, transiently or permanently.
     Unreadable(String),
-    /// The disk failed, or has what nobody could read.
+    /// The disk failed, or the log has data that no replica could read.
     Failed(String),
 }
 
@@ -69,10 +69,10 @@ impl From<OpenError> for Unopened {
     }
 }
 
-/// Opens or creates a partition's log. After an error it can be tried again: recovery is repeatable, and whatever else is written here
-/// replaces a file as a whole.
+/// Opens or creates a partition's log. It can be retried after an error, because recovery is repeatable and
+/// all other writes replace whole files.
 ///
-/// Of a log that is there and at rest nothing is written, whoever is to lead it: a leader's epoch is checkpointed together with its first
+/// Opening a cleanly closed log writes nothing, even for a leader: its epoch is checkpointed with its first
 /// record.
 pub async fn open<D: Disk>(
     disk: D,
@@ -85,7 +85,8 @@ pub async fn open<D: Disk>(
     let owned = match dir_rename::owner(&disk, &name).await? {
         Owner::Nobody => false,
         Owner::Topic(owner) if owner == key.topic => true,
-        // Perhaps this topic's: an empty log in its place would be taken for all that was ever committed.
+        // The directory may be this topic's. An empty log in its place would be treated as the complete
+        // committed data.
         Owner::Unknown(CheckpointError::Disk(error)) => return Err(error.into()),
         Owner::Unknown(CheckpointError::Malformed { .. }) => {
             return Err(Unopened::Damaged(format!(
@@ -93,7 +94,7 @@ pub async fn open<D: Disk>(
                 name.dir().display()
             )));
         }
-        // What was in it may be all that is left of something.
+        // Keep the other topic's directory, which may be the last copy of its data.
         Owner::Topic(_) => {
             dir_rename::set_aside(&disk, checkpoints, vec![name.clone()], Aside::Stray).await?;
             false
@@ -108,9 +109,9 @@ pub async fn open<D: Disk>(
     Ok(Opened { log, recovered, high_watermark, lost_start })
 }
 
-/// What the log needs to know of a topic's configuration.
+/// The log config for a topic config.
 pub fn log_config(config: &TopicConfig) -> LogConfig {
-    // Nothing is compacted that is still written to.
+    // The active segment is never compacted, so it must roll within `max.compaction.lag.ms`.
     let waits_ms = if config.cleanup.compact { config.max_compaction_lag_ms } else { u64::MAX };
     LogConfig {
         segment_bytes: config.segment_bytes,

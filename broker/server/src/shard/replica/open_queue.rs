@@ -1,12 +1,12 @@
-//! The partitions of one shard on their way open: recovery takes as long as the disk pleases, and the shard goes on.
+//! The queue of logs that a shard is opening. Recovery can be slow, so it runs outside the shard.
 //!
-//! Each log is opened by a task, a few at a time, which owns it until the shard takes it over. A partition that finds
-//! the disk full is tried again after a while: it exists, its topic's records are committed. So is one whose log the disk does not give back.
+//! A few tasks at a time each open one log and pass it to the shard. If the disk is full or the log is
+//! unreadable, the partition is retried after a backoff, because its creation is already committed.
 //!
 //! ```text
-//! Hold ─▶ queued ─▶ under way (a task) ─▶ open: the shard's, unless it has to be left again
-//!            ▲               └─▶ no space, or unreadable ─▶ resting ─┐
-//!            └───────────────────────────────────────────────────────┘
+//! assigned ─▶ queued ─▶ in progress (a task) ─▶ open: owned by the shard, unless removed meanwhile
+//!               ▲               └─▶ disk full or unreadable ─▶ backoff ─┐
+//!               └───────────────────────────────────────────────────────┘
 //! ```
 
 use super::messages::{Hold, Role};
@@ -22,77 +22,77 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tokio::sync::{mpsc, oneshot};
 
-/// Logs that one shard opens at once: syncs of that many files share the device's rounds, and more gain little
-/// (`runtime-tokio/src/round.rs` has the measurements).
+/// Maximum number of logs that one shard opens concurrently. That many fsyncs share the device's flushes, and
+/// more gain little (`runtime-tokio/src/round.rs` has the measurements).
 const AT_ONCE_MAX: usize = 16;
-/// How long a partition rests for which there was no space, or whose log can't be read. Trying costs a few names in a directory.
+/// Backoff after a full disk or a read error. A retry costs only a few directory operations.
 const REST: Duration = Duration::from_secs(1);
 
-/// What is on its way. One entry for each partition of the image at the most, however often it is asked for.
+/// The logs waiting to be opened. At most one entry for each partition, however often it is assigned.
 pub struct Openings<R: Runtime> {
-    /// Each knows its place, and is in `queued` or `resting` when that is its place.
+    /// All pending partitions. Each is also in `queued` or `backoffs` if its state says so.
     wanted: BTreeMap<PartitionKey, Wanted>,
-    /// By the number that each drew when it was queued.
+    /// Queued partitions, by sequence number.
     queued: BTreeMap<u64, PartitionKey>,
     next_number: u64,
     resting: BTreeSet<(Instant, PartitionKey)>,
     under_way: usize,
-    /// Has room for the outcome of every task under way.
+    /// Has capacity for the result of every running task.
     finished: mpsc::Sender<Finished<R>>,
     outcomes: mpsc::Receiver<Finished<R>>,
 }
 
-/// A partition that is to be held as soon as it is open.
+/// An assigned partition whose log is not open yet.
 pub struct Wanted {
     /// Its topic's name.
     pub topic: Arc<str>,
-    /// The latest role that was asked for.
+    /// The latest assigned role.
     pub role: Role,
     /// Whether other brokers have replicas too.
     pub has_others: bool,
     /// Its topic's configuration.
     pub config: TopicConfig,
-    /// What is counted of its topic.
+    /// Its topic's counters.
     pub traffic: Arc<Traffic>,
     place: Place,
     waiting: Vec<oneshot::Sender<Result<(), ErrorCode>>>,
 }
 
-/// Where a partition is on its way.
+/// The state of a pending partition.
 #[derive(Clone, Copy)]
 enum Place {
-    /// Under this number.
+    /// Queued with this sequence number.
     Queued(u64),
     UnderWay,
-    /// Until then.
+    /// Backing off until this time.
     Resting(Instant),
 }
 
-/// What a task brings back.
+/// The result that a task returns.
 type Finished<R> = (PartitionKey, Result<Opened<<R as Runtime>::Disk>, Unopened>);
 
-/// How an opening ended.
+/// The result of opening one log.
 pub struct Outcome<R: Runtime> {
-    /// Whose it was.
+    /// The partition.
     pub key: PartitionKey,
-    /// What was wanted, and who waits for it.
+    /// The assignment and its reply channels.
     pub wanted: Wanted,
-    /// The log, or why there is none.
+    /// The log, or the error.
     pub result: Result<Opened<R::Disk>, Unopened>,
 }
 
 impl Wanted {
-    /// Tells whoever waits.
+    /// Replies to all pending assignment messages.
     pub fn tell(&mut self, result: Result<(), ErrorCode>) {
         for waiting in self.waiting.drain(..) {
-            // Nobody listens any more when the metadata task is gone.
+            // The metadata publisher may have stopped.
             let _ = waiting.send(result);
         }
     }
 }
 
 impl<R: Runtime> Openings<R> {
-    /// Nothing on its way.
+    /// Creates an empty queue.
     pub fn new() -> Openings<R> {
         let (finished, outcomes) = mpsc::channel(AT_ONCE_MAX);
         Openings {
@@ -106,8 +106,8 @@ impl<R: Runtime> Openings<R> {
         }
     }
 
-    /// A partition that is not open is to be held. One that is on its way already is opened once, for all who ask;
-    /// one that rests is tried again at once.
+    /// Queues an assigned partition that is not open. One that is already pending is opened only once, and
+    /// one that is backing off is retried at once.
     pub fn want(&mut self, hold: Hold) {
         let Hold { partition, topic, role, has_others, config, traffic, done } = hold;
         if let Some(wanted) = self.wanted.get_mut(&partition) {
@@ -125,7 +125,7 @@ impl<R: Runtime> Openings<R> {
         self.queue(partition);
     }
 
-    /// Puts a wanted partition, which is in no other place, at the end of the queue.
+    /// Appends a pending partition to the queue. It must not be queued or backing off.
     fn queue(&mut self, partition: PartitionKey) {
         let number = self.next_number;
         self.next_number += 1;
@@ -133,7 +133,7 @@ impl<R: Runtime> Openings<R> {
         self.queued.insert(number, partition);
     }
 
-    /// A partition that is to be held obeys other configs.
+    /// Updates the config of a pending partition.
     pub fn configure(&mut self, partition: PartitionKey, config: TopicConfig) {
         if let Some(wanted) = self.wanted.get_mut(&partition) {
             if let Role::Leader(leadership) = &mut wanted.role {
@@ -149,7 +149,7 @@ impl<R: Runtime> Openings<R> {
         self.wanted.get(&partition).is_some_and(|wanted| matches!(wanted.place, Place::UnderWay))
     }
 
-    /// A partition is not to be held after all. A task that is opening it goes on.
+    /// Cancels a pending partition, unless a task is already opening it.
     pub fn unwant(&mut self, partition: PartitionKey) {
         match self.wanted.get(&partition).map(|wanted| wanted.place) {
             None | Some(Place::UnderWay) => return,
@@ -160,7 +160,7 @@ impl<R: Runtime> Openings<R> {
         wanted.tell(Err(ErrorCode::NotLeaderOrFollower));
     }
 
-    /// Starts what is queued, and what has rested until `now`, as far as there is room.
+    /// Starts tasks for queued partitions and those whose backoff has ended, up to the concurrency limit.
     pub fn start(&mut self, rt: &R, checkpoints: &Checkpoints, now: Instant) {
         while let Some((until, key)) = self.resting.first().copied().filter(|(until, _)| *until <= now) {
             self.resting.remove(&(until, key));
@@ -176,18 +176,18 @@ impl<R: Runtime> Openings<R> {
             self.under_way += 1;
             rt.spawn_detached("opening", async move {
                 let result = open(disk, &checkpoints, key, &topic, &config).await;
-                // The shard is gone only when the process is.
+                // The shard ends only with the process.
                 let _ = finished.send((key, result)).await;
             });
         }
     }
 
-    /// Whether a task is under way.
+    /// Whether any task is running.
     pub fn under_way(&self) -> bool {
         self.under_way > 0
     }
 
-    /// Waits for a task, one of which must be under way. Safe to drop and call again before one is done.
+    /// Waits for a task to finish. One must be running. Cancel-safe.
     pub async fn done(&mut self) -> Outcome<R> {
         assert!(self.under_way > 0, "asked for an opening that is not there");
         let (key, result) = self.outcomes.recv().await.expect("self has a sender");
@@ -196,7 +196,7 @@ impl<R: Runtime> Openings<R> {
         Outcome { key, wanted, result }
     }
 
-    /// A partition could not be opened: it is tried again.
+    /// Schedules a retry for a partition that could not be opened.
     pub fn rest(&mut self, key: PartitionKey, mut wanted: Wanted, now: Instant) {
         wanted.place = Place::Resting(now + REST);
         self.resting.insert((now + REST, key));
@@ -204,12 +204,12 @@ impl<R: Runtime> Openings<R> {
         assert!(before.is_none(), "{key} is opened twice");
     }
 
-    /// When to try again what rests.
+    /// The earliest end of a backoff.
     pub fn next_try(&self) -> Option<Instant> {
         self.resting.first().map(|(until, _)| *until)
     }
 
-    /// Gives up what no task is at, telling whoever waits. How many partitions that were.
+    /// Fails all partitions that no task is opening with `code`. Returns their number.
     pub fn give_up(&mut self, code: ErrorCode) -> usize {
         let queued = std::mem::take(&mut self.queued).into_values();
         let resting = std::mem::take(&mut self.resting).into_iter().map(|(_, key)| key);

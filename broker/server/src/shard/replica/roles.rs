@@ -1,14 +1,14 @@
-//! Which partitions a shard holds, in which role, and how they come and go.
+//! Assignment of replicas to a shard, role changes, and removal.
 //!
 //! ```text
-//!         Hold                      Hold, later epoch
-//! nothing ────▶ opening ─▶ Leader ◀──────────────────▶ Follower
-//!    ▲             │         │                            │
-//!    └── leaving ◀─┴─────────┴────────────────────────────┘ Leave
+//!    AssignReplica              AssignReplica, later epoch
+//! none ────▶ opening ─▶ Leader ◀──────────────────────────▶ Follower
+//!   ▲           │         │                                    │
+//!   └─ leaving ◀┴─────────┴────────────────────────────────────┘ RemoveReplica
 //! ```
 //!
-//! Every replica's log is open, whatever its role: to lead what was followed costs no I/O. What is left may still be in use
-//! by a sync round, or by a task that is opening it; whoever asked is told when it is not.
+//! Every replica's log is open in any role, so a follower becomes the leader without I/O. A removed log may
+//! still be in use by a group commit or an opening task. The reply to the removal waits until it is not.
 
 use super::messages::{Hold, Leave, Role};
 use super::open_log::Unopened;
@@ -25,19 +25,19 @@ use std::collections::BTreeMap;
 use tokio::sync::oneshot;
 use tracing::{error, warn};
 
-/// Partitions that are left, and whom to tell when nothing is done to their files any more. Bound: partitions that the
-/// shard had.
+/// Removed partitions, with the channel to reply on once their files are unused. Bound: the partitions that
+/// the shard had.
 pub(crate) type Leaving = BTreeMap<PartitionKey, oneshot::Sender<Result<(), ErrorCode>>>;
 
 impl<R: Runtime> Shard<R> {
     pub(crate) fn hold(&mut self, hold: Hold) {
         let key = hold.partition;
         if self.fences.is_fenced() {
-            // Nobody listens any more when the applier is gone.
+            // The metadata publisher may have stopped.
             let _ = hold.done.send(Err(ErrorCode::KafkaStorageError));
         } else if self.partitions.contains_key(&key) {
-            // The role says which replicas are in sync and how many have to be: the configs alone could set a new number for
-            // those that were.
+            // Apply the role first. It has both the ISR and its minimum size, whereas the config alone could
+            // apply a new minimum to the old ISR.
             self.play(key, hold.role);
             self.configure(key, hold.config);
             let _ = hold.done.send(Ok(()));
@@ -47,8 +47,8 @@ impl<R: Runtime> Shard<R> {
         }
     }
 
-    /// Takes a role in a partition whose log is open. The log learns of a leader's epoch now, its checkpoint together
-    /// with the first record of it.
+    /// Applies a role to a partition whose log is open. A leader's epoch is added to the log now and
+    /// checkpointed with its first record.
     fn play(&mut self, key: PartitionKey, role: Role) {
         let partition = self.partitions.get_mut(&key).expect("whose log is open");
         let (led, before) = (partition.leader().is_ok(), partition.epoch());
@@ -64,7 +64,7 @@ impl<R: Runtime> Shard<R> {
         self.moved(key, step);
     }
 
-    /// Tells what this broker has become.
+    /// Reports a new role as events.
     fn tell(&mut self, key: PartitionKey, role: &Role) {
         match role {
             Role::Leader(leadership) => {
@@ -81,7 +81,7 @@ impl<R: Runtime> Shard<R> {
         }
     }
 
-    /// Takes a partition over whose log has been opened.
+    /// Handles the result of opening a log.
     pub(crate) fn opened(&mut self, outcome: open_queue::Outcome<R>) {
         let open_queue::Outcome { key, mut wanted, result } = outcome;
         if self.fences.is_fenced() {
@@ -118,7 +118,7 @@ impl<R: Runtime> Shard<R> {
                 wanted.tell(Err(ErrorCode::NotLeaderOrFollower));
             }
             Err(Unopened::NoSpace(error)) => {
-                // Noted as for an append: whoever has no space for a log should not lead.
+                // Report it like a failed append: a broker without space for a log should not lead.
                 let _ = self.full.met(self.rt.now());
                 warn!(%topic, partition = %key.index, %error, "no space to open a log: it is tried again");
                 wanted.tell(Ok(()));
@@ -147,12 +147,12 @@ impl<R: Runtime> Shard<R> {
         }
     }
 
-    /// Tells that the disk does not give a log back, unless that is known. False when nobody can see to it.
+    /// Reports an unreadable log, unless it is already reported. Returns false if the report was not queued.
     fn tell_unreadable(&self, key: PartitionKey) -> bool {
         self.damaged.contains(&key) || self.others.damage.unreadable(key)
     }
 
-    /// Holds a partition no more: whoever waits for it is told, and its files are let go when nothing is done to them.
+    /// Removes a partition and fails its delayed requests. The reply is sent once its files are unused.
     pub(crate) fn leave(&mut self, leave: Leave) {
         let Leave { partition: key, done } = leave;
         if self.fences.is_fenced() {
@@ -172,7 +172,8 @@ impl<R: Runtime> Shard<R> {
         assert!(before.is_none(), "{key} is left twice");
     }
 
-    /// Whether something in a log is known to be damaged. `is_new`: that has just been found, if it is still the log that is open here.
+    /// Whether a log is known to be corrupt. With `is_new`, first records the corruption if the log is still
+    /// open here.
     pub(crate) fn is_damaged(&mut self, key: PartitionKey, is_new: bool) -> bool {
         if is_new && self.partitions.contains_key(&key) {
             self.damaged.insert(key);
@@ -180,7 +181,8 @@ impl<R: Runtime> Shard<R> {
         self.damaged.contains(&key)
     }
 
-    /// Tells whoever waits for what is left and at rest. Behind a fence nothing comes to rest.
+    /// Replies to the removals whose files are no longer in use. After a log directory failure, fails all of
+    /// them.
     pub(crate) fn let_go(&mut self) {
         let fenced = self.fences.is_fenced();
         let result = if fenced { Err(ErrorCode::KafkaStorageError) } else { Ok(()) };
@@ -203,7 +205,7 @@ impl<R: Runtime> Shard<R> {
         let before = partition.position();
         let step = partition.configure(config, self.rt.now());
         let moved = partition.position() != before;
-        // What was left to the kernel may have to be durable now.
+        // Data in the page cache may have to be durable under the new config.
         self.syncs.mark(key);
         if moved {
             self.want(key);
