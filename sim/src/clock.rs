@@ -1,27 +1,27 @@
-//! One machine's clocks: what a process reads when true simulated time is something else.
+//! A simulated machine's clocks, which convert true simulated time to the time that a process reads.
 //!
-//! The monotonic clock runs fast or slow by its drift and never goes back. The wall clock drifts likewise, is
-//! off by a skew, and jumps on command. Both are straight lines between changes, in integers only.
+//! The monotonic clock runs fast or slow by its drift and never goes back. The wall clock has the same drift,
+//! plus a skew, and can be made to jump. Both are piecewise linear and use integer arithmetic only.
 
 use model::time::Instant;
 
 const PPM: i128 = 1_000_000;
 
-/// A machine's clocks. Times named `true_nanos` are nanoseconds of the world's one true clock.
+/// A machine's clocks. Values named `true_nanos` are nanoseconds on the simulation's global clock.
 #[derive(Clone, Debug)]
 pub struct Clock {
-    /// Where the current straight line begins, on the true clock.
+    /// Start of the current linear segment, in true time.
     anchor_true: u64,
-    /// Where it begins on this clock.
+    /// Start of the current linear segment, in local time.
     anchor_local: u64,
-    /// How much faster than the true clock, in parts per million.
+    /// Rate relative to the true clock, in parts per million; positive is faster.
     drift_ppm: i32,
     /// Wall time, in nanoseconds since the epoch, when this clock shows zero.
     wall_at_zero: i128,
 }
 
 impl Clock {
-    /// A clock that shows `local` at true time zero and whose wall says `wall_ms` then.
+    /// Creates a clock that reads `local` (monotonic) and `wall_ms` (wall) at true time zero.
     pub fn new(local: Instant, wall_ms: i64) -> Clock {
         let wall_at_zero = i128::from(wall_ms) * 1_000_000 - i128::from(local.0);
         Clock { anchor_true: 0, anchor_local: local.0, drift_ppm: 0, wall_at_zero }
@@ -31,7 +31,7 @@ impl Clock {
     pub fn now(&self, true_nanos: u64) -> Instant {
         let elapsed = i128::from(true_nanos.saturating_sub(self.anchor_true));
         let rate = PPM + i128::from(self.drift_ppm);
-        // Clocks are read all the time, and few drift: those need no division.
+        // This is a hot path and few clocks drift, so skip the division when possible.
         let elapsed = if rate == PPM { elapsed } else { elapsed * rate / PPM };
         let local = i128::from(self.anchor_local) + elapsed;
         Instant(u64::try_from(local).expect("a clock that ran for 584 years"))
@@ -40,15 +40,15 @@ impl Clock {
     /// The wall clock at a true time, in milliseconds since the epoch.
     pub fn wall_ms(&self, true_nanos: u64) -> i64 {
         let wall = self.wall_at_zero + i128::from(self.now(true_nanos).0);
-        // Up to the year 2262 there is no need to divide 128 bits.
+        // Times before the year 2262 fit in 64 bits, which avoids a 128-bit division.
         match i64::try_from(wall) {
             Ok(wall) => wall.div_euclid(1_000_000),
             Err(_) => i64::try_from(wall.div_euclid(1_000_000)).unwrap_or(i64::MAX),
         }
     }
 
-    /// The first true time at which the monotonic clock shows `local` or later, if it never drifts otherwise.
-    /// `u64::MAX` when that is beyond the end of time.
+    /// The first true time at which the monotonic clock shows `local` or later, assuming the drift does not
+    /// change. Returns `u64::MAX` on overflow.
     pub fn true_nanos(&self, local: Instant) -> u64 {
         let Some(ahead) = local.0.checked_sub(self.anchor_local) else { return self.anchor_true };
         let (ahead, rate) = (i128::from(ahead), PPM + i128::from(self.drift_ppm));
@@ -56,8 +56,8 @@ impl Clock {
         u64::try_from(i128::from(self.anchor_true) + elapsed).unwrap_or(u64::MAX)
     }
 
-    /// From `true_nanos` on, runs faster by this many parts per million (slower when negative).
-    /// At least -900,000: a clock that stands still would hang its process for ever.
+    /// Sets the drift from `true_nanos` on, in parts per million (negative is slower). Must be at least
+    /// -900,000, because a stopped clock would hang its process.
     pub fn set_drift(&mut self, true_nanos: u64, drift_ppm: i32) {
         assert!(drift_ppm >= -900_000, "a clock must go on: {drift_ppm}");
         self.anchor_local = self.now(true_nanos).0;
@@ -65,12 +65,12 @@ impl Clock {
         self.drift_ppm = drift_ppm;
     }
 
-    /// Moves the wall clock by this many milliseconds, either way. The monotonic clock does not notice.
+    /// Moves the wall clock forward or back by `by_ms` milliseconds. The monotonic clock is unaffected.
     pub fn jump_wall(&mut self, by_ms: i64) {
         self.wall_at_zero += i128::from(by_ms) * 1_000_000;
     }
 
-    /// The drift in force, in parts per million.
+    /// The current drift, in parts per million.
     pub fn drift_ppm(&self) -> i32 {
         self.drift_ppm
     }

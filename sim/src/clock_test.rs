@@ -1,4 +1,4 @@
-//! The clocks: drift in both directions, the way back, jumps, and that the monotonic one never goes back.
+//! Tests clock drift, wall clock jumps, conversion to true time, and monotonicity.
 
 use super::*;
 use proptest::prelude::*;

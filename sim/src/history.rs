@@ -1,82 +1,84 @@
-//! What clients did and saw, one operation per line: the only thing that the history checkers read.
+//! The history format: a record of client operations and their results, and the only input of the history
+//! checkers.
 //!
-//! The workload of the simulator writes it, and so may any program that drives the real binary; the checkers
-//! can't tell. The form is JSON lines, one entry each, in the order in which things happened:
+//! The simulator's workload writes it, and so can any program that drives the real binary. The format is JSON
+//! lines, one entry per line, in time order:
 //!
 //! ```text
 //! {"t":1500000,"client":"p1","op":7,"is":"invoke","call":{"produce":{"topic":"a","partition":0,"acks":-1,"values":["1/40","1/41"]}}}
 //! {"t":2100000,"client":"p1","op":7,"is":"ok","reply":{"produced":{"base":120}}}
 //! ```
 //!
-//! * `t` is nanoseconds on one clock that all clients share; lines are sorted by it.
-//! * `client` names who did it; `op` is unique in the file and pairs an invocation with its completion.
-//! * `is` is `invoke`, then exactly one of `ok`; `fail`: an error that means *it did not happen*; `info`: nobody
-//!   knows (a timeout, a broken connection, an error that says nothing). An operation without a completion counts
-//!   as `info`. Whoever writes a history classifies errors with the table of [`definite`].
-//! * Values are `client/counter`: a number for the producer and a counter that it never uses twice, but for what
-//!   it sends again as it was, under the same sequence: each attempt is an operation. A record's value on the wire
-//!   begins with that text and ends there or at a space; what follows is filler.
-//! * Topics whose names begin with `compacted` are ([`COMPACTED`]): records there have the key that their value implies.
-//!   Some are tombstones, which are known by their key ([`Value::tombstone`]).
-//! * `note` lines tell what was done to the brokers (`killed`, `power_lost`, ...): without them a page-cache topic
-//!   that lost its unsynced tail would look like a broken promise.
+//! * `t` is nanoseconds on a clock that all clients share; lines are sorted by it.
+//! * `client` names the client; `op` is unique in the file and pairs an invocation with its completion.
+//! * `is` is `invoke`, followed by exactly one of `ok`, `fail` (the operation *definitely had no effect*) or
+//!   `info` (the outcome is unknown: a timeout, a broken connection, an indefinite error). An operation
+//!   without a completion counts as `info`. The program that writes a history classifies errors with
+//!   [`definite`].
+//! * Values are `client/counter`: the producer's number and a counter. A counter is reused only to retry the
+//!   same batch with the same sequence number, and each attempt is a separate operation. On the wire, a
+//!   record's value starts with that text; anything after the first space is padding.
+//! * Topics whose names start with `compacted` are compacted ([`COMPACTED`]). Their record keys are derived
+//!   from the values. Some records are tombstones, which are identified by their key ([`Value::tombstone`]).
+//! * `note` lines record faults injected into brokers (`killed`, `power_lost`, ...). Without them, a
+//!   page-cache topic that lost its unsynced tail would be reported as a violation.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::str::FromStr;
 
-/// One line.
+/// One line of a history.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Entry {
     /// Nanoseconds since the history began.
     #[serde(rename = "t")]
     pub time: u64,
-    /// Who.
+    /// The client's name.
     pub client: String,
-    /// Which operation; unique in the history. 0 for notes.
+    /// The operation ID, unique in the history; 0 for notes.
     #[serde(default)]
     pub op: u64,
-    /// What happened to it.
+    /// The invocation, completion or note.
     #[serde(flatten)]
     pub step: Step,
 }
 
-/// What happened to an operation.
+/// An operation's invocation or completion, or a note.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(tag = "is", rename_all = "lowercase")]
 pub enum Step {
-    /// It begins.
+    /// The operation starts.
     Invoke {
-        /// What is asked.
+        /// The request.
         call: Call,
     },
-    /// It succeeded.
+    /// The operation succeeded.
     Ok {
-        /// What was answered.
+        /// The response.
         reply: Reply,
     },
-    /// It certainly had no effect.
+    /// The operation definitely had no effect.
     Fail {
-        /// Why, for people.
+        /// A human-readable reason.
         error: String,
     },
-    /// Nobody knows whether it had an effect.
+    /// The operation may or may not have taken effect.
     Info {
-        /// Why, for people.
+        /// A human-readable reason.
         error: String,
     },
-    /// Not an operation: something was done to a broker.
+    /// Not an operation: a broker fault or a phase change.
     Note {
-        /// What.
+        /// The fault or phase.
         note: Note,
     },
 }
 
-/// What a client asks.
+/// A client's request.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Call {
-    /// One batch to one partition.
+    /// Produces one batch to one partition.
     Produce {
         /// Topic name.
         topic: String,
@@ -87,83 +89,83 @@ pub enum Call {
         /// The records' values, in order.
         values: Vec<Value>,
     },
-    /// One partition's records from an offset on.
+    /// Fetches one partition's records, starting at an offset.
     Fetch {
         /// Topic name.
         topic: String,
         /// Partition.
         partition: i32,
-        /// The first offset wanted.
+        /// The fetch offset.
         from: i64,
     },
-    /// A consumer starts anew at an offset of its own choice: its next fetch need not follow its last.
+    /// A consumer seeks to an offset, so its next fetch need not continue from its previous one.
     Assign {
         /// Topic name.
         topic: String,
         /// Partition.
         partition: i32,
-        /// Where it will begin.
+        /// The new position.
         from: i64,
-        /// Whether it names the epoch of its leader from then on, and finds out what is left of what it has read where another one has begun
-        /// (KIP-320).
+        /// Whether the consumer sends leader epochs from now on and detects log truncation after a leader
+        /// change (KIP-320).
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         in_epochs: bool,
     },
-    /// The offset for a timestamp; -1 latest, -2 earliest.
+    /// Looks up the offset for a timestamp.
     ListOffsets {
         /// Topic name.
         topic: String,
         /// Partition.
         partition: i32,
-        /// What is asked for.
+        /// The timestamp; -1 for the latest offset, -2 for the earliest.
         timestamp: i64,
     },
-    /// A topic is created.
+    /// Creates a topic.
     CreateTopic {
         /// Topic name.
         topic: String,
-        /// How many partitions.
+        /// Number of partitions.
         partitions: i32,
-        /// Whether it promises durability (`flush.messages=1`).
+        /// Whether the topic is durable (`flush.messages=1`).
         durable: bool,
-        /// Replicas of each partition.
+        /// Replication factor.
         #[serde(default = "one_replica")]
         replicas: i16,
         /// `min.insync.replicas`.
         #[serde(default = "one_replica")]
         min_insync: i16,
-        /// `retention.bytes`; none: it keeps all that comes in the time of a history.
+        /// `retention.bytes`; `None` means that no records are deleted by size during the history.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         retention_bytes: Option<u64>,
-        /// `retention.ms`, likewise.
+        /// `retention.ms`; `None` means that no records expire during the history.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         retention_ms: Option<u64>,
-        /// `delete.retention.ms`; none: tombstones stay for longer than a history takes.
+        /// `delete.retention.ms`; `None` means that no tombstones expire during the history.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         delete_retention_ms: Option<u64>,
     },
-    /// A topic gets more partitions.
+    /// Adds partitions to a topic.
     GrowTopic {
         /// Topic name.
         topic: String,
-        /// How many it is to have, those that it has included.
+        /// The new total number of partitions.
         partitions: i32,
     },
-    /// A partition is moved.
+    /// Reassigns a partition.
     MovePartition {
         /// Topic name.
         topic: String,
         /// Partition.
         partition: i32,
-        /// Where to, the preferred leader first; none to end a move.
+        /// The target replicas, preferred leader first; `None` cancels the reassignment.
         brokers: Option<Vec<i32>>,
     },
-    /// A topic is deleted.
+    /// Deletes a topic.
     DeleteTopic {
         /// Topic name.
         topic: String,
     },
-    /// A partition's first records are deleted.
+    /// Deletes a partition's records below an offset.
     DeleteRecords {
         /// Topic name.
         topic: String,
@@ -172,58 +174,58 @@ pub enum Call {
         /// The first offset to keep.
         to: i64,
     },
-    /// One of a topic's own configs is set.
+    /// Sets or removes a topic-level config override.
     SetConfig {
         /// Topic name.
         topic: String,
-        /// Which config.
+        /// Config name.
         name: String,
-        /// Its value; none: the topic has none of its own any more.
+        /// The new value; `None` removes the override.
         value: Option<String>,
     },
-    /// Somebody asks for a topic's own configs.
+    /// Describes a topic's config overrides.
     Configs {
         /// Topic name.
         topic: String,
     },
-    /// The topics are listed.
+    /// Lists the topics.
     Metadata,
-    /// A member of a consumer group learns what it reads in a generation.
+    /// A consumer group member receives its assignment for a generation.
     JoinGroup {
         /// The group.
         group: String,
         /// The generation.
         generation: i32,
-        /// Everything that it reads: topics and partitions.
+        /// The full assignment, as topics and partitions.
         partitions: Vec<(String, i32)>,
     },
-    /// Whoever was a member leaves, and never comes again as the one that it was.
+    /// A member leaves its group and never rejoins with the same member ID.
     LeaveGroup {
         /// The group.
         group: String,
-        /// The generation that it was in.
+        /// The member's last generation.
         generation: i32,
     },
-    /// A member commits how far it has read, in one attempt.
+    /// One attempt by a member to commit offsets.
     CommitOffsets {
         /// The group.
         group: String,
-        /// The latest generation that it knows of.
+        /// The latest generation known to the member.
         generation: i32,
         /// By topic and partition: the next offset to read.
         offsets: Vec<(String, i32, i64)>,
     },
-    /// Somebody asks how far a group has read.
+    /// Fetches a group's committed offsets.
     FetchOffsets {
         /// The group.
         group: String,
-        /// The generation that has given the partitions to whoever asks; -1 to no member.
+        /// The generation in which the caller was assigned the partitions; -1 if the caller is not a member.
         generation: i32,
     },
 }
 
 impl Call {
-    /// The topic that it is about, if it is about one.
+    /// The topic that the call refers to, if there is exactly one.
     pub fn topic(&self) -> Option<&str> {
         match self {
             Call::Produce { topic, .. }
@@ -250,34 +252,34 @@ fn one_replica() -> i16 {
     1
 }
 
-/// What a client was told.
+/// The response to a successful operation.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Reply {
-    /// The batch was taken.
+    /// The batch was accepted.
     Produced {
-        /// The offset of its first record; -1 when nothing was told (acks=0).
+        /// The offset of its first record; -1 if unknown (acks=0).
         base: i64,
     },
-    /// Records.
+    /// Fetched records.
     Fetched {
-        /// The high watermark told along with them; -1 to whoever is not told any.
+        /// The high watermark in the response; -1 if the client does not report one.
         high_watermark: i64,
         /// Log start offset.
         log_start: i64,
-        /// Offset and value, ascending, none below the offset asked for. CRCs were checked by the client.
+        /// Offsets and values, ascending, none below the fetch offset. The client has verified the CRCs.
         records: Vec<(i64, Value)>,
     },
-    /// Records came that are not what their checksum, header or order says.
+    /// The response contained records with an invalid checksum, header or order.
     Corrupt {
-        /// Offset asked for.
+        /// The fetch offset.
         from: i64,
-        /// What is wrong.
+        /// A description of the corruption.
         why: String,
     },
     /// An offset.
     Offset {
-        /// It; -1 when there is none.
+        /// The offset; -1 if there is none.
         offset: i64,
     },
     /// Topics: name and number of partitions.
@@ -285,83 +287,85 @@ pub enum Reply {
         /// Sorted by name.
         topics: Vec<(String, i32)>,
     },
-    /// A topic's own configs.
+    /// A topic's config overrides.
     Configs {
         /// Names and values.
         configs: Vec<(String, String)>,
     },
-    /// How far a group has read.
+    /// A group's committed offsets.
     Offsets {
         /// By topic and partition: the next offset to read; -1 where nothing is committed.
         offsets: Vec<(String, i32, i64)>,
     },
-    /// Nothing to tell but that it is done.
+    /// Success, with no data.
     Done,
 }
 
-/// What was done to a broker, or which phase begins.
+/// A broker fault or lifecycle change, or the start of a phase.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Note {
     /// The process was killed or died; the page cache survived.
     Killed {
-        /// Which broker.
+        /// Broker ID.
         broker: i32,
     },
-    /// The machine lost power; what was not synced may be gone.
+    /// The machine lost power; unsynced data may be lost.
     PowerLost {
-        /// Which broker.
+        /// Broker ID.
         broker: i32,
     },
-    /// The disk was replaced by an empty one, and the node formatted anew as the one that it was.
+    /// The disk was replaced with an empty one, and the node was reformatted with the same ID.
     Wiped {
-        /// Which broker.
+        /// Broker ID.
         broker: i32,
     },
-    /// The power that was lost has taken what a lying disk had confirmed: nothing binds the node that it says of itself.
+    /// A power loss discarded data that the disk had falsely reported as fsynced. The node's earlier events
+    /// no longer constrain its state.
     DiskLied {
-        /// Which broker.
+        /// Broker ID.
         broker: i32,
     },
-    /// The process stopped in order.
+    /// The process shut down cleanly.
     Stopped {
-        /// Which broker.
+        /// Broker ID.
         broker: i32,
     },
-    /// The process is to serve again.
+    /// The process is starting.
     Starting {
-        /// Which broker.
+        /// Broker ID.
         broker: i32,
     },
-    /// From here on every partition is read from its start to its end by the client `reader-<round>`, which ends
-    /// each partition by a fetch that returns nothing at the high watermark. Acknowledged records must be there.
+    /// Starts a read-back: client `reader-<round>` reads every partition from its log start offset until a
+    /// fetch at the high watermark returns no records. All acknowledged records must be present.
     ReadAll {
-        /// 1, 2, ...
+        /// The read-back's number, starting at 1.
         round: u32,
     },
-    /// The reading of that round is complete.
+    /// The read-back is complete.
     ReadDone {
-        /// 1, 2, ...
+        /// The read-back's number, starting at 1.
         round: u32,
     },
-    /// Everything has healed and was read, and has had time to settle. From here on nothing is done to anybody.
+    /// Starts the idle phase: all faults have healed, the read-back is done and the cluster has had time to
+    /// settle. No faults follow.
     RestBegins,
-    /// The rest is over.
+    /// Ends the idle phase.
     RestEnds,
 }
 
-/// Topics whose names begin so are compacted: of each key the last record stays.
+/// Name prefix of compacted topics, which keep the last record of each key.
 pub const COMPACTED: &str = "compacted";
 
-/// Keys in each partition of a compacted topic that are written again and again, at most.
+/// Maximum number of repeatedly overwritten keys in each partition of a compacted topic.
 const KEYS: u64 = 8;
 
-/// A record's value: which client made it, and its number there.
+/// A record's value, which identifies its producer and its position in that producer's output.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Value {
     /// The producer's number.
     pub client: u32,
-    /// Never used twice by that producer; ascending in the order in which it sends.
+    /// Unique per producer, and ascending in send order.
     pub counter: u64,
 }
 
@@ -371,7 +375,7 @@ impl fmt::Display for Value {
     }
 }
 
-/// The text is not a value's.
+/// The text is not a valid [`Value`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ValueError;
 
@@ -394,12 +398,13 @@ impl FromStr for Value {
 }
 
 impl Value {
-    /// The key of its record in a compacted topic. Elsewhere records have none.
+    /// The record's key in a compacted topic. Records in other topics have no key.
     pub fn key(&self) -> String {
         self.tombstone().map_or_else(|| (self.counter % KEYS).to_string(), |tombstone| tombstone.to_string())
     }
 
-    /// In a compacted topic a few keys are written once and then deleted. Of both records: the one that is the tombstone, and names the key.
+    /// In a compacted topic, a few keys are written once and then deleted. For either record of such a pair,
+    /// returns the tombstone's value, which is also the key.
     pub fn tombstone(&self) -> Option<Value> {
         match self.counter % 32 {
             7 => Some(Value { counter: self.counter + 8, ..*self }),
@@ -408,7 +413,7 @@ impl Value {
         }
     }
 
-    /// The value that a record's own begins with, or the key of a tombstone.
+    /// Parses the start of a record's value, or the key if the record is a tombstone.
     pub fn from_record(key: Option<&[u8]>, value: Option<&[u8]>) -> Result<Value, ValueError> {
         let Some(bytes) = value else {
             let named = Value::from_record(None, Some(key.ok_or(ValueError)?))?;
@@ -432,11 +437,11 @@ impl<'de> Deserialize<'de> for Value {
     }
 }
 
-/// Whether a produce that was answered with this Kafka error code certainly left nothing in the log.
+/// Whether this Kafka error code in a produce response guarantees that nothing was appended.
 ///
-/// Everything that is decided before the append is definite. The rest is not: a timeout (7), too few replicas
-/// after the append (20), a storage error (56: the write may be there, its sync failed), a lost leadership
-/// (6: Kafka tells it to parked producers too), the unknown error (-1).
+/// Errors detected before the append are definite. The others are not: timeout (7), not enough replicas after
+/// append (20), storage error (56: the write may have succeeded and its fsync failed), not leader (6: Kafka
+/// also returns it for delayed produces) and unknown error (-1).
 pub fn definite(code: i16) -> bool {
     const CORRUPT_MESSAGE: i16 = 2;
     const UNKNOWN_TOPIC_OR_PARTITION: i16 = 3;
@@ -471,8 +476,8 @@ pub fn definite(code: i16) -> bool {
     )
 }
 
-/// Whether a commit of offsets that was answered with this Kafka error code certainly committed none of them: whoever is told
-/// that it is no member, or to join again, has not been listened to.
+/// Whether this Kafka error code in an offset commit response guarantees that no offset was committed. The
+/// coordinator returns membership and rebalance errors before it writes anything.
 pub fn definite_of_commit(code: i16) -> bool {
     const COORDINATOR_LOAD_IN_PROGRESS: i16 = 14;
     const ILLEGAL_GENERATION: i16 = 22;
@@ -491,7 +496,7 @@ pub fn definite_of_commit(code: i16) -> bool {
     )
 }
 
-/// Reads a whole history. The error names the line.
+/// Parses a whole history. An error includes the line number.
 pub fn parse(text: &str) -> Result<Vec<Entry>, String> {
     text.lines()
         .enumerate()

@@ -1,4 +1,4 @@
-//! The file form of a history, as its header states it, and there and back.
+//! Tests that the documented history format parses and round-trips.
 
 use super::*;
 

@@ -1,6 +1,7 @@
-//! The Runtime on madsim, with simulated disk, network and clocks; harness, checkers, reports.
+//! The deterministic simulator: a `Runtime` on madsim with simulated disks, network and clocks, plus the
+//! harness, checkers and reports.
 
-// The simulator's own machinery lives outside the simulated world: threads, files, the wall clock.
+// The simulator itself runs outside the simulation, so it uses real threads, files and time.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
 
 #[cfg(not(madsim))]

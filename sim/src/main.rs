@@ -1,6 +1,6 @@
 //! The simulator's binary: see `runner`.
 
-// The simulator's own machinery lives outside the simulated world: threads, files, the wall clock.
+// The simulator itself runs outside the simulation, so it uses real threads, files and time.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
 
 use std::process::ExitCode;
@@ -15,7 +15,8 @@ fn main() -> ExitCode {
     runner::main()
 }
 
-/// A panic of the broker ends the process, as in production: whoever started this worker knows which scenario it was given.
+/// Aborts the process when a broker panics, as in production. The parent process knows which scenario this
+/// worker was running.
 fn end_on_panic() {
     let report = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {

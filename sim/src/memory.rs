@@ -1,9 +1,9 @@
 //! Counts the bytes that this thread has allocated and not freed.
 //!
-//! A seed runs on one thread with everything that belongs to it, so this is what the simulated world uses: brokers,
-//! clients, disks and checkers. The binary installs [`Counting`] as its allocator; without it nothing is counted.
+//! Each seed runs entirely on one thread, so the count covers the whole simulation: brokers, clients, disks
+//! and checkers. The binary installs [`Counting`] as its allocator; without it nothing is counted.
 
-// The one unsafe trait of the simulator: it forwards to the system's allocator and counts.
+// The simulator's only unsafe code: an allocator that counts bytes and forwards to the system allocator.
 #![allow(unsafe_code)]
 
 use std::alloc::{GlobalAlloc, Layout, System};
@@ -18,13 +18,13 @@ pub fn in_use() -> u64 {
     IN_USE.with(|bytes| bytes.get().max(0) as u64)
 }
 
-/// The system's allocator, counted by thread.
+/// The system allocator, with a per-thread byte count.
 pub struct Counting;
 
-// All of this becomes a part of the binary's own calls: there are millions of them in a simulated minute.
+// Inlined because a simulated minute makes millions of allocations.
 #[inline]
 fn count(bytes: i64) {
-    // A thread that is ending has no counter any more.
+    // The thread-local counter is unavailable while the thread exits.
     let _ = IN_USE.try_with(|in_use| in_use.set(in_use.get() + bytes));
 }
 

@@ -3,8 +3,9 @@
 /// The port of every broker.
 pub const PORT: u16 = 9092;
 
-/// What clients take for the port of a broker that is behind another one: they find [`PORT`] there, other nodes nothing.
+/// The advertised port of a broker behind port forwarding. Clients reach [`PORT`] through it; other nodes
+/// cannot connect to it.
 pub const FORWARDED_PORT: u16 = 19092;
 
-/// The port of every controller of a quorum of several.
+/// The controller port of every voter in a multi-node quorum.
 pub const CONTROLLER_PORT: u16 = 9093;

@@ -1,8 +1,8 @@
-//! Randomness keyed by name, so that deleting one item of a scenario leaves every other draw as it was.
+//! Named random streams, so that removing one item from a scenario does not change any other random value.
 //!
-//! Each consumer (a link, a disk, a client, a process) owns a `Stream` seeded from the seed *and* its own name.
-//! Nothing shares a generator; the order in which consumers draw therefore changes nothing, which is what makes
-//! shrinking work. Integers only: a `ln` or `sin` may differ in its last bit between two machines.
+//! Each user (a link, a disk, a client, a process) owns a `Stream` seeded from the seed *and* its own name.
+//! No generator is shared, so the order in which users sample has no effect. Shrinking depends on this. All
+//! arithmetic is integer, because `ln` or `sin` may differ in the last bit between machines.
 
 /// A stream of random numbers: xoshiro256++ (Blackman and Vigna), seeded by SplitMix64 from (seed, name).
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -23,11 +23,11 @@ impl Stream {
         }
         let mut mixer = seed ^ hash.rotate_left(32);
         let state = [0u64; 4].map(|_| split_mix(&mut mixer) ^ hash);
-        // All zeros is the one state that xoshiro never leaves.
+        // xoshiro never leaves the all-zero state.
         if state == [0; 4] { Stream { state: [1, 2, 3, 4] } } else { Stream { state } }
     }
 
-    /// A stream of its own for a part of this one's owner; draws once.
+    /// Derives an independent stream. Consumes one value from this stream.
     pub fn fork(&mut self, name: &str) -> Stream {
         Stream::new(self.next_u64(), name)
     }
@@ -73,12 +73,12 @@ impl Stream {
         self.below(len as u64) as usize
     }
 
-    /// True with a probability in parts per million. 0 and 1,000,000 draw nothing.
+    /// Returns true with probability `ppm`, in parts per million. 0 and 1,000,000 consume no random value.
     pub fn chance(&mut self, ppm: u32) -> bool {
         ppm >= MILLION || (ppm > 0 && self.below(u64::from(MILLION)) < u64::from(ppm))
     }
 
-    /// One of the items; `None` when there is none.
+    /// A random item; `None` if the slice is empty.
     pub fn pick<'a, T>(&mut self, items: &'a [T]) -> Option<&'a T> {
         if items.is_empty() { None } else { Some(&items[self.index(items.len())]) }
     }

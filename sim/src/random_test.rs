@@ -1,4 +1,4 @@
-//! The streams: reference values, independence of names, no bias at the edges.
+//! Tests random streams against reference values, and for independence and correct bounds.
 
 use super::*;
 

@@ -1,10 +1,10 @@
-//! What happened, for people: one line after the other, in the order of time.
+//! A human-readable timeline of a run, one line per event.
 //!
 //! ```text
-//!   12.003417  b1       Appended t0-1 [40, 45)
-//!   12.003420  harness  fault f0.1: PowerLoss of b1
-//!   12.003420  b1       the power is gone
-//!   12.104119  p2       #812 unknown: connection lost: connection reset
+//!  12.003417  b1       appended t0-1 [40, 45)
+//!  12.003420  harness  fault f0.1: PowerLoss of b1
+//!  12.003420  b1       power lost
+//!  12.104119  p2       #812 unknown: connection lost: connection reset
 //! ```
 
 use crate::history::{Call, Entry, Reply, Step};
@@ -14,7 +14,7 @@ use ::runtime::Event;
 use model::{BrokerId, PartitionKey, TopicId};
 use std::collections::BTreeMap;
 
-/// Writes the story as it happens, so that a run that dies tells how far it came.
+/// Writes the timeline as events happen, so that a run that crashes still shows how far it got.
 pub struct Story {
     write: Box<dyn FnMut(&str) + Send>,
     /// Names of machines.
@@ -24,22 +24,22 @@ pub struct Story {
 }
 
 impl Story {
-    /// A story whose lines go to `write`.
+    /// Creates a timeline that passes each line to `write`.
     pub fn new(write: impl FnMut(&str) + Send + 'static) -> Story {
         Story { write: Box::new(write), names: BTreeMap::new(), topics: BTreeMap::new() }
     }
 
-    /// Says what a machine is called.
+    /// Registers a machine's name.
     pub fn name(&mut self, node: NodeId, name: &str) {
         self.names.insert(node, name.to_string());
     }
 
-    /// Says what a topic is called.
+    /// Registers a topic's name.
     pub fn learn(&mut self, id: TopicId, name: &str) {
         self.topics.insert(id, name.to_string());
     }
 
-    /// A record of the world.
+    /// Writes a trace record.
     pub fn record(&mut self, record: &Record) {
         let text = match &record.what {
             What::Event(event) => match self.told(event) {
@@ -65,26 +65,26 @@ impl Story {
         self.line(record.at_nanos, &who, &text);
     }
 
-    /// A line of history.
+    /// Writes a history entry.
     pub fn entry(&mut self, entry: &Entry) {
         let text = match &entry.step {
             Step::Invoke { call } => format!("#{} {}", entry.op, asked(call)),
             Step::Ok { reply } => format!("#{} {}", entry.op, answered(reply)),
             Step::Fail { error } => format!("#{} refused: {error}", entry.op),
             Step::Info { error } => format!("#{} unknown: {error}", entry.op),
-            // The world has told it.
+            // Already written as a trace record.
             Step::Note { .. } => return,
         };
         self.line(entry.time, &entry.client, &text);
     }
 
-    /// Any other line.
+    /// Writes a free-form line.
     pub fn line(&mut self, nanos: u64, who: &str, text: &str) {
         let line = format!("{:>5}.{:06}  {who:<9} {text}", nanos / 1_000_000_000, nanos / 1000 % 1_000_000);
         (self.write)(&line);
     }
 
-    /// What an event says; nothing of those that only count.
+    /// Formats an event. Returns `None` for events that only feed counters.
     fn told(&self, event: &Event) -> Option<String> {
         Some(match event {
             Event::Started { .. } => "serves".to_string(),

@@ -1,6 +1,6 @@
-//! The system under test: the production broker, as a simulated machine boots it.
+//! Boots the system under test, the production broker, on a simulated machine.
 //!
-//! Nothing else of the simulator knows it, and its tests are in a program of their own: see `tests/system`.
+//! No other part of the simulator depends on the broker. Its tests are a separate binary: see `tests/system`.
 
 use crate::harness::{BrokerSpec, Format, Stop};
 use crate::ports::CONTROLLER_PORT;
@@ -10,7 +10,7 @@ use server::{Broker, Formatting, Stopped};
 use std::future::Future;
 use std::pin::Pin;
 
-/// A broker's process, from its start to its end: the same calls that the `tidemark` binary makes.
+/// Runs a broker process from start to exit, with the same calls that the `tidemark` binary makes.
 pub fn broker(
     runtime: SimRuntime,
     spec: BrokerSpec,

@@ -1,55 +1,56 @@
-//! What happened in a simulated world, in order, and the rolling hash that says whether two runs were the same.
+//! The trace: an ordered record of everything in a simulation, and a rolling hash that shows whether two runs
+//! were identical.
 //!
-//! Brokers speak through `Runtime::observe`; the world adds births and deaths of processes, and the harness its
-//! own notes (faults begun and ended). Subscribers (checkers, fault triggers, the story) see every record but those of answers at the
-//! instant it becomes true, outside the world's lock: they may call back into the world, even to kill the very
-//! process that is speaking.
+//! Brokers emit events through `Runtime::observe`, the world adds process starts and exits, and the harness
+//! adds notes (such as the start and end of a fault). Subscribers (checkers, fault triggers, the timeline)
+//! receive every record except response events, as soon as it happens. They run outside the world's lock, so
+//! they may call back into the world, even to kill the process that emitted the event.
 
 use crate::runtime::NodeId;
 use ::runtime::Event;
 use std::fmt;
 use std::hash::{Hash, Hasher};
 
-/// One thing that happened.
+/// One trace record.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Record {
     /// True simulated time, nanoseconds since the world began.
     pub at_nanos: u64,
-    /// On which machine. `NodeId::WORLD` for what concerns none.
+    /// The machine, or `NodeId::WORLD` if the record concerns no machine.
     pub node: NodeId,
-    /// The how-manieth process of that machine, from 1; 0 before the first.
+    /// The machine's process number, starting at 1; 0 before its first process.
     pub incarnation: u32,
-    /// What it was.
+    /// The record's content.
     pub what: What,
 }
 
-/// The kinds of things that happen.
+/// The content of a trace record.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum What {
-    /// A process told it through `Runtime::observe`.
+    /// An event that a process emitted through `Runtime::observe`.
     Event(Event),
-    /// A process was born, died, stopped or went on.
+    /// A process started, exited, was paused or resumed.
     Process(Life),
-    /// A segment met its fate on the wire. Told only while `World::watch_wire(true)`.
+    /// A network segment was sent, delivered or lost. Recorded only after `World::watch_wire(true)`.
     Wire(Wire),
-    /// The harness says something about itself: a fault begun, a phase entered.
+    /// A note from the harness, such as the start of a fault or a phase.
     Note(String),
 }
 
-/// Stations in the life of a process.
+/// A process lifecycle event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Life {
     /// A new incarnation starts.
     Booted,
     /// Its main future returned.
     Exited,
-    /// Killed; the machine and its page cache live on.
+    /// The process was killed; the machine and its page cache survive.
     Killed,
-    /// The machine lost power; what was not synced is gone or torn.
+    /// The machine lost power; unsynced data is lost or torn.
     PowerLost,
-    /// Stopped in its tracks, as by SIGSTOP.
+    /// The process was paused, as by SIGSTOP.
     Paused,
-    /// Going on after a pause.
+    /// The process resumed after a pause.
     Resumed,
 }
 
@@ -64,20 +65,20 @@ pub struct Wire {
     pub connection: u64,
     /// Payload bytes; 0 for SYN, FIN and RST.
     pub bytes: u32,
-    /// What became of it.
+    /// The segment's status.
     pub fate: Fate,
 }
 
-/// What becomes of a segment.
+/// The status of a network segment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Fate {
-    /// It left and will arrive unless the link is cut meanwhile.
+    /// The segment was sent and will arrive unless the link is partitioned first.
     Sent,
-    /// It reached the peer's kernel.
+    /// The segment reached the peer's kernel.
     Delivered,
-    /// Lost or blocked: it will be sent again.
+    /// The segment was lost or blocked and will be retransmitted.
     Lost,
-    /// It was a reset.
+    /// The segment was a reset.
     Reset,
 }
 
@@ -97,8 +98,9 @@ impl fmt::Debug for TraceHash {
     }
 }
 
-/// FNV-1a, 128 bits, but that it takes a number in one step, and of longer bytes eight at a time: there are thousands of records in a
-/// simulated second. Fed little-endian whatever the machine: the same records give the same hash everywhere.
+/// 128-bit FNV-1a, modified to hash an integer, or eight bytes of a slice, in one step, because a simulated
+/// second has thousands of records. Input is always little-endian, so the same records give the same hash on
+/// every machine.
 #[derive(Clone, Debug)]
 pub struct Roll {
     state: u128,
@@ -116,7 +118,7 @@ impl Roll {
         record.hash(self);
     }
 
-    /// Adds a bare number: for what is too frequent to be a record.
+    /// Adds a single number, for events that are too frequent to be records.
     pub fn mix(&mut self, word: u64) {
         const PRIME: u128 = 0x0000_0000_0100_0000_0000_0000_0000_013b;
         self.state = (self.state ^ u128::from(word)).wrapping_mul(PRIME);

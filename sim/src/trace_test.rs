@@ -1,4 +1,5 @@
-//! The hash: the published value of FNV-1a for a few bytes, and that every field of a record counts, and every bit of what is longer.
+//! Tests the trace hash against FNV-1a's published value, and that it depends on every input bit and record
+//! field.
 
 use super::*;
 use std::collections::BTreeSet;

@@ -10,47 +10,48 @@ use model::TopicId;
 use std::collections::BTreeMap;
 use std::collections::BTreeSet;
 
-/// A partition by name, as clients know it.
+/// A topic name and partition index.
 pub type Place = (String, i32);
 
-/// What verdicts depend on.
+/// State that the checkers share.
 #[derive(Debug, Default)]
 pub struct Context {
-    /// Time of what is being seen, in nanoseconds.
+    /// Time of the current observation, in nanoseconds.
     pub now: u64,
-    /// Topics by name: whether they promise durability.
+    /// Whether each topic is durable, by name.
     pub(super) durable: BTreeMap<String, bool>,
-    /// Topics with several replicas, and how many of those have to be in sync.
+    /// `min.insync.replicas` of each replicated topic.
     pub(super) replicated: BTreeMap<String, usize>,
-    /// Topics of which partitions are moved to other brokers, and the era in which that began, if it is told by other means from then on.
+    /// Topics with reassignments. The value is the base era for a single-replica topic, whose eras are
+    /// counted as for a replicated topic from then on.
     pub(super) moved: BTreeMap<String, u32>,
-    /// Partitions of which a broker has set aside what it had.
+    /// Partitions of which some broker has removed or quarantined a replica.
     pub(super) left: BTreeSet<Place>,
-    /// Topics by id: their names.
+    /// Topic names by ID.
     pub(super) names: BTreeMap<TopicId, String>,
-    /// Power cuts so far, of any broker.
+    /// Number of power losses so far, over all brokers.
     pub(super) cuts: u32,
     pub(super) exposure: Exposure,
     pub(super) starts: Starts,
 }
 
 impl Context {
-    /// Whether a topic promises durability. A topic that the history never created does.
+    /// Whether a topic is durable. Topics that the history did not create are assumed to be.
     pub fn durable(&self, topic: &str) -> bool {
         self.durable.get(topic).copied().unwrap_or(true)
     }
 
-    /// Whether a partition promises durability, by its id. None as long as nobody said which topic that is.
+    /// Whether a partition's topic is durable; `None` until the topic's name is known.
     pub fn durable_by_id(&self, key: PartitionKey) -> Option<bool> {
         self.topic(key).map(|name| self.durable(name))
     }
 
-    /// The topic of a partition, once somebody has said which one that is.
+    /// The name of a partition's topic, once it is known.
     pub fn topic(&self, key: PartitionKey) -> Option<&str> {
         self.names.get(&key.topic).map(String::as_str)
     }
 
-    /// A partition's name for people.
+    /// A partition's name, for messages.
     pub fn name(&self, key: PartitionKey) -> String {
         match self.names.get(&key.topic) {
             Some(name) => format!("{name}-{}", key.index),
@@ -63,17 +64,19 @@ impl Context {
         self.replicated.contains_key(topic)
     }
 
-    /// Whether partitions of a topic are moved: a broker that has led may begin to follow with an empty log.
+    /// Whether a topic has had a reassignment. If so, a former leader may become a follower with an empty
+    /// log.
     pub fn moved(&self, topic: &str) -> bool {
         self.moved.contains_key(topic)
     }
 
-    /// Whether a broker has set aside what it had of a partition: where it has a replica again, that knows little at first.
+    /// Whether a broker has removed its replica of the partition. A recreated replica starts with a low high
+    /// watermark.
     pub fn began_anew(&self, place: &Place) -> bool {
         self.left.contains(place)
     }
 
-    /// From now on a topic's partitions may be moved. One replica is not alone any more then.
+    /// Marks a topic as reassigned. From now on it counts as replicated, even with one replica.
     pub(super) fn moves(&mut self, topic: &str) {
         if !self.moved(topic) {
             let era = if self.replicated(topic) { 0 } else { self.cuts + 1 };
@@ -82,16 +85,18 @@ impl Context {
         }
     }
 
-    /// Whether a promise made by `operation`, which ends now, still stands: when its era does. A leader that is not alone
-    /// promises nothing by itself: others may lead without what it has acknowledged (`acks=1`).
+    /// Whether the result of `operation`, which completes now, is a guarantee. It is if the topic's era has
+    /// not changed, except for a produce without `acks=all` to a replicated topic, where a new leader may
+    /// lack the records.
     pub fn binding(&self, operation: &Operation, topic: &str) -> bool {
         let leader_alone = matches!(operation.call, Call::Produce { acks, .. } if acks != -1);
         operation.era == self.era(topic) && !(leader_alone && self.replicated(topic))
     }
 
-    /// The era of a topic's contents. In a durable topic there is but one, whatever the power does. In a page-cache topic a
-    /// power cut begins a new one; where there are several replicas, one that leaves fewer copies than the topic relies on, and so does
-    /// the failure of a disk.
+    /// A topic's era: a counter that increases whenever acknowledged records may legitimately have been lost.
+    /// It is always 0 for a durable topic. For a page-cache topic with one replica, every power loss starts a
+    /// new era. With several replicas, a power loss or disk failure does so only if too many in-sync copies
+    /// are lost.
     pub fn era(&self, topic: &str) -> u32 {
         match (self.durable(topic), self.replicated(topic)) {
             (true, _) => 0,
@@ -105,24 +110,24 @@ impl Context {
         }
     }
 
-    /// What the page cache of a broker held is gone, or may be.
+    /// Records that a broker has lost, or may have lost, its page cache.
     pub(super) fn cache_lost(&mut self, broker: i32) {
         let Context { names, replicated, exposure, .. } = self;
         let min = |topic| names.get(&topic).and_then(|name| replicated.get(name)).copied();
         exposure.cache_lost(broker, |topic| min(topic).unwrap_or(1));
     }
 
-    /// Where a partition may begin by now, at most.
+    /// The highest log start offset that the partition may have by now.
     pub fn may_begin_at(&self, place: &Place) -> Offset {
         self.starts.may_begin(place)
     }
 
-    /// The same by its id. None as long as nobody said which topic that is.
+    /// Like [`Context::may_begin_at`], by partition key; `None` until the topic's name is known.
     pub fn may_begin(&self, key: PartitionKey) -> Option<Offset> {
         self.topic(key).map(|topic| self.may_begin_at(&(topic.to_string(), key.index.0)))
     }
 
-    /// The era of a topic's partition; none of the metadata log, which `committed` watches.
+    /// The era of a partition's topic; `None` for the metadata log, which `committed` checks.
     pub fn era_by_id(&self, key: PartitionKey) -> Option<u32> {
         self.topic(key).map(|topic| self.era(topic))
     }

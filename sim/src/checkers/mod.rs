@@ -1,9 +1,9 @@
-//! The invariants, one per file, fed with everything that was seen in the order in which it was seen.
+//! The invariant checkers, one per file. Each receives all observations in order.
 //!
-//! A checker is a pure fold: it takes what was seen, keeps what it needs, and reports violations. It never stops
-//! the run and never hides another checker's finding. [`Checkers`] pairs invocations with completions once, for
-//! all of them, and keeps the [`Context`] that most verdicts depend on: which topics promise durability, and how
-//! often the power went.
+//! A checker is a pure fold: it takes an observation, updates its state and reports violations. It never
+//! stops the run or hides another checker's violations. [`Checkers`] pairs invocations with completions for
+//! all of them, and maintains the shared [`Context`], such as which topics are durable and how many power
+//! losses have occurred.
 
 pub(crate) mod context;
 pub(crate) mod durability;
@@ -66,86 +66,85 @@ use replication::settled;
 use std::collections::BTreeMap;
 use support::starts::Starts;
 
-/// One invariant.
+/// Checks one invariant.
 pub trait Checker: Send {
-    /// The file's name: what a report and a mutant name it by.
+    /// The checker's file name, which identifies it in reports and mutants.
     fn name(&self) -> &'static str;
-    /// The invariant's id in the catalogue: `I1`.
+    /// The invariant's ID, such as `I1`.
     fn invariant(&self) -> &'static str;
-    /// Takes one thing seen.
+    /// Processes one observation.
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report);
 }
 
-/// Something seen.
+/// An observation that is passed to the checkers.
 #[derive(Debug)]
 pub enum Seen<'a> {
-    /// A client began an operation.
+    /// A client started an operation.
     Invoked(&'a Operation),
-    /// A client's operation ended. Never given for those that never end.
+    /// A client's operation completed. Some operations never complete.
     Done(&'a Operation, Outcome<'a>),
-    /// Something was done to a broker.
+    /// A broker fault or lifecycle change, or the start of a phase.
     Note(&'a Note),
-    /// A client was told of a topic that none had been told of before.
+    /// A client learned a topic ID that no client had seen before.
     Topic {
-        /// Its id.
+        /// Topic ID.
         id: TopicId,
-        /// Its name.
+        /// Topic name.
         name: &'a str,
     },
-    /// A broker told what happened.
+    /// A broker emitted an event.
     Event {
-        /// Which broker.
+        /// Broker ID.
         broker: i32,
-        /// What.
+        /// The event.
         event: &'a Event,
     },
-    /// What a power cut or kill left on a broker's disk, replayed by the simulator's own reader, before the
-    /// broker starts from it.
+    /// The contents of a broker's disk just before the broker starts, as read by the simulator's own parser.
     Replayed {
-        /// Which broker.
+        /// Broker ID.
         broker: i32,
-        /// Per partition.
+        /// The log of each partition.
         logs: &'a BTreeMap<PartitionKey, Replayed>,
-        /// What it says of the cluster's metadata.
+        /// The cluster metadata on the disk.
         metadata: &'a Metadata,
     },
-    /// A broker has just told that a snapshot of the metadata is durable: what its disk says now.
+    /// A broker has just reported that a metadata snapshot is durable.
     Snapshotted {
-        /// Which broker.
+        /// Broker ID.
         broker: i32,
-        /// What it says.
+        /// The cluster metadata now on its disk.
         metadata: &'a Metadata,
     },
-    /// A broker has just told that a log begins later: what its disk still has of it, and what its clock says.
+    /// A broker has just advanced a log start offset.
     Trimmed {
-        /// Which broker.
+        /// Broker ID.
         broker: i32,
-        /// Whose log.
+        /// The partition.
         partition: PartitionKey,
-        /// The first offset left.
+        /// The new log start offset.
         start: Offset,
-        /// Its batches, those below that included that have not been removed yet.
+        /// The batches on disk, including those below `start` that are not deleted yet.
         stored: &'a [Stored],
-        /// Milliseconds since the epoch.
+        /// The broker's wall clock, in milliseconds since the epoch.
         now_ms: i64,
     },
-    /// The disk was compared file by file with what it should hold.
+    /// Each file on a broker's disk was compared with its expected contents.
     Scrubbed {
-        /// Which broker.
+        /// Broker ID.
         broker: i32,
-        /// What is wrong with it.
+        /// The files that differ.
         rubbish: &'a [Rubbish],
     },
-    /// A healed system did not come to rest in time.
+    /// The cluster did not recover in time after all faults had healed.
     Stuck {
-        /// What did not happen.
+        /// A description of the step that did not complete.
         what: &'a str,
     },
-    /// What a broker uses.
+    /// A sample of a broker's resource usage.
     Usage {
-        /// Which broker.
+        /// Broker ID.
         broker: i32,
-        /// How much.
+        /// The sample.
         usage: &'a Usage,
     },
     /// A probe's request has ended.
@@ -155,29 +154,29 @@ pub enum Seen<'a> {
 /// How an operation ended.
 #[derive(Clone, Copy, Debug)]
 pub enum Outcome<'a> {
-    /// It succeeded.
+    /// The operation succeeded.
     Ok(&'a Reply),
-    /// It certainly did not happen.
+    /// The operation definitely had no effect.
     Fail(&'a str),
-    /// Nobody knows.
+    /// The outcome is unknown.
     Info(&'a str),
 }
 
-/// An operation that a client began.
+/// An operation that a client started.
 #[derive(Clone, Debug)]
 pub struct Operation {
-    /// Who.
+    /// The client's name.
     pub client: String,
-    /// Its number in the history.
+    /// The operation ID in the history.
     pub id: u64,
-    /// What was asked.
+    /// The request.
     pub call: Call,
-    /// The era of its topic's contents when it began.
+    /// The [era](Context::era) of its topic when the operation started.
     pub era: u32,
 }
 
 impl Operation {
-    /// The values of a produce, else nothing.
+    /// The produced values; empty for other operations.
     pub fn values(&self) -> &[Value] {
         match &self.call {
             Call::Produce { values, .. } => values,
@@ -186,38 +185,38 @@ impl Operation {
     }
 }
 
-/// An invariant did not hold.
+/// A violation of an invariant.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Violation {
-    /// `I1`.
+    /// The invariant's ID, such as `I1`.
     pub invariant: String,
     /// The checker's name.
     pub checker: String,
-    /// When it was noticed, in nanoseconds.
+    /// Time of detection, in nanoseconds.
     pub time: u64,
-    /// What is wrong, with names and numbers.
+    /// A description of the violation.
     pub what: String,
 }
 
-/// Where checkers put what they find. Keeps the first few of each.
+/// Collects violations, keeping the first few of each checker.
 #[derive(Debug, Default)]
 pub struct Report {
     violations: Vec<Violation>,
-    /// What the checker at work has found, still without its name.
+    /// The current checker's new violations, not yet labelled with its name.
     unsigned: Vec<String>,
     now: u64,
 }
 
-/// Of each checker, later violations are consequences of the first more often than news.
+/// Maximum violations kept per checker. Later ones are usually consequences of the first.
 const VIOLATIONS_PER_CHECKER_MAX: usize = 5;
 
 impl Report {
-    /// A violation by the checker at work.
+    /// Reports a violation for the current checker.
     pub fn violation(&mut self, what: impl Into<String>) {
         self.unsigned.push(what.into());
     }
 
-    /// The checker has done its work: what was found is its own.
+    /// Labels the pending violations with the checker that has just run.
     fn sign(&mut self, invariant: &str, checker: &str) {
         for what in self.unsigned.drain(..) {
             if self.violations.iter().filter(|v| v.checker == checker).count() < VIOLATIONS_PER_CHECKER_MAX {
@@ -231,18 +230,18 @@ impl Report {
         }
     }
 
-    /// What was found, in order.
+    /// The violations, in order of detection.
     pub fn violations(&self) -> &[Violation] {
         &self.violations
     }
 }
 
-/// What the checkers of a simulation know of it beforehand.
+/// Facts about the scenario that the checkers need in advance.
 #[derive(Clone, Copy, Debug)]
 pub struct Expected {
-    /// What a broker may use at most.
+    /// Each broker's resource limits.
     pub budget: Usage,
-    /// How many vote in the metadata quorum.
+    /// Number of voters in the metadata quorum.
     pub voters: usize,
     /// See [`Scenario::is_calm`](crate::scenario::Scenario::is_calm).
     pub calm: bool,
@@ -250,24 +249,24 @@ pub struct Expected {
     pub sound: bool,
 }
 
-/// A checker at work.
+/// A registered checker.
 struct Post {
     checker: Box<dyn Checker>,
-    /// Whether it heeds what brokers tell of themselves: that is most of what is seen.
+    /// Whether the checker receives broker events, which are most of all observations.
     heeds_events: bool,
 }
 
-/// A checker that heeds what brokers tell of themselves.
+/// Registers a checker that receives broker events.
 fn alert(checker: impl Checker + 'static) -> Post {
     Post { checker: Box::new(checker), heeds_events: true }
 }
 
-/// One that does not.
+/// Registers a checker that does not receive broker events.
 fn deaf(checker: impl Checker + 'static) -> Post {
     Post { checker: Box::new(checker), heeds_events: false }
 }
 
-/// All checkers at work on one run or one history.
+/// All checkers of one run or one history.
 pub struct Checkers {
     checkers: Vec<Post>,
     open: BTreeMap<u64, Operation>,
@@ -276,12 +275,12 @@ pub struct Checkers {
 }
 
 impl Checkers {
-    /// Those that need nothing but a history.
+    /// The checkers that need only a history.
     pub fn of_history() -> Checkers {
         Checkers::of_clients(false)
     }
 
-    /// Those that read what clients did and saw, where whoever lives can always answer, or not.
+    /// The checkers of client operations. `calm` is whether every live broker is always reachable.
     fn of_clients(calm: bool) -> Checkers {
         let mut checkers = Checkers::with(vec![
             deaf(acked_durable::AckedDurable::default()),
@@ -303,7 +302,7 @@ impl Checkers {
         checkers
     }
 
-    /// Those, and the ones that watch the brokers from within.
+    /// The checkers of client operations, plus those that inspect broker events and disks.
     pub fn of_simulation(expected: &Expected) -> Checkers {
         let Expected { budget, voters, calm, sound } = *expected;
         let mut all = Checkers::of_clients(calm);
@@ -340,25 +339,25 @@ impl Checkers {
         Checkers { checkers, open: BTreeMap::new(), context: Context::default(), report: Report::default() }
     }
 
-    /// One checker, which is shown everything.
+    /// A single checker, which receives every observation.
     #[cfg(test)]
     fn only(checker: impl Checker + 'static) -> Checkers {
         Checkers::with(vec![alert(checker)])
     }
 
-    /// What was found so far.
+    /// The violations found so far.
     pub fn violations(&self) -> &[Violation] {
         self.report.violations()
     }
 
-    /// Tells which topic an id stands for.
+    /// Registers the name of a topic ID.
     pub fn learn(&mut self, id: TopicId, name: &str) {
         if self.context.names.insert(id, name.to_string()).is_none() {
             self.see(&Seen::Topic { id, name });
         }
     }
 
-    /// Takes one line of history.
+    /// Processes one history entry.
     pub fn entry(&mut self, entry: &Entry) {
         self.context.now = entry.time;
         match &entry.step {
@@ -395,7 +394,8 @@ impl Checkers {
         }
     }
 
-    /// A completion without an invocation is a mistake in the history, not of the broker: it is ignored.
+    /// Completes an operation. A completion without an invocation is an error in the history, not in the
+    /// broker, and is ignored.
     fn done(&mut self, op: u64, outcome: Outcome<'_>) {
         if let Some(operation) = self.open.remove(&op) {
             if let Outcome::Ok(reply) = outcome {
@@ -405,7 +405,7 @@ impl Checkers {
         }
     }
 
-    /// Takes something else than a line of history, seen at `now`.
+    /// Processes an observation, made at `now`, that is not a history entry.
     pub fn observe(&mut self, now: u64, seen: &Seen<'_>) {
         self.context.now = now;
         let context = &mut self.context;
@@ -456,7 +456,7 @@ impl Checkers {
                 continue;
             }
             checker.see(seen, &self.context, &mut self.report);
-            // To ask each of them for its name each time takes longer than most need to look.
+            // Get the checker's name only when needed: the calls cost more than most checks.
             if !self.report.unsigned.is_empty() {
                 self.report.sign(checker.invariant(), checker.name());
             }

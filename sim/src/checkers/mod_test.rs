@@ -1,4 +1,4 @@
-//! Whoever heeds events is shown them.
+//! Tests that exactly the checkers that match on broker events are registered to receive them.
 
 use super::*;
 use std::path::Path;

@@ -1,4 +1,4 @@
-//! One operation as its caller awaits it.
+//! The future of one disk operation.
 
 use super::perform::{Done, Work};
 use super::state::Outcome;
@@ -7,7 +7,7 @@ use std::future::Future;
 use std::pin::Pin;
 use std::task::{Context, Poll};
 
-/// An operation that starts at its first poll. Dropping it stops nothing: the kernel goes on.
+/// An operation that starts at its first poll. Dropping the future does not cancel it, as with a real kernel.
 pub(super) struct Call {
     process: Process,
     progress: Progress,

@@ -1,4 +1,4 @@
-//! What the harness may do to a disk, and how checkers look at it.
+//! Fault injection and inspection of a simulated disk, for the harness and the checkers.
 
 use super::image::Image;
 use super::knobs::{DiskKnobs, NextFailure};
@@ -11,7 +11,7 @@ use std::fmt;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-/// The controls of one machine's disk, and its contents.
+/// A handle that controls and inspects one machine's disk.
 pub struct DiskControl {
     world: World,
     node: NodeId,
@@ -24,14 +24,14 @@ pub struct Snapshot {
     dirs: BTreeSet<PathBuf>,
 }
 
-/// A bit that rotted.
+/// The location of a flipped bit.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Rot {
-    /// In which file.
+    /// The file.
     pub path: PathBuf,
-    /// At which byte.
+    /// The byte offset in the file.
     pub offset: u64,
-    /// Which bit of it, from the least significant.
+    /// The bit index; 0 is the least significant.
     pub bit: u8,
 }
 
@@ -40,30 +40,30 @@ impl DiskControl {
         DiskControl { world, node }
     }
 
-    /// The knobs in force.
+    /// The current parameters.
     pub fn knobs(&self) -> DiskKnobs {
         self.world.shared.lock().machine(self.node).disk.knobs
     }
 
-    /// Replaces the knobs, for operations that start from now on. Clearing `hung_sync` or `hung_write` lets
-    /// what hangs go on.
+    /// Replaces the parameters for new operations. Clearing `hung_sync` or `hung_write` resumes the hung
+    /// operations.
     pub fn set_knobs(&self, knobs: DiskKnobs) {
         self.world.shared.lock().disk_set_knobs(self.node, knobs);
     }
 
-    /// Changes some of the knobs.
+    /// Changes some of the parameters.
     pub fn adjust(&self, change: impl FnOnce(&mut DiskKnobs)) {
         let mut knobs = self.knobs();
         change(&mut knobs);
         self.set_knobs(knobs);
     }
 
-    /// Makes the next operation that fits fail, once. Several may wait; the oldest that fits goes first.
+    /// Makes the next matching operation fail, once. If several pending failures match, the oldest is used.
     pub fn fail_next(&self, failure: NextFailure) {
         self.world.shared.lock().machine_mut(self.node).disk.failures.push(failure);
     }
 
-    /// Takes back a failure that is still to come, if it is.
+    /// Cancels a failure if it is still pending.
     pub fn spare(&self, failure: &NextFailure) {
         let mut state = self.world.shared.lock();
         let failures = &mut state.machine_mut(self.node).disk.failures;
@@ -72,13 +72,14 @@ impl DiskControl {
         }
     }
 
-    /// The next sync of written data puts one sector where it does not belong. A note in the trace tells when.
+    /// Makes the next fsync of written data put one sector in the wrong place. The trace gets a note when it
+    /// happens.
     pub fn misdirect_next_sync(&self) {
         self.world.shared.lock().machine_mut(self.node).disk.misdirect = true;
     }
 
-    /// Inverts a random bit in one of these places, each some bytes of a file, as readers see it and as it is stored. `None` when there
-    /// is no such place.
+    /// Flips a random bit in one of these byte ranges, both in the page cache and on the device. Returns
+    /// `None` if there is no such range.
     pub fn rot(&self, places: &[(PathBuf, Range<u64>)]) -> Option<Rot> {
         let mut state = self.world.shared.lock();
         let disk = &mut state.machine_mut(self.node).disk;
@@ -86,7 +87,7 @@ impl DiskControl {
         let (offset, bit) = (disk.faults.between(bytes.start, bytes.end - 1), disk.faults.below(8) as u8);
         let inode = disk.tree.find_file(&path).ok()?;
         let file = disk.tree.file(inode);
-        // What rots has reached the device, and is read from there again.
+        // Bit rot affects data on the device, so write the file back first.
         file.store_all();
         file.durable.flip(offset, bit);
         file.live.flip(offset, bit);
@@ -95,12 +96,12 @@ impl DiskControl {
         Some(rot)
     }
 
-    /// Puts an empty disk in place of this one. Panics while a process runs.
+    /// Replaces the disk with an empty one. Panics if a process is running.
     pub fn wipe(&self) {
         self.load(&Snapshot::default());
     }
 
-    /// Puts a disk with these files, all durable, in place of this one. Panics while a process runs.
+    /// Replaces the disk with one that has these files, all durable. Panics if a process is running.
     pub fn load(&self, snapshot: &Snapshot) {
         let mut state = self.world.shared.lock();
         let machine = state.machine_mut(self.node);
@@ -116,17 +117,18 @@ impl DiskControl {
         machine.disk.tree = tree;
     }
 
-    /// What certainly survives a power loss now: synced data under synced names. No side effect.
+    /// The state that is guaranteed to survive a power loss: fsynced data under fsynced names. Has no side
+    /// effects.
     pub fn durable(&self) -> Snapshot {
         self.snapshot(true)
     }
 
-    /// What a process would read now. No side effect.
+    /// The state that a process would read now. Has no side effects.
     pub fn live(&self) -> Snapshot {
         self.snapshot(false)
     }
 
-    /// Bytes that live files hold.
+    /// Total size of the live files, in bytes.
     pub fn used_bytes(&self) -> u64 {
         let mut state = self.world.shared.lock();
         let tree = &mut state.machine_mut(self.node).disk.tree;
@@ -134,7 +136,7 @@ impl DiskControl {
         tree.used_bytes()
     }
 
-    /// Files that processes have open, each as often as it was opened.
+    /// Number of open file handles.
     pub fn open_files(&self) -> usize {
         self.world.shared.lock().machine(self.node).disk.tree.open_files()
     }

@@ -1,9 +1,9 @@
-//! What a power loss leaves behind.
+//! Computes the disk contents after a power loss.
 //!
-//! A device writes sectors in any order, each at any of the versions that the page cache held since the last sync;
-//! the length and the names are metadata with fates of their own. Per file and per directory the seed picks a
-//! style (everything, nothing, cut in mid-write, any mixture) and then the details: uniform choices alone would
-//! almost never give the clean cuts that real crashes mostly are.
+//! A device writes sectors in any order, each at any version that the page cache has held since the last
+//! fsync. File lengths and names are metadata and survive independently of the data. For each file and
+//! directory, the seed first picks a style (everything, nothing, stopped mid-write, any mixture) and then the
+//! details. Uniform choices alone would almost never produce the clean prefixes that most real crashes leave.
 
 use super::SECTOR_BYTES;
 use super::file::{Change, Dirty, FileNode};
@@ -11,7 +11,7 @@ use super::names::{DirNode, apply};
 use crate::random::Stream;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Chance that a change which a failed sync had covered reached the device after all.
+/// Probability that a change covered by a failed fsync reached the device anyway, in parts per million.
 const DOOMED_KEPT_PPM: u32 = 250_000;
 
 /// How a crash treats the unsynced changes of one file or directory.
@@ -19,11 +19,11 @@ const DOOMED_KEPT_PPM: u32 = 250_000;
 enum Style {
     Everything,
     Nothing,
-    /// The changes before a cut, in order, and a part of the one that it hits.
+    /// A prefix of the changes, plus part of the next one.
     Cut,
     /// Most sectors at their last version.
     Most,
-    /// Each sector at a version of its own.
+    /// Each sector at an independently chosen version.
     Any,
     /// The final length, and no data.
     LengthOnly,
@@ -38,7 +38,7 @@ impl Style {
 }
 
 impl FileNode {
-    /// Loses the page cache.
+    /// Discards the page cache.
     pub(super) fn crash(&mut self, draws: &mut Stream) {
         let mut dirty = std::mem::take(&mut self.dirty);
         dirty.retain(|dirty| !dirty.doomed || draws.chance(DOOMED_KEPT_PPM));
@@ -55,7 +55,7 @@ impl FileNode {
         let longest = dirty.iter().map(|dirty| dirty.len_after).max().unwrap_or(0).max(image.len());
         image.set_len(longest);
         let sectors = by_sector(dirty);
-        // Within the change that a cut hits, the sectors up to here are new.
+        // In the torn change, sectors below this one were written.
         let torn_at = dirty.get(cut).and_then(|dirty| tear(&dirty.change, draws));
         for (sector, changes) in &sectors {
             let versions = match style {
@@ -97,7 +97,7 @@ fn by_sector(dirty: &[Dirty]) -> BTreeMap<u64, Vec<usize>> {
     sectors
 }
 
-/// The bytes that a change alters: what it writes, or what it cuts off.
+/// The byte range that a change writes or truncates.
 fn range(change: &Change) -> (u64, u64) {
     match change {
         Change::Write { offset, .. } => (*offset, offset + change.bytes()),
@@ -105,7 +105,7 @@ fn range(change: &Change) -> (u64, u64) {
     }
 }
 
-/// A sector within a change, before which it is applied and from which on it is not.
+/// Picks the sector at which a change is torn: only earlier sectors are written.
 fn tear(change: &Change, draws: &mut Stream) -> Option<u64> {
     let (from, to) = range(change);
     let (from, to) = (from / SECTOR_BYTES, to.div_ceil(SECTOR_BYTES));
@@ -136,8 +136,9 @@ fn write_sector(image: &mut super::image::Image, change: &Change, sector: u64) {
 }
 
 impl DirNode {
-    /// Forgets the names that were not synced, as far as the seed says so. Changes of unrelated names may swap;
-    /// one that builds on a change that came undone comes undone with it, for a journal keeps their order.
+    /// Discards a random subset of the unsynced name changes. Changes to unrelated names may be reordered. A
+    /// change that depends on a discarded one is also discarded, because the file system's journal keeps
+    /// their order.
     pub(super) fn crash(&mut self, draws: &mut Stream) {
         let pending = std::mem::take(&mut self.pending);
         let style = Style::draw(draws);

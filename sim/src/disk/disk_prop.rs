@@ -1,5 +1,6 @@
-//! The crash contract as a property: after any history, a kill loses nothing, and a power loss leaves every byte,
-//! length and name at a version that the contract allows. What was synced is at exactly one version.
+//! Property test of the crash contract: after any sequence of operations, a kill loses nothing, and a power
+//! loss leaves every byte, length and name at a version that the contract allows. Fsynced state has exactly
+//! one allowed version.
 
 use super::*;
 use crate::runtime::{NodeHandle, SimRuntime, World, WorldKnobs, run_seed};
@@ -9,7 +10,7 @@ use proptest::prelude::*;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-/// One file is known by the eight bytes that it begins with; every test writes behind them.
+/// Length of the header that identifies a file. Tests write only after it.
 const HEADER: u64 = 8;
 
 #[derive(Clone, Debug)]
@@ -46,15 +47,15 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
     prop::collection::vec(step, 1..60)
 }
 
-/// A file's contents since its last good sync, oldest first; the last is what readers see.
+/// A file's versions since its last successful fsync, oldest first. Readers see the last.
 type Versions = Vec<Vec<u8>>;
 
 #[derive(Clone, Debug, Default)]
 struct Model {
-    /// By header.
+    /// The files, by the ID in their header.
     files: BTreeMap<u64, Versions>,
     tainted: BTreeSet<u64>,
-    /// What each name stood for since the last good sync of the directory, oldest first.
+    /// The directory's versions since its last successful fsync, oldest first.
     names: Vec<BTreeMap<String, u64>>,
     created: u64,
 }
@@ -84,7 +85,7 @@ impl Model {
         }
     }
 
-    /// Everything found after a power loss is the truth from here on.
+    /// Resets the model to the files found after a power loss.
     fn restart(&mut self, found: &BTreeMap<String, Vec<u8>>) {
         let header = |content: &Vec<u8>| u64::from_le_bytes(content[..8].try_into().unwrap());
         self.files = found.values().map(|content| (header(content), vec![content.clone()])).collect();
@@ -92,7 +93,7 @@ impl Model {
         self.tainted.clear();
     }
 
-    /// Panics when a power loss may not leave this behind.
+    /// Panics if the contract does not allow this state after a power loss.
     fn check(&self, found: &BTreeMap<String, Vec<u8>>) {
         let mut seen = BTreeSet::new();
         for (name, content) in found {
@@ -101,7 +102,7 @@ impl Model {
             assert!(self.names.iter().any(|names| names.get(name) == Some(&id)), "{name} was never {id}");
             self.check_content(id, content);
         }
-        // A name that stood for something throughout still does, and a file that always had a name has one.
+        // A name that existed in every version must exist, and a file that always had a name must have one.
         for name in self.names[0].keys() {
             let always = self.names.iter().all(|names| names.contains_key(name));
             assert!(!always || found.contains_key(name), "{name} is gone");
@@ -123,7 +124,7 @@ impl Model {
     }
 }
 
-/// The machine under test: its process, rebooted as needed.
+/// The machine under test, its current process and the model.
 struct Bench {
     node: NodeHandle,
     rt: SimRuntime,
@@ -245,7 +246,7 @@ impl Bench {
         });
     }
 
-    /// Readers see what was written, always.
+    /// Checks that readers see everything that was written.
     async fn check_live(&self) {
         let mut found = BTreeMap::new();
         for entry in self.rt.disk().list(Path::new("d")).await.unwrap() {

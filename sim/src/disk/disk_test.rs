@@ -1,4 +1,5 @@
-//! What the property can't say: that every kind of loss does happen, and what each fault looks like.
+//! Tests what the property test cannot: that every kind of data loss really occurs, and how each fault
+//! behaves.
 
 use super::*;
 use crate::net::Latency;
@@ -55,7 +56,7 @@ async fn durable(rt: &SimRuntime, name: &str, content: &[u8]) -> SimFile {
     file
 }
 
-/// Every outcome that `story` has over many seeds.
+/// The distinct outcomes of `case` over many seeds.
 fn outcomes<F, Fut>(story: F) -> BTreeSet<String>
 where
     F: Fn(NodeHandle, SimRuntime) -> Fut + Copy + Send + 'static,
@@ -111,7 +112,7 @@ fn a_length_may_be_kept_without_its_data_and_truncated_data_may_come_back() {
         sectors(&node, "f")
     });
     assert_eq!(seen, set(&["a", "a0", "aa"]));
-    // Old bytes under a new length: what a log sees that was truncated and appended to.
+    // Old bytes under a new length, as in a log that was truncated and then appended to.
     let seen = outcomes(|node, rt| async move {
         let file = durable(&rt, "f", &[b'a'; 1024]).await;
         file.set_len(512).await.unwrap();
@@ -203,7 +204,7 @@ fn a_failure_that_is_taken_back_does_not_come() {
         node.disk().fail_next(next("f"));
         node.disk().spare(&next("f"));
         file.sync().await.unwrap();
-        // Once is enough, and others stay.
+        // Cancelling twice has no effect on other pending failures.
         node.disk().spare(&next("f"));
         create(&rt, "g", b"a").await.sync().await.unwrap_err();
     });
@@ -318,7 +319,7 @@ fn a_hung_sync_comes_back_when_the_disk_does() {
         node.disk().adjust(|knobs| knobs.hung_sync = false);
         world.sleep(Duration::from_secs(1)).await;
         finished.try_recv().unwrap().unwrap();
-        // And one that never does is no obstacle to a crash.
+        // An fsync that never completes does not block a crash.
         node.disk().adjust(|knobs| knobs.hung_sync = true);
         let file = rt.disk().open(path("f"), OpenMode::Write).await.unwrap();
         rt.spawn_detached("sync", async move { file.sync().await.unwrap() });
@@ -341,7 +342,7 @@ fn a_disk_that_lies_confirms_what_a_power_loss_takes_and_stores_it_in_its_own_ti
         assert_eq!(node.disk().durable().read(path("f")).unwrap(), b"a"[..]);
         assert_eq!(node.disk().durable().read(path("g")), None);
         assert_eq!(node.disk().live().read(path("f")).unwrap(), b"ab"[..]);
-        // It has had time when it is honest again.
+        // Clearing the fault flushes the drive's cache.
         node.disk().adjust(|knobs| knobs.lies = false);
         assert_eq!(node.disk().durable().read(path("f")).unwrap(), b"ab"[..]);
         assert_eq!(node.disk().durable().read(path("g")).unwrap(), b""[..]);

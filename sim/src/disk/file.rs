@@ -1,4 +1,4 @@
-//! One file: what readers see, what would survive, and the changes between the two.
+//! A simulated file: its live contents, its durable contents, and the changes between them.
 
 use super::image::Image;
 use crate::random::Stream;
@@ -7,32 +7,33 @@ use std::sync::Arc;
 
 /// A file's contents.
 pub(super) struct FileNode {
-    /// What readers see: the page cache.
+    /// The contents that readers see: the page cache.
     pub(super) live: Image,
-    /// What is certainly on the device.
+    /// The contents guaranteed to be on the device.
     pub(super) durable: Image,
     /// Changes on top of `durable` that lead to `live`, in order.
     pub(super) dirty: Vec<Dirty>,
     /// Bytes in `dirty` that the kernel may still write back.
     dirty_bytes: u64,
     next: u64,
-    /// A sync has failed since the file was made or last lost its page cache.
+    /// Whether an fsync has failed since the file was created or last lost its page cache.
     tainted: bool,
-    /// When it was written to last, by its machine's wall clock; 0 for what was never.
+    /// Time of the last write on the machine's wall clock; 0 if the file was never written.
     pub(super) modified_ms: i64,
-    /// Cloned by every handle: how many are open.
+    /// Cloned by every handle, so its reference count gives the number of open handles.
     pub(super) handles: Arc<()>,
 }
 
 /// One change that a crash may undo.
 #[derive(Clone, Debug)]
 pub(super) struct Dirty {
-    /// Order of entry.
+    /// Sequence number of the change.
     number: u64,
     pub(super) change: Change,
-    /// The file's length after it.
+    /// The file's length after the change.
     pub(super) len_after: u64,
-    /// A sync that covered it has failed: the kernel believes it clean and will never write it.
+    /// Whether an fsync that covered the change has failed. The kernel then treats it as clean and never
+    /// writes it.
     pub(super) doomed: bool,
 }
 
@@ -47,7 +48,7 @@ impl FileNode {
         FileNode::from_image(Image::default())
     }
 
-    /// A file that is durable as it is.
+    /// Creates a file whose contents are durable.
     pub(super) fn from_image(image: Image) -> FileNode {
         FileNode {
             live: image.clone(),
@@ -61,7 +62,7 @@ impl FileNode {
         }
     }
 
-    /// Writes the first `most` bytes of the parts.
+    /// Writes the first `max_bytes` bytes of `parts`.
     pub(super) fn write(&mut self, offset: u64, parts: &[Bytes], most: u64, dirty_bytes: u64) {
         let mut kept = Vec::with_capacity(parts.len());
         let mut written = 0;
@@ -89,13 +90,13 @@ impl FileNode {
         }
     }
 
-    /// Changes entered from now on are not below this number: what a sync that starts now covers.
+    /// The next change's sequence number. An fsync that starts now covers all lower numbers.
     pub(super) fn next_change(&self) -> u64 {
         self.next
     }
 
-    /// A sync that began when `next_change` was `below` has succeeded. After a failed one, success means little:
-    /// the seed decides whether it carried anything over.
+    /// Completes an fsync that started when `next_change` was `below`. After an earlier failed fsync, the
+    /// seed decides whether this one persists anything.
     pub(super) fn synced(&mut self, below: u64, draws: &mut Stream) {
         if self.tainted && draws.chance(500_000) {
             self.doom(below);
@@ -104,12 +105,13 @@ impl FileNode {
         }
     }
 
-    /// Everything that was written reaches the device.
+    /// Makes all pending changes durable, except those covered by a failed fsync.
     pub(super) fn store_all(&mut self) {
         self.carry_over(|_| true);
     }
 
-    /// A sync failed: nothing written since the last good one may be trusted, though it reads back fine.
+    /// Records a failed fsync. Changes since the last successful one stay readable but may never reach the
+    /// device.
     pub(super) fn sync_failed(&mut self) {
         self.tainted = true;
         self.doom(u64::MAX);
@@ -128,7 +130,8 @@ impl FileNode {
         self.dirty.push(dirty);
     }
 
-    /// The kernel does not keep dirty pages for ever: beyond `most` it writes the oldest half back on its own.
+    /// Models kernel writeback: above `max_bytes` of dirty data, persists the oldest changes until half of
+    /// that remains.
     fn write_back(&mut self, most: u64) {
         if self.dirty_bytes <= most {
             return;
@@ -145,7 +148,7 @@ impl FileNode {
         self.carry_over(|dirty| dirty.number < below);
     }
 
-    /// Makes the changes that are `chosen` and not doomed durable, in order.
+    /// Makes the `chosen` changes durable in order, skipping those covered by a failed fsync.
     fn carry_over(&mut self, chosen: impl Fn(&Dirty) -> bool) {
         let (durable, live, bytes) = (&mut self.durable, &self.live, &mut self.dirty_bytes);
         self.dirty.retain(|dirty| {
@@ -164,7 +167,7 @@ impl FileNode {
                 }
                 Change::SetLen { .. } => {}
             }
-            // The length is the inode's, whatever became of doomed changes before this one.
+            // The length is stored in the inode, so it is persisted even if earlier changes were lost.
             durable.set_len(dirty.len_after);
             false
         });

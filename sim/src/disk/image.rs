@@ -1,4 +1,4 @@
-//! The bytes of a file as chunks that images share until one of them is written to.
+//! A file's bytes, stored as copy-on-write chunks.
 
 use bytes::{Bytes, BytesMut};
 use std::collections::BTreeMap;
@@ -48,7 +48,7 @@ impl Image {
             let from = offset.max(start);
             let to = end.min(start + chunk.len() as u64);
             if from < to {
-                // Zeros up to there, where nothing was written.
+                // Fill the unwritten gap with zeros.
                 data.resize((from - offset) as usize, 0);
                 data.extend_from_slice(&chunk[(from - start) as usize..(to - start) as usize]);
             }
@@ -68,7 +68,7 @@ impl Image {
         self.len = len;
     }
 
-    /// Shares the pages of `range` with `other` where both hold the same bytes: memory is paid once.
+    /// Shares the pages in `from..to` with `other` where both hold the same bytes, to save memory.
     pub(super) fn share(&mut self, other: &Image, from: u64, to: u64) {
         for number in from / CHUNK..to.div_ceil(CHUNK) {
             if let (Some(mine), Some(theirs)) = (self.chunks.get_mut(&number), other.chunks.get(&number)) {
@@ -80,7 +80,7 @@ impl Image {
         }
     }
 
-    /// Inverts one bit. Nothing beyond the end.
+    /// Flips one bit. Does nothing if `offset` is beyond the end.
     pub(super) fn flip(&mut self, offset: u64, bit: u8) {
         if offset < self.len {
             let byte = self.read(offset, 1)[0];

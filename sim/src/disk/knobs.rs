@@ -1,47 +1,49 @@
-//! What a disk is like, and what can be made to go wrong with it.
+//! Disk parameters: latencies, capacity and injectable faults.
 
 use crate::net::Latency;
 use serde::{Deserialize, Serialize};
 
-/// How a disk behaves from now on. Changeable at any time; operations under way keep what they began with.
+/// A disk's parameters. They can be changed at any time; in-flight operations keep their original latency.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct DiskKnobs {
-    /// A read.
+    /// Latency of a read.
     pub read: Latency,
-    /// A write to the page cache.
+    /// Latency of a write to the page cache.
     pub write: Latency,
-    /// A sync, of files or a directory.
+    /// Latency of an fsync of files or a directory.
     pub sync: Latency,
-    /// Anything about names: open, create, rename, remove, list.
+    /// Latency of a name operation: open, create, rename, remove or list.
     pub name: Latency,
     /// Chance that a read, a write or a name operation completes within its first poll, in parts per million.
     pub instant_ppm: u32,
-    /// Every latency times this, in percent: 100 is as specified, 10,000 a disk that is a hundred times slower.
+    /// Multiplier for all latencies, in percent: 100 is normal, 10,000 is a hundred times slower.
     pub slow_percent: u32,
-    /// While set, syncs do not come back. They go on when it is cleared.
+    /// While set, fsyncs hang. They resume when it is cleared.
     pub hung_sync: bool,
-    /// While set, writes do not come back, as when the kernel holds up whoever dirties pages. They go on when it is cleared.
+    /// While set, writes hang, as when the kernel throttles a process that dirties pages. They resume when it
+    /// is cleared.
     pub hung_write: bool,
-    /// While set, syncs succeed and make nothing durable: a drive that acknowledges a flush from its own memory. When
-    /// it is cleared, everything is stored.
+    /// While set, fsyncs succeed but persist nothing, like a drive that acknowledges a flush from its
+    /// volatile cache. Clearing it persists everything.
     pub lies: bool,
-    /// While set, whoever kills the process has a bit of some record rot that the next start reads as a whole.
+    /// While set, killing the process flips a bit in a record that the next startup validates in full.
     pub rots: bool,
     /// Chance that a read fails with an I/O error, in parts per million.
     pub read_error_ppm: u32,
-    /// Chance that a write fails, having written any part, in parts per million.
+    /// Chance that a write fails, possibly after a partial write, in parts per million.
     pub write_error_ppm: u32,
-    /// Chance that a sync fails (see the crash contract), in parts per million.
+    /// Chance that an fsync fails (see the crash contract), in parts per million.
     pub sync_error_ppm: u32,
-    /// Bytes that live files may hold in all; 0 means unlimited. With next to none left, new names may find no space either.
+    /// Maximum total size of the live files, in bytes; 0 means unlimited. On a nearly full disk, creating a
+    /// name may also fail.
     pub capacity_bytes: u64,
     /// Written and unsynced bytes per file before the kernel writes the oldest back on its own.
     pub dirty_bytes: u64,
 }
 
 impl Default for DiskKnobs {
-    /// A healthy NVMe drive with an honest flush.
+    /// A healthy NVMe drive that honors flushes.
     fn default() -> DiskKnobs {
         DiskKnobs {
             read: Latency { min_us: 5, max_us: 100, tail_us: 2_000, tail_ppm: 5_000 },
@@ -64,7 +66,7 @@ impl Default for DiskKnobs {
 }
 
 impl DiskKnobs {
-    /// Whether operations of this kind do not come back.
+    /// Whether operations of this kind hang.
     pub(super) fn hangs(&self, op: DiskOp) -> bool {
         match op {
             DiskOp::Sync => self.hung_sync,
@@ -74,7 +76,7 @@ impl DiskKnobs {
     }
 }
 
-/// The operations that can be told to fail.
+/// The kinds of operation into which a failure can be injected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum DiskOp {
@@ -88,11 +90,11 @@ pub enum DiskOp {
     Name,
 }
 
-/// A failure to come, once.
+/// A one-time injected failure.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NextFailure {
-    /// Of which operation.
+    /// The kind of operation that fails.
     pub op: DiskOp,
-    /// Only where the path contains this; empty for any path.
+    /// A substring that the path must contain; empty matches any path.
     pub path_contains: String,
 }

@@ -1,8 +1,8 @@
-//! A disk per machine that keeps exactly what the crash contract of `runtime::Disk` promises, and not a bit more.
+//! A simulated disk that guarantees exactly the crash contract of `runtime::Disk` and nothing more.
 //!
-//! Every file has a live image (the page cache) and a durable one, with the ordered list of changes between them;
-//! every directory likewise for its names. A sync carries changes over; a power loss lets the seed decide, sector
-//! by sector and name by name, which of the rest survived. A kill loses nothing.
+//! Every file has a live image (the page cache), a durable image, and the ordered list of changes between
+//! them. Every directory has the same for its names. An fsync makes changes durable. After a power loss, the
+//! seed decides which of the others survive, per sector and per name. A kill loses nothing.
 
 mod call;
 mod control;
@@ -22,7 +22,7 @@ pub use port::{SimDisk, SimFile, SimLock};
 
 pub(crate) use state::DiskState;
 
-/// What a device writes whole or not at all, in bytes.
+/// The device's atomic write unit, in bytes.
 pub const SECTOR_BYTES: u64 = 512;
 
 #[cfg(test)]

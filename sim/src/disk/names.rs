@@ -1,19 +1,19 @@
-//! One directory: the names that readers see, those that would survive, and the changes between the two.
+//! A simulated directory: its live entries, its durable entries, and the changes between them.
 
 use std::collections::BTreeMap;
 
-/// A file or directory, whatever its name.
+/// Identifies a file or directory independently of its name.
 pub(super) type Inode = u64;
 
-/// Names and what they stand for.
+/// Directory entries.
 pub(super) type Names = BTreeMap<String, Inode>;
 
 /// A directory's contents.
 #[derive(Default)]
 pub(super) struct DirNode {
-    /// What readers see.
+    /// The entries that readers see.
     pub(super) live: Names,
-    /// What is certainly on the device.
+    /// The entries guaranteed to be on the device.
     pub(super) durable: Names,
     /// Changes on top of `durable` that lead to `live`, in order.
     pub(super) pending: Vec<PendingName>,
@@ -26,14 +26,14 @@ pub(super) struct PendingName {
     pub(super) change: NameChange,
 }
 
-/// What can happen to names.
+/// A change to a directory's entries.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum NameChange {
-    /// A name appears, or stands for something else from now on.
+    /// Creates or replaces an entry.
     Link { name: String, inode: Inode },
-    /// A name disappears.
+    /// Removes an entry.
     Unlink { name: String, inode: Inode },
-    /// A name becomes another, atomically.
+    /// Renames an entry atomically.
     Rename { from: String, to: String, inode: Inode },
 }
 
@@ -44,12 +44,13 @@ impl DirNode {
         self.next += 1;
     }
 
-    /// Changes entered from now on are not below this number: what a sync that starts now covers.
+    /// The next change's sequence number. An fsync that starts now covers all lower numbers.
     pub(super) fn next_change(&self) -> u64 {
         self.next
     }
 
-    /// A sync that began when `next_change` was `below` has succeeded. How many names have ceased to stand for something.
+    /// Completes an fsync that started when `next_change` was `below`. Returns the number of durable entries
+    /// that were removed or replaced.
     pub(super) fn synced(&mut self, below: u64) -> usize {
         let durable = &mut self.durable;
         let mut ceased = 0;
@@ -64,7 +65,7 @@ impl DirNode {
         ceased
     }
 
-    /// Everything that some name may yet stand for, now or after a crash.
+    /// Every inode that an entry refers to now, or may refer to after a crash.
     pub(super) fn reachable(&self) -> impl Iterator<Item = Inode> {
         let pending = self.pending.iter().map(|pending| match &pending.change {
             NameChange::Link { inode, .. } | NameChange::Unlink { inode, .. } => *inode,
@@ -84,7 +85,7 @@ impl NameChange {
     }
 }
 
-/// Carries out one change.
+/// Applies one change.
 pub(super) fn apply(names: &mut Names, change: &NameChange) {
     match change {
         NameChange::Link { name, inode } => {

@@ -1,4 +1,4 @@
-//! Operations at the moment when they take effect, and the faults that they meet there.
+//! Executes disk operations and injects their faults.
 
 use super::SECTOR_BYTES;
 use super::file::Change;
@@ -14,10 +14,10 @@ use bytes::Bytes;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// Of a hundred failed syncs so many report a full disk, in parts per million.
+/// Share of failed fsyncs that report a full disk, in parts per million.
 const FULL_AT_SYNC_PPM: u32 = 200_000;
 
-/// An open file: keeps it, whatever happens to its name.
+/// A reference that keeps an open file alive even if it is unlinked.
 #[derive(Clone)]
 pub(super) struct FileRef {
     pub(super) inode: Inode,
@@ -25,7 +25,7 @@ pub(super) struct FileRef {
     _open: Arc<()>,
 }
 
-/// What is asked of a disk.
+/// A request to the disk.
 #[derive(Clone)]
 pub(super) enum Work {
     Read {
@@ -50,7 +50,7 @@ pub(super) enum Work {
         file: FileRef,
     },
     Free,
-    /// `below`: per file, the changes that the sync covers (`begin` fills it in).
+    /// `below`: for each file, the bound on the changes that the fsync covers. Set by `begin`.
     Sync {
         files: Vec<FileRef>,
         below: Vec<u64>,
@@ -59,7 +59,7 @@ pub(super) enum Work {
         path: PathBuf,
         below: Option<(Inode, u64)>,
     },
-    /// `below`: as of a sync, of every file and directory.
+    /// `below`: as in `Sync`, for every file and directory.
     SyncAll {
         below: Vec<(Inode, u64)>,
     },
@@ -88,7 +88,7 @@ pub(super) enum Work {
     },
 }
 
-/// What came of it.
+/// The result of a successful request.
 pub(super) enum Done {
     Nothing,
     Data(Bytes),
@@ -119,7 +119,7 @@ impl Work {
         if let Work::Sync { files, .. } = self { files.len() } else { 0 }
     }
 
-    /// The operation starts: a sync covers what was written before this moment.
+    /// Starts the operation. An fsync covers the changes made before this call.
     pub(super) fn begin(&mut self, tree: &mut Tree) {
         match self {
             Work::Sync { files, below } => {
@@ -133,7 +133,8 @@ impl Work {
         }
     }
 
-    /// What is left of it when its process dies halfway: a write may stop anywhere.
+    /// The part of the operation that takes effect if its process dies during it. A write may stop at any
+    /// byte.
     pub(super) fn interrupted(mut self, draws: &mut Stream) -> Work {
         if let Work::Write { most, .. } = &mut self
             && draws.chance(500_000)
@@ -143,7 +144,7 @@ impl Work {
         self
     }
 
-    /// Whether it creates what is not there.
+    /// Whether the operation creates a new file or directory.
     fn names_something_new(&self, tree: &Tree) -> bool {
         match self {
             Work::Open { path, mode: OpenMode::CreateNew | OpenMode::Truncate }
@@ -194,7 +195,7 @@ impl Work {
 }
 
 impl State {
-    /// Carries an operation out, now.
+    /// Executes an operation immediately.
     pub(super) fn disk_perform(&mut self, node: NodeId, work: Work) -> Outcome {
         let now = self.agenda.now();
         self.roll.mix(now);
@@ -243,7 +244,8 @@ impl State {
                 for file in files {
                     disk.tree.file(file.inode).sync_failed();
                 }
-                // Where blocks are given out late, a full disk shows no earlier than here. The writes are lost as ever.
+                // With delayed allocation, a full disk is first reported at fsync. The writes are lost as
+                // with any failed fsync.
                 if disk.faults.chance(FULL_AT_SYNC_PPM) {
                     return Err(work.error(DiskErrorKind::NoSpace, "no space left on device"));
                 }
@@ -254,7 +256,7 @@ impl State {
                 Ok(Done::All(false))
             }
             Work::SyncAll { below } => {
-                // Some platforms can't, and some have too much to write.
+                // Some platforms do not support this, and on others there is too much to write.
                 let can = disk.wholes.chance(500_000);
                 if can && !disk.knobs.lies {
                     disk.tree.all_synced(below, &mut disk.faults);
@@ -314,7 +316,7 @@ impl State {
                 return Ok(Done::Lock { inode, number });
             }
             Work::SyncDir { path, below } => {
-                // The directory may have been moved or removed since the sync began; the sync was of the directory.
+                // The directory may have been renamed or removed since the fsync started, so use its inode.
                 let (inode, below) = match below {
                     Some(covered) => *covered,
                     None => (tree.find_dir(path)?, 0),
@@ -336,7 +338,7 @@ impl State {
         Ok(Done::Nothing)
     }
 
-    /// Whether the operation meets an injected failure.
+    /// Whether to inject a failure into the operation.
     fn disk_fails(&mut self, node: NodeId, work: &Work) -> bool {
         let disk = &mut self.machine_mut(node).disk;
         let op = work.op();
@@ -357,7 +359,7 @@ impl State {
         disk.faults.chance(ppm)
     }
 
-    /// A sync reaches the device, which may put one of the sectors in the wrong place.
+    /// Completes a file's fsync, misdirecting one sector if that fault is pending.
     fn disk_sync_file(&mut self, node: NodeId, file: &FileRef, below: u64) {
         let disk = &mut self.machine_mut(node).disk;
         let node_file = disk.tree.file(file.inode);
@@ -382,7 +384,7 @@ impl State {
             let victim = disk.tree.file(inode);
             let room = (victim.durable.len() - sector).min(data.len() as u64);
             victim.durable.write(sector, &data[..room as usize]);
-            // Whether readers still find the old bytes in the page cache is a matter of luck.
+            // Readers may or may not still see the old bytes in the page cache.
             if disk.faults.chance(500_000) {
                 let room = victim.live.len().saturating_sub(sector).min(room);
                 victim.live.write(sector, &data[..room as usize]);

@@ -1,4 +1,4 @@
-//! One machine's disk: its tree, its knobs, and the operations under way.
+//! One machine's disk: its directory tree, parameters and in-flight operations.
 
 use super::SECTOR_BYTES;
 use super::knobs::{DiskKnobs, DiskOp, NextFailure};
@@ -13,9 +13,9 @@ use ::runtime::DiskError;
 use std::collections::BTreeMap;
 use std::task::Waker;
 
-/// With fewer bytes left, a disk may have no space for a new name either.
+/// Free space below which creating a name may fail, in bytes.
 const NAME_BYTES: u64 = SECTOR_BYTES;
-/// The chance that it has none, in parts per million.
+/// The probability of that failure, in parts per million.
 const NAMELESS_PPM: u32 = 500_000;
 
 /// A disk.
@@ -24,30 +24,30 @@ pub(crate) struct DiskState {
     pub(super) tree: Tree,
     /// Decides how long operations take.
     latencies: Stream,
-    /// Decides which operations fail, and what rots.
+    /// Decides which operations fail and which bits are flipped.
     pub(super) faults: Stream,
-    /// Decides what dying processes and power losses leave behind.
+    /// Decides what survives a kill or a power loss.
     pub(super) crashes: Stream,
-    /// Decides whether everything can be synced at once.
+    /// Decides whether `sync_all` succeeds.
     pub(super) wholes: Stream,
-    /// Under way, in order of entry.
+    /// In-flight operations, in submission order.
     ops: BTreeMap<u64, Op>,
     next_op: u64,
     /// Operations that hang.
     hung: Vec<(DiskOp, u64)>,
     pub(super) failures: Vec<NextFailure>,
     pub(super) misdirect: bool,
-    /// Who holds each lock file: the number of the lock.
+    /// The number of the lock that holds each lock file.
     pub(super) locks: BTreeMap<Inode, u64>,
     pub(super) next_lock: u64,
 }
 
-/// An operation under way.
+/// An in-flight operation.
 struct Op {
     work: Option<Work>,
     outcome: Option<Result<Done, DiskError>>,
     waker: Option<Waker>,
-    /// Whoever asked no longer waits. The kernel goes on regardless.
+    /// Whether the caller has dropped its future. The operation still completes.
     forsaken: bool,
 }
 
@@ -71,20 +71,21 @@ impl DiskState {
         }
     }
 
-    /// Bytes that a write to `offset` of this file may still put down. `None` when the disk has no bound.
+    /// Maximum bytes that can be written at `offset` of this file; `None` if the capacity is unlimited.
     pub(super) fn room(&mut self, inode: Inode, offset: u64) -> Option<u64> {
         let free = self.free()?;
         let len = self.tree.file(inode).live.len();
         Some((len + free).saturating_sub(offset))
     }
 
-    /// Bytes that nothing holds yet. `None` when the disk has no bound.
+    /// Free bytes; `None` if the capacity is unlimited.
     pub(super) fn free(&self) -> Option<u64> {
         let capacity = self.knobs.capacity_bytes;
         (capacity > 0).then(|| capacity.saturating_sub(self.tree.used_bytes()))
     }
 
-    /// Whether there is no space for a new name: a matter of luck once next to nothing is left, as names share blocks.
+    /// Whether creating a name fails for lack of space. This is random on a nearly full disk, because names
+    /// share blocks.
     pub(super) fn is_out_of_names(&mut self) -> bool {
         self.free().is_some_and(|free| free < NAME_BYTES) && self.faults.chance(NAMELESS_PPM)
     }
@@ -101,14 +102,14 @@ impl DiskState {
         if op != DiskOp::Sync && self.latencies.chance(knobs.instant_ppm) {
             return None;
         }
-        // A round of syncs costs one flush, and a little for every file.
+        // Syncing several files costs one flush plus a small amount per file.
         let drawn = latency.draw(&mut self.latencies) + files as u64 * 20_000;
         Some(drawn.saturating_mul(u64::from(knobs.slow_percent)) / 100)
     }
 }
 
 impl State {
-    /// Starts an operation. Its outcome at once, or its number.
+    /// Starts an operation. Returns its number, or `Err` with its outcome if it completed immediately.
     pub(super) fn disk_submit(
         &mut self,
         node: NodeId,
@@ -128,7 +129,7 @@ impl State {
         Ok(number)
     }
 
-    /// The outcome of an operation, once; or whom to wake when there is one.
+    /// Takes an operation's outcome, or registers `waker` if the operation is still in flight.
     pub(super) fn disk_poll(&mut self, node: NodeId, number: u64, waker: &Waker) -> Option<Outcome> {
         let ops = &mut self.machine_mut(node).disk.ops;
         let op = ops.get_mut(&number).expect("polled until its outcome is taken");
@@ -139,7 +140,7 @@ impl State {
         ops.remove(&number).and_then(|op| op.outcome)
     }
 
-    /// Nobody waits for this operation any more.
+    /// Records that the caller no longer waits for this operation.
     pub(super) fn disk_forsake(&mut self, node: NodeId, number: u64) {
         let ops = &mut self.machine_mut(node).disk.ops;
         let Some(op) = ops.get_mut(&number) else { return };
@@ -172,12 +173,12 @@ impl State {
         self.wakes.extend(waker);
     }
 
-    /// New knobs. What hangs goes on when they no longer say so.
+    /// Replaces the parameters and resumes operations that no longer hang.
     pub(super) fn disk_set_knobs(&mut self, node: NodeId, knobs: DiskKnobs) {
         let now = self.agenda.now();
         let disk = &mut self.machine_mut(node).disk;
         if disk.knobs.lies && !knobs.lies {
-            // The drive has had time for what it had confirmed.
+            // The drive flushes the data that it had acknowledged.
             disk.tree.store_all();
         }
         disk.knobs = knobs;
@@ -190,8 +191,8 @@ impl State {
         }
     }
 
-    /// The process died. What it had asked for was done already, or in part, or not at all; then, if the power
-    /// went too, the page cache goes.
+    /// Handles the end of a process. Each in-flight operation takes effect fully, partly or not at all. A
+    /// power loss then discards the page cache.
     pub(crate) fn disk_process_ended(&mut self, node: NodeId, life: Life) {
         let disk = &mut self.machine_mut(node).disk;
         let ops = std::mem::take(&mut disk.ops);
@@ -212,10 +213,10 @@ impl State {
             disk.tree.crash(&mut disk.crashes);
             disk.failures.clear();
         }
-        // A lock taken by what was just finished died as well.
+        // Release any lock that one of those operations acquired.
         disk.locks.clear();
     }
 }
 
-/// What an operation came to.
+/// The result of an operation.
 pub(super) type Outcome = Result<Done, DiskError>;

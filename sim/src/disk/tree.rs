@@ -1,4 +1,4 @@
-//! Directories and files by path: the name operations, and what is reachable.
+//! The directory tree: path lookup, name operations and removal of unreachable inodes.
 
 use super::SECTOR_BYTES;
 use super::file::FileNode;
@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 const ROOT: Inode = 1;
 
-/// Why a name operation was refused, and in which words.
+/// The kind and message of a failed name operation.
 pub(super) type Refusal = (DiskErrorKind, &'static str);
 
 const NOT_FOUND: Refusal = (DiskErrorKind::NotFound, "no such file or directory");
@@ -21,17 +21,16 @@ const NOT_A_DIRECTORY: Refusal = (DiskErrorKind::WrongKind, "not a directory");
 const IS_A_DIRECTORY: Refusal = (DiskErrorKind::WrongKind, "is a directory");
 const NOT_EMPTY: Refusal = (DiskErrorKind::WrongKind, "directory not empty");
 
-/// So many names may have ceased to stand for something before what they stood for is dropped: finding it takes a walk over
-/// everything.
+/// Number of unlinked names tolerated before unreachable inodes are removed, which takes a full tree walk.
 const CEASED_MAX: usize = 64;
 
 /// A directory tree.
 pub(super) struct Tree {
     nodes: BTreeMap<Inode, Node>,
     next: Inode,
-    /// Names that have ceased to stand for something since the last walk.
+    /// Names unlinked since the last walk.
     ceased: usize,
-    /// Whether that has found a file that only those keep who have it open.
+    /// Whether the last walk found an unlinked file that was still open.
     lingering: bool,
 }
 
@@ -64,7 +63,7 @@ impl Tree {
         self.as_dir(inode).is_some()
     }
 
-    /// A sector that some file certainly has on the device: the file, and the sector's first byte.
+    /// A random sector of durable data, as an inode and a byte offset.
     pub(super) fn random_sector(&self, draws: &mut Stream) -> Option<(Inode, u64)> {
         let durable = |(inode, node): (&Inode, &Node)| match node {
             Node::File(file) if file.durable.len() > 0 => Some((*inode, file.durable.len())),
@@ -97,12 +96,12 @@ impl Tree {
         self.create(path, Node::Dir(DirNode::default()))
     }
 
-    /// Puts a file with these contents into a directory that was planted before it.
+    /// Creates a file with these contents. Its parent directory must exist.
     pub(super) fn plant(&mut self, path: &Path, image: Image) {
         self.create(path, Node::File(FileNode::from_image(image))).expect("planted once");
     }
 
-    /// Puts a directory into one that was planted before it.
+    /// Creates a directory. Its parent must exist.
     pub(super) fn plant_dir(&mut self, path: &Path) {
         self.create_dir(path).expect("planted once, after its parent");
     }
@@ -166,7 +165,7 @@ impl Tree {
         Ok(())
     }
 
-    /// Removes a file's name. The file lives on while it is open, or may come back.
+    /// Unlinks a file. The inode is kept while it is open or a crash could restore the name.
     pub(super) fn remove_file(&mut self, path: &Path) -> Result<(), Refusal> {
         let inode = self.find_file(path)?;
         self.unlink(path, inode)
@@ -181,8 +180,8 @@ impl Tree {
         self.unlink(path, inode)
     }
 
-    /// A sync of a directory, begun when its next change was `below`, has succeeded. `tight`: what no name stands for any
-    /// more makes room at once.
+    /// Completes a directory fsync that started when its next change was `below`. If `tight`, frees the space
+    /// of unlinked files immediately.
     pub(super) fn dir_synced(&mut self, dir: Inode, below: u64, tight: bool) {
         self.ceased += self.dir(dir).synced(below);
         if self.ceased > if tight { 0 } else { CEASED_MAX } {
@@ -190,7 +189,7 @@ impl Tree {
         }
     }
 
-    /// The next change of every file and directory: what a sync of everything that starts now covers.
+    /// The next change number of every file and directory, which bounds a `sync_all` that starts now.
     pub(super) fn next_changes(&self) -> Vec<(Inode, u64)> {
         let next = |(inode, node): (&Inode, &Node)| match node {
             Node::File(file) => (*inode, file.next_change()),
@@ -199,20 +198,20 @@ impl Tree {
         self.nodes.iter().map(next).collect()
     }
 
-    /// A sync of everything, begun when the next changes were those, has succeeded.
+    /// Completes a `sync_all` that started at these change numbers.
     pub(super) fn all_synced(&mut self, below: &[(Inode, u64)], draws: &mut Stream) {
         for (inode, below) in below {
             match self.nodes.get_mut(inode) {
                 Some(Node::File(file)) => file.synced(*below, draws),
                 Some(Node::Dir(dir)) => self.ceased += dir.synced(*below),
-                // Gone since.
+                // The inode has been removed since.
                 None => {}
             }
         }
         self.sweep();
     }
 
-    /// A sync of everything has failed: of which file nobody knows.
+    /// Records a failed `sync_all`. It is unknown which file failed, so all are affected.
     pub(super) fn all_failed(&mut self) {
         for node in self.nodes.values_mut() {
             if let Node::File(file) = node {
@@ -221,7 +220,7 @@ impl Tree {
         }
     }
 
-    /// Loses the page cache: every file and directory crashes, and what no name stands for any more is gone.
+    /// Discards the page cache of every file and directory, then removes unreachable inodes.
     pub(super) fn crash(&mut self, draws: &mut Stream) {
         self.sweep();
         for node in self.nodes.values_mut() {
@@ -233,14 +232,14 @@ impl Tree {
         self.sweep();
     }
 
-    /// Drops what no name may ever stand for again and nobody has open, if there is anything.
+    /// Removes inodes that are unreachable and not open, if there may be any.
     pub(super) fn tidy(&mut self) {
         if self.ceased > 0 || self.lingering {
             self.sweep();
         }
     }
 
-    /// The same, by a walk over everything.
+    /// Walks the whole tree and removes inodes that are unreachable and not open.
     fn sweep(&mut self) {
         self.ceased = 0;
         let mut reached = BTreeSet::new();
@@ -277,7 +276,7 @@ impl Tree {
         self.nodes.values().map(opened).sum()
     }
 
-    /// Every file under its path, as readers see it or as it is certainly on the device; and every directory.
+    /// Every file by path, and every directory, in either the durable or the live view.
     pub(super) fn walk(&self, durable: bool) -> (BTreeMap<PathBuf, Inode>, BTreeSet<PathBuf>) {
         let (mut files, mut dirs) = (BTreeMap::new(), BTreeSet::new());
         let mut ahead = vec![(PathBuf::new(), ROOT)];
@@ -327,7 +326,7 @@ impl Tree {
         Ok(at)
     }
 
-    /// The directory in which the last component of `path` is a name, and that name.
+    /// The parent directory of `path` and its last component.
     fn place(&self, path: &Path) -> Result<(Inode, String), Refusal> {
         let mut names: Vec<&str> = components(path).collect();
         let name = names.pop().ok_or((DiskErrorKind::WrongKind, "the root has no name"))?;
@@ -336,7 +335,7 @@ impl Tree {
     }
 }
 
-/// Whether somebody has it open.
+/// Whether the node is a file with an open handle.
 fn is_open(node: &Node) -> bool {
     matches!(node, Node::File(file) if Arc::strong_count(&file.handles) > 1)
 }

@@ -1,5 +1,4 @@
-//! Brokers as the harness sees them: processes that are started, taken down and started again, each by its own
-//! supervisor, as an init system would do it.
+//! Supervises broker processes: starts, stops and restarts each one as an init system would.
 
 use crate::checkers::Usage;
 use crate::history::Note;
@@ -20,53 +19,53 @@ use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::{Notify, watch};
 
-/// The file by which a broker that stopped in order says so.
+/// The file that marks a clean shutdown.
 const CLEAN_SHUTDOWN: &str = ".kafka_cleanshutdown";
-/// A process that ended by itself is started again after this long.
+/// Delay before restarting a process that exited by itself.
 const RESTART_MS: u64 = 500;
-/// A process that was asked to stop and has not after this long is killed.
+/// Shutdown timeout, after which the process is killed.
 const STOP_MS: u64 = 30_000;
 
-/// Files that a broker's process may have open: what most systems give by default, unless the scenario lets it use more than a
-/// quarter of them.
+/// A broker's file descriptor limit, the default on most systems. It is raised if the scenario's budget
+/// exceeds a quarter of it.
 const DESCRIPTORS_MAX: u64 = 1024;
 
-/// What a broker's process is given.
+/// The inputs of a broker process.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BrokerSpec {
-    /// Its id.
+    /// Broker ID.
     pub id: i32,
-    /// Where it listens.
+    /// Listen address.
     pub listen: SocketAddr,
-    /// Its configs, Kafka's keys.
+    /// Broker configs, with Kafka's keys.
     pub configs: BTreeMap<String, String>,
-    /// As what its directory is formatted before a start that finds it empty; without that, the start sees to it.
+    /// How to format an empty data directory before startup; `None` leaves that to the broker.
     pub format: Option<Format>,
-    /// Files that its process may have open.
+    /// The file descriptor limit.
     pub descriptors_max: u64,
 }
 
-/// Whose directory is formatted, as `tidemark format` does it.
+/// How a data directory is formatted, as by `tidemark format`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Format {
-    /// That of a node of a new cluster.
+    /// For a node of a new cluster.
     New,
-    /// That of a node whose disk was replaced.
+    /// For a node whose disk was replaced.
     Replacement,
 }
 
-/// The system under test: what a broker's process does until it is told to stop or ends by itself.
+/// The system under test: the main function of a broker process, which runs until it is stopped or exits.
 pub type Main = fn(SimRuntime, BrokerSpec, Stop) -> Pin<Box<dyn Future<Output = Result<(), String>> + Send>>;
 
-/// Tells a process to stop in order.
+/// Signals a process to shut down cleanly.
 #[derive(Clone)]
 pub struct Stop(watch::Receiver<bool>);
 
 impl Stop {
-    /// Completes when the process is to stop.
+    /// Completes when a shutdown is requested.
     pub async fn asked(&mut self) {
         if self.0.wait_for(|asked| *asked).await.is_err() {
-            // Whoever could ask is gone: nobody will.
+            // The sender was dropped, so no shutdown will be requested.
             std::future::pending::<()>().await;
         }
     }
@@ -75,7 +74,7 @@ impl Stop {
 /// One broker and its machine.
 #[derive(Clone)]
 pub struct Broker {
-    /// Its id.
+    /// Broker ID.
     pub id: i32,
     /// Its machine.
     pub node: NodeHandle,
@@ -92,17 +91,17 @@ struct Inner {
 }
 
 struct State {
-    /// Not started before this time, in true nanoseconds; never as long as it is none.
+    /// Earliest start time, in true nanoseconds; `None` keeps the broker down.
     up_at: Option<u64>,
-    /// How long it stays down after the stop that is under way.
+    /// Downtime after the shutdown that is in progress.
     down_ms: Option<u64>,
-    /// Faults that have healed when it starts.
+    /// Faults that count as healed at the next start.
     heals: Vec<String>,
-    /// Its disk was replaced.
+    /// Whether the disk was replaced.
     wiped: bool,
-    /// Its power was lost while its disk lied.
+    /// Whether power was lost while the disk ignored fsyncs.
     deceived: bool,
-    /// The last process ended by itself, and said why.
+    /// Whether the last process exited with an error.
     gave_up: bool,
     stop: Option<watch::Sender<bool>>,
 }
@@ -151,18 +150,19 @@ impl Broker {
         broker
     }
 
-    /// Where it listens.
+    /// The listen address.
     pub fn addr(&self) -> SocketAddr {
         self.inner.spec.listen
     }
 
-    /// Starts it now, whatever it was waiting for.
+    /// Starts the broker now, skipping any remaining downtime.
     pub fn start(&self) {
         self.lock().up_at = Some(0);
         self.inner.changed.notify_one();
     }
 
-    /// Kills the process and starts it again after a while; `fault` has healed then. Where the disk rots, it does so meanwhile.
+    /// Kills the process and restarts it after `down_ms`, which heals `fault`. If bit rot is enabled, flips a
+    /// bit in between.
     pub fn kill(&self, down_ms: u64, fault: &str) {
         self.down(Some(down_ms), Some(fault));
         self.node.kill();
@@ -171,7 +171,7 @@ impl Broker {
         }
     }
 
-    /// Cuts the power and starts it again after a while; `fault` has healed then.
+    /// Cuts the power and restarts the broker after `down_ms`, which heals `fault`.
     pub fn power_loss(&self, down_ms: u64, fault: &str) {
         self.down(Some(down_ms), Some(fault));
         self.node.power_loss();
@@ -181,7 +181,8 @@ impl Broker {
         }
     }
 
-    /// Does what an operator does with a disk that has lied, and holds what a broker does not start from: puts an empty one in.
+    /// Replaces the disk, as an operator would, if it has ignored fsyncs and the broker has since exited with
+    /// an error.
     fn replace_rotten_disk(&self) {
         let mut state = self.lock();
         if std::mem::take(&mut state.gave_up) && std::mem::take(&mut state.deceived) {
@@ -192,7 +193,7 @@ impl Broker {
         }
     }
 
-    /// Cuts the power, puts an empty disk in and starts it again after a while; `fault` has healed then.
+    /// Cuts the power, wipes the disk and restarts the broker after `down_ms`, which heals `fault`.
     pub fn wipe(&self, down_ms: u64, fault: &str) {
         self.power_loss(down_ms, fault);
         self.node.disk().wipe();
@@ -200,18 +201,18 @@ impl Broker {
         self.inner.hub.note(Note::Wiped { broker: self.id });
     }
 
-    /// Cuts the power for good: until `start`.
+    /// Cuts the power until `start` is called.
     pub fn power_off(&self) {
         self.down(None, None);
         self.node.power_loss();
     }
 
-    /// Asks the process to stop, and starts it again a while after it has; `fault` has healed then.
+    /// Requests a shutdown and restarts the broker `down_ms` after it exits, which heals `fault`.
     pub fn stop(&self, down_ms: u64, fault: &str) {
         self.ask_to_stop(Some(down_ms), Some(fault));
     }
 
-    /// Asks the process to stop for good, and waits until it has. False when it had to be killed.
+    /// Shuts the process down without a restart and waits for it. Returns false if it had to be killed.
     pub async fn stopped(&self) -> bool {
         self.ask_to_stop(None, None);
         let incarnation = self.node.incarnation();
@@ -229,7 +230,7 @@ impl Broker {
         files(&self.node, |_| true)
     }
 
-    /// It is going down for so long, or until it is started.
+    /// Schedules a downtime of `down_ms`, or until `start` if `None`.
     fn down(&self, down_ms: Option<u64>, fault: Option<&str>) {
         let now = self.inner.world.now_nanos();
         let mut state = self.lock();
@@ -249,7 +250,7 @@ impl Broker {
             state.up_at = None;
         }
         if let Some(stop) = &state.stop {
-            // A process that has just ended does not listen any more.
+            // The process may have just exited.
             let _ = stop.send(true);
         }
         drop(state);
@@ -263,7 +264,7 @@ impl Broker {
         });
     }
 
-    /// Starts the process whenever it is down and should not be.
+    /// Restarts the process whenever it is down and its downtime is over.
     async fn supervise(&self) {
         loop {
             self.node.ended().await;
@@ -286,13 +287,13 @@ impl Broker {
         }
     }
 
-    /// The process has ended: when is it to start again?
+    /// Schedules the restart of a process that has ended.
     fn plan(&self) {
         let now = self.inner.world.now_nanos();
         let mut state = self.lock();
         state.stop = None;
         let down_ms = state.down_ms.take().unwrap_or(RESTART_MS);
-        // `None` and times to come were decided by who took it down.
+        // Keep `None` and future times, which were set by the fault that stopped the process.
         if state.up_at.is_some_and(|at| at <= now && self.node.incarnation() > 0) {
             state.up_at = Some(now + down_ms * 1_000_000);
         }
@@ -302,7 +303,7 @@ impl Broker {
         self.replace_rotten_disk();
         let files = self.files();
         if files.contains_key(CLEAN_SHUTDOWN) {
-            // A stop in order has just vouched for every file.
+            // After a clean shutdown, every file must be consistent.
             self.inner.hub.scrubbed(self.id, &scrub(&files));
         }
         self.inner.hub.replayed(self.id, &replay(&files));
@@ -333,7 +334,7 @@ impl Broker {
     }
 }
 
-/// Files of a machine as a process would read them now: those whose paths are wanted.
+/// The live contents of a machine's files whose paths match `wanted`.
 fn files(node: &NodeHandle, wanted: impl Fn(&str) -> bool) -> Files {
     let snapshot = node.disk().live();
     let paths: Vec<String> = snapshot.files().map(|(path, _)| path.to_string_lossy().into_owned()).collect();
@@ -360,7 +361,7 @@ fn log_of(node: &NodeHandle, partition: PartitionKey) -> Files {
     segments.filter(|path| own(path)).filter_map(read).collect()
 }
 
-/// Whether a file says something of the cluster's metadata.
+/// Whether a file is needed to read the cluster metadata.
 fn is_metadata(path: &str) -> bool {
     path.starts_with(METADATA_DIR) || path == LOG_STARTS
 }

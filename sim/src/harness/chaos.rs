@@ -1,7 +1,7 @@
-//! Strikes faults and heals them.
+//! Injects and heals faults.
 //!
-//! Disk, clock and link faults may overlap: what is in force is always the healthy world with all active faults put on top, so
-//! the order in which they heal does not matter.
+//! Disk, clock and link faults may overlap. The effective parameters are always recomputed from the healthy
+//! ones plus all active faults, so faults can heal in any order.
 
 use super::broker::Broker;
 use crate::disk::DiskKnobs;
@@ -14,10 +14,10 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
-/// However many drifts come together, a clock runs no faster than half as fast again, and no slower than half as fast.
+/// Limit on the sum of overlapping drifts: a clock runs at 0.5 to 1.5 times the true rate.
 const DRIFT_PPM_MAX: i32 = 500_000;
 
-/// The faults at work.
+/// The fault injector.
 pub struct Chaos {
     world: World,
     hub: Arc<Hub>,
@@ -27,21 +27,21 @@ pub struct Chaos {
     disk: DiskKnobs,
     link: LinkKnobs,
     active: Mutex<BTreeMap<String, Active>>,
-    /// Everything has healed, for good.
+    /// Whether all faults have been healed and injection has ended.
     over: AtomicBool,
 }
 
-/// A fault in force that heals by itself: of a disk, a clock or a link.
+/// An active disk, clock or link fault, which heals after its duration.
 #[derive(Clone)]
 struct Active {
     broker: i32,
     action: Action,
-    /// Of a full disk: the capacity, in bytes.
+    /// For a full-disk fault: the capacity, in bytes.
     capacity_bytes: u64,
 }
 
 impl Active {
-    /// Does what is done once when it begins, if there is something: a clock jumps, a failure is wanted.
+    /// Applies the fault's one-time effect, if any: a clock jump or a pending disk failure.
     fn begin(&self, broker: &Broker) {
         match &self.action {
             Action::Clock { fault: ClockFault::Jump(by_ms), .. } => broker.node.clock().jump_wall_ms(*by_ms),
@@ -50,7 +50,7 @@ impl Active {
         }
     }
 
-    /// Takes that back.
+    /// Reverts the effect of `begin`.
     fn end(&self, broker: &Broker) {
         match &self.action {
             Action::Clock { fault: ClockFault::Jump(by_ms), .. } => broker.node.clock().jump_wall_ms(-by_ms),
@@ -61,7 +61,7 @@ impl Active {
 }
 
 impl Chaos {
-    /// No fault yet. `disk` and `link` are the healthy knobs.
+    /// Creates an injector with no active faults. `disk` and `link` are the healthy parameters.
     pub fn new(
         world: &World,
         hub: &Arc<Hub>,
@@ -82,7 +82,7 @@ impl Chaos {
         })
     }
 
-    /// A fault is due: now, or after the delay that its trigger asks for.
+    /// Injects a triggered fault, immediately or after its trigger's delay.
     pub fn due(self: &Arc<Chaos>, fault: Fault) {
         match fault.trigger {
             Trigger::Event { after_us, .. } if after_us > 0 => {
@@ -97,7 +97,7 @@ impl Chaos {
     }
 
     fn strike(self: &Arc<Chaos>, fault: &Fault) {
-        // One that was due just before the end may come after it.
+        // A delayed fault may become due after the fault phase has ended.
         if self.over.load(Ordering::Relaxed) {
             return;
         }
@@ -153,7 +153,7 @@ impl Chaos {
         }
     }
 
-    /// Heals everything at once. Nothing strikes from here on.
+    /// Heals all faults and stops injecting new ones.
     pub fn heal(&self) {
         self.over.store(true, Ordering::Relaxed);
         let healed = std::mem::take(&mut *self.active.lock().unwrap_or_else(PoisonError::into_inner));
@@ -223,7 +223,7 @@ impl Chaos {
         all.values().filter(|active| active.broker == broker.id).cloned().collect()
     }
 
-    /// What is wrong with a broker's links.
+    /// The combined faults on a broker's links.
     fn spoilt(&self, broker: &Broker) -> Spoilt {
         let healthy = Link { inbound: false, outbound: false, knobs: self.link };
         let mut spoilt = Spoilt { all: healthy.clone(), brokers: healthy };
@@ -257,18 +257,18 @@ impl Chaos {
     }
 }
 
-/// What is wrong with the links of a broker: with all of them, and with those to other brokers.
+/// The fault state of a broker's links to clients (`all`) and to other brokers.
 struct Spoilt {
     all: Link,
     brokers: Link,
 }
 
-/// What is wrong with a link, as one end has it.
+/// The fault state of a link, seen from one end.
 #[derive(Clone)]
 struct Link {
-    /// Nothing comes.
+    /// Whether inbound traffic is blocked.
     inbound: bool,
-    /// Nothing goes.
+    /// Whether outbound traffic is blocked.
     outbound: bool,
     knobs: LinkKnobs,
 }
@@ -290,12 +290,12 @@ impl Link {
         }
     }
 
-    /// The same link as the other end has it.
+    /// The same link, seen from the other end.
     fn mirrored(self) -> Link {
         Link { inbound: self.outbound, outbound: self.inbound, ..self }
     }
 
-    /// With what is wrong by the other end's account, too; `healthy` is the link when nothing is.
+    /// Adds the faults of the other end. `healthy` is the link's parameters without faults.
     fn with(&self, other: &Link, healthy: &LinkKnobs) -> Link {
         let mut knobs = self.knobs;
         knobs.loss_ppm = knobs.loss_ppm.max(other.knobs.loss_ppm);
@@ -313,12 +313,12 @@ fn spoil_disk(disk: &mut DiskKnobs, fault: DiskFault, capacity_bytes: u64) {
         DiskFault::WriteErrors(ppm) => disk.write_error_ppm = disk.write_error_ppm.max(ppm),
         DiskFault::ReadErrors(ppm) => disk.read_error_ppm = disk.read_error_ppm.max(ppm),
         DiskFault::Full(_) => {
-            // Unlimited is 0, and so would be a full disk without a byte on it.
+            // A capacity of 0 means unlimited, so use at least 1 for an empty disk.
             let capacity_bytes = capacity_bytes.max(1);
             let before = if disk.capacity_bytes == 0 { u64::MAX } else { disk.capacity_bytes };
             disk.capacity_bytes = before.min(capacity_bytes);
         }
-        // The slowest counts: an operation keeps the latency that it began with, beyond the fault's end.
+        // Use the maximum, not the product: an operation keeps its latency after the fault ends.
         DiskFault::Slow(times) => disk.slow_percent = disk.slow_percent.max(times.saturating_mul(100)),
         DiskFault::HungSync => disk.hung_sync = true,
         DiskFault::HungWrite => disk.hung_write = true,

@@ -1,6 +1,7 @@
-//! Groups in the end: two members that join a group now are let in, read everything from where the group has got to, each its share,
-//! and leave. All others are gone, some of them without a word. Then the group tells all that it has committed: what was for topics that are
-//! gone is forgotten by now.
+//! The final check of consumer groups. Two new members must be able to join each group, share its partitions,
+//! read them from the committed offsets to the end, and leave. All earlier members have stopped, some without
+//! leaving the group. Then all of the group's offsets are fetched; those of deleted topics must have been
+//! removed.
 
 use crate::runtime::{NodeHandle, SimRuntime};
 use crate::scenario::{ClientKind, ClientSpec, Scenario};
@@ -13,10 +14,10 @@ use model::time::Duration;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
-/// How many join.
+/// Number of members that join each group.
 const MEMBERS: usize = 2;
 const LATEST: i64 = -1;
-/// How long one poll waits.
+/// Timeout of one poll.
 const POLL_MS: u64 = 200;
 const LEAVE_MS: u64 = 2_000;
 
@@ -33,17 +34,18 @@ pub fn of(scenario: &Scenario) -> Vec<String> {
     groups
 }
 
-/// What the members of one group know of each other.
+/// Progress shared between the members of one group.
 #[derive(Default)]
 struct Board {
-    /// How far each is in what it reads.
+    /// Each member's position in each of its partitions.
     next: [BTreeMap<Place, i64>; MEMBERS],
-    /// They have read everything, each its share. Whoever leaves first leaves the rest to the other one.
+    /// Whether the members have read everything. It stays set when the first member leaves and its partitions
+    /// move.
     done: bool,
 }
 
-/// Has each of these groups read everything, from the machine `node`, after round `round` of reading. A group that has not done so
-/// before `around.until` is an error.
+/// Runs the check for each group on machine `node`, after read-back `round`. Returns an error if a group does
+/// not finish before `around.until`.
 pub async fn settle(
     node: &NodeHandle,
     around: &Surroundings,
@@ -95,7 +97,7 @@ async fn settle_one(
     if told { Ok(()) } else { Err("nobody tells what it has committed".to_string()) }
 }
 
-/// Where the partitions end now that groups read.
+/// The current end offsets of the partitions that groups read.
 async fn ends(client: &mut Client) -> Result<BTreeMap<Place, i64>, String> {
     let mut ends = BTreeMap::new();
     let mut session = Session::open(client).await.ok_or("no session with a broker")?;
@@ -121,7 +123,7 @@ async fn ends(client: &mut Client) -> Result<BTreeMap<Place, i64>, String> {
     Ok(ends)
 }
 
-/// Reads as member `n`, until all of them together have read everything.
+/// Consumes as member `n` until the members have read everything between them.
 async fn read(
     client: Client,
     group: &str,
@@ -130,7 +132,8 @@ async fn read(
     board: &Mutex<Board>,
 ) -> Result<(), String> {
     let group_config = GroupConfig {
-        // `range` gives several small topics to the same member: only while somebody is in the group who knows no other.
+        // `range` assigns several small topics to the same member, so it is only a fallback for when another
+        // member supports nothing else.
         assignors: vec![Assignor::CooperativeSticky, Assignor::Range],
         session_timeout: Duration::from_secs(6),
         heartbeat_interval: Duration::from_millis(200),
@@ -166,7 +169,7 @@ async fn read(
     Ok(())
 }
 
-/// Whether everything has been read to its end, each partition by one member, and by each of them something.
+/// Whether every partition has been read to its end by exactly one member, and every member has a partition.
 fn is_done(ends: &BTreeMap<Place, i64>, board: &Mutex<Board>) -> bool {
     let mut board = board.lock().unwrap_or_else(PoisonError::into_inner);
     let Board { next, done } = &mut *board;

@@ -1,12 +1,12 @@
-//! Runs one scenario: chaos, healing, and the questions asked afterwards.
+//! Runs one scenario: the fault phase, healing, and the final checks.
 //!
 //! ```text
-//! start and create the topics → chaos (clients at work, faults strike) → heal everything, clients finish
-//!   → read everything within 30 simulated s → rest → cut the power everywhere → start → read everything
-//!   → stop in order → scrub the disks → start → read everything → stop in order → scrub
+//! start and create the topics → fault phase (clients run, faults are injected) → heal, clients finish
+//!   → read back within 30 simulated s → idle → cut power on all brokers → start → read back
+//!   → clean shutdown → scrub the disks → start → read back → clean shutdown → scrub
 //! ```
 //!
-//! Everything is read by the harness, and then by the consumer groups that clients were members of.
+//! In each read-back the harness reads every partition, and then each of the scenario's consumer groups does.
 
 mod broker;
 mod chaos;
@@ -36,32 +36,32 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-/// Simulated seconds after which a run that has not come to its end fails.
+/// Time limit of a run, in simulated seconds.
 const LIMIT_S: u64 = 3_600;
-/// How often what brokers use is looked at, where so many are looked at; where there are more, as much more seldom: it takes a
-/// walk over their disks.
+/// Interval between resource usage samples. It grows with each `USAGES` brokers, because a sample walks their
+/// disks.
 const USAGE_EVERY: Duration = Duration::from_secs(1);
 const USAGES: u32 = 10;
 
-/// Once everything works again, a follower may wait so long for an answer that was lost.
+/// Time allowed after healing for followers to time out on lost responses.
 const SETTLING: Duration = Duration::from_secs(10);
-/// How long nothing is done to anybody: some terms of a leader that hears no majority.
+/// Length of the idle phase: several times the timeout after which a leader without a majority resigns.
 const REST: Duration = Duration::from_secs(20);
 
-/// What came of a run.
+/// The result of a run.
 #[derive(Clone, Debug)]
 pub struct Outcome {
-    /// What did not hold.
+    /// The invariant violations.
     pub violations: Vec<Violation>,
-    /// How clients' operations ended.
+    /// Counts of client operations, by outcome.
     pub completions: Completions,
-    /// The most that a broker ever used of each thing.
+    /// The peak usage of each resource by any broker.
     pub peak: Usage,
-    /// The hash over the history; the world's own, over the events, comes with the end of the world.
+    /// The hash of the history. The hash of the events is available when the world ends.
     pub history: TraceHash,
 }
 
-/// How the world of a scenario begins.
+/// The initial world parameters for a scenario.
 pub fn world_knobs(scenario: &Scenario) -> WorldKnobs {
     WorldKnobs { net: scenario.net, disk: scenario.disk, limit_s: LIMIT_S, ..WorldKnobs::default() }
 }
@@ -89,10 +89,10 @@ pub async fn run(world: World, scenario: Scenario, main: Main, story: Option<Sto
     }
 }
 
-/// Faults by the time at which they strike, in milliseconds since the chaos began.
+/// Timed faults, keyed by milliseconds since the fault phase began.
 type Timed = BTreeMap<u64, Vec<Fault>>;
 
-/// A phase failed: the hub has been told why.
+/// A phase failed. The reason has been reported to the recorder.
 struct Failed;
 
 struct Run {
@@ -156,7 +156,7 @@ impl Run {
         self.stop_and_scrub().await?;
         self.start_brokers();
         self.read_all(3).await?;
-        // What a start did by itself was mended by no recovery since.
+        // Scrub again: no later recovery has repaired what the last startup wrote.
         self.stop_and_scrub().await
     }
 
@@ -164,7 +164,7 @@ impl Run {
         self.brokers.iter().for_each(Broker::start);
     }
 
-    /// What clients know; those of the harness have the scenario's time to quiesce.
+    /// The context for clients that run until `until`.
     fn around(&self, until: u64) -> Surroundings {
         Surroundings {
             world: self.world.clone(),
@@ -196,7 +196,7 @@ impl Run {
                     Created::Yes | Created::Exists => topic = left.next(),
                     Created::No | Created::Broken => client.rest_ms(100).await,
                 }
-                // The next session learns the ids.
+                // The next session learns the topic IDs.
             }
             let _ = Session::open(&mut client).await;
         });
@@ -235,11 +235,11 @@ impl Run {
             self.world.sleep(Duration::from_millis(100)).await;
         }
         self.clients.iter().for_each(NodeHandle::kill);
-        // A broker that was still stopping when everything healed is down by now, and is started again.
+        // Restart any broker that was still shutting down at the first `heal`.
         chaos.heal();
     }
 
-    /// Does what is left to an operator, where there is one.
+    /// Runs unclean leader elections, if the scenario has an operator.
     async fn operate(&self) {
         if self.scenario.knobs.operated {
             let around = self.in_quiesce_time();
@@ -261,7 +261,7 @@ impl Run {
         groups::settle(&self.harness, &self.in_quiesce_time(), groups, round).await.map_err(failed)
     }
 
-    /// Waits until partitions that were moved have arrived.
+    /// Waits until all reassignments have completed.
     async fn all_arrived(&self) -> Result<(), Failed> {
         let moves = |client: &ClientSpec| matches!(client.kind, ClientKind::Mover { .. });
         if !self.scenario.clients.iter().any(moves) {
@@ -278,7 +278,7 @@ impl Run {
         if arrived.load(Ordering::Relaxed) { Ok(()) } else { Err(Failed) }
     }
 
-    /// Does nothing for a while. Not where there is one broker, or where messages get lost all the time.
+    /// Runs the idle phase. Skipped with a single broker or with permanent packet loss.
     async fn rest(&self) {
         let Scenario { topology, net, .. } = &self.scenario;
         if topology.brokers.len() > 1 && net.link.loss_ppm == 0 {
@@ -290,7 +290,7 @@ impl Run {
     }
 
     async fn stop_and_scrub(&self) -> Result<(), Failed> {
-        // Those that don't vote first: whoever stops is let go by the controller, as long as there is one.
+        // Stop non-voters first, because a controlled shutdown needs an active controller.
         let voters = self.scenario.topology.voters();
         let (last, first): (Vec<_>, Vec<_>) =
             self.brokers.iter().partition(|broker| voters.contains(&broker.id));
@@ -310,7 +310,7 @@ impl Run {
         self.world.spawn(async move {
             loop {
                 world.sleep(every).await;
-                // What is told of the whole world takes a walk over everything: once is enough.
+                // Global figures take a full walk, so compute them once for all brokers.
                 let tasks = madsim::runtime::Handle::current().metrics().num_tasks_by_node();
                 let (memory_bytes, connections) = (crate::memory::in_use(), world.net().connections());
                 for broker in &brokers {

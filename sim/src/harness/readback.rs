@@ -1,8 +1,9 @@
-//! Reading everything: every topic, every partition, from its first offset to its high watermark, once all brokers are
+//! The read-back: reads every partition from its log start offset to its high watermark, once all brokers are
 //! available.
 //!
-//! The first reader, `reader-1` in the first round, waits for that. Where there are many partitions others read along with
-//! it, `reader-1.1` and so on, each from as few leaders as can be: one alone would take longer than the scenario has time.
+//! The main reader (`reader-1` in the first round) waits for the brokers. With many partitions, one reader
+//! would exceed the time limit, so parallel readers (`reader-1.1` and so on) share the work, each using as
+//! few leaders as possible.
 
 use crate::history::{Call, Note, Reply};
 use crate::runtime::{NodeHandle, SimRuntime};
@@ -17,13 +18,12 @@ const EARLIEST: i64 = -2;
 const LATEST: i64 = -1;
 const LIMITS: FetchLimits = FetchLimits { max_wait_ms: 0, min_bytes: 0, max_bytes: 1 << 20 };
 
-/// Where there are more partitions than this, as many share each reader.
+/// Partitions per reader. With more than this, the read-back uses parallel readers.
 const PLACES_PER_READER: usize = 200;
-/// Readers at most.
+/// Maximum number of parallel readers.
 const READERS_MAX: usize = 50;
 
-/// Reads everything from the machine `node`, as round `round`. What could not be read before `around.until` is an
-/// error.
+/// Runs read-back `round` on machine `node`. Returns an error if it does not finish before `around.until`.
 pub async fn read_all(node: &NodeHandle, around: &Surroundings, round: u32) -> Result<(), String> {
     around.hub.note(Note::ReadAll { round });
     let result = Arc::new(Mutex::new(Err("the reader never began".to_string())));
@@ -63,7 +63,7 @@ async fn read_topics(around: &Surroundings, runtime: &SimRuntime, round: u32) ->
     Ok(())
 }
 
-/// The partitions of each reader: those that one broker leads have as few readers as can be.
+/// Divides the partitions among readers, keeping those with the same leader together.
 fn shared_out(session: &Session, places: Vec<(String, i32)>) -> Vec<Vec<(String, i32)>> {
     let each = PLACES_PER_READER.max(places.len().div_ceil(READERS_MAX));
     let mut led: Vec<_> = places
@@ -74,7 +74,7 @@ fn shared_out(session: &Session, places: Vec<(String, i32)>) -> Vec<Vec<(String,
     led.chunks(each).map(|led| led.iter().map(|(_, place)| place.clone()).collect()).collect()
 }
 
-/// What is to be read, once all brokers are available and every replica is in sync.
+/// Waits until all brokers are available and every replica is in sync, then returns the partitions to read.
 async fn once_available(client: &mut Client, round: u32) -> Result<(Session, Vec<(String, i32)>), String> {
     let marker = marker(client, round).await?;
     let mut session = Session::open(client).await.ok_or("no session with a broker")?;
@@ -106,14 +106,14 @@ async fn once_available(client: &mut Client, round: u32) -> Result<(Session, Vec
             Err(e) => client.info(op, e.to_string()),
         }
         if many {
-            // To look takes a while, and so does what is waited for.
+            // With many partitions, both the request and the catch-up are slow, so poll less often.
             client.rest_ms(1000).await;
         }
         session = another(client, why).await?;
     }
 }
 
-/// Asks for the configs of topics that somebody has changed: a broker that knows everything.
+/// Describes the configs of every reconfigured topic, on a broker with up-to-date metadata.
 async fn read_configs(client: &mut Client, mut session: Session, round: u32) -> Result<Session, String> {
     let topics = client.hub().tuned().into_iter().filter(|topic| !client.may_vanish(topic));
     for topic in topics.collect::<Vec<_>>() {
@@ -125,14 +125,14 @@ async fn read_configs(client: &mut Client, mut session: Session, round: u32) -> 
     Ok(session)
 }
 
-/// Reads partitions, one after the other.
+/// Reads the partitions sequentially.
 async fn read_places(
     client: &mut Client,
     mut session: Session,
     mut places: Vec<(String, i32)>,
 ) -> Result<(), String> {
     while !places.is_empty() {
-        // Those of the broker at hand first: connections take their time.
+        // Prefer partitions that the connected broker leads, to avoid reconnecting.
         let at = places.iter().position(|(topic, partition)| session.is_with_leader(topic, *partition));
         let (topic, partition) = places.remove(at.unwrap_or(0));
         session = read_partition(client, session, &topic, partition).await?;
@@ -140,8 +140,8 @@ async fn read_places(
     Ok(())
 }
 
-/// A topic that is created now, by which a broker shows that it knows everything that was acknowledged before: of several,
-/// one may still be behind. `None` where there is one broker.
+/// Creates a marker topic. A broker that lists it has applied all earlier acknowledged metadata. Returns
+/// `None` with a single broker.
 async fn marker(client: &mut Client, round: u32) -> Result<Option<String>, String> {
     if client.brokers() == 1 {
         return Ok(None);
@@ -157,7 +157,7 @@ async fn marker(client: &mut Client, round: u32) -> Result<Option<String>, Strin
     }
 }
 
-/// Whether a partition of it that is led has replicas which are not in sync.
+/// Whether the topic has an under-replicated partition that has a leader.
 fn is_short(topic: &MetadataResponseTopic) -> bool {
     let short = |partition: &MetadataResponsePartition| {
         partition.leader_id >= 0 && partition.isr_nodes.len() < partition.replica_nodes.len()
@@ -192,8 +192,8 @@ async fn read_partition(
             session = another(client, &why).await?;
             continue;
         };
-        // A new leader tells at first of less than it will: how far there is something to be read is asked of what tells
-        // nothing before it knows (KIP-207).
+        // A new leader's high watermark may lag, so get the end offset from ListOffsets, which fails until
+        // the leader has caught up (KIP-207).
         if end.is_none() {
             end = session.offset(client, &topic, partition, LATEST).await;
         }
@@ -215,13 +215,13 @@ async fn read_partition(
                     return Ok(session);
                 }
                 if after == from {
-                    // Below the watermark and nothing comes: not before its time is over.
+                    // No records below the high watermark: retry until the deadline.
                     session =
                         another(client, &format!("{why}, its high watermark is {high_watermark}")).await?;
                 }
                 next = Some(after);
             }
-            // What was there may be over by now: the log begins elsewhere.
+            // The log start offset may have advanced, so look it up again.
             Poll::OutOfRange => {
                 (next, moved) = (None, true);
                 session = another(client, &why).await?;
@@ -234,7 +234,7 @@ async fn read_partition(
     }
 }
 
-/// Waits a little and opens another session.
+/// Backs off briefly and opens a new session.
 async fn another(client: &mut Client, why: &str) -> Result<Session, String> {
     client.rest_ms(100).await;
     Session::open(client).await.ok_or_else(|| why.to_string())

@@ -1,4 +1,4 @@
-//! One connection as data: two ends, and a pipe in each direction.
+//! The state of one connection: two ends, and a pipe in each direction.
 
 use crate::runtime::{Key, NodeId};
 use bytes::Bytes;
@@ -7,23 +7,23 @@ use std::io;
 use std::net::SocketAddr;
 use std::task::Waker;
 
-/// Which end: 0 dialled, 1 was dialled. The pipe of the same number carries what that end sends.
+/// Index of an end: 0 is the client, 1 the server. The pipe with the same index carries what that end sends.
 pub(super) type Side = usize;
 
-/// A connection, from the first SYN until both kernels have forgotten it.
+/// A connection, from the first SYN until both kernels have released it.
 pub(super) struct Connection {
     pub(super) ends: [End; 2],
     pub(super) pipes: [Pipe; 2],
     pub(super) handshake: Handshake,
-    /// A middlebox forgot it: nothing passes any more, in either direction.
+    /// Whether a middlebox has dropped its state for the connection, which blocks both directions.
     pub(super) forgotten: bool,
 }
 
-/// How far the connect has come.
+/// The progress of the TCP handshake.
 pub(super) enum Handshake {
-    /// SYNs go out; the number of those sent, the next one's place on the agenda, and who waits.
+    /// Sending SYNs. Holds the number sent, the key of the retry event and the waiting task.
     Dialling { tries: u32, retry: Option<Key>, waker: Option<Waker> },
-    /// It failed: what connect will return.
+    /// The handshake failed with this error.
     Failed(io::ErrorKind),
     /// SYN-ACK arrived.
     Established,
@@ -32,51 +32,53 @@ pub(super) enum Handshake {
 /// One end of a connection, as its machine's kernel knows it.
 pub(super) struct End {
     pub(super) node: NodeId,
-    /// The process that owns it; 0 while a listening kernel has it all to itself.
+    /// The owning process; 0 until the connection is accepted.
     pub(super) incarnation: u32,
     pub(super) addr: SocketAddr,
     pub(super) kernel: Kernel,
-    /// A process holds it, or an accept queue does.
+    /// Whether a process or an accept queue holds this end.
     pub(super) owned: bool,
     pub(super) reader: Option<Waker>,
     pub(super) writer: Option<Waker>,
     pub(super) reader_dropped: bool,
     pub(super) writer_dropped: bool,
-    /// What reads and writes fail with from now on.
+    /// The error that all further reads and writes return.
     pub(super) error: Option<io::ErrorKind>,
 }
 
-/// What a kernel knows of its end.
+/// The kernel's state of one end.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kernel {
     /// A process owns it, or an accept queue.
     Open,
-    /// The process closed it; what it wrote is still going out. Data that comes in is answered by a reset.
+    /// Closed by the process, with written data still being sent. Incoming data causes a reset.
     Closing,
-    /// Closed in order. Data that comes in is answered by a reset, a FIN is not.
+    /// Closed gracefully. Incoming data causes a reset, but a FIN does not.
     Closed,
-    /// Not there yet, or forgotten: reset, or its machine lost power. Whatever comes in is answered by a reset.
+    /// Unknown to the kernel: not yet opened, reset, or lost in a power loss. Any incoming segment causes a
+    /// reset.
     Gone,
 }
 
 /// One direction of a connection.
 #[derive(Default)]
 pub(super) struct Pipe {
-    /// On the wire, in order. Every one has an item on the agenda, of this `generation`.
+    /// Segments on the wire, in order. Each has an arrival event with the current `generation`.
     pub(super) in_flight: VecDeque<Segment>,
-    /// Lost or behind a lost one: waits for the retransmission timer.
+    /// A lost segment and those after it, waiting for the retransmission timer.
     pub(super) unsent: VecDeque<Segment>,
     /// Transmissions lost in a row.
     pub(super) tries: u32,
-    /// Whether the retransmission timer is on the agenda. It is while `unsent` holds anything.
+    /// Whether the retransmission timer is scheduled, which it is whenever `unsent` is not empty.
     pub(super) timer: bool,
-    /// Raised whenever what is in flight is taken back, so that its arrivals mean nothing.
+    /// Incremented when in-flight segments are requeued, which invalidates their arrival events.
     pub(super) generation: u32,
-    /// No segment arrives before this true time: the order of the stream.
+    /// True time of the latest scheduled arrival. No later segment arrives before it, which keeps the stream
+    /// in order.
     pub(super) last_arrival: u64,
-    /// Bytes written and not yet read by the peer's process: what the window bounds.
+    /// Bytes written but not yet read by the peer's process. The window limits this.
     pub(super) outstanding: usize,
-    /// Of those, bytes read whose acknowledgement is on its way back.
+    /// The part of `outstanding` that has been read and whose acknowledgement is in flight.
     pub(super) returning: usize,
     /// Arrived and not yet read.
     pub(super) received: VecDeque<Bytes>,
@@ -86,16 +88,16 @@ pub(super) struct Pipe {
     pub(super) fin_received: bool,
 }
 
-/// What travels on an established connection.
+/// A segment on an established connection.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Segment {
     /// The handshake's last ACK: makes the listener's kernel queue the connection.
     Open,
     /// Bytes.
     Data(Bytes),
-    /// No more data from this side.
+    /// The sender has no more data.
     Fin,
-    /// The connection is no more.
+    /// The connection is aborted.
     Reset,
 }
 
@@ -109,7 +111,7 @@ impl Connection {
         }
     }
 
-    /// Whether neither kernel has any use for it.
+    /// Whether both kernels are done with the connection.
     pub(super) fn is_over(&self) -> bool {
         let ends =
             self.ends.iter().all(|end| !end.owned && matches!(end.kernel, Kernel::Closed | Kernel::Gone));
@@ -133,14 +135,14 @@ impl End {
         }
     }
 
-    /// No process holds it any more.
+    /// Releases the end from its process.
     pub(super) fn let_go(&mut self) {
         self.owned = false;
         self.reader = None;
         self.writer = None;
     }
 
-    /// Its process is told of an error, wherever it waits.
+    /// Sets the error and wakes the reader and the writer.
     pub(super) fn fail(&mut self, kind: io::ErrorKind, wakes: &mut Vec<Waker>) {
         self.error.get_or_insert(kind);
         wakes.extend(self.reader.take());
@@ -149,7 +151,7 @@ impl End {
 }
 
 impl Pipe {
-    /// Takes what is in flight back to be sent again, in order.
+    /// Requeues the in-flight segments for retransmission, in order.
     pub(super) fn take_back(&mut self) {
         self.generation += 1;
         while let Some(segment) = self.in_flight.pop_back() {

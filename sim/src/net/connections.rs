@@ -1,7 +1,7 @@
-//! All connections of a world, by number.
+//! All connections of a world, by ID.
 //!
-//! Numbers ascend and are never given twice, and each segment asks for its connection a dozen times. So they stand in a row that begins
-//! with the oldest one left.
+//! IDs ascend and are never reused, and each segment looks up its connection about a dozen times. So
+//! connections are stored in a deque that starts at the oldest remaining one.
 
 use super::connection::Connection;
 use std::collections::VecDeque;
@@ -9,19 +9,20 @@ use std::ops::Index;
 
 /// See the file's header.
 pub(super) struct Connections {
-    /// By number, from `first` on. Whoever is over leaves its place empty, and the first place is taken.
+    /// Connections by ID, starting at `first`. A removed connection leaves `None`; the front slot is always
+    /// occupied.
     row: VecDeque<Option<Box<Connection>>>,
     first: u64,
     count: usize,
 }
 
 impl Connections {
-    /// None yet.
+    /// Creates an empty table.
     pub(super) fn new() -> Connections {
         Connections { row: VecDeque::new(), first: 1, count: 0 }
     }
 
-    /// Adds one. Its number.
+    /// Adds a connection and returns its ID.
     pub(super) fn enter(&mut self, connection: Connection) -> u64 {
         self.row.push_back(Some(Box::new(connection)));
         self.count += 1;
@@ -37,7 +38,7 @@ impl Connections {
         self.row.get_mut(place)?.as_deref_mut()
     }
 
-    /// Forgets one that is over.
+    /// Removes a finished connection.
     pub(super) fn remove(&mut self, id: u64) {
         let Some(place) = self.place(id) else { return };
         if self.row.get_mut(place).is_some_and(|connection| connection.take().is_some()) {
@@ -49,18 +50,18 @@ impl Connections {
         }
     }
 
-    /// Forgets all of them; the caller drops them.
+    /// Removes all connections and returns them for the caller to drop.
     pub(super) fn clear(&mut self) -> Connections {
         let next = self.first + self.row.len() as u64;
         std::mem::replace(self, Connections { first: next, ..Connections::new() })
     }
 
-    /// All of them, in the order of their numbers.
+    /// All connections, in ID order.
     pub(super) fn iter(&self) -> impl Iterator<Item = (u64, &Connection)> {
         (self.first..).zip(&self.row).filter_map(|(id, connection)| Some((id, connection.as_deref()?)))
     }
 
-    /// How many there are.
+    /// The number of connections.
     pub(super) fn len(&self) -> usize {
         self.count
     }

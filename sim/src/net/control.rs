@@ -1,10 +1,10 @@
-//! What the harness may do to the network.
+//! Network fault injection for the harness.
 
 use super::connection::Handshake;
 use super::knobs::{LinkKnobs, NetKnobs};
 use crate::runtime::{NodeId, World};
 
-/// The network's controls. Cheap to make; changes act at once.
+/// A cheap handle that controls the network. Changes take effect immediately.
 pub struct NetControl {
     world: World,
 }
@@ -14,33 +14,33 @@ impl NetControl {
         NetControl { world }
     }
 
-    /// The knobs in force.
+    /// The current parameters.
     pub fn knobs(&self) -> NetKnobs {
         self.world.shared.lock().net.knobs
     }
 
-    /// Replaces the knobs.
+    /// Replaces the parameters.
     pub fn set_knobs(&self, knobs: NetKnobs) {
         self.world.shared.lock().net.knobs = knobs;
     }
 
-    /// Gives one direction of one link knobs of its own, or takes them away.
+    /// Sets or clears the parameter override for one direction of a link.
     pub fn set_link(&self, from: NodeId, to: NodeId, knobs: Option<LinkKnobs>) {
         self.world.shared.lock().link(from, to).knobs = knobs;
     }
 
-    /// The knobs in force on one direction of one link.
+    /// The effective parameters of one direction of a link.
     pub fn link(&self, from: NodeId, to: NodeId) -> LinkKnobs {
         self.world.shared.lock().link_knobs(from, to)
     }
 
-    /// From now on nothing passes from `from` to `to`, what is already under way included.
+    /// Blocks all traffic from `from` to `to`, including segments already in flight.
     pub fn block(&self, from: NodeId, to: NodeId) {
         assert_ne!(from, to, "the loopback can't be cut");
         self.world.shared.lock().link(from, to).blocked = true;
     }
 
-    /// Takes a `block` back. What was held up is sent again when its timer fires.
+    /// Undoes `block`. Blocked segments are retransmitted when their timer fires.
     pub fn unblock(&self, from: NodeId, to: NodeId) {
         self.world.shared.lock().link(from, to).blocked = false;
     }
@@ -55,18 +55,18 @@ impl NetControl {
         }
     }
 
-    /// Takes every `block` back. Links keep their knobs.
+    /// Unblocks all links. Parameter overrides are kept.
     pub fn heal(&self) {
         self.world.shared.lock().unblock_links();
     }
 
-    /// Whether nothing passes from `from` to `to`.
+    /// Whether traffic from `from` to `to` is blocked.
     pub fn is_blocked(&self, from: NodeId, to: NodeId) -> bool {
         self.world.shared.lock().link(from, to).blocked
     }
 
-    /// Resets every established connection between two machines, at both ends and at once, as a middlebox does.
-    /// Returns how many.
+    /// Resets both ends of every established connection between two machines, as a middlebox would. Returns
+    /// the number of connections.
     pub fn reset(&self, a: NodeId, b: NodeId) -> usize {
         let ids = self.between(a, b);
         let mut state = self.world.shared.lock();
@@ -74,8 +74,8 @@ impl NetControl {
         ids.len()
     }
 
-    /// Makes a middlebox forget every established connection between two machines: nothing passes on them any
-    /// more, and nobody is told. New connections work. Returns how many.
+    /// Silently drops all traffic on the established connections between two machines, like a middlebox that
+    /// has lost its state. New connections work. Returns the number of connections.
     pub fn forget(&self, a: NodeId, b: NodeId) -> usize {
         let ids = self.between(a, b);
         let mut state = self.world.shared.lock();
@@ -87,7 +87,7 @@ impl NetControl {
         ids.len()
     }
 
-    /// Connections that any kernel still knows of.
+    /// The number of connections that are still known to a kernel.
     pub fn connections(&self) -> usize {
         self.world.shared.lock().net.connections.len()
     }

@@ -1,4 +1,4 @@
-//! Connecting: the three-way handshake with Linux's retries, seen from the process that dials.
+//! The client side of the TCP three-way handshake, with Linux's retry schedule.
 
 use super::connection::{Connection, Handshake, Kernel, Segment};
 use super::fabric::NetDue;
@@ -10,10 +10,10 @@ use std::net::{IpAddr, SocketAddr};
 use std::pin::Pin;
 use std::task::{Context, Poll};
 
-/// SYNs that Linux sends: at 0, 1, 3, 7, 15, 31 and 63 seconds. It gives up at 127.
+/// Number of SYNs that Linux sends: at 0, 1, 3, 7, 15, 31 and 63 seconds. The connect times out at 127.
 const SYNS: u32 = 7;
 
-/// A connect under way. Dropping it gives it up.
+/// A connect in progress. Dropping it cancels the connect.
 pub struct Dial {
     process: Process,
     addr: SocketAddr,
@@ -98,7 +98,7 @@ impl State {
         Ok(id)
     }
 
-    /// Sends the next SYN, or gives up.
+    /// Sends the next SYN, or fails the connect with a timeout.
     pub(super) fn send_syn(&mut self, id: u64) {
         let at = self.agenda.now();
         let Some(connection) = self.net.connections.get_mut(id) else { return };
@@ -164,7 +164,7 @@ impl State {
         }
     }
 
-    /// The connect fails. What waits for it, if anybody still does, is told.
+    /// Fails the connect and wakes the waiting task, if any.
     pub(super) fn end_dial(&mut self, id: u64, kind: ErrorKind) {
         self.conclude(id, Handshake::Failed(kind));
         if let Some(connection) = self.net.connections.get_mut(id) {

@@ -14,7 +14,7 @@ use std::task::Waker;
 pub(crate) struct Fabric {
     seed: u64,
     pub(super) knobs: NetKnobs,
-    /// By the machine that sends, and the one that receives.
+    /// Indexed by sender, then by receiver.
     links: Vec<Vec<Option<Box<Link>>>>,
     pub(super) listeners: BTreeMap<(NodeId, u16), Listening>,
     pub(super) connections: Connections,
@@ -27,33 +27,33 @@ pub(super) struct Link {
     pub(super) blocked: bool,
     /// Decides latency and loss on this link, and nothing else.
     pub(super) wire: Stream,
-    /// Decides how much the processes' reads and writes over this link move.
+    /// Decides the size of partial reads and writes over this link.
     pub(super) calls: Stream,
-    /// Until when its bandwidth is used up, in true nanoseconds.
+    /// True time, in nanoseconds, until which the link is busy transmitting.
     pub(super) busy_until: u64,
 }
 
 /// A listening socket.
 pub(super) struct Listening {
     pub(super) incarnation: u32,
-    /// Bound to 127.0.0.1: other machines are refused.
+    /// Whether it is bound to 127.0.0.1 and so refuses other machines.
     pub(super) loopback_only: bool,
     pub(super) queue: VecDeque<u64>,
     pub(super) waker: Option<Waker>,
 }
 
-/// What the network has on the agenda.
+/// A scheduled network event.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum NetDue {
     /// A SYN reaches the listener's machine.
     Syn { connection: u64 },
-    /// The answer to a SYN reaches the dialler: established, or refused.
+    /// The response to a SYN (SYN-ACK or RST) reaches the client.
     SynAnswer { connection: u64, accepted: bool },
-    /// Time to send another SYN, or to give up.
+    /// The SYN timer fires.
     SynRetry { connection: u64 },
     /// The next segment in flight arrives.
     Arrival { connection: u64, side: Side, generation: u32 },
-    /// Time to send again what was lost.
+    /// The retransmission timer fires.
     Retransmit { connection: u64, side: Side },
     /// The acknowledgement of bytes read reaches the sender.
     Window { connection: u64, side: Side },
@@ -73,7 +73,7 @@ impl Fabric {
         }
     }
 
-    /// A port for an outgoing connection, or for a listener that asked for any.
+    /// An ephemeral port, for an outgoing connection or a listener on port 0.
     pub(super) fn free_port(&mut self, node: NodeId) -> u16 {
         let next = self.next_port.entry(node).or_insert(32768);
         loop {
@@ -85,7 +85,7 @@ impl Fabric {
         }
     }
 
-    /// The connection's kernel state is looked at: drop it when nobody needs it.
+    /// Removes the connection if both kernels are done with it.
     pub(super) fn bury(&mut self, id: u64) {
         if self.connections.get(id).is_some_and(Connection::is_over) {
             self.connections.remove(id);
@@ -159,7 +159,7 @@ impl State {
         self.net.listeners.retain(|(owner, _), _| *owner != node);
     }
 
-    /// The machine lost power: it says nothing, and remembers nothing.
+    /// The machine lost power: its connection state is lost and nothing is sent to the peers.
     pub(crate) fn net_power_lost(&mut self, node: NodeId) {
         for (id, side) in self.ends(node, |end| end.owned || end.kernel != Kernel::Gone) {
             self.abandon(id, side, false);
@@ -167,7 +167,7 @@ impl State {
         self.net.listeners.retain(|(owner, _), _| *owner != node);
     }
 
-    /// Forgets every connection and listener; the caller drops them outside the lock.
+    /// Removes every connection and listener, and returns them for the caller to drop outside the lock.
     pub(crate) fn net_clear(&mut self) -> impl Sized + use<> {
         self.net.links.clear();
         (self.net.connections.clear(), std::mem::take(&mut self.net.listeners))
@@ -185,7 +185,8 @@ impl State {
         found
     }
 
-    /// This end is no more. What it had not yet put on the wire never goes out; the peer gets a reset, or silence.
+    /// Aborts this end and discards its unsent data. The peer gets a reset if `send_reset` is set, and
+    /// otherwise nothing.
     pub(super) fn abandon(&mut self, id: u64, side: Side, say_so: bool) {
         let Some(connection) = self.net.connections.get_mut(id) else { return };
         let dialling = side == 0 && !matches!(connection.handshake, Handshake::Established);
@@ -203,7 +204,8 @@ impl State {
         self.net.bury(id);
     }
 
-    /// The process has let go of both halves: FIN after what it wrote, or a reset when it left data unread.
+    /// Closes an end whose halves were both dropped: sends a FIN after the written data, or a reset if there
+    /// is unread data.
     pub(super) fn close(&mut self, id: u64, side: Side) {
         let Some(connection) = self.net.connections.get_mut(id) else { return };
         let dialling = side == 0 && !matches!(connection.handshake, Handshake::Established);
@@ -230,7 +232,7 @@ impl State {
         }
     }
 
-    /// A closing end whose last byte has arrived is closed.
+    /// Moves a closing end to closed once all its data has arrived.
     pub(super) fn settle(&mut self, id: u64, side: Side) {
         let Some(connection) = self.net.connections.get_mut(id) else { return };
         let pipe = &connection.pipes[side];
@@ -248,7 +250,7 @@ impl State {
         }
     }
 
-    /// The kernel of this end learns that the connection is no more: its process sees `kind`.
+    /// Aborts this end in its kernel. Its process gets the error `kind`.
     pub(super) fn lose_end(&mut self, id: u64, side: Side, kind: ErrorKind) {
         let (connections, wakes) = (&mut self.net.connections, &mut self.wakes);
         let Some(connection) = connections.get_mut(id) else { return };
@@ -263,14 +265,14 @@ impl State {
         self.net.bury(id);
     }
 
-    /// Puts something of the network on the agenda, `after` nanoseconds from now.
+    /// Schedules a network event `after` nanoseconds from now.
     pub(super) fn net_after(&mut self, after: u64, due: NetDue) {
         let at = self.agenda.now() + after;
         self.agenda.insert(at, Due::Net(due));
     }
 }
 
-/// What is kept of a machine, in a list by their numbers.
+/// The entry for `machine` in a list indexed by machine ID, which grows as needed.
 fn place<T: Default>(of: &mut Vec<T>, machine: NodeId) -> &mut T {
     let at = machine.0 as usize;
     if at >= of.len() {

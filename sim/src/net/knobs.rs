@@ -1,4 +1,4 @@
-//! What a network is like: latencies, loss, bandwidth, as plain numbers that a scenario can print.
+//! Network parameters: latency, loss and bandwidth, as plain numbers that a scenario can serialize.
 
 use crate::random::Stream;
 use serde::{Deserialize, Serialize};
@@ -6,18 +6,18 @@ use serde::{Deserialize, Serialize};
 /// A distribution of durations: uniform between two bounds, with a rare long tail.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Latency {
-    /// The least, in microseconds.
+    /// The minimum, in microseconds.
     pub min_us: u64,
-    /// The most in the usual case, in microseconds.
+    /// The maximum outside the tail, in microseconds.
     pub max_us: u64,
-    /// The most in the rare case, in microseconds. Not below `max_us`.
+    /// The maximum of the tail, in microseconds. At least `max_us`.
     pub tail_us: u64,
-    /// How rare, in parts per million.
+    /// Probability of the tail, in parts per million.
     pub tail_ppm: u32,
 }
 
 impl Latency {
-    /// Always the same.
+    /// A constant latency.
     pub const fn fixed(us: u64) -> Latency {
         Latency { min_us: us, max_us: us, tail_us: us, tail_ppm: 0 }
     }
@@ -27,7 +27,7 @@ impl Latency {
         Latency { min_us, max_us, tail_us: max_us, tail_ppm: 0 }
     }
 
-    /// One duration in nanoseconds.
+    /// Samples a duration, in nanoseconds.
     pub fn draw(&self, stream: &mut Stream) -> u64 {
         let (min, max, tail) = (self.min_us * 1000, self.max_us * 1000, self.tail_us * 1000);
         if self.tail_ppm > 0 && stream.chance(self.tail_ppm) {
@@ -38,31 +38,32 @@ impl Latency {
     }
 }
 
-/// One direction of a link between two machines.
+/// The parameters of one direction of a link between two machines.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LinkKnobs {
-    /// One way.
+    /// One-way latency.
     pub latency: Latency,
-    /// Chance that a transmission is lost, in parts per million. TCP sends it again: loss is delay, never a gap.
+    /// Chance that a transmission is lost, in parts per million. TCP retransmits, so loss causes delay but
+    /// never a gap.
     pub loss_ppm: u32,
     /// Bytes per second; 0 means unlimited.
     pub bandwidth: u64,
-    /// Connections are made, and reset by the first bytes that pass on them.
+    /// If set, connections can be established but are reset by their first data segment.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub breaks: bool,
 }
 
-/// The network of a world.
+/// The parameters of a world's network.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct NetKnobs {
-    /// Links between different machines that have no knobs of their own.
+    /// The default parameters of links between different machines.
     pub link: LinkKnobs,
-    /// Bytes that a sender may have under way: sent, and not yet read by the peer's process.
+    /// Maximum bytes that are sent but not yet read by the peer's process.
     pub window_bytes: usize,
-    /// Chance that a read or a write moves only a part of what it could, in parts per million.
+    /// Chance that a read or a write is partial, in parts per million.
     pub short_ppm: u32,
-    /// Chance that `accept` fails for want of a descriptor, in parts per million.
+    /// Chance that `accept` fails for lack of file descriptors, in parts per million.
     pub accept_error_ppm: u32,
     /// Connections that a listener holds before it drops SYNs.
     pub backlog: usize,
@@ -75,7 +76,7 @@ pub struct NetKnobs {
 }
 
 impl Default for NetKnobs {
-    /// A data centre, and Linux's own constants.
+    /// A data center network with Linux's default TCP settings.
     fn default() -> NetKnobs {
         NetKnobs {
             link: LinkKnobs {
@@ -95,6 +96,6 @@ impl Default for NetKnobs {
     }
 }
 
-/// Within one machine.
+/// The parameters of the loopback link.
 pub(super) const LOOPBACK: LinkKnobs =
     LinkKnobs { latency: Latency::uniform(5, 30), loss_ppm: 0, bandwidth: 0, breaks: false };

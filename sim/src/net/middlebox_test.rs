@@ -1,4 +1,4 @@
-//! What a middlebox does to connections: it resets them, breaks them off, or forgets them.
+//! Tests middlebox faults: resetting connections, breaking them on first use, and dropping their state.
 
 use super::{read, with_pair, write};
 use std::io::ErrorKind;

@@ -1,8 +1,9 @@
-//! TCP between simulated machines: in-order streams over links that delay, lose, block and reset.
+//! Simulated TCP: ordered streams over links that delay, lose, block and reset.
 //!
-//! What a process sees is what Linux shows it: a connect to nobody is refused after a round trip, one into a void
-//! hangs for 127 seconds; writes block when the window is full; a killed peer resets, one that lost power falls
-//! silent; loss and partitions delay and never tear a hole into a stream.
+//! Processes see the same behavior as on Linux. A connect to a closed port is refused after a round trip, and
+//! one to an unreachable host hangs for 127 seconds. Writes block when the window is full. A killed peer
+//! sends a reset, and one that lost power sends nothing. Loss and partitions delay data but never leave a gap
+//! in a stream.
 
 mod connection;
 mod connections;

@@ -1,4 +1,4 @@
-//! TCP as processes meet it: handshakes, windows, ends of all kinds, partitions.
+//! Tests simulated TCP: handshakes, windows, closes, resets and partitions.
 
 use super::*;
 use crate::runtime::{NodeHandle, SimRuntime, World, WorldKnobs, run_seed};
@@ -16,7 +16,7 @@ const SECOND: u64 = 1000 * MS;
 /// The latency of every link here, one way.
 const TRIP_MS: u64 = 10;
 
-/// Two machines, a process on each, and the code on neither: a test holds both ends.
+/// Two machines with an idle process on each. The test drives both ends of a connection.
 struct Pair {
     world: World,
     a: NodeHandle,
@@ -42,7 +42,7 @@ where
     finished.unwrap_or_else(|failure| panic!("{failure}"));
 }
 
-/// A process that does nothing by itself.
+/// Boots an idle process and returns its runtime.
 fn process(node: &NodeHandle) -> SimRuntime {
     let mut runtime = None;
     node.boot(|rt| {
@@ -315,7 +315,7 @@ fn a_dropped_stream_is_the_end_of_file_after_its_data() {
             drop(near);
             assert_eq!(read(&mut far).await.unwrap(), b"bye");
             assert_eq!(read(&mut far).await.unwrap(), b"");
-            // Nobody is there any more: what is written is answered by a reset.
+            // The peer has closed its socket, so a write causes a reset.
             write(&mut far, b"late").await.unwrap();
             pair.world.sleep(Duration::from_millis(100)).await;
             assert_eq!(write(&mut far, b"later").await, Err(ErrorKind::ConnectionReset));
@@ -404,7 +404,7 @@ fn an_exited_peer_closes_in_order() {
             c.boot(move |rt| async move {
                 let mut stream = rt.connect(addr).await.unwrap();
                 write(&mut stream, b"done").await.unwrap();
-                // Still in hand when the process ends.
+                // The stream is still open when the process exits.
                 rt.spawn_detached("holder", async move {
                     let _held = stream;
                     std::future::pending().await
@@ -430,7 +430,7 @@ fn a_peer_without_power_is_silent_until_it_boots_again() {
             write(&mut near, b"anybody?").await.unwrap();
             assert_eq!(pair.within(10, read(&mut near)).await, None);
             process(&pair.b);
-            // The new kernel knows nothing of it and says so when the data is sent again.
+            // The rebooted kernel does not know the connection and resets it at the next retransmission.
             assert_eq!(pair.within(60, read(&mut near)).await, Some(Err(ErrorKind::ConnectionReset)));
             drop(near);
             assert_eq!(pair.world.net().connections(), 0);
@@ -501,7 +501,7 @@ fn what_was_held_up_by_a_partition_arrives_after_it() {
         |pair| async move {
             let (mut near, mut far) = pair.connected().await;
             write(&mut near, b"1").await.unwrap();
-            // Under way already, and cut off all the same.
+            // The block also applies to the segment in flight.
             pair.world.net().block(pair.a.id(), pair.b.id());
             write(&mut near, b"2").await.unwrap();
             near.shutdown().await.unwrap();
@@ -511,7 +511,7 @@ fn what_was_held_up_by_a_partition_arrives_after_it() {
             pair.world.net().heal();
             let start = pair.now();
             assert_eq!(read(&mut far).await.unwrap(), b"12");
-            // After 20 s the timer stands at 12.8 s: it goes off at 12.6 or 25.4 s.
+            // After 20 s the retransmission timeout is 12.8 s; the timer fires at 12.6 or 25.4 s.
             assert!((1..14_000).contains(&pair.ms_since(start)), "{}", pair.ms_since(start));
             assert_eq!(read(&mut far).await.unwrap(), b"");
         },

@@ -10,7 +10,7 @@ use std::pin::Pin;
 use std::task::{Context, Poll};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
-/// The most that travels as one segment (as with TCP segmentation offload).
+/// Maximum segment size (as with TCP segmentation offload).
 const SEGMENT_BYTES: usize = 64 * 1024;
 
 /// A connected stream of a simulated process.

@@ -1,8 +1,9 @@
-//! Segments on the wire: sent, delayed, lost, sent again, delivered.
+//! Transmission of segments: latency, loss, retransmission and delivery.
 //!
-//! A loss and a partition are the same thing here: a transmission that does not arrive. The segment, and all behind
-//! it, then wait for the retransmission timer, which doubles; after `retransmissions` in a row the sender's kernel
-//! gives the connection up. Resets are sent once, as in life. What a dead process had only queued is never sent.
+//! Packet loss and partitions are both modelled as a transmission that does not arrive. That segment and all
+//! later ones wait for the retransmission timer, which doubles each time. After `retransmissions` consecutive
+//! losses, the sender's kernel aborts the connection. Resets are not retransmitted, as in real TCP. Data that
+//! a dead process had only queued is never sent.
 
 use super::connection::{Kernel, Segment, Side};
 use super::fabric::NetDue;
@@ -11,7 +12,7 @@ use crate::trace::{Fate, What, Wire};
 use std::io::ErrorKind;
 
 impl State {
-    /// Queues a segment of this end, and transmits it unless an earlier one waits to be sent again.
+    /// Transmits a segment from this end, or queues it if an earlier one is waiting for retransmission.
     pub(super) fn send(&mut self, id: u64, side: Side, segment: Segment) {
         let Some(connection) = self.net.connections.get_mut(id) else { return };
         let pipe = &mut connection.pipes[side];
@@ -22,7 +23,7 @@ impl State {
         }
     }
 
-    /// Whether one packet from one machine to another gets through, and how long it takes if so.
+    /// The transit time of one packet in nanoseconds; `None` if it is lost.
     pub(super) fn trip(&mut self, from: NodeId, to: NodeId, bytes: usize) -> Option<u64> {
         let knobs = self.link_knobs(from, to);
         let now = self.agenda.now();
@@ -44,7 +45,8 @@ impl State {
         self.link(from, to).blocked
     }
 
-    /// A packet that nobody sends twice: SYN and its answer (the dialler's timer sees to those), resets.
+    /// Sends a packet without retransmission: a SYN or its response (the client's SYN timer covers those), or
+    /// a reset.
     pub(super) fn send_once(&mut self, from: NodeId, to: NodeId, due: NetDue) {
         if let Some(wait) = self.trip(from, to, 0) {
             self.net_after(wait, due);
@@ -79,7 +81,7 @@ impl State {
         }
     }
 
-    /// A transmission of this end was lost: set the timer, or give up.
+    /// Handles a lost transmission: starts the retransmission timer, or aborts after too many tries.
     fn lost(&mut self, id: u64, side: Side) {
         let knobs = self.net.knobs;
         let connection = self.net.connections.get_mut(id).expect("it lost a segment");
@@ -97,7 +99,7 @@ impl State {
         let doubled = knobs.rto_min_us.saturating_mul(1 << (pipe.tries - 1).min(40));
         let mut wait = doubled.min(knobs.rto_max_us) * 1000;
         if pipe.tries == 1 {
-            // Often the peer's duplicate acknowledgements tell of a loss before the timer does.
+            // Duplicate acknowledgements often reveal a loss before the timer fires (fast retransmit).
             wait = self.link(from, to).wire.between(wait / 10, wait);
         }
         self.net_after(wait, NetDue::Retransmit { connection: id, side });
@@ -109,7 +111,7 @@ impl State {
         pipe.timer = false;
         let mut waiting = std::mem::take(&mut pipe.unsent);
         while let Some(segment) = waiting.pop_front() {
-            // `send` queues again whatever follows one that is lost again.
+            // If a segment is lost again, `send` requeues the ones after it.
             self.send(id, side, segment);
         }
     }
@@ -177,7 +179,7 @@ impl State {
         }
     }
 
-    /// The kernel opposite `side` knows nothing of this connection and says so.
+    /// Sends a reset to `side` from the other kernel, which does not know the connection.
     pub(super) fn reply_reset(&mut self, id: u64, side: Side) {
         let ends = &self.net.connections[id].ends;
         let (from, to) = (ends[side ^ 1].node, ends[side].node);
@@ -194,8 +196,9 @@ impl State {
         }
     }
 
-    /// `bytes` of what `side` sent were read by the peer's process: the window opens, at once while it is wide
-    /// open anyway (nobody can tell), else when the acknowledgement has travelled back.
+    /// Opens the window after the peer's process has read `bytes` sent by `side`. This is immediate if the
+    /// window is at least half open, since the sender cannot observe the difference. Otherwise it waits for
+    /// the acknowledgement.
     pub(super) fn consumed(&mut self, id: u64, side: Side, bytes: usize) {
         let window = self.net.knobs.window_bytes;
         let connection = self.net.connections.get_mut(id).expect("it was just read");
@@ -227,7 +230,7 @@ impl State {
         self.wakes.extend(connection.ends[side].writer.take());
     }
 
-    /// Every segment's fate counts in the hash; it becomes a record only when somebody watches.
+    /// Adds a segment's status to the hash, and records it if `watch_wire` is set.
     pub(super) fn tell_wire(&mut self, id: u64, side: Side, bytes: usize, fate: Fate) {
         let now = self.agenda.now();
         self.roll.mix(now);

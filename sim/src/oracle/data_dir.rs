@@ -1,5 +1,6 @@
-//! The simulator's own reading of a data directory, written against Kafka's file formats and not with the broker's
-//! code: what a broker should recover, and whether every derived file says what the segments say.
+//! The simulator's independent parser for a data directory, written from Kafka's file formats without the
+//! broker's code. It computes what a broker should recover, and checks every derived file against the
+//! segments.
 
 use super::metadata;
 use super::metadata::DIR as METADATA;
@@ -14,12 +15,13 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::PathBuf;
 
-/// The file that says where logs begin.
+/// The checkpoint file of log start offsets.
 pub(crate) const LOG_STARTS: &str = "log-start-offset-checkpoint";
-/// The file that says up to where logs have been synced.
+/// The checkpoint file of recovery points.
 const RECOVERY_POINTS: &str = "recovery-point-offset-checkpoint";
 
-/// Whether a partition is compacted, by its directory: between its batches there may be gaps, though not between its segments.
+/// Whether the partition in `dir` is compacted. Such a log may have gaps between batches, but not between
+/// segments.
 fn is_compacted(dir: &str) -> bool {
     dir.starts_with("__consumer_offsets-") || dir.starts_with(COMPACTED)
 }
@@ -33,11 +35,11 @@ struct Segment<'a> {
     /// Path without the extension.
     stem: &'a str,
     batches: Vec<Placed>,
-    /// Bytes behind the last good batch.
+    /// Bytes after the last valid batch.
     rest: usize,
 }
 
-/// A batch and where it lies.
+/// A batch and its position in the segment.
 #[derive(Clone, Copy)]
 struct Placed {
     position: u64,
@@ -59,16 +61,16 @@ struct Log<'a> {
     end: i64,
 }
 
-/// What a broker that starts from some files should recover.
+/// The state that a broker should recover from a data directory.
 #[derive(Debug, Default)]
 pub struct Replay {
-    /// Partition by partition.
+    /// The log of each partition.
     pub logs: BTreeMap<PartitionKey, Replayed>,
-    /// What is said of the cluster's metadata.
+    /// The cluster metadata.
     pub metadata: Metadata,
 }
 
-/// What a broker that starts from these files should recover.
+/// Computes the state that a broker should recover from these files.
 pub fn replay(files: &Files) -> Replay {
     let starts = checkpoint(files, LOG_STARTS);
     let mut replay = Replay::default();
@@ -88,7 +90,7 @@ pub fn replay(files: &Files) -> Replay {
     replay
 }
 
-/// The batches that are stored of the one log in these files, whether they are read any more or not.
+/// All batches of the single log in these files, including those below the log start offset.
 pub fn stored(files: &Files) -> Vec<Stored> {
     let logs = logs(files, &BTreeMap::new());
     let batches = logs.iter().flat_map(|log| &log.segments).flat_map(|segment| &segment.batches);
@@ -100,9 +102,9 @@ pub fn stored(files: &Files) -> Vec<Stored> {
     batches.map(stored).collect()
 }
 
-/// Where something may change that the next start has to notice: what the checksums cover of each batch that was written since the last
-/// recovery point. Not in the metadata, which a broker can't do without; nor in a log of which a damaged one is kept already, as a broker gives
-/// up no second one.
+/// The byte ranges in which the next startup must detect corruption: the checksummed part of each batch after
+/// the recovery point. Excludes the metadata log, which a broker cannot run without, and logs that already
+/// have a quarantined copy, because a broker does not quarantine a second one.
 pub fn unproven(files: &Files) -> Vec<(PathBuf, Range<u64>)> {
     let points = checkpoint(files, RECOVERY_POINTS);
     let mut found = Vec::new();
@@ -122,7 +124,7 @@ pub fn unproven(files: &Files) -> Vec<(PathBuf, Range<u64>)> {
     found
 }
 
-/// Whether this is what a directory's `partition.metadata` says of a topic.
+/// Whether `text`, the contents of a `partition.metadata` file, names this topic.
 pub fn is_of(text: &[u8], topic: TopicId) -> bool {
     std::str::from_utf8(text).is_ok_and(|text| topic_id(text) == Some(topic))
 }
@@ -132,7 +134,7 @@ fn topic_id(text: &str) -> Option<TopicId> {
     id.trim().parse().ok().map(TopicId)
 }
 
-/// Of a batch that an idempotent producer has sent.
+/// The sequence numbers of a batch; `None` unless it is a data batch from an idempotent producer.
 fn sequenced(header: &BatchHeader) -> Option<Sequenced> {
     (header.producer_id.0 >= 0 && !header.is_control()).then(|| Sequenced {
         base: header.base_offset,
@@ -158,7 +160,7 @@ fn batches(log: &Log<'_>) -> Vec<(Batch, String, u64)> {
     log.segments.iter().flat_map(of).collect()
 }
 
-/// What is wrong with the files of a broker that has stopped in order: each must be what the segments imply.
+/// Finds the files that are inconsistent with the segments after a clean shutdown.
 pub fn scrub(files: &Files) -> Vec<Rubbish> {
     let mut found = Vec::new();
     let starts = checkpoint(files, LOG_STARTS);
@@ -199,7 +201,7 @@ pub fn scrub(files: &Files) -> Vec<Rubbish> {
     found
 }
 
-/// Where the snapshot of this path, if it is one in `dir`, ends in the log.
+/// The end offset of the snapshot at `path`; `None` if it is not a snapshot in `dir`.
 fn snapshot_end(path: &str, dir: &str) -> Option<i64> {
     let name = path.strip_prefix(dir)?.strip_prefix('/')?;
     metadata::snapshot_id(name).map(|(end, _)| end.0)
@@ -216,7 +218,7 @@ fn key(files: &Files, dir: &str) -> Option<PartitionKey> {
     Some(PartitionKey { topic: topic_id(text)?, index: PartitionIndex(index.parse().ok()?) })
 }
 
-/// A checkpoint file's offsets by directory name. A line that is none is passed over.
+/// A checkpoint file's offsets by directory name. Malformed lines are skipped.
 fn checkpoint(files: &Files, name: &str) -> BTreeMap<String, i64> {
     let text = files.get(name).and_then(|bytes| std::str::from_utf8(bytes).ok()).unwrap_or("");
     text.lines()
@@ -251,15 +253,15 @@ fn logs<'a>(files: &'a Files, starts: &BTreeMap<String, i64>) -> Vec<Log<'a>> {
     dirs.into_iter().map(replay).collect()
 }
 
-/// The directory, the path without its extensions and the first offset of a segment's batches, if these are called so.
+/// Parses the path of a segment file with the extra `suffix` into its directory, stem and base offset.
 fn segment<'a>(path: &'a str, suffix: &str) -> Option<(&'a str, &'a str, i64)> {
     let stem = path.strip_suffix(suffix)?.strip_suffix(".log")?;
     let (dir, name) = stem.rsplit_once('/')?;
     Some((dir, stem, name.parse().ok()?))
 }
 
-/// Puts compacted segments in the place of those that they were made of, where a crash has left them on their way. They count once the first
-/// of them is called `.swap`, which is the last one to be.
+/// Completes a compaction that a crash interrupted, by replacing the source segments with the compacted ones.
+/// These count once the first of them, which is renamed last, has the `.swap` suffix.
 fn swap<'a>(files: &'a Files, dir: &str, parts: &mut Vec<(i64, &'a str, &'a Bytes)>) {
     let inside = format!("{dir}/");
     let inside = || files.range(inside.clone()..).take_while(|(path, _)| path.starts_with(&inside));
@@ -280,13 +282,14 @@ fn swap<'a>(files: &'a Files, dir: &str, parts: &mut Vec<(i64, &'a str, &'a Byte
     }
 }
 
-/// The mark that replaces a log by an empty one, whatever is left of its segments, and where that begins.
+/// Parses the path of a `.start-over` marker into its directory and offset. The marker replaces the log with
+/// an empty one at that offset.
 fn mark(path: &str) -> Option<(&str, i64)> {
     let (dir, name) = path.strip_suffix(".start-over")?.rsplit_once('/')?;
     Some((dir, name.parse().ok()?))
 }
 
-/// Batch by batch until the first that does not fit: everything from there on is not part of the log.
+/// Replays batches up to the first invalid one, which ends the log.
 fn replay_log<'a>(dir: &'a str, mut parts: Vec<(i64, &'a str, &Bytes)>, checkpoint: Option<i64>) -> Log<'a> {
     parts.sort_unstable_by_key(|(base, ..)| *base);
     let first = parts.first().map_or(0, |(base, ..)| *base);
@@ -325,14 +328,15 @@ fn replay_log<'a>(dir: &'a str, mut parts: Vec<(i64, &'a str, &Bytes)>, checkpoi
         }
         segments.push(segment);
     }
-    // Where all that is stored was deleted, the log begins anew.
+    // If all stored records were deleted, the log is empty at its start offset.
     let start = checkpoint.unwrap_or(first).max(first);
     Log { dir, segments, start, end: end.max(start) }
 }
 
-/// Whether the `rest` of a segment is no part of the log, as the `next` one begins there. A recovery that was interrupted had moved it
-/// there, of which a power cut may have left nothing but its length; or the log had been cut there and went on in a file of its own, and
-/// the power took the cut back.
+/// Whether the `rest` of a segment is stale because the `next` segment starts at that offset. This has two
+/// causes. An interrupted recovery copied the bytes to the next segment, and a power loss may have left only
+/// their length. Or the log was truncated there and continued in a new file, and a power loss undid the
+/// truncation.
 fn is_stale(rest: &[u8], next: &[u8]) -> bool {
     let was_moved =
         || rest.iter().zip(next).take(HEADER_LEN).all(|(left, moved)| left == moved || *left == 0);
@@ -385,7 +389,8 @@ fn scrub_producers(files: &Files, log: &Log<'_>, found: &mut Vec<Rubbish>) {
         if at > log.end {
             found.push(rubbish(path, format!("of a log that ends beyond {}", log.end)));
         } else if is_compacted(log.dir) {
-            // Others tell of batches that are gone. The last one of each producer stays.
+            // Earlier snapshots may refer to batches that compaction removed. Each producer's last batch is
+            // always kept.
             if let Some(why) = (at == log.end).then(|| producers::behind(bytes, &below)).flatten() {
                 found.push(rubbish(path, why));
             }
@@ -395,7 +400,8 @@ fn scrub_producers(files: &Files, log: &Log<'_>, found: &mut Vec<Rubbish>) {
     }
 }
 
-/// Entries of relative offset and position, both u32: each names a batch by its place and its last offset.
+/// Checks an offset index. Each entry is a relative offset and a position (both u32), and the batch at that
+/// position must contain the offset.
 fn offset_index(segment: &Segment<'_>, bytes: &[u8]) -> Option<String> {
     if !bytes.len().is_multiple_of(8) {
         return Some(format!("{} bytes are not entries of 8", bytes.len()));
@@ -416,8 +422,8 @@ fn offset_index(segment: &Segment<'_>, bytes: &[u8]) -> Option<String> {
     None
 }
 
-/// Entries of timestamp (i64) and relative offset (u32): no record up to that offset is younger, and it has that
-/// timestamp.
+/// Checks a time index. Each entry is a timestamp (i64) and a relative offset (u32). The batch at that offset
+/// must have that maximum timestamp, and no earlier batch may have a later one.
 fn time_index(segment: &Segment<'_>, bytes: &[u8]) -> Option<String> {
     if !bytes.len().is_multiple_of(12) {
         return Some(format!("{} bytes are not entries of 12", bytes.len()));
@@ -444,8 +450,8 @@ fn time_index(segment: &Segment<'_>, bytes: &[u8]) -> Option<String> {
     None
 }
 
-/// Lines of epoch and start offset: one where the batches' epoch changes, and perhaps one more for an epoch that has
-/// not written yet.
+/// Checks a leader epoch checkpoint. It has one line (epoch, start offset) for each epoch change in the
+/// batches, and at most one more for an epoch without batches.
 fn epochs(log: &Log<'_>, bytes: &[u8]) -> Option<String> {
     let text = String::from_utf8_lossy(bytes);
     let told: Vec<(i32, i64)> = text
@@ -463,7 +469,7 @@ fn epochs(log: &Log<'_>, bytes: &[u8]) -> Option<String> {
     let written: Vec<(i32, i64)> = told.iter().copied().filter(|(_, start)| *start < log.end).collect();
     let unwritten: Vec<(i32, i64)> = told.iter().copied().filter(|(_, start)| *start >= log.end).collect();
     let wrong = match is_compacted(log.dir) {
-        // The first batches of an epoch may be gone, or all of them.
+        // Compaction may have removed the first batches of an epoch, or all of them.
         true => derived.iter().any(|(epoch, from)| {
             told.iter().rfind(|(_, start)| start <= from).is_none_or(|(known, _)| known != epoch)
         }),

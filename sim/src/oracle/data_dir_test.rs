@@ -1,4 +1,4 @@
-//! A small directory, sound and then spoilt in one place after the other.
+//! Tests the replay and the scrub on a small valid directory, corrupting one file at a time.
 
 use super::*;
 use model::{LeaderEpoch, Timestamp};
@@ -69,7 +69,8 @@ fn a_torn_batch_ends_the_log_and_everything_behind_it() {
 fn a_segment_ends_where_the_next_one_begins_and_what_it_has_beyond_is_rubbish() {
     let mut files = sound();
     let path = "t-0/00000000000000000000.log";
-    // What a recovery has copied to the next segment and, interrupted, not yet cut off here: part of it is torn.
+    // An interrupted recovery copied this batch to the next segment but did not truncate it here. It may be
+    // torn.
     let moved = batch(4, 3, 2, 30);
     for left in [moved.len(), moved.len() - 1] {
         let bytes = [batch(0, 2, 0, 10), batch(2, 2, 0, 20), moved[..left].to_vec()].concat();
@@ -78,7 +79,7 @@ fn a_segment_ends_where_the_next_one_begins_and_what_it_has_beyond_is_rubbish() 
         let found = scrub(&files);
         assert!(found.len() == 1 && found[0].path == path, "{found:?}");
     }
-    // Of another batch than the next segment begins with: garbage that was never cut off.
+    // A batch that differs from the next segment's first batch is not a stale copy.
     let bytes = [batch(0, 2, 0, 10), batch(2, 2, 0, 20), batch(4, 2, 2, 31)].concat();
     files.insert(path.into(), bytes.into());
     assert_ne!(end(&files), 7);
@@ -169,7 +170,7 @@ fn derived_files_that_say_something_else_are_found() {
     spoilt("recovery-point-offset-checkpoint", b"0\n1\nt 0 8\n".to_vec());
 }
 
-/// A snapshot of producers of these entries: id, epoch, last sequence, last offset.
+/// Builds a producer snapshot from entries of (ID, epoch, last sequence, last offset).
 fn snapshot(entries: &[(i64, i16, i32, i64)]) -> Vec<u8> {
     let mut counted = (entries.len() as i32).to_be_bytes().to_vec();
     for (id, epoch, sequence, offset) in entries {
@@ -186,7 +187,7 @@ fn snapshot(entries: &[(i64, i16, i32, i64)]) -> Vec<u8> {
 fn snapshots_of_producers_that_say_something_else_are_found() {
     let path = |at: i64| format!("t-0/{at:020}.snapshot");
     let mut files = sound();
-    // Another batch, of producer 5 from sequence 2 on, between the two segments' others.
+    // Append a batch from producer 5 that starts at sequence 2.
     let mut builder = BatchBuilder::new(Offset(7), LeaderEpoch(2)).producer(model::ProducerId(5), 1, 2);
     (0..3).for_each(|_| builder.push(Timestamp(40), None, Some(b"value")));
     let second = "t-0/00000000000000000004.log";
@@ -212,7 +213,7 @@ fn snapshots_of_producers_that_say_something_else_are_found() {
     ] {
         assert_eq!(found(at, spoilt), [path(at)], "at {at}");
     }
-    // What was below the log's beginning can't be looked up any more.
+    // Entries for offsets below the first segment cannot be verified.
     files.remove("t-0/00000000000000000000.log");
     files.remove("t-0/00000000000000000000.index");
     files.remove("t-0/00000000000000000000.timeindex");
@@ -228,7 +229,7 @@ fn an_epoch_that_has_not_written_yet_is_fine() {
     assert_eq!(scrub(&files), []);
 }
 
-/// The same as the metadata log, trimmed behind a snapshot.
+/// The valid directory as a metadata log whose start offset has advanced to a snapshot.
 fn with_snapshot() -> Files {
     let mut files: Files = sound()
         .into_iter()

@@ -1,4 +1,5 @@
-//! The simulator's own reading of what a data directory says of the cluster's metadata: log, snapshots and quorum-state.
+//! The simulator's independent parser for the cluster metadata in a data directory: the log, snapshots and
+//! `quorum-state`.
 
 use super::data_dir::Files;
 use crate::checkers::{Batch, Metadata, Snapshot};
@@ -8,11 +9,11 @@ use records::batch::{BatchHeader, split};
 use records::metadata::MetadataRecord;
 use records::snapshot::{Part, Reader, metadata};
 
-/// What the directories of the metadata log are called.
+/// Name prefix of the metadata log's directories.
 pub(crate) const DIR: &str = "__cluster_metadata-";
 
-/// Reads what is in the directory `dir`, whose log begins at `start` and has these batches, each with where it lies: the path of
-/// its segment and the position in it.
+/// Reads the metadata in `dir`. Its log begins at `start`, and `located` lists each batch with its segment
+/// path and position.
 pub(crate) fn read(files: &Files, dir: &str, start: Offset, placed: Vec<(Batch, String, u64)>) -> Metadata {
     let mut read = Metadata { epoch: epoch(files, dir), start, ..Metadata::default() };
     for (batch, path, position) in placed {
@@ -31,7 +32,7 @@ pub(crate) fn read(files: &Files, dir: &str, start: Offset, placed: Vec<(Batch, 
     read
 }
 
-/// The records of a snapshot's file, if it is whole.
+/// The records of a snapshot file, or an error if it is incomplete.
 pub(crate) fn snapshot(bytes: &Bytes) -> Result<Vec<MetadataRecord>, String> {
     let mut reader = Reader::new();
     let mut records = Vec::new();
@@ -45,7 +46,7 @@ pub(crate) fn snapshot(bytes: &Bytes) -> Result<Vec<MetadataRecord>, String> {
     Ok(records)
 }
 
-/// What a snapshot's name says: where it ends, and the epoch of the record before.
+/// Parses a snapshot's file name into its end offset and epoch.
 pub(crate) fn snapshot_id(name: &str) -> Option<(Offset, LeaderEpoch)> {
     let (end, epoch) = name.strip_suffix(".checkpoint")?.split_once('-')?;
     Some((Offset(end.parse().ok()?), LeaderEpoch(epoch.parse().ok()?)))

@@ -1,8 +1,9 @@
-//! The simulator's own reading of a snapshot of producers (Kafka's `ProducerSnapshot`, version 1): whether it says what the
-//! batches below it say.
+//! The simulator's independent parser for producer snapshots (Kafka's `ProducerSnapshot`, version 1). Checks
+//! a snapshot against the batches below its offset.
 //!
-//! Whoever has produced below it must be there with the last batch, and whatever is there of the batches that are still in the log must be
-//! one of them. No run lasts so long that a broker forgets who is silent.
+//! Every producer with a batch below that offset must have an entry for its last batch. Every entry that
+//! refers to an offset still in the log must match a batch. No run is long enough for a producer ID to
+//! expire.
 
 use records::batch::{BatchHeader, crc32c};
 use std::collections::BTreeMap;
@@ -10,7 +11,7 @@ use std::collections::BTreeMap;
 const ENTRIES_AT: usize = 10;
 const ENTRY_LEN: usize = 46;
 
-/// What a batch says of who has produced it.
+/// The producer state that a batch or a snapshot entry records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Signature {
     id: i64,
@@ -19,7 +20,7 @@ pub(crate) struct Signature {
     last_offset: i64,
 }
 
-/// Of a batch that an idempotent producer has sent.
+/// The producer state of a batch; `None` unless it is a data batch from an idempotent producer.
 pub(crate) fn signature(header: &BatchHeader) -> Option<Signature> {
     (header.producer_id.0 >= 0 && !header.is_control()).then(|| Signature {
         id: header.producer_id.0,
@@ -31,7 +32,7 @@ pub(crate) fn signature(header: &BatchHeader) -> Option<Signature> {
 
 const NO_SNAPSHOT: &str = "not a snapshot of producers";
 
-/// Who is not told to be where the last of these signatures says.
+/// Describes the first producer whose entry does not match its last batch in `below`.
 pub(crate) fn behind(bytes: &[u8], below: &[Signature]) -> Option<String> {
     let Some(entries) = entries(bytes) else { return Some(NO_SNAPSHOT.to_owned()) };
     let last = |of: &[Signature]| of.iter().map(|one| (one.id, *one)).collect::<BTreeMap<_, _>>();
@@ -42,8 +43,8 @@ pub(crate) fn behind(bytes: &[u8], below: &[Signature]) -> Option<String> {
     })
 }
 
-/// What is wrong with the snapshot of a log's first offsets, up to `at`. The log begins, on the disk, at `first`; these are the signatures
-/// of its batches below `at`, in order.
+/// Describes the first inconsistency in a snapshot. `first` is the first offset on disk, and `below` has the
+/// producer state of each batch below the snapshot's offset, in order.
 pub(crate) fn wrong(bytes: &[u8], first: i64, below: &[Signature]) -> Option<String> {
     let Some(entries) = entries(bytes) else { return Some(NO_SNAPSHOT.to_owned()) };
     if let Some(why) = behind(bytes, below) {

@@ -1,7 +1,8 @@
-//! Where everything that happens in a run comes together: the clients' history, the brokers' events, the world's
-//! records. It goes into the checkers, the hash, the fault triggers and, when somebody reads along, the story.
+//! The recorder: collects the clients' history, broker events and trace records, and passes them to the
+//! checkers, the hash, the fault triggers and the optional timeline.
 //!
-//! The hub's lock is never held while the world is called: the world tells its records to the hub.
+//! The recorder never calls the world while it holds its own lock, because the world calls the recorder with
+//! each record.
 
 pub(crate) mod triggers;
 
@@ -33,43 +34,43 @@ struct Inner {
     brokers: BTreeMap<NodeId, i32>,
     looks: BTreeMap<NodeId, Look>,
     operations: u64,
-    /// Deletions of topics that are under way, or of which nobody knows whether they happen: such a topic may vanish.
+    /// Topic deletions that are in flight or have an unknown outcome. These topics may disappear.
     deletions: BTreeMap<u64, String>,
-    /// Topics whose configs somebody has changed, or tried to.
+    /// Topics whose configs a client has changed or tried to change.
     tuned: BTreeSet<String>,
     completions: Completions,
     peak: Usage,
     /// Called with the faults that an event triggers, outside the lock.
     strike: Option<Strike>,
-    /// When the chaos began, in true nanoseconds.
+    /// Start of the fault phase, in true nanoseconds.
     chaos_began: u64,
 }
 
-/// How to look at a broker's machine.
+/// Callbacks that inspect a broker's machine.
 #[derive(Clone)]
 pub struct Look {
-    /// What its disk says of the cluster's metadata.
+    /// Reads the cluster metadata from its disk.
     pub metadata: Arc<dyn Fn() -> Metadata + Send + Sync>,
-    /// What its disk has of a partition's log, and what its clock says.
+    /// Reads a partition's batches from its disk, and its wall clock in milliseconds.
     pub log: Arc<dyn Fn(PartitionKey) -> (Vec<Stored>, i64) + Send + Sync>,
 }
 
-/// Takes a fault that is due.
+/// A callback that injects a triggered fault.
 pub type Strike = Arc<dyn Fn(Fault) + Send + Sync>;
 
-/// How many operations ended how.
+/// Counts of completed operations, by outcome.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Completions {
-    /// Succeeded.
+    /// Operations that succeeded.
     pub ok: u64,
-    /// Certainly had no effect.
+    /// Operations that definitely had no effect.
     pub fail: u64,
-    /// Nobody knows.
+    /// Operations with an unknown outcome.
     pub info: u64,
 }
 
 impl Hub {
-    /// A hub that hears everything that the world records from now on.
+    /// Creates a recorder and subscribes it to the world's records.
     pub fn new(world: &World, checkers: Checkers, triggers: Triggers, story: Option<Story>) -> Arc<Hub> {
         let inner = Inner {
             checkers,
@@ -87,7 +88,7 @@ impl Hub {
             chaos_began: 0,
         };
         let hub = Arc::new(Hub { world: world.clone(), inner: Mutex::new(inner) });
-        // The world holds its subscribers: no strong reference back, or neither would ever be freed.
+        // The world owns its subscribers, so use a weak reference to avoid a cycle.
         let listener = Arc::downgrade(&hub);
         world.subscribe(move |record| {
             if !only_counts(&record.what)
@@ -99,14 +100,14 @@ impl Hub {
         hub
     }
 
-    /// Says which machine is which broker, and how to look at its disk.
+    /// Registers a broker's machine and the callbacks that inspect it.
     pub fn name_broker(&self, node: NodeId, broker: i32, look: Look) {
         let mut inner = self.lock();
         inner.brokers.insert(node, broker);
         inner.looks.insert(node, look);
     }
 
-    /// Says what machines are called, for the story.
+    /// Passes the machines' names to the timeline.
     pub fn name_machines(&self) {
         for node in self.world.nodes() {
             let name = node.name();
@@ -116,7 +117,7 @@ impl Hub {
         }
     }
 
-    /// The chaos begins: faults that an event triggers go to `strike`.
+    /// Starts the fault phase. Triggered faults are passed to `inject`.
     pub fn arm(&self, strike: Strike) {
         let now = self.world.now_nanos();
         let mut inner = self.lock();
@@ -124,22 +125,22 @@ impl Hub {
         inner.chaos_began = now;
     }
 
-    /// No event triggers anything from now on.
+    /// Stops triggering faults.
     pub fn disarm(&self) {
         self.lock().strike = None;
     }
 
-    /// The fault of this name strikes a broker: what waits for that begins to count.
+    /// Records that a fault was injected into `broker`, which arms the faults that wait for that.
     pub fn struck(&self, fault: &str, broker: i32) {
         self.lock().triggers.struck(fault, broker);
     }
 
-    /// The fault of this name has healed: what waits for that begins to count.
+    /// Records that a fault has healed, which arms the faults that wait for that.
     pub fn healed(&self, fault: &str) {
         self.lock().triggers.healed(fault);
     }
 
-    /// A client begins an operation.
+    /// Records the start of a client operation and returns its ID.
     pub fn invoke(&self, client: &str, call: Call) -> u64 {
         let time = self.world.now_nanos();
         let mut inner = self.lock();
@@ -155,7 +156,7 @@ impl Hub {
         op
     }
 
-    /// It ends.
+    /// Records the completion of an operation.
     pub fn finish(&self, client: &str, op: u64, step: Step) {
         let time = self.world.now_nanos();
         let mut inner = self.lock();
@@ -174,28 +175,28 @@ impl Hub {
         inner.entry(Entry { time, client: client.to_string(), op, step });
     }
 
-    /// Whether somebody has asked to delete a topic and may be obeyed yet.
+    /// Whether a requested deletion of the topic may still take effect.
     pub fn may_vanish(&self, topic: &str) -> bool {
         self.lock().deletions.values().any(|name| name == topic)
     }
 
-    /// The topics whose configs somebody has changed, or tried to.
+    /// The topics whose configs a client has changed or tried to change.
     pub fn tuned(&self) -> Vec<String> {
         self.lock().tuned.iter().cloned().collect()
     }
 
-    /// The harness did something that verdicts depend on.
+    /// Adds a note to the history, for the checkers.
     pub fn note(&self, note: Note) {
         let time = self.world.now_nanos();
         self.lock().note(time, note);
     }
 
-    /// A remark for the story and the hash.
+    /// Adds a free-form note to the timeline and the trace hash.
     pub fn remark(&self, text: impl Into<String>) {
         self.world.note(text);
     }
 
-    /// A topic's id has become known.
+    /// Registers the name of a topic ID.
     pub fn learn(&self, id: TopicId, name: &str) {
         let mut inner = self.lock();
         inner.checkers.learn(id, name);
@@ -204,17 +205,17 @@ impl Hub {
         }
     }
 
-    /// What is on a broker's disk just before it starts.
+    /// Reports the contents of a broker's disk just before it starts.
     pub fn replayed(&self, broker: i32, Replay { logs, metadata }: &Replay) {
         self.observe(&Seen::Replayed { broker, logs, metadata });
     }
 
-    /// What is wrong with a broker's files.
+    /// Reports a broker's inconsistent files.
     pub fn scrubbed(&self, broker: i32, rubbish: &[Rubbish]) {
         self.observe(&Seen::Scrubbed { broker, rubbish });
     }
 
-    /// What a broker uses.
+    /// Reports a sample of a broker's resource usage.
     pub fn usage(&self, broker: i32, usage: &Usage) {
         {
             let peak = &mut self.lock().peak;
@@ -223,7 +224,7 @@ impl Hub {
         self.observe(&Seen::Usage { broker, usage });
     }
 
-    /// A phase did not reach its end in time, or could not.
+    /// Reports that a phase failed or timed out.
     pub fn stuck(&self, what: &str) {
         self.observe(&Seen::Stuck { what });
     }
@@ -238,17 +239,17 @@ impl Hub {
         self.lock().checkers.violations().to_vec()
     }
 
-    /// How operations ended so far.
+    /// Counts of the operations completed so far.
     pub fn completions(&self) -> Completions {
         self.lock().completions
     }
 
-    /// The most that a broker used so far of each thing.
+    /// The peak usage of each resource by any broker so far.
     pub fn peak(&self) -> Usage {
         self.lock().peak
     }
 
-    /// The hash over the history. The world's own is over the events.
+    /// The hash of the history. The world has a separate hash of the events.
     pub fn hash(&self) -> TraceHash {
         self.lock().roll.value()
     }
@@ -263,12 +264,13 @@ impl Hub {
         let due = inner.record(record);
         let looks = matches!(record.what, What::Event(Event::SnapshotTaken { .. } | Event::Trimmed { .. }));
         if due.is_empty() && !looks {
-            // Nearly always.
+            // The common case.
             return;
         }
         let strike = inner.strike.clone();
         let look = inner.brokers.get(&record.node).copied().zip(inner.looks.get(&record.node).cloned());
-        // What a fault does is told to us in turn, so it is done without the lock, and so is what asks the world.
+        // Release the lock first: injecting a fault or inspecting a disk calls the world, which calls back
+        // into the recorder.
         drop(inner);
         match (&record.what, look) {
             (What::Event(Event::SnapshotTaken { .. }), Some((broker, look))) => {
@@ -308,7 +310,7 @@ impl Inner {
         self.entry(Entry { time, client: "harness".into(), op: 0, step: Step::Note { note } });
     }
 
-    /// Takes a record of the world; the faults that it triggers are due.
+    /// Processes a trace record and returns the faults that it triggers.
     fn record(&mut self, record: &Record) -> Vec<Fault> {
         if let Some(story) = &mut self.story {
             story.record(record);
@@ -335,7 +337,7 @@ impl Inner {
     }
 }
 
-/// Whether an event is for those who count only: no checker, no fault and no story has any use for it.
+/// Whether an event only feeds counters, and so is irrelevant to checkers, faults and the timeline.
 fn only_counts(what: &What) -> bool {
     matches!(what, What::Event(Event::Connected | Event::Disconnected))
 }

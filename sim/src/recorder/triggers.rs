@@ -1,6 +1,6 @@
-//! Which faults are due: on an event, or at a time.
+//! Decides when faults are due: on a broker event or at a fixed time.
 //!
-//! Pure: counts events and hands out what they trigger. Striking is the business of `harness::chaos`.
+//! This module only counts events and returns the triggered faults. `harness::chaos` injects them.
 
 use crate::scenario::{EventKind, Fault, Trigger};
 use std::collections::BTreeMap;
@@ -14,24 +14,24 @@ pub struct Triggers {
 #[derive(Debug)]
 struct Waiting {
     fault: Fault,
-    /// Whose healing it waits for before it counts.
+    /// A fault that must heal before events are counted.
     since: Option<String>,
-    /// Whose strike it waits for before it counts.
+    /// A fault that must be injected before events are counted.
     during: Option<String>,
-    /// When it begins to count, in milliseconds since the chaos began.
+    /// When counting starts, in milliseconds since the fault phase began.
     from_ms: u64,
-    /// Whichever broker tells the event is struck.
+    /// Whether the fault targets whichever broker emits the event.
     whoever: bool,
-    /// Whose events count, if not those of the broker that is struck.
+    /// The broker whose events count, if it is not the target.
     teller: Option<i32>,
     kind: EventKind,
-    /// Events still to come.
+    /// Number of matching events left before the fault is due.
     left: u32,
 }
 
 impl Triggers {
-    /// Sorts a scenario's faults: those that wait for an event, and those that strike at a time (in milliseconds since
-    /// the chaos began).
+    /// Splits a scenario's faults into event-triggered ones and timed ones, keyed by milliseconds since the
+    /// fault phase began.
     pub fn new(faults: &[Fault]) -> (Triggers, BTreeMap<u64, Vec<Fault>>) {
         let mut waiting = Vec::new();
         let mut timed: BTreeMap<u64, Vec<Fault>> = BTreeMap::new();
@@ -55,7 +55,7 @@ impl Triggers {
         (Triggers { waiting }, timed)
     }
 
-    /// A broker told an event, so many milliseconds after the chaos began: the faults that this is the right one for.
+    /// Counts a broker's event, `at_ms` into the fault phase, and returns the faults that it triggers.
     pub fn event(&mut self, broker: i32, kind: EventKind, at_ms: u64) -> Vec<Fault> {
         let mut due = Vec::new();
         self.waiting.retain_mut(|waiting| {
@@ -75,7 +75,8 @@ impl Triggers {
         due
     }
 
-    /// A fault strikes `broker`: those that wait for that begin to count, and what follows it strikes the same one.
+    /// Records that a fault was injected into `broker`. Dependent faults target the same broker, and those
+    /// waiting for the injection start counting.
     pub fn struck(&mut self, name: &str, broker: i32) {
         for waiting in &mut self.waiting {
             if [&waiting.since, &waiting.during].into_iter().any(|of| of.as_deref() == Some(name)) {
@@ -87,7 +88,7 @@ impl Triggers {
         }
     }
 
-    /// A fault has healed: those that wait for that begin to count.
+    /// Records that a fault has healed. Faults waiting for that start counting.
     pub fn healed(&mut self, name: &str) {
         for waiting in &mut self.waiting {
             if waiting.since.as_deref() == Some(name) {

@@ -1,4 +1,4 @@
-//! Faults fire on the very event they wait for, once, and only after what they follow.
+//! Tests that a fault triggers once, on its event, and only after the faults it depends on.
 
 use super::*;
 use crate::scenario::Action;

@@ -22,7 +22,7 @@ const USAGE: &str = "usage: tidemark-sim COMMAND
   worker                    scenarios in, results out: for `run`
 ";
 
-/// What the arguments say.
+/// The parsed command-line arguments.
 #[derive(Default)]
 struct Arguments {
     name: String,
@@ -39,7 +39,7 @@ struct Arguments {
     story: Option<String>,
 }
 
-/// The program.
+/// The entry point of the binary.
 pub fn main() -> ExitCode {
     let words: Vec<String> = std::env::args().skip(1).collect();
     let result = match words.split_first() {
@@ -171,7 +171,7 @@ fn summary(name: &str, sum: &Sum) -> String {
     )
 }
 
-/// One scenario in this process, told as it happens.
+/// Runs one scenario in this process and prints its timeline.
 fn replay(scenario: &Scenario) -> Result<(), String> {
     println!(
         "{} seed {}: {} faults, {} clients",

@@ -1,9 +1,9 @@
-//! Judges a history that some program has written, of whatever broker: `check-history FILE`.
+//! `check-history FILE`: checks a history written by any program, against any broker.
 
 use crate::checkers::Checkers;
 use crate::history::{self, Step};
 
-/// Reads a file of JSON lines and prints what does not hold in it.
+/// Reads a file of JSON lines and prints its violations.
 pub fn check(path: &str) -> Result<(), String> {
     let text = std::fs::read_to_string(path).map_err(|e| format!("{path}: {e}"))?;
     let entries = history::parse(&text).map_err(|e| format!("{path}: {e}"))?;

@@ -1,6 +1,7 @@
-//! The ledger: simulated work by scenario and commit, kept in the project (`scenarios/LEDGER.md`).
+//! The ledger (`scenarios/LEDGER.md`): a record of simulation effort by scenario and commit.
 //!
-//! Rows are only added, at the end. What a run found is told above them by whoever mended it, with the commit that did.
+//! Rows are only appended. The developer who fixes a bug describes it above the table, with the fixing
+//! commit.
 
 use super::many::Sum;
 use std::fmt::Write as _;

@@ -1,4 +1,4 @@
-//! A row says what was run and what it found.
+//! Tests the format of ledger rows.
 
 use super::*;
 
@@ -17,7 +17,7 @@ fn a_row_has_the_columns_of_the_head() {
     assert_eq!(row("abc", "x", &Sum::default()).matches('|').count(), 8);
 }
 
-/// Rows are added at the end of the file, so that has to be the end of their table.
+/// Rows are appended to the file, so their table must come last.
 #[test]
 fn the_ledger_ends_with_its_runs() {
     let text = std::fs::read_to_string(super::super::scenarios_dir().join("LEDGER.md")).unwrap();

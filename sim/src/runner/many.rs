@@ -1,4 +1,4 @@
-//! Many seeds, over worker processes, and what they add up to.
+//! Runs many seeds in worker processes and aggregates the results.
 
 use super::one::Ran;
 use super::worker::{HEAVY_SEED_MAX, SEED_MAX, Worker};
@@ -11,21 +11,20 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 
-/// How many to run, and how.
+/// Which seeds to run, and how.
 #[derive(Clone, Debug)]
 pub struct Plan {
-    /// From the first to the last but one.
+    /// The seeds, as a half-open range.
     pub seeds: Range<u64>,
-    /// Stop when so many minutes of processor time are used, if it is some.
+    /// Optional limit on processor time, in minutes.
     pub minutes: Option<f64>,
-    /// Workers at a time.
+    /// Number of parallel workers.
     pub jobs: usize,
-    /// Each seed in two processes, which must agree: one of its own, and one that runs many.
+    /// Whether to run each seed in both a fresh and a long-lived process, and require equal hashes.
     pub twice: bool,
     /// Print seed and hash of every seed.
     pub hashes: bool,
-    /// Stop at the first seed in which one of these invariants (or checkers) fires; none: at the first that fails at
-    /// all, if `until_failure`.
+    /// With `until_failure`: the invariants or checkers whose violation stops the run. Empty means any.
     pub until: Vec<String>,
     /// Stop at the first failure.
     pub until_failure: bool,
@@ -33,20 +32,20 @@ pub struct Plan {
     pub keep: PathBuf,
 }
 
-/// What the seeds of a scenario add up to.
+/// The aggregated results of a scenario's seeds.
 #[derive(Clone, Debug, Default)]
 pub struct Sum {
     /// Seeds run.
     pub seeds: u64,
-    /// Those in which something did not hold.
+    /// The failed seeds, each with its first violated invariant.
     pub failed: Vec<(u64, String)>,
     /// Simulated nanoseconds.
     pub sim_nanos: u64,
     /// Processor time, in nanoseconds.
     pub cpu_nanos: u64,
-    /// The most that a broker used of each thing.
+    /// The peak usage of each resource by any broker.
     pub peak: Usage,
-    /// Operations: succeeded, certainly without effect, nobody knows.
+    /// Operation counts: (ok, fail, info).
     pub operations: (u64, u64, u64),
     /// Wall time, in seconds.
     pub wall_s: f64,
@@ -152,7 +151,7 @@ impl Progress {
     }
 }
 
-/// Writes a concrete scenario to where it can be replayed from.
+/// Saves a concrete scenario in `dir` so that it can be replayed.
 fn keep(scenario: &Scenario, dir: &Path) -> Result<PathBuf, String> {
     let path = dir.join(format!("{}-{}.json", scenario.name, scenario.seed));
     std::fs::create_dir_all(dir)

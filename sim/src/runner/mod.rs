@@ -31,7 +31,7 @@ fn distribution(name: &str) -> Result<Distribution, String> {
     Ok(distribution)
 }
 
-/// Those that `all` stands for: each whose seeds take seconds.
+/// The distributions that `all` runs: those not marked as heavy.
 fn all() -> Result<Vec<Distribution>, String> {
     let mut all = names().iter().map(|name| distribution(name)).collect::<Result<Vec<_>, _>>()?;
     all.retain(|distribution| !distribution.heavy);

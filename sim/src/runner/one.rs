@@ -1,4 +1,4 @@
-//! One scenario, one fresh thread, one result.
+//! Runs one scenario on a fresh thread.
 
 use crate::checkers::{Usage, Violation};
 use crate::harness;
@@ -10,32 +10,32 @@ use crate::system;
 use serde::{Deserialize, Serialize};
 use std::time::Instant;
 
-/// What came of a seed, as a worker tells it.
+/// The result of one seed, as a worker reports it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Ran {
     /// The distribution's name.
     pub name: String,
-    /// Which seed.
+    /// The seed.
     pub seed: u64,
-    /// The hash over events and history: equal wherever and whenever the same code runs the same scenario.
+    /// The hash of the events and the history. The same code and scenario always give the same hash.
     pub hash: String,
-    /// What did not hold.
+    /// The invariant violations.
     pub violations: Vec<Violation>,
     /// Simulated nanoseconds.
     pub sim_nanos: u64,
     /// Processor time, in nanoseconds.
     pub cpu_nanos: u64,
-    /// The most that a broker used of each thing.
+    /// The peak usage of each resource by any broker.
     pub peak: Usage,
     /// Operations that succeeded.
     pub ok: u64,
-    /// Operations that certainly had no effect.
+    /// Operations that definitely had no effect.
     pub fail: u64,
-    /// Operations of which nobody knows.
+    /// Operations with an unknown outcome.
     pub info: u64,
 }
 
-/// Runs it. A panic becomes a violation where panics unwind; where they abort it ends the process.
+/// Runs a scenario. A panic becomes a violation if panics unwind; otherwise it aborts the process.
 pub fn run(scenario: &Scenario, story: Option<Story>) -> Ran {
     let (cpu, wall) = (process_cpu_nanos(), Instant::now());
     let (name, seed, knobs) = (scenario.name.clone(), scenario.seed, harness::world_knobs(scenario));
@@ -68,7 +68,7 @@ pub fn run(scenario: &Scenario, story: Option<Story>) -> Ran {
 }
 
 impl Ran {
-    /// Nothing is known yet but which seed it is.
+    /// An empty result for this seed.
     pub fn of(name: String, seed: u64) -> Ran {
         Ran {
             name,
@@ -85,12 +85,12 @@ impl Ran {
     }
 }
 
-/// A panic, or another sudden death, as a violation.
+/// Converts a panic or another abnormal exit into a violation.
 pub fn panicked(what: String) -> Violation {
     Violation { invariant: "panic".into(), checker: "panic".into(), time: 0, what }
 }
 
-/// Processor time that this process has used, where the system tells.
+/// Processor time used by this process; `None` if the system does not report it.
 fn process_cpu_nanos() -> Option<u64> {
     // Fields 14 and 15 of `stat`, in ticks of 10 ms; the name in parentheses may hold spaces.
     let stat = std::fs::read_to_string("/proc/self/stat").ok()?;

@@ -1,22 +1,22 @@
-//! The regressions: concrete scenarios in which something was found once, each run again.
+//! Runs the regressions: concrete scenarios that once exposed a bug.
 //!
-//! A file of `scenarios/regressions` is a scenario as JSON below lines that begin with `//` and tell its story. A seed
-//! would say nothing once the distribution that it is drawn from has changed; a scenario stays what it is. It finds what it
-//! found before as long as the code does its work in about the same order, so `cargo xtask mutants` plants the bug again
-//! and says whether it still does.
+//! Each file in `scenarios/regressions` is a scenario in JSON, preceded by `//` lines that describe the bug.
+//! A scenario is stored instead of a seed because a seed's meaning changes with its distribution. A
+//! regression reproduces its bug only while the code runs in roughly the same order, so `cargo xtask mutants`
+//! reintroduces the bug and checks that it is still found.
 
 use super::one::{Ran, panicked};
 use super::worker::Worker;
 use crate::scenario::Scenario;
 use std::path::{Path, PathBuf};
 
-/// Reads a scenario and its story from a file.
+/// Reads a scenario from a file, skipping its description.
 pub fn read(path: &Path) -> Result<Scenario, String> {
     let text = std::fs::read_to_string(path).map_err(|e| format!("{}: {e}", path.display()))?;
     Scenario::from_json(below_story(&text)).map_err(|e| format!("{}: {e}", path.display()))
 }
 
-/// The text without the lines of the story, which stand at its top.
+/// The text after the leading `//` lines.
 fn below_story(text: &str) -> &str {
     let story: usize =
         text.split_inclusive('\n').take_while(|line| line.starts_with("//")).map(str::len).sum();
@@ -34,8 +34,8 @@ pub fn files() -> Vec<PathBuf> {
     paths
 }
 
-/// Runs them all, each in a process of its own, and with `twice` in another one that runs them all. Returns how many
-/// failed.
+/// Runs each regression in a fresh process and, with `twice`, again in one shared process. Returns the number
+/// of failures.
 pub fn run(twice: bool) -> Result<usize, String> {
     let (mut fresh, mut lasting) = (Worker::fresh(), Worker::lasting());
     let paths = files();
@@ -63,7 +63,7 @@ pub fn run(twice: bool) -> Result<usize, String> {
     Ok(failed)
 }
 
-/// What should not be: violations, and those that are said to be known and are not there.
+/// The unexpected violations, and the expected ones that did not occur.
 fn flaws(scenario: &Scenario, ran: &Ran) -> Vec<String> {
     let unexpected = ran.violations.iter().filter(|v| !scenario.expected.contains(&v.invariant));
     let mut flaws: Vec<String> = unexpected

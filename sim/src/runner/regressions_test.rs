@@ -1,4 +1,4 @@
-//! Regressions are read with their stories, and judged by what they say is known.
+//! Tests parsing of regression files and their expected violations.
 
 use super::*;
 use crate::checkers::Violation;

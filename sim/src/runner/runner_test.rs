@@ -1,4 +1,4 @@
-//! What is heavy is run by name, and nothing else is passed over.
+//! Tests that `all` skips exactly the heavy scenarios.
 
 use super::*;
 

@@ -9,41 +9,41 @@ use crate::shrink::{Size, Verdict, shrink};
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-/// Candidates that are run unless told otherwise.
+/// Default limit on the number of candidates.
 pub const ATTEMPTS: u32 = 2000;
-/// Minutes of real time that are spent unless told otherwise.
+/// Default time limit, in minutes of real time.
 pub const MINUTES: f64 = 15.0;
-/// A candidate that takes so many times longer than the original, and [`PATIENCE`], is not what is looked for.
+/// A candidate's timeout, as a multiple of the original's run time. It is at least [`MIN_TIMEOUT`].
 const LONGER_MAX: u32 = 4;
-/// Time that any candidate has.
+/// Minimum timeout of a candidate.
 const PATIENCE: Duration = Duration::from_secs(10);
-/// Attempts between two lines that say how it goes.
+/// Number of attempts between progress lines.
 const TELL_EVERY: u32 = 50;
-/// Columns of a story.
+/// Line width of a regression's description.
 const COLUMNS: usize = 125;
 
-/// What to shrink, and how hard to try.
+/// The scenario to shrink, and the limits on the search.
 pub struct Task {
     /// The scenario, which must fail.
     pub scenario: Scenario,
-    /// The invariant, or checker, that must go on being broken; without it, the first that is.
+    /// The invariant or checker that must keep failing; by default, the first that fails.
     pub invariant: Option<String>,
-    /// Candidates at most.
+    /// Maximum number of candidates.
     pub attempts: u32,
-    /// Real time at most.
+    /// Maximum real time, in minutes.
     pub minutes: f64,
-    /// What the regression is to be called.
+    /// The regression's file name, without the extension.
     pub name: String,
-    /// What it is about; without it, what was violated.
+    /// The regression's description; by default, the violation message.
     pub story: Option<String>,
 }
 
-/// What is broken: equal in a candidate that fails as the original did.
+/// Identifies a failure, so that a candidate's failure can be compared with the original's.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Broken {
     invariant: String,
     checker: String,
-    /// Of a sudden death: the source line that panicked, or that it hung.
+    /// For an abnormal exit: the source location of the panic, or `HANGS`.
     place: Option<String>,
 }
 
@@ -70,7 +70,7 @@ impl std::fmt::Display for Broken {
     }
 }
 
-/// Shrinks, tells how it goes, and writes the regression.
+/// Shrinks the scenario, prints progress and writes the regression.
 pub fn run(task: &Task) -> Result<(), String> {
     let path = place(&task.name)?;
     let began = Instant::now();
@@ -117,7 +117,7 @@ pub fn run(task: &Task) -> Result<(), String> {
     let story = story(task, violation, &format!("from {size} to {small}"));
     let text = format!("{story}{}\n", shrunk.scenario.to_json());
     std::fs::write(&path, text).map_err(|error| format!("{}: {error}", path.display()))?;
-    // As `simulate` would read it.
+    // Check that the file parses as `simulate` would read it.
     if regressions::read(&path)? != shrunk.scenario {
         return Err(format!("{} reads back as another scenario", path.display()));
     }
@@ -141,7 +141,7 @@ fn place(name: &str) -> Result<PathBuf, String> {
     if path.exists() { Err(format!("{} is there; --name gives another", path.display())) } else { Ok(path) }
 }
 
-/// What the original breaks that it is not known to.
+/// The original's first unexpected failure that matches the task.
 fn broken(task: &Task, ran: &Ran) -> Result<Broken, String> {
     let unexpected = ran.violations.iter().filter(|v| !task.scenario.expected.contains(&v.invariant));
     let wanted = |v: &&Violation| match &task.invariant {
@@ -155,7 +155,7 @@ fn broken(task: &Task, ran: &Ran) -> Result<Broken, String> {
     })
 }
 
-/// What stands above the scenario, in lines that begin with `//`.
+/// The `//` comment lines that precede the scenario.
 fn story(task: &Task, violation: &Violation, sizes: &str) -> String {
     let Violation { invariant, checker, what, .. } = violation;
     let about = task.story.as_ref().unwrap_or(what);

@@ -1,4 +1,4 @@
-//! What counts as the same failure, and what is written above the result.
+//! Tests how the shrinker compares failures and writes a regression's description.
 
 use super::*;
 use crate::runner::distribution;

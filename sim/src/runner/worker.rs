@@ -1,7 +1,7 @@
-//! A worker process: reads scenarios, one a line, and writes results, one a line.
+//! The worker process, which reads one scenario per line and writes one result per line.
 //!
-//! A panic of the broker ends the process (`main` sees to it), as in production. Whoever started it knows which
-//! scenario it was given.
+//! A broker panic aborts the process (see `main`), as in production. The parent knows which scenario the
+//! worker was running.
 
 use super::one::{self, Ran, panicked};
 use crate::scenario::Scenario;
@@ -12,19 +12,19 @@ use std::sync::mpsc;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-/// A seed that takes longer than this in real time hangs.
+/// Real-time limit after which a seed is considered hung.
 pub const SEED_MAX: Duration = Duration::from_secs(600);
-/// The same for one of a heavy scenario.
+/// The real-time limit for a seed of a heavy scenario.
 pub const HEAVY_SEED_MAX: Duration = Duration::from_secs(7200);
-/// How the violation of a seed that hangs begins.
+/// Prefix of the violation message for a hung seed.
 pub const HANGS: &str = "hangs";
-/// glibc keeps at hand what was freed last, 7 pieces of each size; a simulated cluster frees hundreds, and then wants as many again.
-/// Who has another allocator does not know the variable.
+/// Enlarges glibc's per-thread cache from its default of 7 chunks per size, because a simulated cluster frees
+/// and reallocates hundreds at a time. Other allocators ignore the variable.
 const ALLOCATOR: (&str, &str) = ("GLIBC_TUNABLES", "glibc.malloc.tcache_count=1000");
-/// Last lines of a worker's stderr that go into a report.
+/// Number of trailing lines of a worker's stderr that a report includes.
 const LAST_WORDS_MAX: usize = 12;
 
-/// What the process `worker` does.
+/// The main loop of the `worker` command.
 pub fn serve() -> Result<(), String> {
     for line in std::io::stdin().lines() {
         let line = line.map_err(|e| e.to_string())?;
@@ -37,12 +37,12 @@ pub fn serve() -> Result<(), String> {
     Ok(())
 }
 
-/// A worker as its parent holds it. Started anew when it dies.
+/// The parent's handle to a worker process, which is restarted if it dies.
 pub struct Worker {
     process: Option<Process>,
     /// Whether every scenario gets a process of its own.
     fresh: bool,
-    /// What takes longer hangs.
+    /// The real-time limit of one scenario.
     longest: Duration,
 }
 
@@ -54,23 +54,24 @@ struct Process {
 }
 
 impl Worker {
-    /// A process for each scenario: whatever a process remembers can't change the next one.
+    /// A worker that starts a new process for each scenario, so that no state carries over.
     pub fn fresh() -> Worker {
         Worker { process: None, fresh: true, longest: SEED_MAX }
     }
 
-    /// One process for all scenarios, a thread for each: what leaks from one to the next shows in the hash.
+    /// A worker that reuses one process, with a thread per scenario. State that leaks between scenarios
+    /// changes the hash.
     pub fn lasting() -> Worker {
         Worker { process: None, fresh: false, longest: SEED_MAX }
     }
 
-    /// Waits for no scenario longer than this, in real time.
+    /// Sets the real-time limit of one scenario.
     pub fn within(mut self, longest: Duration) -> Worker {
         self.longest = longest;
         self
     }
 
-    /// Runs a scenario in the worker. Its death is the scenario's violation.
+    /// Runs a scenario in the worker. A crash or timeout of the worker becomes a violation.
     pub fn run(&mut self, scenario: &Scenario) -> Result<Ran, String> {
         let mut process = match self.process.take() {
             Some(process) => process,
@@ -138,10 +139,10 @@ impl Process {
         Ok(Process { child, stdin, results: lines(stdout), last_words })
     }
 
-    /// It is dead: how, and what it said last.
+    /// Describes a dead worker: its exit status and last lines of stderr.
     fn death(&mut self) -> String {
         let status = self.child.wait().map_or_else(|e| e.to_string(), |status| status.to_string());
-        // The thread that listens may be a moment behind.
+        // Give the stderr thread time to read the last lines.
         std::thread::sleep(Duration::from_millis(50));
         let words = self.last_words.lock().unwrap_or_else(PoisonError::into_inner);
         let words: Vec<&str> = words.iter().map(String::as_str).collect();
@@ -150,7 +151,7 @@ impl Process {
 
     fn end(mut self) {
         drop(self.stdin);
-        // Either may fail when it is dead already.
+        // Either call may fail if the process has already exited.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }

@@ -1,11 +1,12 @@
-//! What is due when: one ordered list of everything that will happen, on madsim's clock.
+//! The event queue: all scheduled events, ordered by time on madsim's clock.
 //!
-//! A single task (the pump, on madsim's node 0) sleeps until the first item and then hands the due ones to the
-//! world in order. Unlike madsim's own timers an item can be taken back, so a sleep that lost its `select!` costs
-//! nothing afterwards, and items are values rather than closures.
+//! A single task (the pump, on madsim's node 0) sleeps until the first item is due and then passes the due
+//! items to the world in order. Unlike madsim's timers, items can be cancelled, so a sleep that loses a
+//! `select!` costs nothing afterwards. Items are also values rather than closures.
 //!
-//! Most items are taken back long before they are due: the deadlines of what is done in time. So each has a slot, which its turn in the
-//! order names. A turn whose item was taken back goes when it comes up, or with all others of its kind, once those are the most.
+//! Most items are timeouts that are cancelled long before they are due. So each item lives in a slot, and the
+//! heap holds entries that refer to slots. The entry of a cancelled item is removed when it reaches the top,
+//! or in bulk once such entries are the majority.
 
 use madsim::time::{Sleep, TimeHandle};
 use std::cmp::Reverse;
@@ -15,30 +16,30 @@ use std::pin::Pin;
 use std::task::{Context, Waker};
 use std::time::Duration;
 
-/// Later than this is never: 31 years.
+/// Times later than this (31 years) are treated as never.
 const NEVER_NANOS: u64 = 1_000_000_000_000_000_000;
 
-/// Turns without an item that may stay, beyond one for each that has one.
+/// How far stale heap entries may outnumber live ones before they are purged.
 const STALE_MAX: usize = 64;
 
-/// Names an item, of all that were ever entered.
+/// Uniquely identifies an inserted item.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Key {
     slot: u32,
     entered: u64,
 }
 
-/// When an item is due: true time in nanoseconds, then order of entry; and its slot.
+/// A heap entry: due time in true nanoseconds, insertion number and slot.
 type Turn = (u64, u64, u32);
 
-/// Items by time. `T` is what is due.
+/// A priority queue of items of type `T`, ordered by due time.
 pub(crate) struct Agenda<T> {
-    /// One for each item, and some whose items were taken back.
+    /// One entry per item, plus stale entries of cancelled items.
     turns: BinaryHeap<Reverse<Turn>>,
-    /// How many of `turns` have no item.
+    /// Number of stale entries in `heap`.
     stale: usize,
     slots: Vec<Slot<T>>,
-    /// Those without an item.
+    /// Indexes of the empty slots.
     free: Vec<u32>,
     entered: u64,
     time: TimeHandle,
@@ -49,7 +50,7 @@ pub(crate) struct Agenda<T> {
 }
 
 struct Slot<T> {
-    /// The latest that had it.
+    /// Insertion number of the slot's latest item.
     entered: u64,
     item: Option<T>,
 }
@@ -74,7 +75,7 @@ impl<T> Agenda<T> {
         self.time.elapsed().as_nanos() as u64
     }
 
-    /// Enters an item for a time; a time in the past means now. `None` when the time is never.
+    /// Schedules an item; a time in the past means now. Returns `None` if the time is beyond `NEVER_NANOS`.
     pub(crate) fn insert(&mut self, at: u64, item: T) -> Option<Key> {
         if at > NEVER_NANOS {
             return None;
@@ -99,7 +100,7 @@ impl<T> Agenda<T> {
         Some(Key { slot, entered })
     }
 
-    /// Takes an item back.
+    /// Cancels an item.
     pub(crate) fn remove(&mut self, key: Key) -> Option<T> {
         let item = self.take(key.slot, key.entered)?;
         self.stale += 1;
@@ -112,18 +113,18 @@ impl<T> Agenda<T> {
         Some(item)
     }
 
-    /// The item at `key`, if it is not due yet.
+    /// The item for `key`, if it is still queued.
     pub(crate) fn get_mut(&mut self, key: Key) -> Option<&mut T> {
         self.slots.get_mut(key.slot as usize).filter(|slot| slot.entered == key.entered)?.item.as_mut()
     }
 
-    /// How many items are entered.
+    /// The number of queued items.
     #[cfg(test)]
     pub(crate) fn len(&self) -> usize {
         self.turns.len() - self.stale
     }
 
-    /// The first item that is due, taken off the list.
+    /// Removes and returns the first item that is due.
     pub(crate) fn pop_due(&mut self) -> Option<T> {
         let (at, entered, slot) = self.first()?;
         if at > self.now() {
@@ -133,7 +134,7 @@ impl<T> Agenda<T> {
         self.take(slot, entered)
     }
 
-    /// The pump is about to sleep: wake `pump` for the first item.
+    /// Arranges for `pump` to be woken when the first item is due.
     pub(crate) fn sleep(&mut self, pump: &Waker) {
         let now = self.now();
         if !self.pump.will_wake(pump) {
@@ -147,7 +148,7 @@ impl<T> Agenda<T> {
         }
     }
 
-    /// Forgets everything, and the pump.
+    /// Removes all items and the pump's waker.
     pub(crate) fn clear(&mut self) -> Vec<T> {
         self.pump = Waker::noop().clone();
         self.armed.clear();
@@ -157,7 +158,7 @@ impl<T> Agenda<T> {
         std::mem::take(&mut self.slots).into_iter().filter_map(|slot| slot.item).collect()
     }
 
-    /// The first turn whose item is still there.
+    /// The first heap entry that is not stale.
     fn first(&mut self) -> Option<Turn> {
         loop {
             let Reverse((at, entered, slot)) = *self.turns.peek()?;
@@ -178,8 +179,8 @@ impl<T> Agenda<T> {
     fn arm(&mut self, at: u64) {
         self.armed.push(at);
         let ahead = Duration::from_nanos(at.saturating_sub(self.now()));
-        // `sleep_until` rounds up to a millisecond, `reset` does not. Polling it once registers the pump's waker
-        // with madsim; that registration is all we want of it.
+        // `sleep_until` rounds up to a millisecond, but `reset` does not. The single poll only registers the
+        // pump's waker with madsim.
         let mut alarm = Pin::new(&mut self.alarm);
         alarm.as_mut().reset(self.time.now_instant() + ahead);
         if alarm.poll(&mut Context::from_waker(&self.pump)).is_ready() {
@@ -188,7 +189,7 @@ impl<T> Agenda<T> {
     }
 }
 
-/// Whether the item is still there that was entered then.
+/// Whether the slot still holds the item with this insertion number.
 fn is_in<T>(slots: &[Slot<T>], slot: u32, entered: u64) -> bool {
     slots.get(slot as usize).is_some_and(|slot| slot.entered == entered && slot.item.is_some())
 }

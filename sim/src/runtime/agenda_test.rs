@@ -1,4 +1,4 @@
-//! Items come in the order of their times, then of their entry, whatever was taken back meanwhile.
+//! Tests that items are returned by due time, then insertion order, regardless of cancellations.
 
 use super::*;
 use crate::random::Stream;

@@ -1,4 +1,4 @@
-//! Tested first: the same seed gives the same world, whatever thread runs it and whatever ran before.
+//! Tests that a seed always gives the same run, on any thread and after any earlier run.
 
 use super::*;
 use crate::net::{LinkKnobs, NetKnobs};
@@ -16,7 +16,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 const NODES: [&str; 3] = ["b1", "b2", "b3"];
 const PORT: u16 = 9092;
 
-/// Serves echoes, and says hello to every other node time and again; each hello goes to the disk.
+/// Runs an echo server that logs each connection to disk, and repeatedly calls every other node.
 async fn chatter(rt: SimRuntime, peers: Vec<SocketAddr>) {
     rt.observe(Event::Started { broker: BrokerId(rt.node().0 as i32), epoch: BrokerEpoch(0) });
     let mut listener = rt.listen(SocketAddr::new([0, 0, 0, 0].into(), PORT)).await.unwrap();
@@ -122,7 +122,7 @@ fn neighbours_on_other_threads_change_nothing() {
     assert_eq!(alone, together);
 }
 
-/// Prints a hash for the test below, which starts this binary again.
+/// Runs this test again in a child process, which prints its hash.
 #[test]
 fn the_same_seed_gives_the_same_hash_in_another_process() {
     const ASKED: &str = "TIDEMARK_SIM_PRINT_HASH";
@@ -137,8 +137,8 @@ fn the_same_seed_gives_the_same_hash_in_another_process() {
     assert!(said.contains(&format!("hash {}", hash_of(3))), "{said}");
 }
 
-/// The canary for what libraries do behind our backs: in a fresh thread of a seed even the standard library's
-/// hash keys are the seed's. It dies when a new toolchain takes its keys from somewhere else.
+/// In a seed's fresh thread, even the standard library's hash keys derive from the seed. This test fails if a
+/// new toolchain gets its keys from another source.
 #[test]
 fn hash_maps_of_a_seed_are_in_the_same_order() {
     let order = |seed| {
@@ -151,7 +151,7 @@ fn hash_maps_of_a_seed_are_in_the_same_order() {
     assert_ne!(order(7), order(8));
 }
 
-/// The counter-example: what the seed does not decide is seen by the hash.
+/// Negative test: the hash detects state that the seed does not control.
 #[test]
 fn what_the_seed_does_not_decide_changes_the_hash() {
     use std::sync::atomic::{AtomicI32, Ordering};
@@ -173,7 +173,7 @@ fn what_the_seed_does_not_decide_changes_the_hash() {
 
 #[test]
 fn randomness_of_one_machine_is_not_another_ones() {
-    // A machine more, busy with its own disk, changes nothing for the others' draws.
+    // An extra machine that uses its own disk does not change the other machines' random values.
     let draws = |more: bool| {
         let finished = run_seed(1, WorldKnobs::default(), move |world| async move {
             if more {

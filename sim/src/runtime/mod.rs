@@ -1,4 +1,4 @@
-//! The simulated world: one clock, one network, a disk per machine, and processes that are born and die.
+//! The simulated world: one clock, one network, a disk per machine, and processes that start and die.
 
 mod agenda;
 mod process;

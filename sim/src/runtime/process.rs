@@ -1,4 +1,4 @@
-//! The Runtime of one simulated process: every port checks first that the process still lives.
+//! The `Runtime` of one simulated process. Every operation first checks that the process is alive.
 
 use super::Shared;
 use super::sleep::Sleep;
@@ -17,10 +17,11 @@ use std::pin::Pin;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::task::{Context, Poll};
 
-/// A future behind a pointer. There are some hundred kinds of tasks: madsim's part in each would be compiled for every one.
+/// A boxed future. Without boxing, madsim's task code would be compiled for each of about a hundred task
+/// types.
 pub(super) type Boxed<T> = Pin<Box<dyn Future<Output = T> + Send>>;
 
-/// What is to be spawned, as one of few kinds.
+/// Boxes a future before it is spawned.
 pub(super) fn boxed<F>(future: F) -> Boxed<F::Output>
 where
     F: Future + Send + 'static,
@@ -28,8 +29,8 @@ where
     Box::pin(future)
 }
 
-/// Which process: what every handle (socket, file, timer) carries. A dead process's calls do nothing and its
-/// futures never complete; madsim drops them.
+/// Identifies a process; every handle (socket, file, timer) holds one. A dead process's calls do nothing and
+/// its futures never complete; madsim drops them.
 #[derive(Clone)]
 pub(crate) struct Process {
     pub(crate) shared: Arc<Shared>,
@@ -43,7 +44,7 @@ impl Process {
     }
 }
 
-/// The Runtime of one simulated process. One count for all of it: it is cloned with each call that a client makes.
+/// The `Runtime` of one simulated process. It is a single `Arc`, because clients clone it for each call.
 #[derive(Clone)]
 pub struct SimRuntime {
     own: Arc<Own>,
@@ -72,7 +73,7 @@ impl SimRuntime {
         self.own.process.node
     }
 
-    /// The how-manieth process of its machine, from 1.
+    /// The process's number on its machine, starting at 1.
     pub fn incarnation(&self) -> u32 {
         self.own.process.incarnation
     }
@@ -109,8 +110,8 @@ impl Runtime for SimRuntime {
         F: Future + Send + 'static,
         F::Output: Send + 'static,
     {
-        // On this process's own node, whatever task is running: Drop code of a dead process may spawn too, and
-        // what it spawns never runs.
+        // Spawn on this process's node, whichever task is running. A dead process's `Drop` code may also
+        // spawn, and those tasks must never run.
         SimTask::new(self.own.spawner.spawn(boxed(future)))
     }
 
@@ -150,7 +151,7 @@ impl Runtime for SimRuntime {
         }
     }
 
-    /// Whoever watches a simulated process sees its events one by one.
+    /// No metrics are aggregated, because subscribers see each event individually.
     fn figures(&self) -> Figures {
         Figures::default()
     }

@@ -1,4 +1,4 @@
-//! The world: the suite that every runtime passes, births and deaths, clocks as processes see them.
+//! Tests the simulated runtime: the conformance suite, process lifecycle and clocks.
 
 use super::*;
 use crate::trace::{Life, What};
@@ -48,7 +48,7 @@ fn a_world_that_outlives_its_limit_fails() {
     assert!(failure.unwrap_err().message.contains("time limit exceeded"));
 }
 
-/// Writes to its file when it is dropped: what a dead process must not do.
+/// Emits events and creates a file when dropped. A dead process must not be able to do either.
 struct Testament(Option<SimRuntime>);
 
 impl Drop for Testament {
@@ -99,7 +99,7 @@ fn a_subscriber_may_kill_whoever_speaks() {
         node.boot(|rt| async move {
             let file = rt.disk().open(Path::new("f"), OpenMode::CreateNew).await.unwrap();
             rt.observe(Event::Started { broker: BrokerId(1), epoch: BrokerEpoch(1) });
-            // Dead by now: the code runs on to its next await and no further, and nothing that it does counts.
+            // The process is now dead. The code runs until its next await, but has no effect.
             rt.observe(Event::Started { broker: BrokerId(1), epoch: BrokerEpoch(1) });
             file.write_at(0, vec![Bytes::from_static(b"x")]).await.unwrap();
             unreachable!("a dead process came back from an await");

@@ -1,4 +1,5 @@
-//! One seed, one fresh thread: what a thread remembers (hash keys, generators) never leaks from seed to seed.
+//! Runs each seed on a fresh thread, so that thread-local state (hash keys, generators) never leaks between
+//! seeds.
 
 use super::world::{World, WorldKnobs};
 use crate::trace::TraceHash;
@@ -8,7 +9,7 @@ use std::future::Future;
 use std::pin::Pin;
 use std::time::Duration;
 
-/// A seed that came to its end.
+/// The result of a seed that ran to completion.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Finished<T> {
     /// What `main` returned.
@@ -22,7 +23,7 @@ pub struct Finished<T> {
 /// A seed that panicked: a failed assertion in the broker, in a checker or in the harness.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SeedFailure {
-    /// Which.
+    /// The seed.
     pub seed: u64,
     /// The panic's message.
     pub message: String,
@@ -36,8 +37,8 @@ impl fmt::Display for SeedFailure {
 
 impl std::error::Error for SeedFailure {}
 
-/// Runs `main` in a new world on a thread of its own and waits for it. All machines are killed at the end.
-/// A panic anywhere ends the seed; what was blocked then is leaked (a process per seed frees it).
+/// Runs `main` in a new world on its own thread and waits for it. All machines are killed at the end. Any
+/// panic ends the seed and leaks the blocked tasks; running each seed in its own process frees them.
 pub fn run_seed<T, F, Fut>(seed: u64, knobs: WorldKnobs, main: F) -> Result<Finished<T>, SeedFailure>
 where
     F: FnOnce(World) -> Fut + Send + 'static,
@@ -49,7 +50,7 @@ where
         if knobs.limit_s > 0 {
             executor.set_time_limit(Duration::from_secs(knobs.limit_s));
         }
-        // Behind a pointer, as the body: what runs them is compiled once for each type of value, not for each `main`.
+        // Boxed, like `body`, so that the executor is compiled once per result type and not once per `main`.
         let run: Pin<Box<dyn Future<Output = Finished<T>> + '_>> = Box::pin(async move {
             let world = World::new(seed, knobs);
             let value = main(world.clone()).await;

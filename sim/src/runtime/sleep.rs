@@ -1,6 +1,6 @@
-//! Sleeping: on a process's own clock, which may drift, and on the true one.
+//! Sleep futures, on a process's clock (which may drift) and on the true clock.
 //!
-//! A sleep enters the agenda once, however often it is polled, and leaves it when dropped.
+//! A sleep is added to the event queue once, however often it is polled, and is removed when dropped.
 
 use super::{Due, Key, Process, Shared, State};
 use model::time::Instant;
@@ -41,7 +41,7 @@ impl Future for Sleep {
         let now = state.agenda.now();
         let clock = &state.machine(this.process.node).clock;
         let due = clock.now(now) >= this.deadline;
-        // Woken too early is possible: the clock was slowed down meanwhile.
+        // The wakeup may be early if the clock was slowed down in the meantime.
         let at = if due { now } else { clock.true_nanos(this.deadline).max(now + 1) };
         wait(&mut state, &mut this.key, at, cx)
     }

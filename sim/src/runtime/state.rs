@@ -1,7 +1,7 @@
-//! Everything that a world is made of, behind one lock.
+//! All of a world's state, behind one lock.
 //!
-//! A seed runs on one thread, so the lock is never contended; it is there because the ports ask for `Send + Sync`.
-//! Wakers and subscribers run after it is released (`Locked`), so that whatever they call may lock it again.
+//! A seed runs on one thread, so the lock is never contended. It exists because the runtime traits require
+//! `Send + Sync`. Wakers and subscribers run after it is released (see `Locked`), so they may lock it again.
 
 use super::world::{NodeId, WorldKnobs};
 use super::{Agenda, Shared};
@@ -16,11 +16,11 @@ use std::ops::{Deref, DerefMut};
 use std::sync::MutexGuard;
 use std::task::Waker;
 
-/// What may be due on the agenda.
+/// A scheduled event.
 pub(crate) enum Due {
-    /// Somebody slept until now.
+    /// A sleep ends.
     Wake(Waker),
-    /// The network has something to do.
+    /// A network event is due.
     Net(NetDue),
     /// An operation of this machine's disk takes effect.
     Disk(NodeId, u64),
@@ -36,16 +36,16 @@ pub(crate) struct Machine {
     pub(crate) incarnation: u32,
     pub(crate) alive: bool,
     pub(crate) powered: bool,
-    /// So often its power has gone.
+    /// Number of power losses so far.
     pub(crate) power_cuts: u32,
     pub(crate) paused: bool,
     /// madsim's id of the machine; none before the first boot.
     pub(crate) executor: Option<madsim::task::NodeId>,
-    /// Who waits for the process to end.
+    /// Tasks waiting for the process to end.
     pub(crate) mourners: Vec<Waker>,
 }
 
-/// The world's inside.
+/// The state of a world.
 pub(crate) struct State {
     pub(crate) seed: u64,
     pub(crate) knobs: WorldKnobs,
@@ -56,7 +56,7 @@ pub(crate) struct State {
     pub(crate) by_ip: BTreeMap<IpAddr, NodeId>,
     pub(crate) roll: Roll,
     pub(crate) watch_wire: bool,
-    /// Records not yet shown to subscribers.
+    /// Records not yet delivered to subscribers.
     pub(crate) records: VecDeque<Record>,
     /// Tasks to wake once the lock is released.
     pub(crate) wakes: Vec<Waker>,
@@ -71,14 +71,14 @@ impl State {
         &mut self.machines[node.0 as usize - 1]
     }
 
-    /// Whether this very process still runs: what every port asks before it does anything.
+    /// Whether this incarnation is still running. Every runtime operation checks this first.
     pub(crate) fn lives(&self, node: NodeId, incarnation: u32) -> bool {
         let machine = self.machine(node);
         machine.alive && machine.incarnation == incarnation
     }
 
-    /// Writes a record into the hash and queues it for the subscribers. Not one of an answer that has left: there are more of those than of
-    /// all others, and they are for who counts them.
+    /// Adds a record to the hash and queues it for the subscribers. `Answered` events are only hashed,
+    /// because they outnumber all others and only feed counters.
     pub(crate) fn record(&mut self, node: NodeId, what: What) {
         let incarnation = if node == NodeId::WORLD { 0 } else { self.machine(node).incarnation };
         let record = Record { at_nanos: self.agenda.now(), node, incarnation, what };
@@ -88,7 +88,7 @@ impl State {
         }
     }
 
-    /// The process of `node` ends in the way of `life`: from here on nothing it does has an effect.
+    /// Ends the process of `node` in the manner of `life`. Nothing that it does afterwards has an effect.
     pub(crate) fn end_process(&mut self, node: NodeId, life: Life) {
         let machine = self.machine_mut(node);
         machine.alive = false;
@@ -111,7 +111,7 @@ impl State {
     }
 }
 
-/// The state, locked. Dropping it unlocks first, then tells subscribers, then wakes.
+/// The locked state. Dropping it unlocks, then notifies subscribers, then wakes tasks.
 pub(crate) struct Locked<'a> {
     pub(super) guard: Option<MutexGuard<'a, State>>,
     pub(super) shared: &'a Shared,
@@ -136,10 +136,10 @@ impl Drop for Locked<'_> {
         let Some(mut guard) = self.guard.take() else { return };
         let news = !guard.records.is_empty();
         if !news && guard.wakes.is_empty() {
-            // Most of those who lock it only look.
+            // Fast path: most callers only read.
             return;
         }
-        // Nearly always there is one at most: then the list keeps its memory.
+        // There is usually at most one waker. In that case the vector keeps its allocation.
         let several = if guard.wakes.len() > 1 { std::mem::take(&mut guard.wakes) } else { Vec::new() };
         let one = guard.wakes.pop();
         drop(guard);

@@ -1,4 +1,4 @@
-//! The world as the harness holds it: machines to boot and to kill, and what happened to them.
+//! The harness's interface to the world: creates, boots and kills machines, and subscribes to their records.
 
 use super::process::{Boxed, SimRuntime, SimTask, boxed};
 use super::sleep::TrueSleep;
@@ -28,7 +28,7 @@ impl NodeId {
     pub const WORLD: NodeId = NodeId(0);
 }
 
-/// How a world begins.
+/// The initial parameters of a world.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct WorldKnobs {
@@ -36,7 +36,7 @@ pub struct WorldKnobs {
     pub net: NetKnobs,
     /// The disk of every machine.
     pub disk: DiskKnobs,
-    /// What a wall clock without skew says when the world begins, in milliseconds since the epoch.
+    /// The initial time of a wall clock without skew, in milliseconds since the epoch.
     pub wall_start_ms: i64,
     /// Simulated seconds after which the seed fails; 0 means never.
     pub limit_s: u64,
@@ -59,7 +59,8 @@ pub struct World {
     pub(crate) shared: Arc<Shared>,
 }
 
-/// madsim keeps a stub of every task ever spawned until its tasks are counted; so often, in turns of the pump.
+/// Pump iterations between task counts. madsim keeps a stub of every spawned task until its tasks are
+/// counted.
 const PRUNE_ROUNDS: u64 = 1 << 16;
 
 pub(crate) type Subscriber = Box<dyn FnMut(&Record) + Send>;
@@ -68,7 +69,7 @@ pub(crate) struct Shared {
     state: Mutex<State>,
     subscribers: Mutex<Vec<Subscriber>>,
     executor: Handle,
-    /// Where no machine is, and nothing is paused or killed.
+    /// The madsim node for harness tasks, which is never paused or killed.
     outside: madsim::runtime::NodeHandle,
     /// Tasks of the harness itself, to be stopped when the world ends.
     own_tasks: Mutex<Vec<madsim::task::AbortHandle>>,
@@ -76,12 +77,14 @@ pub(crate) struct Shared {
 
 impl Shared {
     pub(crate) fn lock(&self) -> Locked<'_> {
-        // A poisoned lock means that a panic is already ending this seed: Drop code on its way out may go on.
+        // A poisoned lock means that a panic is already ending this seed. Let `Drop` code run during the
+        // unwind.
         let guard = self.state.lock().unwrap_or_else(PoisonError::into_inner);
         Locked { guard: Some(guard), shared: self }
     }
 
-    /// Shows subscribers what is new. A subscriber that causes more records sees them after it has returned.
+    /// Delivers pending records to the subscribers. Records that a subscriber causes are delivered after it
+    /// returns.
     pub(super) fn tell(&self) {
         let Ok(mut subscribers) = self.subscribers.try_lock() else { return };
         loop {
@@ -134,7 +137,7 @@ impl World {
         let id = NodeId(state.machines.len() as u32 + 1);
         assert!(id.0 < 1 << 16, "more machines than addresses");
         let ip = IpAddr::V4(Ipv4Addr::new(10, 0, (id.0 >> 8) as u8, id.0 as u8));
-        // A machine has been up for a while: no two processes share an origin of time.
+        // Give each machine a random uptime, so that monotonic clocks have different origins.
         let up = Stream::new(state.seed, &format!("clock/{name}")).between(1_000_000_000, 1 << 50);
         let machine = Machine {
             name: name.to_owned(),
@@ -173,7 +176,7 @@ impl World {
         self.shared.lock().seed
     }
 
-    /// The stream of randomness of this name.
+    /// The random stream with this name.
     pub fn stream(&self, name: &str) -> Stream {
         Stream::new(self.seed(), name)
     }
@@ -194,8 +197,8 @@ impl World {
         TrueSleep { shared: self.shared.clone(), at_nanos, key: None }.await;
     }
 
-    /// Runs a task of the harness, which no fault touches, whoever's event it was spawned upon. It is stopped when the world
-    /// ends.
+    /// Spawns a harness task. Faults never affect it, even if it was spawned during a broker's event. It is
+    /// stopped when the world ends.
     pub fn spawn<F>(&self, future: F) -> SimTask<F::Output>
     where
         F: Future + Send + 'static,
@@ -210,19 +213,20 @@ impl World {
         SimTask::new(handle)
     }
 
-    /// Shows every record from now on to `subscriber`, outside the world's lock and at the instant it is made.
-    /// It may call anything here, `kill` included, except `subscribe`.
+    /// Passes each new record to `subscriber` immediately, outside the world's lock. The subscriber may call
+    /// any method except `subscribe`, including `kill`.
     pub fn subscribe(&self, subscriber: impl FnMut(&Record) + Send + 'static) {
         let mut subscribers = self.shared.subscribers.try_lock().expect("a subscriber may not subscribe");
         subscribers.push(Box::new(subscriber));
     }
 
-    /// Whether every segment's fate becomes a record. Off by default: it is for stories, and changes the hash.
+    /// Sets whether each segment's status becomes a record. Off by default: it is meant for timelines, and it
+    /// changes the hash.
     pub fn watch_wire(&self, on: bool) {
         self.shared.lock().watch_wire = on;
     }
 
-    /// Puts a remark of the harness into the trace.
+    /// Adds a harness note to the trace.
     pub fn note(&self, text: impl Into<String>) {
         self.shared.lock().record(NodeId::WORLD, What::Note(text.into()));
     }
@@ -237,8 +241,8 @@ impl World {
         NetControl::new(self.clone())
     }
 
-    /// Kills every process, stops every task of the harness, forgets everything under way, and gives madsim the
-    /// time to drop what was blocked: without it a thread that runs many seeds would leak them.
+    /// Kills every process, stops every harness task, discards pending events, and lets madsim drop the
+    /// blocked tasks. Otherwise a thread that runs many seeds would leak them.
     pub(crate) async fn end(&self) {
         for node in self.nodes() {
             node.kill();
@@ -322,7 +326,7 @@ impl NodeHandle {
         incarnation
     }
 
-    /// A new process of the machine, and where its tasks go.
+    /// Creates the machine's next process and returns it with the node on which its tasks run.
     fn begin(&self) -> (Process, madsim::runtime::NodeHandle) {
         let executor = &self.world.shared.executor;
         let mut state = self.world.shared.lock();
@@ -333,7 +337,8 @@ impl NodeHandle {
         machine.powered = true;
         let incarnation = machine.incarnation;
         let spawner = match machine.executor {
-            // madsim's `restart` after its `kill`: without that it leaves zombies (and no socket of its own is used).
+            // madsim needs `restart` after `kill`, or it leaves zombie tasks. (madsim's own sockets are not
+            // used.)
             Some(id) => {
                 executor.restart(id);
                 executor.get_node(id).expect("madsim knows it")
@@ -356,18 +361,19 @@ impl NodeHandle {
         }
     }
 
-    /// Kills the process as by SIGKILL: its connections are reset, its page cache stays. Nothing if none runs.
+    /// Kills the process as by SIGKILL: its connections are reset and the page cache survives. Does nothing
+    /// if no process is running.
     pub fn kill(&self) {
         self.end(Life::Killed);
     }
 
-    /// Cuts the machine's power: the process dies, its peers hear nothing, and of what was not synced the seed
-    /// decides what is kept, dropped or torn. Also takes the page cache of a machine whose process died before.
+    /// Cuts the machine's power. The process dies without notifying its peers, and the seed decides which
+    /// unsynced data is kept, dropped or torn. The page cache is lost even if the process had already died.
     pub fn power_loss(&self) {
         self.end(Life::PowerLost);
     }
 
-    /// Stops the process in its tracks. Its kernel goes on: connections are accepted and data acknowledged.
+    /// Pauses the process. Its kernel keeps accepting connections and acknowledging data.
     pub fn pause(&self) {
         let mut state = self.world.shared.lock();
         let machine = state.machine_mut(self.id);
@@ -378,7 +384,7 @@ impl NodeHandle {
         }
     }
 
-    /// Lets a paused process go on.
+    /// Resumes a paused process.
     pub fn resume(&self) {
         let mut state = self.world.shared.lock();
         let machine = state.machine_mut(self.id);
@@ -428,7 +434,8 @@ impl NodeHandle {
         ClockControl { world: self.world.clone(), id: self.id }
     }
 
-    /// Fence first: madsim drops the dead process's futures later and in random order, and their Drop code runs.
+    /// Marks the process dead before killing it, because madsim drops its futures later, in random order, and
+    /// their `Drop` code runs.
     fn end(&self, life: Life) {
         let mut state = self.world.shared.lock();
         let machine = state.machine(self.id);
@@ -463,13 +470,13 @@ impl ClockControl {
         self.world.shared.lock().machine_mut(self.id).clock.jump_wall(by_ms);
     }
 
-    /// What the machine's wall clock says, in milliseconds since the epoch.
+    /// The machine's wall clock, in milliseconds since the epoch.
     pub fn wall_ms(&self) -> i64 {
         let state = self.world.shared.lock();
         state.machine(self.id).clock.wall_ms(state.agenda.now())
     }
 
-    /// What its monotonic clock says.
+    /// The machine's monotonic clock.
     pub fn now(&self) -> Instant {
         let state = self.world.shared.lock();
         state.machine(self.id).clock.now(state.agenda.now())

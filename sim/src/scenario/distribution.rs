@@ -1,9 +1,9 @@
-//! Named distributions of scenarios: what `scenarios/*.toml` says, and the draw of one scenario by a seed.
+//! Scenario distributions (`scenarios/*.toml`), and how a seed samples one scenario from them.
 //!
-//! Swarm testing: a seed draws not only numbers but also which features are on at all, so that rare combinations
-//! (one codec only, no consumers, every fault at once) come up by themselves. Numbers are ranges, `[low, high]` or
-//! a single one; where small and large are both interesting they are drawn uniformly in the logarithm. Each part
-//! draws from a stream of its own name.
+//! This is swarm testing: a seed chooses which features are enabled as well as their numbers, so rare
+//! combinations (only one codec, no consumers, every fault at once) occur naturally. A number is given as a
+//! range `[low, high]` or a single value. Where both small and large values matter, it is sampled
+//! log-uniformly. Each part samples from its own named stream.
 
 use super::fault_draw::{FaultDraw, Whom};
 use super::rough::Rough;
@@ -20,17 +20,17 @@ use std::collections::BTreeMap;
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Distribution {
-    /// The file's name: a claim in snake case.
+    /// The file's name, which states the tested property in snake case.
     pub name: String,
-    /// The claim in words.
+    /// The tested property, in words.
     pub claim: String,
-    /// A seed takes minutes of a core: it is run when it is asked for by name, and not with all.
+    /// Whether a seed takes minutes of CPU time. A heavy scenario runs only by name, not with `all`.
     #[serde(default)]
     pub heavy: bool,
-    /// Length of the chaos.
+    /// Length of the fault phase.
     #[serde(default = "range::<20, 60>")]
     duration_s: Range,
-    /// How long after the last fault has healed everything must be readable again.
+    /// Time limit for everything to be readable after the last fault has healed.
     #[serde(default = "quiesce_s")]
     quiesce_s: u64,
     #[serde(default)]
@@ -48,7 +48,7 @@ pub struct Distribution {
     budget: Usage,
 }
 
-/// From the first number to the second, both included.
+/// An inclusive range.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(from = "RangeForm")]
 pub(super) struct Range(pub(super) u64, pub(super) u64);
@@ -78,7 +78,7 @@ impl Range {
         stream.between(self.0, self.1)
     }
 
-    /// Uniform in the number of bits: orders of magnitude are equally likely.
+    /// Samples log-uniformly: each bit length is equally likely.
     pub(super) fn draw_log(self, stream: &mut Stream) -> u64 {
         let bits = |n: u64| u64::from(u64::BITS - n.leading_zeros());
         let width = stream.between(bits(self.0), bits(self.1));
@@ -91,7 +91,7 @@ impl Range {
     }
 }
 
-/// One in a hundred, in parts per million.
+/// One percent, in parts per million.
 pub(super) const PERCENT: u32 = 10_000;
 
 #[derive(Clone, Debug, Deserialize)]
@@ -99,13 +99,13 @@ pub(super) const PERCENT: u32 = 10_000;
 struct Topics {
     count: Range,
     partitions: Range,
-    /// Replicas of each partition, and how many of them have to be in sync.
+    /// Replication factor; `min_insync` is `min.insync.replicas`.
     replicas: Range,
     min_insync: Range,
-    /// How many of a hundred topics promise durability.
+    /// Percentage of topics that are durable.
     durable_percent: u32,
     segment_bytes: Range,
-    /// `retention.bytes` and `retention.ms` of half of the topics each, where they are given.
+    /// `retention.bytes` and `retention.ms`. Each, if given, applies to half of the topics.
     retention_bytes: Option<Range>,
     retention_ms: Option<Range>,
     /// Further configs of every topic.
@@ -131,13 +131,13 @@ impl Default for Topics {
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 struct Brokers {
-    /// How many.
+    /// Number of brokers.
     count: Range,
-    /// How many of them vote in the metadata quorum; all without it.
+    /// Number of voters in the metadata quorum; by default, all brokers.
     voters: Option<usize>,
     shards: Range,
     configs: BTreeMap<String, String>,
-    /// Of a hundred seeds, how many have brokers whose advertised addresses lead other nodes nowhere.
+    /// Percentage of seeds in which other nodes cannot reach some brokers at their advertised addresses.
     unreachable_percent: u32,
     /// See [`Knobs::operated`].
     operated: bool,
@@ -174,7 +174,7 @@ impl Distribution {
         Ok(distribution)
     }
 
-    /// The scenario of a seed: a function of the two.
+    /// Samples the scenario of a seed. It depends only on the distribution and the seed.
     pub fn draw(&self, seed: u64) -> Scenario {
         let stream = |part: &str| Stream::new(seed, &format!("scenario/{}/{part}", self.name));
         let count = self.brokers.count.draw(&mut stream("brokers")).max(1);
@@ -220,10 +220,13 @@ impl Distribution {
 }
 
 impl Brokers {
-    /// Configs. In half of the seeds the tail cache is too small for what a run writes: else nobody who keeps up
-    /// would ever read a file, and no batch would leave the cache. In half of them replicas of the metadata ask for little at
-    /// once: else whoever is behind catches up in one fetch, and nothing can happen in the midst of it. In half of them recovery points
-    /// are written for a few bytes: else most runs are over before the first one is.
+    /// Samples the broker configs. Each of these applies to half of the seeds:
+    ///
+    /// * A small tail cache. Otherwise caught-up readers would never read a file and no batch would be
+    ///   evicted.
+    /// * Small metadata fetches. Otherwise a lagging replica would catch up in one fetch, which no fault can
+    ///   interrupt.
+    /// * Frequent recovery points. Otherwise most runs would end before the first one is written.
     fn configs(&self, stream: &dyn Fn(&str) -> Stream) -> BTreeMap<String, String> {
         let mut configs = self.configs.clone();
         let mut draw = |part: &str, keys: &[(&str, Range)]| {
@@ -245,7 +248,7 @@ impl Brokers {
         configs
     }
 
-    /// Which of them other nodes don't reach.
+    /// Samples the brokers that other nodes cannot reach.
     fn unreachable(&self, brokers: &[i32], stream: &mut Stream) -> Vec<i32> {
         if stream.chance(self.unreachable_percent * PERCENT) { some_of(stream, brokers) } else { Vec::new() }
     }
@@ -256,7 +259,7 @@ impl Topics {
         (0..self.count.draw(stream))
             .map(|n| {
                 let mut configs = self.configs.clone();
-                // `segment.bytes` begins at 1 MiB, too much for a run of a minute.
+                // The minimum of `segment.bytes` is 1 MiB, too large for a one-minute run.
                 let mut set = |key: &str, value: u64| configs.insert(key.to_string(), value.to_string());
                 set("internal.segment.bytes", self.segment_bytes.draw_log(stream));
                 set("index.interval.bytes", Range(1, 8192).draw_log(stream));

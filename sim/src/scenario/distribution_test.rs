@@ -1,4 +1,4 @@
-//! Every file of `scenarios/` draws sound scenarios, and a seed draws the same one each time.
+//! Tests that every file in `scenarios/` samples valid scenarios, deterministically.
 
 use super::*;
 

@@ -1,22 +1,23 @@
-//! What goes wrong: a trigger and an action.
+//! Fault definitions: a trigger and an action.
 //!
-//! Every fault carries the time of its own healing, so that a fault is one item: taking it out of a scenario leaves
-//! nothing half done.
+//! Every fault includes its own duration, so it is a single item that can be removed from a scenario without
+//! leaving anything half done.
 
 use crate::disk::NextFailure;
 use serde::{Deserialize, Serialize};
 
-/// One thing that goes wrong.
+/// One injected fault.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Fault {
-    /// Its name, unique in the scenario: it keys the fault's randomness.
+    /// A name that is unique in the scenario and seeds the fault's random stream.
     pub name: String,
-    /// The broker it happens to, unless the trigger says whoever tells the event, or what it follows has struck another one.
+    /// The target broker, unless the trigger targets the emitting broker or the fault depends on one that hit
+    /// another broker.
     pub broker: i32,
-    /// When.
+    /// When the fault is injected.
     pub trigger: Trigger,
-    /// What.
+    /// What the fault does.
     pub action: Action,
 }
 
@@ -31,31 +32,33 @@ impl Fault {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum Trigger {
-    /// At this time, in simulated milliseconds since the chaos began.
+    /// At this time, in simulated milliseconds since the fault phase began.
     At(u64),
-    /// After the n-th event of a kind that the fault's broker tells, or any broker.
+    /// After the n-th event of a kind, from one broker or from any broker.
     Event {
-        /// Counting begins when the fault of this name has healed: a process that it took down is started again.
-        /// Without it, when the chaos begins.
+        /// Counting starts when the fault with this name has healed, for example when the process it stopped
+        /// is restarted. By default it starts with the fault phase.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         since: Option<String>,
-        /// Counting begins when the fault of this name strikes: what happens while it is at work.
+        /// Counting starts when the fault with this name is injected.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         during: Option<String>,
-        /// Counting begins at this time, in simulated milliseconds since the chaos began.
+        /// Counting starts at this time, in simulated milliseconds since the fault phase began.
         #[serde(default)]
         from_ms: u64,
-        /// Whichever broker tells it, and it happens to that one: a fault that is meant for a role.
+        /// If set, events from all brokers count and the fault targets the one that emits the n-th. Used to
+        /// target a role.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         whoever: bool,
-        /// The broker that tells it, where that need not be the fault's own: so several are struck at the same moment.
+        /// The broker whose events count, if it is not the target. Lets one event trigger faults on several
+        /// brokers.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         teller: Option<i32>,
-        /// Which kind.
+        /// The kind of event to count.
         kind: EventKind,
-        /// Which one, from 1.
+        /// The number of the triggering event, starting at 1.
         nth: u32,
-        /// How long after it, in microseconds.
+        /// Delay after the event, in microseconds.
         after_us: u64,
     },
 }
@@ -64,25 +67,25 @@ pub enum Trigger {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum EventKind {
-    /// A process serves clients.
+    /// A process started serving clients.
     Started,
     /// A log was opened.
     Recovered,
     /// Records were appended.
     Appended,
-    /// A sync finished.
+    /// An fsync completed.
     Synced,
     /// The high watermark moved.
     HighWatermark,
-    /// A segment was begun.
+    /// A new segment was rolled.
     Rolled,
-    /// A produce answer is about to leave.
+    /// A produce response is about to be sent.
     Acknowledged,
-    /// Records are about to leave.
+    /// Fetched records are about to be sent.
     Served,
-    /// A log directory was given up.
+    /// A log directory failed.
     Fenced,
-    /// The broker has set aside what it had of a partition.
+    /// The broker removed or quarantined its replica of a partition.
     Left,
     /// The broker leads a partition, or the metadata quorum.
     BecameLeader,
@@ -90,24 +93,24 @@ pub enum EventKind {
     BecameFollower,
     /// The broker has voted in the metadata quorum.
     Voted,
-    /// The broker gave the metadata quorum's leadership up.
+    /// The broker resigned as leader of the metadata quorum.
     Resigned,
-    /// The broker has written of a partition, as the active controller, who is in sync.
+    /// The active controller wrote a partition's ISR.
     IsrWritten,
-    /// A log was cut where another leader's differs.
+    /// A log was truncated where it diverged from the leader's.
     Truncated,
     /// A snapshot of the metadata was written.
     SnapshotTaken,
     /// The metadata log was replaced by a snapshot.
     SnapshotInstalled,
-    /// The first records of the metadata log were removed.
+    /// A log start offset advanced.
     Trimmed,
     /// A log was compacted.
     Cleaned,
 }
 
 impl EventKind {
-    /// The kind of an event, of those that can be waited for.
+    /// The kind of an event; `None` if it cannot trigger faults.
     pub fn of(event: &::runtime::Event) -> Option<EventKind> {
         use ::runtime::Event;
         Some(match event {
@@ -136,127 +139,126 @@ impl EventKind {
     }
 }
 
-/// What goes wrong.
+/// What a fault does.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum Action {
-    /// The process is killed and started again after so many milliseconds: the page cache survives.
+    /// Kills the process and restarts it later. The page cache survives.
     Kill {
-        /// Until it is started again.
+        /// Downtime, in milliseconds.
         down_ms: u64,
     },
-    /// The machine loses power and starts again after so many milliseconds: what was not synced may be gone.
+    /// Cuts the machine's power and restarts it later. Unsynced data may be lost.
     PowerLoss {
-        /// Until it is started again.
+        /// Downtime, in milliseconds.
         down_ms: u64,
     },
-    /// The disk is replaced by an empty one, the power off meanwhile, and the node started again after so many
-    /// milliseconds: as the one that it was, without anything that it had.
+    /// Cuts the power, replaces the disk with an empty one, and restarts the node later with the same ID.
     Wipe {
-        /// Until it is started again.
+        /// Downtime, in milliseconds.
         down_ms: u64,
     },
-    /// The process is asked to stop, and started again so many milliseconds after it has.
+    /// Requests a clean shutdown and restarts the process later.
     Stop {
-        /// Until it is started again.
+        /// Downtime after the process exits, in milliseconds.
         down_ms: u64,
     },
-    /// The process is stopped in its tracks for so many milliseconds, as by SIGSTOP; its kernel goes on.
+    /// Pauses the process, as by SIGSTOP. Its kernel keeps running.
     Pause {
-        /// For how long.
+        /// Duration, in milliseconds.
         for_ms: u64,
     },
-    /// The clocks misbehave for a while.
+    /// A temporary clock fault.
     Clock {
-        /// How.
+        /// The kind of fault.
         fault: ClockFault,
-        /// For how long.
+        /// Duration, in milliseconds.
         for_ms: u64,
     },
-    /// The disk misbehaves for a while.
+    /// A temporary disk fault.
     Disk {
-        /// How.
+        /// The kind of fault.
         fault: DiskFault,
-        /// For how long.
+        /// Duration, in milliseconds.
         for_ms: u64,
     },
-    /// One operation of the disk fails, the next one that fits, and no other.
+    /// Fails only the next matching disk operation.
     Fail {
-        /// Which.
+        /// The operation to fail.
         next: NextFailure,
-        /// For how long it is waited for.
+        /// How long the failure stays pending, in milliseconds.
         for_ms: u64,
     },
-    /// The links between the broker and all others, clients and brokers, misbehave for a while.
+    /// A temporary fault on the broker's links to all clients and brokers.
     Link {
-        /// How.
+        /// The kind of fault.
         fault: LinkFault,
-        /// For how long.
+        /// Duration, in milliseconds.
         for_ms: u64,
     },
-    /// The links between the broker and the other brokers misbehave for a while; clients notice nothing.
+    /// A temporary fault on the broker's links to other brokers. Client links are unaffected.
     Peers {
-        /// How.
+        /// The kind of fault.
         fault: LinkFault,
-        /// For how long.
+        /// Duration, in milliseconds.
         for_ms: u64,
     },
 }
 
-/// How a machine's clocks misbehave.
+/// A clock fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum ClockFault {
-    /// The wall clock jumps by so many milliseconds, either way, and back when it heals.
+    /// The wall clock jumps forward or back by this many milliseconds, and returns when the fault heals.
     Jump(i64),
-    /// Both clocks run faster by so many parts per million, slower when negative.
+    /// Both clocks run faster by this many parts per million, or slower if it is negative.
     Drift(i32),
 }
 
-/// How a disk misbehaves.
+/// A disk fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum DiskFault {
-    /// Syncs fail with this chance, in parts per million: what they should have made durable can't be trusted.
+    /// Fsyncs fail with this probability, in parts per million. The data that they covered may be lost.
     SyncErrors(u32),
-    /// Writes fail with this chance, in parts per million, some part of them done.
+    /// Writes fail with this probability, in parts per million, possibly after a partial write.
     WriteErrors(u32),
     /// Reads fail with this chance, in parts per million.
     ReadErrors(u32),
-    /// So many bytes are left.
+    /// Only this many bytes are free.
     Full(u64),
-    /// Every operation takes so many times longer.
+    /// Every operation is slower by this factor.
     Slow(u32),
-    /// No sync returns.
+    /// Fsyncs hang.
     HungSync,
-    /// No write returns.
+    /// Writes hang.
     HungWrite,
-    /// Syncs succeed and make nothing durable.
+    /// Fsyncs succeed but persist nothing.
     Lies,
-    /// Each time that the process is killed, a bit changes of a record that was written since the last recovery point. Every topic has to
-    /// have another replica.
+    /// Each kill of the process flips a bit in a record written since the last recovery point. Every topic
+    /// must have another replica.
     Rots,
 }
 
-/// How links misbehave.
+/// A network fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum LinkFault {
-    /// Nothing gets through in either direction.
+    /// Both directions are blocked.
     Cut,
-    /// Nothing gets through to the broker.
+    /// Traffic to the broker is blocked.
     CutInbound,
-    /// Nothing gets through from the broker.
+    /// Traffic from the broker is blocked.
     CutOutbound,
     /// Segments are lost with this chance, in parts per million, and sent again later.
     Loss(u32),
-    /// So many milliseconds are added to every segment's way.
+    /// Every segment is delayed by this many milliseconds.
     Delay(u64),
     /// Every connection is reset at once.
     Reset,
-    /// Connections are made, and reset by the first bytes that pass on them: a middlebox that answers for machines that it does not
-    /// reach.
+    /// Connections can be established but are reset by their first data, as with a proxy that cannot reach
+    /// its backend.
     Breaks,
-    /// A middlebox forgets every connection: nothing passes on them any more, and nobody is told.
+    /// A middlebox silently drops all traffic on the existing connections.
     Forget,
 }

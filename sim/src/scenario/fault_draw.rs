@@ -1,4 +1,4 @@
-//! How the faults of a scenario are drawn: kinds of faults, each with how often it comes, when it strikes and whom.
+//! Samples a scenario's faults: their kinds, counts, triggers and targets.
 
 use super::distribution::{PERCENT, Range, range};
 use super::fault::{Action, ClockFault, DiskFault, EventKind, Fault, LinkFault, Trigger};
@@ -6,61 +6,61 @@ use crate::disk::{DiskOp, NextFailure};
 use crate::random::Stream;
 use serde::Deserialize;
 
-/// A kind of fault and how often it comes.
+/// The distribution of one kind of fault.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct FaultDraw {
-    /// Of a hundred seeds, how many have this kind at all.
+    /// Percentage of seeds that have this kind of fault.
     #[serde(default = "always")]
     on_percent: u32,
     #[serde(default = "range::<1, 3>")]
     count: Range,
     action: ActionDraw,
-    /// Which events may trigger it; none: a time.
+    /// The events that may trigger it. If empty, it is triggered by time.
     #[serde(default)]
     events: Vec<EventKind>,
-    /// Of a hundred, how many wait for an event if there are any.
+    /// Percentage of these faults that wait for an event, if `events` is not empty.
     #[serde(default = "half")]
     event_percent: u32,
     #[serde(default = "range::<1, 50>")]
     nth: Range,
     #[serde(default = "range::<0, 2000>")]
     after_us: Range,
-    /// When it strikes, or begins to count events; none: at any time.
+    /// When it is injected, or starts counting events. By default, any time in the fault phase.
     #[serde(default)]
     from_ms: Option<Range>,
-    /// Where it waits for an event: it counts those of all brokers, and strikes the one that tells it.
+    /// For an event trigger: counts the events of all brokers and targets the broker that emits the last one.
     #[serde(default)]
     whoever: bool,
-    /// It strikes every broker at the same time; where it waits for an event, for that of one of them.
+    /// Targets all brokers at once. An event trigger counts the events of one of them.
     #[serde(default)]
     everywhere: bool,
-    /// It strikes every broker, one after the other.
+    /// Targets all brokers, one after the other.
     #[serde(default)]
     in_turn: bool,
-    /// All of this kind strike the same broker.
+    /// All faults of this kind target the same broker.
     #[serde(default)]
     always_the_same: bool,
-    /// Which brokers they strike.
+    /// The candidate targets.
     #[serde(default)]
     among: Among,
-    /// What follows once it has healed: each waits for an event of its own.
+    /// Faults that follow once this one has healed, each with its own event trigger.
     #[serde(default)]
     then: Vec<FaultDraw>,
-    /// What strikes while it is at work: each waits for an event of its own.
+    /// Faults that occur while this one is active, each with its own event trigger.
     #[serde(default)]
     meanwhile: Vec<FaultDraw>,
 }
 
-/// Some of the brokers.
+/// A subset of the brokers.
 #[derive(Clone, Copy, Debug, Default, Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum Among {
     #[default]
     All,
-    /// Those that vote in the metadata quorum.
+    /// Voters in the metadata quorum.
     Voters,
-    /// Those that do not.
+    /// Non-voters.
     Observers,
 }
 
@@ -111,10 +111,10 @@ enum ActionDraw {
     ForgetPeers {},
 }
 
-/// Whom faults happen to.
+/// Samples the target brokers of faults.
 pub(super) struct Whom<'a> {
     brokers: &'a [i32],
-    /// Those of them that vote in the metadata quorum: the first so many.
+    /// Number of leading `brokers` that are voters.
     voters: usize,
     stream: Stream,
 }
@@ -135,7 +135,7 @@ impl<'a> Whom<'a> {
 }
 
 impl FaultDraw {
-    /// Draws the faults of this kind; `name` is the prefix of their names.
+    /// Samples the faults of this kind. `name` is the prefix of their names.
     pub(super) fn draw(
         &self,
         stream: &mut Stream,
@@ -182,7 +182,7 @@ impl FaultDraw {
         }
     }
 
-    /// What would be dropped of it without a word, if anything.
+    /// Rejects combinations of options in which one would be silently ignored.
     pub(super) fn validate(&self) -> Result<(), String> {
         if self.everywhere && self.whoever {
             return Err("what strikes every broker does not strike `whoever` tells an event".into());
@@ -199,7 +199,7 @@ impl FaultDraw {
         })
     }
 
-    /// Draws what follows the fault `of`, and what strikes while it is at work.
+    /// Samples the `then` and `meanwhile` faults of the fault `parent`.
     fn draw_others(&self, stream: &mut Stream, of: &str, broker: i32, into: &mut Vec<Fault>) {
         let then = self.then.iter().map(|draw| ("then", draw));
         let meanwhile = self.meanwhile.iter().map(|draw| ("meanwhile", draw));

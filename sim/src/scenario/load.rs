@@ -14,53 +14,53 @@ use serde::Deserialize;
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct Load {
-    /// Operations a second, of all clients together.
+    /// Operations per second, over all clients.
     per_s: Range,
     producers: Range,
-    /// Idempotent producers, which send again.
+    /// Idempotent producers, which retry.
     writers: Range,
-    /// Idempotent producers, which send again long after, too: when many later batches have been written.
+    /// Idempotent producers that also resend a batch after many later batches have been written.
     repeaters: Range,
     /// Consumers that follow their partitions' leaders.
     readers: Range,
-    /// Consumers that must notice when what they have read is gone.
+    /// Consumers that must detect the truncation of records they have read.
     witnesses: Range,
     /// Members of consumer groups, and how many groups they share.
     members: Range,
     groups: Range,
-    /// How long one of them goes well, on average.
+    /// Mean time for which a member runs normally.
     member_life_ms: Range,
-    /// Clients that ask how far groups have read.
+    /// Clients that fetch groups' committed offsets.
     overseers: Range,
     /// Clients that commit for groups that they have left.
     stragglers: Range,
-    /// Clients that commit for topics that they delete and create anew.
+    /// Clients that commit offsets for topics that they delete and recreate.
     renewers: Range,
     consumers: Range,
-    /// Of a hundred consumers, how many poll any replica.
+    /// Percentage of consumers that fetch from any replica.
     any_replica_percent: u32,
     listers: Range,
     creators: Range,
     /// Clients that delete records.
     deleters: Range,
-    /// Those who move partitions to other brokers.
+    /// Clients that reassign partitions.
     movers: Range,
-    /// Those who change topics' configs.
+    /// Clients that change topic configs.
     tuners: Range,
     hostile: Range,
     batch_records: Range,
     value_bytes: Range,
     timeout_ms: Range,
-    /// How long an idempotent producer tries to deliver a record, each of its requests half as long.
+    /// An idempotent producer's delivery timeout. Its request timeout is half of this.
     delivery_ms: Range,
-    /// Of a hundred seeds, how many have producers that sometimes send rubbish.
+    /// Percentage of seeds in which producers sometimes send invalid batches.
     broken_percent: u32,
-    /// Topics that a creator creates at most, and the time between two of its operations on average.
+    /// Maximum number of topics per creator; `creator_gap_ms` is the mean time between its operations.
     creator_topics: Range,
     creator_gap_ms: Range,
-    /// How many of its operations delete a topic.
+    /// Percentage of a creator's operations that delete a topic.
     creator_deletes_percent: u32,
-    /// How many of its operations add a partition to a topic.
+    /// Percentage of a creator's operations that add a partition.
     creator_grows_percent: u32,
 }
 
@@ -124,7 +124,7 @@ impl Load {
         kinds.push(("g", self.tuners.draw(&mut counts)));
         kinds.push(("e", self.witnesses.draw(&mut counts)));
         kinds.push(("k", self.renewers.draw(&mut counts)));
-        // Producers and consumers share the stated load; the others are slow beside it.
+        // Producers and consumers share the configured load. The other clients are comparatively slow.
         let busy = (kinds[0].1 + kinds[1].1 + kinds[5].1 + kinds[6].1).max(1);
         let gap_us = 1_000_000 * busy / per_s;
         let mut clients = Vec::new();
@@ -253,8 +253,8 @@ impl Load {
     }
 }
 
-/// Writers' numbers begin here: values tell them from producers.
+/// First producer number of writers, which keeps their values distinct from those of other producers.
 const WRITERS_FROM: u32 = 1_000;
 
-/// As do repeaters' here.
+/// First producer number of repeaters.
 const REPEATERS_FROM: u32 = 2_000;

@@ -1,10 +1,12 @@
-//! A scenario: everything that one simulated run is, as data.
+//! The scenario: a complete description of one simulated run, as data.
 //!
-//! `seed → Scenario` happens in [`distribution`], outside of the simulation; the runner accepts nothing but a
-//! Scenario, and prints one for each failure. So a run can be stored, read by people, edited and shrunk: take out a
-//! fault, a client, a topic, and run it again. For that to leave the rest unchanged, every random choice made
-//! while it runs comes from a stream named after the thing that chooses (a client, a link, a disk), seeded by
-//! `seed` and that name; and faults fire on a time or on an event, never on "the next" of something else.
+//! [`distribution`] turns a seed into a `Scenario` outside the simulation. The runner accepts only a
+//! `Scenario`, and prints one for each failure. So a run can be stored, read, edited and shrunk: remove a
+//! fault, a client or a topic, and run it again.
+//!
+//! Two rules keep the rest of the run unchanged after such an edit. Every random choice comes from a stream
+//! seeded by `seed` and the name of its user (a client, a link, a disk). And faults are triggered by a time
+//! or an event, never by their position in a list.
 
 pub mod distribution;
 pub mod fault;
@@ -27,42 +29,43 @@ use std::collections::BTreeMap;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Scenario {
-    /// The distribution it was drawn from.
+    /// The name of the distribution that it was sampled from.
     pub name: String,
-    /// Seeds every named stream of randomness of the run.
+    /// The seed of all the run's random streams.
     pub seed: u64,
     /// Brokers and topics.
     pub topology: Topology,
     /// How the brokers are configured and scheduled.
     pub knobs: Knobs,
-    /// The network when nothing is wrong with it.
+    /// The network parameters without faults.
     pub net: NetKnobs,
-    /// Every disk when nothing is wrong with it.
+    /// The parameters of every disk without faults.
     pub disk: DiskKnobs,
-    /// Who does what.
+    /// The workload.
     pub clients: Vec<ClientSpec>,
-    /// What goes wrong, and when.
+    /// The faults to inject.
     pub faults: Vec<Fault>,
-    /// Length of the chaos, in simulated milliseconds.
+    /// Length of the fault phase, in simulated milliseconds.
     pub duration_ms: u64,
-    /// How long after the last fault has healed everything must be readable again, in simulated milliseconds.
+    /// Time limit for everything to be readable after the last fault has healed, in simulated milliseconds.
     pub quiesce_ms: u64,
-    /// What a broker may use at most.
+    /// Each broker's resource limits.
     pub budget: Usage,
-    /// Invariants that are known to break here: empty, but for the regressions of bugs not yet mended.
+    /// Invariants that are expected to be violated. Empty except in regressions of unfixed bugs.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub expected: Vec<String>,
 }
 
 impl Scenario {
-    /// Brokers whose disks may be replaced by empty ones, or be empty after a power cut though they were synced.
+    /// Brokers whose disks may be wiped, or may lose fsynced data in a power loss.
     pub fn wiped(&self) -> Vec<i32> {
         self.faults.iter().filter(|fault| fault.empties()).map(|fault| fault.broker).collect()
     }
 
-    /// Whether processes end and connections break, and nothing else goes wrong: then whoever lives can always answer.
+    /// Whether the scenario is calm: its faults only end processes or reset connections, so every live broker
+    /// can always respond.
     pub fn is_calm(&self) -> bool {
-        // However rarely packets are lost, it may be all that one broker has to say for a while.
+        // Even rare packet loss can drop all of one broker's messages for a while.
         if self.net.link.loss_ppm > 0 {
             return false;
         }
@@ -73,8 +76,8 @@ impl Scenario {
             | Action::Stop { .. }
             | Action::Clock { fault: ClockFault::Jump(_), .. } => true,
             Action::Link { fault, .. } | Action::Peers { fault, .. } => fault == LinkFault::Reset,
-            // Whoever has to write down another's epoch waits for its disk before it tells that one that it lives: only where there
-            // is no other, all others can.
+            // A voter must persist a new epoch before it responds to the leader. So a hung disk is harmless
+            // only on the sole voter.
             Action::Disk { fault: disk, .. } => {
                 self.topology.voters() == [fault.broker]
                     && matches!(disk, DiskFault::HungSync | DiskFault::HungWrite)
@@ -83,7 +86,8 @@ impl Scenario {
         })
     }
 
-    /// Whether no disk fails: one that is full, slow or empty, or holds calls up, does not.
+    /// Whether no disk returns errors or corrupts data. Full, slow, wiped and hung disks do not count as
+    /// failing.
     pub fn has_sound_disks(&self) -> bool {
         let DiskKnobs { read_error_ppm, write_error_ppm, sync_error_ppm, lies, rots, .. } = self.disk;
         let healthy = read_error_ppm.max(write_error_ppm).max(sync_error_ppm) == 0 && !lies && !rots;
@@ -109,7 +113,7 @@ impl Scenario {
 pub struct Topology {
     /// The nodes' ids. All of them are brokers.
     pub brokers: Vec<i32>,
-    /// How many of them, the first ones, are controllers too and vote in the metadata quorum; all without it.
+    /// Number of leading nodes that are also controllers and vote in the metadata quorum; by default, all.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub voters: Option<usize>,
     /// Topics that exist from the start.
@@ -120,31 +124,32 @@ pub struct Topology {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct TopicSpec {
-    /// Its name.
+    /// Topic name.
     pub name: String,
-    /// How many partitions.
+    /// Number of partitions.
     pub partitions: i32,
-    /// Replicas of each.
+    /// Replication factor.
     #[serde(default = "one_replica", skip_serializing_if = "is_one")]
     pub replicas: i16,
-    /// Whether it promises durability (`flush.messages=1`) or is left to the page cache.
+    /// Whether the topic is durable (`flush.messages=1`) or relies on the page cache.
     pub durable: bool,
-    /// Further configs, Kafka's keys: `segment.bytes`.
+    /// Further configs, with Kafka's keys such as `segment.bytes`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub configs: BTreeMap<String, String>,
-    /// The brokers of each partition, its preferred leader first; without them the controllers choose.
+    /// The replicas of each partition, preferred leader first. If empty, the controller assigns them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub placed: Vec<Vec<i32>>,
 }
 
 impl TopicSpec {
-    /// A topic of one replica, with defaults for what is not said.
+    /// A topic with one replica and default configs.
     pub fn plain(name: &str, partitions: i32, durable: bool) -> TopicSpec {
         let (name, configs, placed) = (name.to_string(), BTreeMap::new(), Vec::new());
         TopicSpec { name, partitions, replicas: 1, durable, configs, placed }
     }
 
-    /// Whether it is placed on some of these brokers, if it is placed: as many partitions, and as many replicas of each.
+    /// Whether the manual assignment, if any, uses only these brokers and matches the partition count and
+    /// replication factor.
     fn fits(&self, brokers: &[i32]) -> bool {
         let fits = |replicas: &Vec<i32>| {
             replicas.len() == self.replicas as usize && replicas.iter().all(|id| brokers.contains(id))
@@ -168,14 +173,15 @@ fn is_one(replicas: &i16) -> bool {
 pub struct Knobs {
     /// Shards of each broker: how many tasks own its partitions.
     pub shards: u32,
-    /// Broker configs, Kafka's keys.
+    /// Broker configs, with Kafka's keys.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub configs: BTreeMap<String, String>,
-    /// Whether data directories are formatted before the first start, as by `tidemark format`. Without that, no voter of
-    /// several knows at first whether it ever voted.
+    /// Whether data directories are formatted before the first start, as by `tidemark format`. If not, each
+    /// voter of a multi-node quorum starts without knowing whether it has ever voted.
     #[serde(default)]
     pub formatted: bool,
-    /// Brokers whose advertised addresses clients reach and other nodes don't, as behind a forwarded port.
+    /// Brokers whose advertised addresses are reachable by clients but not by other nodes, as behind a
+    /// forwarded port.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unreachable: Vec<i32>,
     /// Whether an operator requests unclean elections after the faults have healed, as docs/recovery.md
@@ -192,23 +198,23 @@ impl Topology {
 }
 
 impl Scenario {
-    /// Its JSON, for people and for the runner.
+    /// Serializes the scenario as readable JSON.
     pub fn to_json(&self) -> String {
         serde_json::to_string_pretty(self).expect("a scenario is plain data")
     }
 
-    /// The scenario that some JSON describes.
+    /// Parses and validates a scenario.
     pub fn from_json(text: &str) -> Result<Scenario, String> {
         let scenario: Scenario = serde_json::from_str(text).map_err(|e| e.to_string())?;
         scenario.validate()?;
         Ok(scenario)
     }
 
-    /// Whether a fault may strike another broker than its own: it follows, at whatever distance, one that strikes whoever
-    /// tells an event, or is one itself.
+    /// Whether a fault's target is chosen at run time: it, or a fault that it transitively depends on,
+    /// targets the emitting broker.
     fn strikes_whoever(&self, fault: &Fault) -> bool {
         let mut fault = Some(fault);
-        // No chain is longer than there are faults: one that goes round strikes nobody.
+        // Bound the walk by the number of faults. Faults in a dependency cycle never trigger.
         for _ in 0..self.faults.len() {
             let Some(Fault { trigger: Trigger::Event { since, during, whoever, .. }, .. }) = fault else {
                 break;
@@ -222,7 +228,7 @@ impl Scenario {
         false
     }
 
-    /// What makes no sense in it, if anything.
+    /// Checks the scenario for inconsistencies.
     pub fn validate(&self) -> Result<(), String> {
         if self.topology.brokers.is_empty() {
             return Err("no broker".into());

@@ -6,17 +6,17 @@ use crate::net::{Latency, LinkKnobs, NetKnobs};
 use crate::random::Stream;
 use serde::Deserialize;
 
-/// How often, of a hundred seeds, the healthy world is rougher than usual.
+/// The percentage of seeds in which each adverse condition applies for the whole run.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub(super) struct Rough {
     /// The network loses segments all the time.
     lossy_percent: u32,
-    /// Syncs are slow all the time: what is appended waits long to be durable.
+    /// Fsyncs are always slow, so appended records take long to become durable.
     slow_sync_percent: u32,
-    /// Files are large beside what the kernel keeps dirty: it writes back on its own.
+    /// The dirty page limit is small compared with the files, so the kernel writes back on its own.
     writeback_percent: u32,
-    /// The machines are far apart.
+    /// The links have wide-area latency.
     far_percent: u32,
 }
 

@@ -1,4 +1,4 @@
-//! A scenario survives its JSON, and nonsense is refused.
+//! Tests the JSON round trip and the validation of scenarios.
 
 use super::distribution::Distribution;
 use super::*;
@@ -81,7 +81,7 @@ fn a_disk_that_is_emptied_is_that_of_a_broker_known_beforehand() {
         assert!(why.starts_with("z: "), "{why}");
         scenario.faults = vec![fault("z", None, true, action.clone())];
         assert!(scenario.validate().is_err());
-        // A chain that goes round comes to an end.
+        // Validation terminates on a dependency cycle.
         scenario.faults = vec![fault("z", Some("z"), false, action)];
         assert_eq!(scenario.validate(), Ok(()));
     }

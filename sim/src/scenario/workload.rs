@@ -1,4 +1,4 @@
-//! Who uses the brokers, and how.
+//! Specifications of the clients in a scenario.
 
 use serde::{Deserialize, Serialize};
 
@@ -6,17 +6,17 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ClientSpec {
-    /// Its name, unique in the scenario: it keys the client's randomness.
+    /// A name that is unique in the scenario and seeds the client's random stream.
     pub name: String,
-    /// Time from one operation to the next, in microseconds on average.
+    /// Mean time between operations, in microseconds.
     pub gap_us: u64,
-    /// Operations come in bursts of so many, at most, without a gap between them; the average stays what it is.
+    /// Maximum number of back-to-back operations in a burst. Bursts do not change the mean rate.
     #[serde(default = "one")]
     pub burst: u32,
-    /// It stops after so many operations.
+    /// Number of operations after which the client stops.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub operations_max: Option<u64>,
-    /// What it does.
+    /// The client's behavior.
     pub kind: ClientKind,
 }
 
@@ -34,85 +34,85 @@ fn one() -> u32 {
 pub enum ClientKind {
     /// Sends batches to random partitions. Never sends a value twice.
     Producer {
-        /// The number in its values.
+        /// The producer number in its record values.
         number: u32,
         /// 0, 1 or -1.
         acks: i16,
-        /// Sends that may be unanswered at a time.
+        /// Maximum number of requests in flight.
         in_flight: u32,
-        /// Batches in a request, each for another partition, at most.
+        /// Maximum number of partitions per request, with one batch each.
         partitions: u32,
-        /// Records in a batch, at most.
+        /// Maximum records per batch.
         batch_records: u32,
-        /// Bytes of a record's value, at most.
+        /// Maximum size of a record's value, in bytes.
         value_bytes: u32,
-        /// The codecs it draws from, batch by batch.
+        /// The codecs from which it picks one for each batch.
         codecs: Vec<Codec>,
-        /// Chance that a send is broken on purpose and must be refused, in parts per million.
+        /// Chance that a batch is deliberately invalid and must be rejected, in parts per million.
         broken_ppm: u32,
-        /// How long it waits for an answer, in milliseconds.
+        /// Request timeout, in milliseconds.
         timeout_ms: u64,
     },
-    /// Gives records to an idempotent producer, which sends them again where they may have been lost.
+    /// Sends records through the client library's idempotent producer, which retries.
     Writer {
-        /// The number in its values.
+        /// The producer number in its record values.
         number: u32,
-        /// Requests that may be under way to a broker.
+        /// Maximum number of requests in flight to a broker.
         in_flight: u32,
-        /// Records whose fate may be unknown at a time.
+        /// Maximum number of records awaiting a result.
         unanswered: u32,
         /// `batch.size`.
         batch_bytes: u32,
         /// `linger.ms`.
         linger_ms: u64,
-        /// Bytes of a record's value, at most.
+        /// Maximum size of a record's value, in bytes.
         value_bytes: u32,
         /// How its batches are compressed.
         codec: Codec,
         /// `delivery.timeout.ms`.
         delivery_ms: u64,
     },
-    /// Numbers what it sends to a partition, as an idempotent producer, and sends some of it again when many later batches
-    /// of its have been written.
+    /// An idempotent producer for one partition that resends some batches after many later ones have been
+    /// written.
     Repeater {
-        /// The number in its values.
+        /// The producer number in its record values.
         number: u32,
-        /// Batches that may be unanswered at a time, but for those that come late.
+        /// Maximum number of batches in flight, not counting late duplicates.
         unanswered: u32,
-        /// How many of a hundred sends are late.
+        /// Percentage of sends that are late duplicates.
         late_percent: u32,
-        /// Records in a batch, at most.
+        /// Maximum records per batch.
         batch_records: u32,
-        /// Bytes of a record's value, at most.
+        /// Maximum size of a record's value, in bytes.
         value_bytes: u32,
-        /// How long it waits for an answer, in milliseconds.
+        /// Request timeout, in milliseconds.
         timeout_ms: u64,
     },
-    /// Reads some partitions from their beginning, and follows their leaders.
+    /// Reads some partitions from the start with the client library's consumer, which follows leader changes.
     Reader {
-        /// How many, at most.
+        /// Maximum number of partitions.
         partitions: u32,
-        /// `fetch.max.bytes`, of the answer and of each partition.
+        /// `fetch.max.bytes`, for the response and for each partition.
         max_bytes: u32,
         /// `fetch.max.wait.ms`.
         max_wait_ms: u32,
         /// `max.poll.records`.
         poll_records: u32,
     },
-    /// Reads a partition from those who lead it in an epoch that it knows, and must notice when what it has read is gone.
+    /// Reads a partition with leader epoch validation, and must detect the truncation of records it has read.
     Witness {
         /// `max.bytes` of a poll.
         max_bytes: u32,
-        /// How many polls before it asks somebody else who leads, at most.
+        /// Maximum number of polls before it refreshes the leader from another broker.
         polls: u32,
     },
-    /// Reads as a member of a consumer group. It leaves, dies, stands still or hangs, and comes again.
+    /// Reads as a member of a consumer group. It repeatedly leaves, dies, pauses or hangs, and rejoins.
     Member {
         /// The group's number.
         group: u32,
-        /// Whether it reads on while the group rebalances.
+        /// Whether it uses cooperative rebalancing.
         cooperative: bool,
-        /// Whether it keeps its name when it comes again (KIP-345).
+        /// Whether it uses static membership (KIP-345).
         named: bool,
         /// `session.timeout.ms`.
         session_ms: u64,
@@ -120,41 +120,41 @@ pub enum ClientKind {
         poll_interval_ms: u64,
         /// `max.poll.records`.
         poll_records: u32,
-        /// How many polls with records before it commits what they brought; 0 leaves that to the client (`enable.auto.commit`).
+        /// Number of non-empty polls between commits; 0 enables `enable.auto.commit`.
         commit_polls: u32,
-        /// How long it goes well, on average.
+        /// Mean time between its disruptions, in milliseconds.
         life_ms: u64,
     },
-    /// Asks how far groups have read, and is no member of any.
+    /// Fetches groups' committed offsets without being a member.
     Overseer {
-        /// How many groups there are.
+        /// Number of groups.
         groups: u32,
     },
     /// Joins groups of its own, leaves them, and commits afterwards.
     Straggler,
-    /// Commits, for the group that has its name, for topics that it deletes and creates anew.
+    /// Commits offsets for topics that it deletes and recreates, in a group named after the client.
     Renewer,
     /// Reads some partitions for a while, then others.
     Consumer {
-        /// Where it begins when it is assigned a partition.
+        /// Its starting position in a newly assigned partition.
         start: StartAt,
         /// `max.bytes` of a poll, at most.
         max_bytes: u32,
         /// `max.wait.ms` of a poll, at most.
         max_wait_ms: u32,
-        /// How many polls before it takes other partitions, at most.
+        /// Maximum number of polls before it switches partitions.
         polls: u32,
-        /// How many partitions it takes at a time, at most.
+        /// Maximum number of partitions at a time.
         partitions: u32,
-        /// Whether it polls any replicas of them, not the leaders only (KIP-392).
+        /// Whether it fetches from any replica instead of only the leader (KIP-392).
         #[serde(default)]
         any_replica: bool,
     },
-    /// Asks for offsets by timestamp, and for metadata.
+    /// Sends ListOffsets and Metadata requests.
     Lister,
-    /// Moves partitions to other brokers.
+    /// Reassigns partitions.
     Mover {
-        /// How many operations of a hundred end a move instead.
+        /// Percentage of operations that cancel a reassignment.
         cancels_percent: u32,
     },
     /// Changes topics' configs.
@@ -165,35 +165,35 @@ pub enum ClientKind {
         topic: String,
         /// The config.
         config: String,
-        /// What it is to be; none takes it away.
+        /// The new value; `None` removes the override.
         value: Option<String>,
-        /// When, in simulated milliseconds since the chaos began.
+        /// The time of the change, in simulated milliseconds since the fault phase began.
         at_ms: u64,
     },
-    /// Creates topics of its own, at most so many, deletes some of them, and adds partitions to some.
+    /// Creates its own topics, deletes some, and adds partitions to some.
     Creator {
-        /// How many.
+        /// Maximum number of topics.
         topics: u32,
-        /// How many operations of a hundred delete a topic, which may be created again. None in scenarios that were
-        /// stored before there were deletions.
+        /// Percentage of operations that delete a topic, which may be recreated later. Defaults to 0 for
+        /// older stored scenarios.
         #[serde(default)]
         deletes_percent: u32,
-        /// How many of a hundred give a topic one partition more.
+        /// Percentage of operations that add a partition to a topic.
         #[serde(default, skip_serializing_if = "is_zero")]
         grows_percent: u32,
     },
-    /// Deletes the first records of partitions, as far as they are committed.
+    /// Sends DeleteRecords requests for committed records.
     Deleter,
-    /// Does what no client should.
+    /// Violates the protocol.
     Hostile {
-        /// Which of it.
+        /// The violations that it chooses from.
         tricks: Vec<Hostility>,
     },
     /// Opens connections that stall, each at a random time within the client's `gap_us`.
     Staller {
         /// How they stall.
         stall: Stall,
-        /// How many.
+        /// Number of connections.
         connections: u32,
         /// The length that a partial request announces.
         request_bytes: u32,
@@ -202,7 +202,7 @@ pub enum ClientKind {
     },
     /// Produces and fetches large records, and reports how long each request takes.
     Probe {
-        /// The number in its values.
+        /// The producer number in its record values.
         number: u32,
         /// Bytes of a record's value.
         value_bytes: u32,
@@ -229,7 +229,7 @@ pub enum Stall {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Codec {
-    /// Not at all.
+    /// No compression.
     None,
     /// gzip.
     Gzip,
@@ -241,36 +241,36 @@ pub enum Codec {
     Zstd,
 }
 
-/// Where a consumer begins.
+/// A consumer's starting position.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum StartAt {
-    /// At the first offset there is.
+    /// The log start offset.
     Earliest,
-    /// At the end.
+    /// The latest offset.
     Latest,
-    /// Anywhere between.
+    /// A random offset between the two.
     Random,
-    /// One of the three, each time anew.
+    /// One of the other three, chosen at random each time.
     Any,
 }
 
-/// What hostile and half-dead clients do.
+/// The misbehaviors of a hostile client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Hostility {
-    /// Connects and says nothing.
+    /// Connects and sends nothing.
     Silence,
     /// Sends random bytes.
     Noise,
     /// Sends a part of a frame and stops.
     HalfFrame,
-    /// Announces a frame of absurd length.
+    /// Announces a frame with an invalid or huge length.
     HugeLength,
     /// Sends requests whose bodies are random.
     RandomBody,
-    /// Sends fetches and never reads an answer.
+    /// Sends fetches and never reads the responses.
     NeverReads,
-    /// Connects and hangs up, again and again.
+    /// Repeatedly connects and disconnects.
     HangUp,
 }

@@ -1,20 +1,20 @@
-//! Delta debugging (Zeller and Hildebrandt, 2002): the parts of a failing thing without which it no longer fails, and the
-//! least number with which it still does. Pure: what failing means is the caller's to say, as often as it is asked.
+//! Delta debugging (Zeller and Hildebrandt, 2002): finds a minimal failing subset of a list, or the least
+//! failing number. The functions are pure; the caller's predicate decides what fails.
 
-/// What came of a candidate.
+/// The result of testing a candidate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verdict {
-    /// It fails as the original does.
+    /// The candidate fails as the original does.
     Fails,
-    /// It does not, or fails in another way.
+    /// The candidate passes, or fails differently.
     Passes,
-    /// It was not tried, and no other will be: the budget is used up.
+    /// The candidate was not run, because the budget is used up.
     Stop,
 }
 
-/// Takes parts away from a whole that fails until no single one of the rest can be spared, larger pieces first. What
-/// is left fails, is in the order of `parts`, and is the same for the same verdicts; after a `Stop` it is what was
-/// found until then.
+/// Removes parts from a failing list, larger chunks first, until no single part can be removed. The result
+/// fails, keeps the order of `parts`, and is deterministic for the same verdicts. After a `Stop` it is the
+/// best found so far.
 pub fn ddmin<T: Clone>(parts: &[T], mut test: impl FnMut(&[T]) -> Verdict) -> Vec<T> {
     let mut kept = parts.to_vec();
     let mut size = kept.len();
@@ -33,7 +33,7 @@ pub fn ddmin<T: Clone>(parts: &[T], mut test: impl FnMut(&[T]) -> Verdict) -> Ve
             }
         }
         size = match size {
-            // What could not be spared before may be now.
+            // A removal may have made other parts removable.
             1 if reduced => 1,
             1 => 0,
             _ => size.div_ceil(2).min(kept.len()),
@@ -42,8 +42,8 @@ pub fn ddmin<T: Clone>(parts: &[T], mut test: impl FnMut(&[T]) -> Verdict) -> Ve
     kept
 }
 
-/// The least number from `low` on that fails, where `high` does: looked for from below in doubling steps, then by
-/// halves. What is returned fails; that nothing below does holds if more always fails when less does.
+/// Finds the least failing number in `low..=high`, given that `high` fails, by exponential and then binary
+/// search. The result always fails. It is the minimum if every number above a failing one also fails.
 pub fn least(low: u64, high: u64, mut test: impl FnMut(u64) -> Verdict) -> u64 {
     let (mut low, mut high, mut step) = (low, high, 1);
     while low < high {

@@ -1,10 +1,10 @@
-//! What is left fails and has nothing to spare, whatever the predicate; and no more is asked than can be paid for.
+//! Property tests: for any predicate, the result fails, is minimal, and takes a bounded number of tests.
 
 use super::*;
 use proptest::prelude::*;
 use std::collections::BTreeSet;
 
-/// Fails as a list of sets says: when all of one of them is there and, to be unlike any order, not the spoiler.
+/// A synthetic bug that fails when all parts of one of its `causes` are present, unless `spoiler` masks it.
 #[derive(Clone, Debug)]
 struct Bug {
     causes: Vec<BTreeSet<u8>>,
@@ -14,7 +14,8 @@ struct Bug {
 impl Bug {
     fn fails(&self, parts: &[u8]) -> bool {
         let there = |part: &u8| parts.contains(part);
-        // A part that makes it pass unless another is there: failing does not grow with the parts.
+        // The spoiler masks the failure unless another part is present, which makes the predicate
+        // non-monotonic.
         let spoilt = self.spoiler.is_some_and(|(part, unless)| there(&part) && !there(&unless));
         !spoilt && self.causes.iter().any(|cause| cause.iter().all(there))
     }

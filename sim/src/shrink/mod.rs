@@ -1,13 +1,13 @@
-//! Shrinking: from a scenario that breaks an invariant to a small one that breaks the same.
+//! Shrinks a scenario that violates an invariant to a small one that violates the same invariant.
 //!
 //! ```text
-//! faults, clients, brokers, topics, configs   taken away by ddmin, kind by kind
-//! operations of each client                   the least number
-//! every other value                           its floor, or half-way there
+//! faults, clients, brokers, topics, configs   removed by ddmin, one kind at a time
+//! operations of each client                   reduced to the least failing number
+//! every other value                           set to its minimum, or halfway there
 //! ```
 //!
-//! again and again until a whole round changes nothing or the budget is used up. Pure but for the caller's `judge`,
-//! who runs a candidate and says whether it breaks what the original broke; the same verdicts give the same result.
+//! These steps repeat until a round changes nothing or the budget is used up. The code is pure except for the
+//! caller's `evaluate`, which runs a candidate. The same verdicts give the same result.
 
 mod ddmin;
 mod parts;
@@ -19,22 +19,22 @@ pub use parts::{Kind, Part, Size};
 use crate::scenario::Scenario;
 use std::collections::BTreeMap;
 
-/// A client that has no limit of operations is given one of at most so many.
+/// Upper bound of the search for a client that has no operation limit.
 const OPERATIONS_MAX: u64 = 1 << 16;
 
-/// What became of a scenario.
+/// The result of shrinking.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Shrunk {
-    /// The smallest that was found.
+    /// The smallest failing scenario found.
     pub scenario: Scenario,
     /// Candidates run.
     pub attempts: u32,
-    /// Whether nothing more can be taken away, as far as was looked; else the budget ended it.
+    /// Whether the search reached a fixed point before the budget was used up.
     pub finished: bool,
 }
 
-/// Shrinks a scenario that breaks something. `judge` runs a candidate, or says that the budget is used up; `tell` is
-/// told of every step that succeeds.
+/// Shrinks a failing scenario. `evaluate` runs a candidate or reports that the budget is used up.
+/// `on_progress` is called after each successful step.
 pub fn shrink(
     scenario: &Scenario,
     judge: impl FnMut(&Scenario) -> Verdict,
@@ -54,7 +54,7 @@ pub fn shrink(
 }
 
 struct Search<J, T> {
-    /// The smallest so far that fails.
+    /// The smallest failing scenario so far.
     best: Scenario,
     judge: J,
     tell: T,
@@ -75,7 +75,7 @@ impl<J: FnMut(&Scenario) -> Verdict, T: FnMut(&str, &Scenario, u32)> Search<J, T
         for index in 0..self.best.clients.len() {
             self.fewer_operations(index);
         }
-        // After a success the list is another one. What is passed over by that, the next round looks at.
+        // A success changes the list, which may skip some candidates. The next round tries them.
         let mut passed = 0;
         while let Some((what, candidate)) = simpler::simpler(&self.best).into_iter().nth(passed) {
             match self.attempt(&what, candidate) {
@@ -97,7 +97,7 @@ impl<J: FnMut(&Scenario) -> Verdict, T: FnMut(&str, &Scenario, u32)> Search<J, T
         least(0, most, |operations| self.attempt("operations", limited(operations)));
     }
 
-    /// Runs a candidate, unless it is known; takes it when it fails.
+    /// Runs a candidate unless its result is cached, and keeps it if it fails.
     fn attempt(&mut self, what: &str, candidate: Scenario) -> Verdict {
         if self.stopped {
             return Verdict::Stop;

@@ -1,19 +1,19 @@
-//! What a scenario is made of, as far as it can be taken apart: lists of things with names, kind by kind.
+//! Splits a scenario into named parts that can be removed.
 //!
-//! What fires on a time or an event, and draws from a stream of its own name, is not changed by what else is taken
-//! away: that is why this works.
+//! This works because each part is triggered by a time or an event and has its own random stream, so removing
+//! one does not change the others.
 
 use crate::scenario::Scenario;
 use std::fmt;
 
-/// One thing that may be taken away.
+/// A removable part of a scenario.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Part {
     /// A fault, by its name.
     Fault(String),
     /// A client, by its name.
     Client(String),
-    /// A broker, with the faults that happen to it.
+    /// A broker, together with the faults that target it.
     Broker(i32),
     /// A topic, by its name.
     Topic(String),
@@ -26,9 +26,9 @@ pub enum Part {
 /// A kind of part.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
-    /// What goes wrong.
+    /// Faults.
     Faults,
-    /// Who does something.
+    /// Clients.
     Clients,
     /// Nodes.
     Brokers,
@@ -39,7 +39,7 @@ pub enum Kind {
 }
 
 impl Kind {
-    /// In the order in which it pays: what runs shortest without it first.
+    /// All kinds, starting with those whose removal shortens a run the most.
     pub const ALL: [Kind; 5] = [Kind::Faults, Kind::Clients, Kind::Brokers, Kind::Topics, Kind::Configs];
 }
 
@@ -74,7 +74,7 @@ pub fn of(scenario: &Scenario, kind: Kind) -> Vec<Part> {
     }
 }
 
-/// The scenario with those parts of a kind only.
+/// A copy of the scenario that has only the `kept` parts of this kind.
 pub fn keep(scenario: &Scenario, kind: Kind, kept: &[Part]) -> Scenario {
     let mut left = scenario.clone();
     let keeps = |part: Part| kept.contains(&part);
@@ -97,22 +97,22 @@ pub fn keep(scenario: &Scenario, kind: Kind, kept: &[Part]) -> Scenario {
     left
 }
 
-/// How large a scenario is, for people.
+/// A summary of a scenario's size, for progress output.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Size {
     /// Faults.
     pub faults: usize,
     /// Clients.
     pub clients: usize,
-    /// Most operations of all clients together, if each has a limit.
+    /// Sum of the clients' operation limits; `None` unless every client has one.
     pub operations: Option<u64>,
     /// Brokers.
     pub brokers: usize,
-    /// Partitions of the topics that are there from the start.
+    /// Partitions of the initial topics.
     pub partitions: i32,
     /// Configs, of topics and of brokers.
     pub configs: usize,
-    /// Milliseconds of chaos.
+    /// Length of the fault phase, in milliseconds.
     pub duration_ms: u64,
 }
 

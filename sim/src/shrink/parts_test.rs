@@ -1,4 +1,4 @@
-//! A scenario without some of its parts is a scenario, and is otherwise what it was.
+//! Tests that removing parts leaves a valid scenario and changes nothing else.
 
 use super::*;
 use crate::scenario::distribution::Distribution;
@@ -29,7 +29,7 @@ fn all_parts_kept_is_the_same_and_each_taken_away_is_gone() {
     }
 }
 
-/// Whether parts of the second kind go with those of the first.
+/// Whether removing a part of the first kind also removes parts of the second.
 fn depends(first: Kind, second: Kind) -> bool {
     matches!((first, second), (Kind::Brokers, Kind::Faults) | (Kind::Topics, Kind::Configs))
 }

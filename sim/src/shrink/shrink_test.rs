@@ -1,4 +1,4 @@
-//! Shrinking with made-up bugs: what is left breaks, and holds nothing that the bug does not need.
+//! Tests shrinking with synthetic bugs: the result still fails and has only what the bug needs.
 
 use super::*;
 use crate::scenario::distribution::Distribution;
@@ -9,7 +9,8 @@ fn scenario(seed: u64) -> Scenario {
     Distribution::from_toml(text).expect("a distribution").draw(seed)
 }
 
-/// A power cut while a producer that has sent something has two batches under way.
+/// A synthetic bug that needs a power loss, and a producer with two requests in flight and at least 37
+/// operations.
 fn breaks(scenario: &Scenario) -> bool {
     let cut = scenario
         .faults
@@ -41,7 +42,7 @@ fn nothing_is_left_that_the_bug_does_not_need() {
         let small = Size::of(&shrunk.scenario);
         assert_eq!((small.faults, small.clients, small.operations), (1, 1, Some(37)), "{small}");
         assert_eq!((small.brokers, small.partitions, small.configs), (1, 1, 0), "{small}");
-        // By halves, as far as that goes.
+        // Halving gets within a factor of two of the minimum.
         assert!((300..600).contains(&small.duration_ms), "{small}");
         assert!(matches!(shrunk.scenario.clients[0].kind, ClientKind::Producer { in_flight: 2, .. }));
         assert!(matches!(shrunk.scenario.faults[0].action, Action::PowerLoss { down_ms: 2 }));

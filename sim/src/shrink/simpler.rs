@@ -1,17 +1,18 @@
-//! What a scenario's values may be replaced by, one at a time: a number by its floor or by one half-way there, a choice by
-//! the plainest. Trying all of them again and again until none is accepted halves every number as far as it goes.
+//! Generates candidates that each simplify one value of a scenario: a number becomes its minimum or moves
+//! halfway there, and a choice becomes its simplest option. Repeating this until no candidate fails halves
+//! every number as far as possible.
 //!
-//! What a run is judged by is left alone: budgets, and the time in which everything must work again.
+//! The pass criteria (resource budgets and the quiesce time) are never changed.
 
 use crate::disk::DiskKnobs;
 use crate::net::NetKnobs;
 use crate::scenario::{Action, ClientKind, Codec, Scenario, Trigger};
 use std::collections::BTreeMap;
 
-/// A producer's values hold its number and a counter: shorter ones would not be told apart.
+/// Minimum value size. A value must hold the producer number and a counter to be unique.
 const VALUE_BYTES_MIN: u32 = 10;
 
-/// Scenarios that differ from this one in a single, simpler value, each with what it is.
+/// All scenarios that differ from this one in one simpler value, each with that value's name.
 pub fn simpler(scenario: &Scenario) -> Vec<(String, Scenario)> {
     let mut edits = Edits { scenario, found: Vec::new() };
     edits.replace("net", |s| &mut s.net, [NetKnobs::default()]);
@@ -59,7 +60,7 @@ macro_rules! numbers {
 numbers!(u32 u64 i32);
 
 impl Edits<'_> {
-    /// Other values of a field, plainest first.
+    /// Adds a candidate for each of `values`, which are ordered simplest first.
     fn replace<T: PartialEq>(
         &mut self,
         what: &str,
@@ -76,7 +77,7 @@ impl Edits<'_> {
         }
     }
 
-    /// The floor and what is half-way there.
+    /// Adds candidates with the field at `floor` and halfway to it.
     fn lower<T: Number>(&mut self, what: &str, field: impl Fn(&mut Scenario) -> &mut T, floor: T) {
         let mut own = self.scenario.clone();
         let value = *field(&mut own);
@@ -90,7 +91,8 @@ impl Edits<'_> {
         }
     }
 
-    /// Configs that are numbers, one as the least: what a broker does not accept is no finding.
+    /// Lowers each numeric config to 1 and to half. A value that the broker rejects does not count as the
+    /// failure.
     fn configs(&mut self, configs: &Configs, place: impl Fn(&mut Scenario) -> &mut Configs + Copy) {
         for (key, value) in configs {
             let Ok(value) = value.parse::<u64>() else { continue };
@@ -196,7 +198,7 @@ impl Edits<'_> {
     }
 }
 
-/// How long a fault takes, in milliseconds.
+/// A fault's duration, in milliseconds.
 fn time_of(action: &mut Action) -> &mut u64 {
     match action {
         Action::Kill { down_ms }

@@ -1,4 +1,4 @@
-//! Simpler scenarios are scenarios, differ, and come to an end.
+//! Tests that simplified scenarios are valid and different, and that simplification terminates.
 
 use super::*;
 use crate::scenario::distribution::Distribution;

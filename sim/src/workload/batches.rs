@@ -1,7 +1,7 @@
-//! What the batches hold that clients read, for all clients together.
+//! A cache of decoded batches, shared by all clients.
 //!
-//! Many read the same ones, again and again: to find a batch here takes a fraction of the time that it takes to decompress it. Each is
-//! known by all of its bytes, so that one which a broker has spoilt is another one.
+//! Many clients read the same batches repeatedly, and a lookup is much faster than decompression. A hit
+//! requires all bytes to match, so a batch that a broker has corrupted is decoded again.
 
 use crate::history::Value;
 use bytes::Bytes;
@@ -12,7 +12,7 @@ use records::compression::Framing;
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
-/// Bytes that may be remembered. When there are more, everything is forgotten.
+/// Cache capacity, in bytes. The cache is cleared when it is exceeded.
 const BYTES_MAX: usize = 4 << 20;
 
 /// Offset and value.
@@ -28,7 +28,7 @@ pub struct Batches {
 struct Known {
     /// By first offset and checksum.
     batches: BTreeMap<(Offset, u32), Batch>,
-    /// That they and their records take.
+    /// Total size of the batches and their records.
     bytes: usize,
 }
 
@@ -38,8 +38,9 @@ struct Batch {
 }
 
 impl Batches {
-    /// The records of an answer from an offset on, every batch checked, framing, CRC and offsets, and where to go on: behind its last batch,
-    /// of which compaction may have left nothing else.
+    /// Validates the framing, CRC and offsets of each batch in a response. Returns the records from offset
+    /// `from` on, and the next fetch offset. That is the end of the last batch, which compaction may have
+    /// left empty.
     pub fn read_from(&self, from: i64, data: &PartitionData) -> Result<(Vec<Record>, i64), String> {
         let mut known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
         let (mut read, mut next) = (Vec::new(), from);
@@ -55,7 +56,7 @@ impl Batches {
                     let before = records.partition_point(|(offset, _)| *offset < from);
                     read.extend_from_slice(&records[before..]);
                 }
-                // Something is wrong, though maybe only with what nobody has asked for.
+                // The batch is invalid, but perhaps only in records below `from`.
                 None => read.extend(records_from(from, &batch)?),
             }
             next = next.max(header.map_err(|e| e.to_string())?.next_offset().0);
@@ -65,7 +66,7 @@ impl Batches {
 }
 
 impl Known {
-    /// The records of a batch. `None` unless all of it is sound.
+    /// The records of a batch; `None` if any part of it is invalid.
     fn records(&mut self, header: &BatchHeader, batch: &Bytes) -> Option<&[Record]> {
         let key = (header.base_offset, header.crc);
         if self.batches.get(&key).is_none_or(|known| known.bytes != *batch) {
@@ -75,7 +76,7 @@ impl Known {
                 *self = Known::default();
             }
             self.bytes += bytes;
-            // A copy: the batch itself keeps the whole answer in memory that it came with.
+            // Copy the batch, because a slice would keep its whole response in memory.
             self.batches.insert(key, Batch { bytes: Bytes::copy_from_slice(batch), records });
         }
         self.batches.get(&key).map(|batch| &batch.records[..])

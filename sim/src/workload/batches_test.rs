@@ -1,4 +1,4 @@
-//! What is remembered changes nothing: neither what is read from an offset on, nor what is found wrong.
+//! Tests that the cache changes neither the records returned nor the errors detected.
 
 use super::*;
 use model::Timestamp;

@@ -1,7 +1,8 @@
-//! Consumers that stay: the client's own [`Consumer`], which follows leaders by itself, from the first record to the last.
+//! Long-lived consumers that use the client library's [`Consumer`], which follows leader changes, and read
+//! from the first record to the last.
 //!
-//! Each poll that brings records is an operation for each of their partitions, written down when they are there. Of topics that
-//! promise durability only: of those nothing that was served is ever lost, so that a position never has to go back.
+//! A poll that returns records is recorded afterwards as one operation per partition. These consumers read
+//! only durable topics, which never lose a served record, so a position never has to move back.
 
 use super::Client;
 use crate::history::{Call, Reply, Value};
@@ -11,7 +12,7 @@ use client::{ClusterConfig, Endpoint};
 use model::time::Duration;
 use std::collections::BTreeMap;
 
-/// How long one poll waits.
+/// Timeout of one poll.
 const POLL_MS: u64 = 500;
 
 pub(super) async fn run(mut client: Client, kind: &ClientKind) {
@@ -67,7 +68,7 @@ pub(super) async fn run(mut client: Client, kind: &ClientKind) {
                 if error.trouble == Trouble::Recreated {
                     next.remove(&(error.topic.clone(), error.partition));
                 }
-                // From where it was: nothing that it has read may be missing.
+                // Resume from the previous position, because no record that was read may be missing.
                 let from = next.get(&(error.topic.clone(), error.partition)).copied().unwrap_or(0);
                 consumer.assign(&error.topic, error.partition, Start::At(from));
             }
@@ -75,7 +76,7 @@ pub(super) async fn run(mut client: Client, kind: &ClientKind) {
     }
 }
 
-/// Writes down what a poll has brought.
+/// Records the result of a poll.
 fn read(
     client: &Client,
     consumer: &Consumer<crate::runtime::SimRuntime>,

@@ -1,5 +1,5 @@
-//! Clients that change topics' configs while everything else goes on: such as leave every promise as it was. Those that change one, once,
-//! are for scenarios that are written by hand.
+//! Clients that change topic configs during the fault phase, only in ways that preserve the topic's
+//! guarantees. The variant that changes one config once is for handwritten scenarios.
 
 use super::{Client, Session, code};
 use crate::history::{Call, Reply};
@@ -14,12 +14,12 @@ use protocol::messages::incremental_alter_configs::{
 
 /// `ConfigResource.Type`: a topic.
 const TOPIC: i8 = 2;
-/// `ConfigSource`: the topic's own.
+/// `ConfigSource`: a topic-level override.
 const DYNAMIC_TOPIC_CONFIG: i8 = 1;
 /// `AlterConfigOp`.
 const SET: i8 = 0;
 const DELETE: i8 = 1;
-/// How long the controller may take, in milliseconds.
+/// Request timeout, in milliseconds.
 const ANSWER_MS: u64 = 5_000;
 const COMPRESSION_TYPES: [&str; 6] = ["producer", "uncompressed", "gzip", "snappy", "lz4", "zstd"];
 
@@ -34,7 +34,7 @@ pub(super) async fn run(mut client: Client) {
     }
 }
 
-/// Changes one config once, `at_ms` after it has begun, and tries until that is answered.
+/// Changes one config `at_ms` after the client starts, retrying until it succeeds.
 pub(super) async fn set_once(
     mut client: Client,
     topic: &str,
@@ -51,9 +51,9 @@ pub(super) async fn set_once(
     }
 }
 
-/// A config, and a value that it may have.
+/// Picks a random config and a valid value.
 fn choice(stream: &mut Stream, topic: &TopicSpec) -> (&'static str, String) {
-    // Where it is synced whatever is acknowledged, nothing may be lost, however few have to be in sync.
+    // A durable topic fsyncs every acknowledged record, so it must lose nothing at any `min.insync.replicas`.
     if topic.durable && topic.replicas > 1 && stream.chance(400_000) {
         return ("min.insync.replicas", stream.between(1, topic.replicas as u64).to_string());
     }
@@ -66,7 +66,7 @@ fn choice(stream: &mut Stream, topic: &TopicSpec) -> (&'static str, String) {
     }
 }
 
-/// Changes a config. Whether the connection is of further use.
+/// Changes a random config. Returns whether the connection is still usable.
 async fn tune(client: &mut Client, session: &mut Session) -> bool {
     let Some(topic) = client.stream.pick(&client.around.topics).cloned() else { return true };
     let (name, value) = choice(&mut client.stream, &topic);
@@ -74,8 +74,8 @@ async fn tune(client: &mut Client, session: &mut Session) -> bool {
     set(client, session, &topic.name, name, value).await.is_ok()
 }
 
-/// Gives a topic's config a value, or takes it away, written down. Whether that is done; after an error the connection is of no further
-/// use.
+/// Sets or removes a topic config and records the operation. Returns whether it succeeded, or an error if the
+/// connection failed.
 async fn set(
     client: &Client,
     session: &mut Session,
@@ -103,7 +103,7 @@ async fn set(
     Ok(told == Some(0))
 }
 
-/// Asks a broker for a topic's own configs, written down. Whether it has told them.
+/// Describes a topic's config overrides and records the operation. Returns whether it succeeded.
 pub(crate) async fn ask(client: &Client, session: &mut Session, topic: &str) -> bool {
     let op = client.invoke(Call::Configs { topic: topic.to_owned() });
     let resource = DescribeConfigsResource {

@@ -1,4 +1,5 @@
-//! Raw questions about groups, at every version that brokers offer: for clients that are no members, or no honest ones.
+//! Raw group coordinator requests at every supported version, for clients that are not members or that
+//! misbehave.
 
 use super::{Client, Session};
 use crate::ports::{FORWARDED_PORT, PORT};
@@ -13,18 +14,19 @@ use protocol::messages::offset_fetch::{
 };
 use std::net::SocketAddr;
 
-/// How long an answer is waited for.
+/// Request timeout.
 pub(super) const PATIENCE_MS: u64 = 3_000;
-/// From this version on FindCoordinator tells of many groups at once.
+/// The first FindCoordinator version that takes several groups.
 const MANY_FROM: i16 = 4;
-/// From this version on OffsetFetch does.
+/// The first OffsetFetch version that takes several groups.
 const GROUPS_FROM: i16 = 8;
-/// From this version on offsets are committed and fetched for topics by their ids.
+/// The first OffsetCommit and OffsetFetch version that uses topic IDs.
 const IDS_FROM: i16 = 10;
-/// The last version that tells of topics that there are not any more: they have names, and no ids.
+/// The last OffsetFetch version that can return deleted topics, which have a name but no ID.
 const NAMES_TO: i16 = 9;
 
-/// A session with a group's coordinator, as whoever is asked names it. None: there is none, or it can't be reached.
+/// Finds a group's coordinator through any broker and opens a session with it. Returns `None` if there is
+/// none or it is unreachable.
 pub(super) async fn session(client: &mut Client, group: &str) -> Option<Session> {
     let mut session = Session::open(client).await?;
     let version = session.version::<FindCoordinatorRequest>();
@@ -47,7 +49,7 @@ pub(super) async fn session(client: &mut Client, group: &str) -> Option<Session>
     if addr == session.addr() { Some(session) } else { Session::open_at(client, addr).await }
 }
 
-/// Asks how far a group has read all partitions of these topics. None: there is no answer to rely on.
+/// Fetches a group's committed offsets for all partitions of these topics. Returns `None` on any error.
 pub(super) async fn fetch_offsets(
     client: &Client,
     session: &mut Session,
@@ -85,7 +87,7 @@ pub(super) async fn fetch_offsets(
     offsets(answer, name)
 }
 
-/// Asks for all that a group has committed, for good, for whatever topics. None: there is no answer to rely on.
+/// Fetches all of a group's stable offsets, for any topic. Returns `None` on any error.
 pub(super) async fn fetch_all(
     client: &Client,
     session: &mut Session,
@@ -97,7 +99,7 @@ pub(super) async fn fetch_all(
     offsets(answer, |_| None)
 }
 
-/// What an answer says; none where anything is wrong with it.
+/// The offsets in a response; `None` if it contains any error.
 fn offsets(
     answer: OffsetFetchResponse,
     name: impl Fn(model::Uuid) -> Option<String>,
@@ -123,7 +125,8 @@ fn offsets(
     (code == 0).then_some(offsets)
 }
 
-/// Commits one offset as a member of a generation. The error code; none if there was no answer.
+/// Commits one offset as a member of a generation. Returns the error code, or `None` if there was no
+/// response.
 pub(super) async fn commit_offset(
     client: &Client,
     session: &mut Session,

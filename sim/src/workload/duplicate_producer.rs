@@ -1,9 +1,9 @@
-//! Repeaters: idempotent producers that send batches again late, often when many later ones of theirs have been written.
+//! Idempotent producers that resend old batches, often after many later ones have been written.
 //!
-//! Kafka's own client does so when it goes on at a new leader while the old one owes it answers. Each attempt is an operation,
-//! and says nothing of the others: what was not told to be written goes again, in order. But a broker that has taken a later
-//! batch has the earlier ones: if it refuses one as none of its own, that is written down as a definite error. To a topic that
-//! promises durability, as writers.
+//! Kafka's own client does this when it moves to a new leader while responses from the old one are
+//! outstanding. Each attempt is an independent operation, and unacknowledged batches are resent in order. A
+//! broker that has accepted a later batch must have the earlier ones, so if it rejects one of them with a
+//! sequence or producer error, that is recorded as a definite error. These producers use only durable topics.
 
 use super::{Client, Session, code};
 use crate::history::{Call, Reply, Step, Value};
@@ -21,16 +21,16 @@ use records::batch::BatchBuilder;
 use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddr;
 
-/// A batch comes again when so many later ones have been sent, at least and at most. Brokers remember the last five, of others they
-/// know that they are there.
+/// Range of the number of later batches sent before a duplicate. Brokers cache the last five batches; for
+/// older ones they know only that they were written.
 const LATER_MIN: u64 = 1;
 const LATER_MAX: u64 = 20;
-/// How often a late batch has a connection of its own, in parts per million: maybe with another leader.
+/// Chance that a duplicate uses a new connection, possibly to a different leader, in parts per million.
 const FRESH_PPM: u32 = 200_000;
-/// In-sync replicas all have what was acknowledged.
+/// `acks=all`: every ISR member has each acknowledged batch.
 const ACKS: i16 = -1;
 
-/// What a repeater is like.
+/// A repeater's settings.
 struct Manner {
     number: u32,
     unanswered: usize,
@@ -46,17 +46,17 @@ struct Repeater {
     topic: String,
     partition: i32,
     id: ProducerId,
-    /// The latest batches, oldest first: those that may come again late, and all that are not known to be written.
+    /// Recent batches, oldest first: the candidates for duplication, and all that are not acknowledged.
     sent: VecDeque<Sent>,
-    /// Which of all batches is the first of these.
+    /// The number of the first batch in `sent`.
     first: u64,
-    /// By broker: how many of all batches, the first ones, its log is known to have.
+    /// Per broker: the number of leading batches that its log is known to have.
     has: BTreeMap<SocketAddr, u64>,
-    /// Sequence number of the next record; the counter in its value, too.
+    /// Sequence number of the next record, which is also the counter in its value.
     next: u64,
-    /// Where late batches go.
+    /// The session for duplicates.
     late: Option<Session>,
-    /// Answers to them: to which batch, by whom.
+    /// Pending responses to duplicates, with the batch number and the broker.
     owed: Vec<(u64, SocketAddr, SimTask<bool>)>,
 }
 
@@ -93,12 +93,12 @@ pub(super) async fn run(mut client: Client, kind: &ClientKind) {
         repeater.one_session(session).await;
     }
     for (_, _, answer) in repeater.owed {
-        // Aborted tasks are those of a machine that is going down with this one.
+        // A task is aborted only when this machine is going down.
         let _ = answer.await;
     }
 }
 
-/// The id that it is given.
+/// Obtains a producer ID.
 async fn identity(client: &mut Client) -> Option<ProducerId> {
     let request = InitProducerIdRequest {
         transactional_id: None,
@@ -116,13 +116,13 @@ async fn identity(client: &mut Client) -> Option<ProducerId> {
 }
 
 impl Repeater {
-    /// One with the leader, if that can be had.
+    /// Opens a session, with the partition's leader if possible.
     async fn session(&mut self) -> Option<Session> {
         let session = Session::open(&mut self.client).await?;
         session.with_leader(&mut self.client, &self.topic, self.partition).await
     }
 
-    /// Sends again what may not be written, then goes on until something fails or the time is over.
+    /// Resends unacknowledged batches, then sends new ones until a request fails or the deadline passes.
     async fn one_session(&mut self, mut session: Session) {
         self.settle().await;
         let mut answers: VecDeque<(u64, SimTask<bool>)> = VecDeque::new();
@@ -166,7 +166,7 @@ impl Repeater {
             }
         }
         if !good {
-            // Their outcome is unknown then.
+            // The outcome of the requests in flight is then unknown.
             drop(session);
         }
         for (number, answer) in answers {
@@ -179,7 +179,7 @@ impl Repeater {
         }
     }
 
-    /// Sends one of the earlier batches again, by another connection.
+    /// Resends an earlier batch on a separate connection.
     async fn repeat(&mut self) {
         self.settle().await;
         let end = self.first + self.sent.len() as u64;
@@ -199,7 +199,7 @@ impl Repeater {
         }
     }
 
-    /// Takes note of what was told of late batches: one that is written does not go again.
+    /// Processes the completed responses to duplicates, so that acknowledged batches are not retried.
     async fn settle(&mut self) {
         let owed = std::mem::take(&mut self.owed);
         let (told, owed) = owed.into_iter().partition::<Vec<_>, _>(|(_, _, answer)| answer.is_finished());
@@ -211,7 +211,7 @@ impl Repeater {
         }
     }
 
-    /// A batch that was never sent: its number.
+    /// Builds a new batch and returns its number.
     fn make(&mut self) -> u64 {
         let count = self.client.stream.between(1, self.manner.batch_records);
         let values: Vec<Value> = (self.next..self.next + count)
@@ -233,7 +233,7 @@ impl Repeater {
         self.first + self.sent.len() as u64 - 1
     }
 
-    /// A batch is written, and with it all before it.
+    /// Records that a broker has written a batch, and therefore all earlier ones.
     fn taken(&mut self, number: u64, by: SocketAddr) {
         let has = self.has.entry(by).or_default();
         *has = (*has).max(number + 1);
@@ -246,7 +246,7 @@ impl Repeater {
         }
     }
 
-    /// One attempt. What it gives tells, when it ends, whether the batch is written.
+    /// Sends one attempt. The returned task yields whether the batch was written.
     async fn send(&self, session: &mut Session, number: u64) -> Option<SimTask<bool>> {
         let sent = &self.sent[(number - self.first) as usize];
         let place =
@@ -275,7 +275,7 @@ impl Repeater {
     }
 }
 
-/// What an answer means, of a broker that is known to have the batch or not.
+/// The outcome of an attempt. `has` is whether the broker is known to have the batch.
 fn outcome(answer: &Result<ProduceResponse, CallError>, place: &Place, has: bool) -> Step {
     let told = match answer {
         Err(e) => return Step::Info { error: e.to_string() },
@@ -285,7 +285,7 @@ fn outcome(answer: &Result<ProduceResponse, CallError>, place: &Place, has: bool
     let error = || code(told.error_code);
     match ErrorCode::from_code(told.error_code) {
         ErrorCode::None => Step::Ok { reply: Reply::Produced { base: told.base_offset } },
-        // It came again, when its place was forgotten.
+        // The broker recognized the duplicate but no longer knows its offset.
         ErrorCode::DuplicateSequenceNumber => Step::Ok { reply: Reply::Produced { base: -1 } },
         ErrorCode::OutOfOrderSequenceNumber
         | ErrorCode::UnknownProducerId

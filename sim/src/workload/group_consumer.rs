@@ -1,9 +1,9 @@
-//! Members of consumer groups: the client's own [`Member`], life after life.
+//! Consumer group members that use the client library's [`Member`] and restart it repeatedly.
 //!
-//! Each commits what it has dealt with, and nothing else, in single attempts; or it leaves that to the client, which may commit
-//! whatever earlier polls have brought. Now and then it leaves its group, or goes without a word. Or its machine stands still for
-//! longer than its session, or it hangs while heartbeats go on; and then it first of all commits what it had: a zombie's commit.
-//! Of topics that promise durability, as readers.
+//! A member commits only what it has processed, one attempt at a time. With auto-commit, the library may
+//! commit anything that earlier polls returned. At random times a member leaves its group, exits without
+//! leaving, is paused beyond its session timeout, or stops polling while its heartbeats continue. After the
+//! last two it first commits its old offsets, as a zombie would. Members read only durable topics.
 
 use super::Client;
 use crate::history::{Call, Reply, Value, definite_of_commit};
@@ -17,17 +17,17 @@ use client::{ClusterConfig, Endpoint};
 use model::time::Duration;
 use std::collections::BTreeMap;
 
-/// How long one poll waits.
+/// Timeout of one poll.
 const POLL_MS: u64 = 500;
-/// How long a commit may wait for a coordinator to be sent to.
+/// How long a commit may wait for a coordinator.
 const COMMIT_MS: u64 = 1_000;
-/// How long it may take to leave.
+/// Timeout for leaving the group.
 const LEAVE_MS: u64 = 2_000;
 
-/// Members are not told how much more there is.
+/// Recorded in place of the high watermark, which `Member` does not expose.
 const NOT_TOLD: i64 = -1;
 
-/// What a member is like.
+/// A member's settings.
 struct Manner {
     group: GroupConfig,
     consumer: ConsumerConfig,
@@ -35,7 +35,7 @@ struct Manner {
     life_ms: u64,
 }
 
-/// What the group of this number is called.
+/// The name of the group with this number.
 pub(crate) fn group_name(number: u32) -> String {
     format!("g{number}")
 }
@@ -78,7 +78,7 @@ pub(super) async fn run(mut client: Client, kind: &ClientKind) {
     }
 }
 
-/// How anybody reads everything as a member of this group.
+/// The config of a member of `group` that subscribes to all durable topics.
 pub(crate) fn config(client: &Client, group: &str) -> GroupConfig {
     let topics: Vec<String> = durable(client).into_iter().map(|topic| topic.name).collect();
     GroupConfig { auto_commit: None, ..GroupConfig::new(group, topics) }
@@ -89,7 +89,7 @@ pub(crate) fn consumer_config() -> ConsumerConfig {
     ConsumerConfig { reset: Reset::Earliest, ..ConsumerConfig::default() }
 }
 
-/// How a member deals with the cluster.
+/// The cluster config of a member.
 pub(crate) fn cluster(client: &Client) -> ClusterConfig {
     let endpoint = |addr: &std::net::SocketAddr| Endpoint { host: addr.ip().to_string(), port: addr.port() };
     let bootstrap = client.around.brokers.iter().map(endpoint).collect();
@@ -101,7 +101,7 @@ pub(crate) fn cluster(client: &Client) -> ClusterConfig {
     }
 }
 
-/// Topics that promise durability.
+/// The durable topics.
 pub(crate) fn durable(client: &Client) -> Vec<TopicSpec> {
     client.around.topics.iter().filter(|topic| topic.durable).cloned().collect()
 }
@@ -116,7 +116,7 @@ async fn live(client: &mut Client, manner: &Manner) {
     while !client.over() {
         if client.runtime.now() >= well_until {
             if manner.commit_polls == 0 {
-                // It may do so when it leaves, too.
+                // Auto-commit may also run when the member leaves.
                 reading.may_commit(client);
             }
             match client.stream.below(8) {
@@ -164,7 +164,7 @@ impl Manner {
     }
 }
 
-/// Its machine stands still, for half as long as a session or up to three times as long.
+/// Pauses the client's machine for 0.5 to 3 times the session timeout.
 async fn stand_still(client: &mut Client, session: Duration) {
     let world = client.around.world.clone();
     let own = world.nodes().into_iter().find(|node| node.name() == client.name);
@@ -179,21 +179,21 @@ async fn stand_still(client: &mut Client, session: Duration) {
     client.runtime.sleep_until(client.after_ms(1)).await;
 }
 
-/// It does not poll, while its heartbeats go on.
+/// Stops polling for a while. Heartbeats continue.
 async fn hang(client: &mut Client, poll_interval: Duration) {
     let for_ = poll_interval * client.stream.between(5, 20) as u32 / 10;
     client.runtime.sleep_until(client.runtime.now() + for_).await;
 }
 
-/// What a member reads, and how far it is; everything is written down.
+/// Tracks a member's assignment and positions, and records its operations in the history.
 pub(crate) struct Reading {
     group: String,
     generation: i32,
-    /// Where it goes on, in all that it reads.
+    /// The position in each assigned partition.
     pub(crate) next: BTreeMap<Place, i64>,
-    /// What it has dealt with and has not committed.
+    /// Offsets that are processed but not committed.
     dealt_with: Offsets,
-    /// What the client may have committed by itself.
+    /// Offsets already recorded as possibly auto-committed.
     told: BTreeMap<Place, i64>,
 }
 
@@ -208,7 +208,7 @@ impl Reading {
         }
     }
 
-    /// It reads other partitions than before.
+    /// Applies an assignment change.
     pub(crate) fn change(&mut self, client: &Client, change: Change) {
         match change {
             Change::Assigned(assignment) => self.assigned(client, assignment),
@@ -239,7 +239,7 @@ impl Reading {
         client.ok(op, Reply::Done);
     }
 
-    /// A poll has brought these, and they are dealt with.
+    /// Records and processes the result of a poll.
     pub(crate) fn read(&mut self, client: &Client, polled: Vec<Consumed>) {
         let mut by_partition: BTreeMap<Place, Vec<Consumed>> = BTreeMap::new();
         for record in polled {
@@ -266,7 +266,7 @@ impl Reading {
         }
     }
 
-    /// Commits what is dealt with: one attempt.
+    /// Makes one attempt to commit the processed offsets.
     pub(crate) async fn commit(&mut self, client: &Client, member: &mut Member) {
         if self.dealt_with.is_empty() {
             return;
@@ -289,7 +289,7 @@ impl Reading {
         }
     }
 
-    /// Writes down what the client may commit by itself from now on.
+    /// Records the offsets that auto-commit may commit from now on.
     fn may_commit(&mut self, client: &Client) {
         if self.told != self.next {
             self.told = self.next.clone();
@@ -303,7 +303,7 @@ impl Reading {
         Call::CommitOffsets { group: self.group.clone(), generation: self.generation, offsets }
     }
 
-    /// Nothing more comes of this member.
+    /// Records a fatal error of the member.
     pub(crate) fn fail(&self, client: &Client, error: &MemberError) {
         let MemberError::Partition(error) = error else {
             let (group, generation) = (self.group.clone(), self.generation);

@@ -1,4 +1,5 @@
-//! Clients that do what no client should. They write nothing down: it is the others that must not notice.
+//! Clients that violate the protocol. They record nothing in the history; the test is that other clients are
+//! unaffected.
 
 use super::Client;
 use crate::runtime::SimRuntime;
@@ -33,13 +34,13 @@ pub(super) async fn run(mut client: Client, tricks: &[Hostility]) {
         if matches!(trick, Hostility::Noise | Hostility::RandomBody) {
             listen(&client, &mut stream).await;
         } else {
-            // Half-dead: the connection stays open for a while, and nothing else happens on it.
+            // Keep the connection open and idle for a while.
             client.rest_ms(3_000).await;
         }
     }
 }
 
-/// What a trick says.
+/// The bytes to send for a misbehavior.
 fn words(client: &mut Client, trick: Hostility) -> Vec<u8> {
     match trick {
         Hostility::Silence => Vec::new(),
@@ -71,7 +72,7 @@ fn words(client: &mut Client, trick: Hostility) -> Vec<u8> {
     }
 }
 
-/// A sound header with a body that is none.
+/// A valid request header with a random body.
 fn random_body(client: &mut Client) -> Vec<u8> {
     let supported = protocol::supported();
     let api = supported[client.stream.index(supported.len())];
@@ -97,22 +98,22 @@ fn fetch(client: &mut Client) -> Vec<Bytes> {
     let topic = Topic { name, id: TopicId::default() };
     let limits = FetchLimits { max_wait_ms: 500, min_bytes: 1, max_bytes: 1 << 20 };
     let request = single::fetch(&topic, PartitionIndex(partition), Offset(0), limits);
-    // By name, which it need not ask for first.
+    // This version identifies the topic by name, so no metadata request is needed.
     Frame::request(1, Some("hostile"), 11, &request).expect("a sound request")
 }
 
-/// Writes as much as the broker takes within a second.
+/// Writes as much as the broker accepts within a second.
 async fn write(client: &Client, stream: &mut Stream, bytes: &[u8]) {
     let deadline = client.runtime.now() + Duration::from_secs(1);
     tokio::select! {
         biased;
-        // A broker that hangs up on rubbish is right to do so.
+        // The broker may close the connection on invalid input.
         _ = stream.write_all(bytes) => {}
         () = client.runtime.sleep_until(deadline) => {}
     }
 }
 
-/// Reads what the broker has to say within two seconds.
+/// Reads and discards the broker's output for up to two seconds.
 async fn listen(client: &Client, stream: &mut Stream) {
     let deadline = client.runtime.now() + Duration::from_secs(2);
     let mut buffer = [0; 1024];

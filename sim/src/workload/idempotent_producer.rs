@@ -1,8 +1,8 @@
-//! Idempotent producers: the client's own [`Producer`], which sends again what may have been lost, by itself.
+//! Idempotent producers that use the client library's [`Producer`], which retries automatically.
 //!
-//! Each record is an operation. To the topics that promise durability only: elsewhere a power cut may take a record that
-//! somebody has read, and what is sent again then has another offset. A record that is delivered nobody knows where counts
-//! as unknown.
+//! Each record is one operation. They write only to durable topics: in others, a power loss may discard a
+//! record that a consumer has read, and its retry would then get a different offset. A record that is
+//! acknowledged without an offset is recorded with base offset -1.
 
 use super::{Client, code};
 use crate::history::{COMPACTED, Call, Reply, Step, Value};
@@ -14,7 +14,7 @@ use client::{ClusterConfig, Endpoint};
 use model::time::Duration;
 use std::collections::VecDeque;
 
-/// What of a record is told when its producer gives it up, at the latest, and what is under way then.
+/// Ratio of the delivery timeout to the request timeout.
 const REQUEST_SHARE: u64 = 2;
 
 pub(super) async fn run(mut client: Client, kind: &ClientKind) {
@@ -66,12 +66,12 @@ pub(super) async fn run(mut client: Client, kind: &ClientKind) {
         let Some(topic) = client.stream.pick(&topics).cloned().filter(|_| !client.over()) else { break };
         while under_way.len() >= (*unanswered).max(1) as usize {
             let oldest = under_way.pop_front().expect("there is a first one");
-            // Aborted tasks are those of a machine that is going down with this one.
+            // A task is aborted only when this machine is going down.
             let _ = oldest.await;
         }
         let partitions = topic.partitions.max(1) as u64;
         let (drawn, value) = (client.stream.below(partitions), Value { client: *number, counter });
-        // A tombstone goes where its key is.
+        // A tombstone must go to the same partition as its key.
         let deleted = value.tombstone().filter(|_| topic.name.starts_with(COMPACTED));
         let partition = deleted.map_or(drawn, |tombstone| tombstone.counter / 32 % partitions) as i32;
         counter += 1;
@@ -84,7 +84,7 @@ pub(super) async fn run(mut client: Client, kind: &ClientKind) {
     }
 }
 
-/// Gives one record to the producer. What it gives ends when its fate has been written down.
+/// Sends one record through the producer. The returned task ends when the outcome has been recorded.
 async fn send(
     client: &Client,
     producer: &Producer,
@@ -119,7 +119,7 @@ async fn send(
 
 fn outcome(fate: Result<Delivered, Undelivered>) -> Step {
     match fate {
-        // Without an offset it came a second time, when its place was forgotten.
+        // No offset means that the broker recognized a duplicate but no longer knew its offset.
         Ok(Delivered { offset, .. }) => Step::Ok { reply: Reply::Produced { base: offset.unwrap_or(-1) } },
         Err(Undelivered { cause, definite }) => {
             let error = match cause {

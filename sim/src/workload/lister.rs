@@ -1,4 +1,4 @@
-//! Clients that only ask: offsets by timestamp and by name, and the list of topics, in every version.
+//! Read-only clients that send ListOffsets and Metadata requests at every version.
 
 use super::{Client, Session};
 use crate::history::{Call, Reply};
@@ -54,7 +54,7 @@ async fn list_topics(client: &Client, session: &mut Session) -> bool {
     }
 }
 
-/// Takes note of what an answer says that topics are, where its version tells their ids.
+/// Registers the topic IDs in a response, if its version has them.
 fn learn(client: &Client, response: &MetadataResponse) {
     let known = |topic: &&MetadataResponseTopic| topic.error_code == 0 && topic.topic_id != Uuid::ZERO;
     for topic in response.topics.iter().filter(known) {
@@ -62,7 +62,7 @@ fn learn(client: &Client, response: &MetadataResponse) {
     }
 }
 
-/// The topics of an answer that have no error, but for those that are the brokers' own, and how many partitions each has.
+/// The names and partition counts of the non-internal topics that have no error in a response.
 pub(crate) fn topics(response: &MetadataResponse) -> Vec<(String, i32)> {
     let mut topics: Vec<(String, i32)> = response
         .topics

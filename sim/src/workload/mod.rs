@@ -1,8 +1,8 @@
-//! The clients of a run: real ones, over simulated sockets, that write down what they did.
+//! The workload: real clients on simulated sockets that record their operations in the history.
 //!
-//! Each runs on a machine of its own, draws from a stream of its own name, and knows nothing of the others or of the
-//! faults. But for writers and repeaters, which number what they send, nothing is ever sent twice: what may have been applied
-//! is recorded as unknown.
+//! Each client has its own machine and random stream, and knows nothing about other clients or faults. Only
+//! the idempotent producers (writers and repeaters) resend records. The others record a send that may have
+//! been applied as unknown.
 
 mod batches;
 mod client_consumer;
@@ -49,23 +49,23 @@ use model::time::{Duration, Instant};
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-/// How often a client draws a partition before it looks for another broker.
+/// Number of random partitions that a client tries before it looks for another broker.
 const LOOKS_MAX: u32 = 16;
 
-/// What every client knows.
+/// The context that all clients share.
 #[derive(Clone)]
 pub struct Surroundings {
     /// The world, for its true clock.
     pub world: World,
-    /// Where it is written down.
+    /// The recorder of the history.
     pub hub: Arc<Hub>,
     /// Where the brokers listen.
     pub brokers: Arc<Vec<SocketAddr>>,
-    /// And their ids.
+    /// The brokers' IDs.
     pub ids: Arc<Vec<i32>>,
     /// Topics that exist from the start.
     pub topics: Arc<Vec<TopicSpec>>,
-    /// What batches hold that somebody has read.
+    /// The shared cache of decoded batches.
     pub batches: Arc<Batches>,
     /// Brokers whose disks may be empty when they start.
     pub wiped: Arc<Vec<i32>>,
@@ -73,7 +73,7 @@ pub struct Surroundings {
     pub until: u64,
 }
 
-/// One client at work.
+/// A running client.
 pub struct Client {
     around: Surroundings,
     runtime: SimRuntime,
@@ -81,12 +81,12 @@ pub struct Client {
     stream: Stream,
     gap_us: u64,
     burst: u32,
-    /// Operations still to come of the present burst.
+    /// Operations left in the current burst.
     burst_left: u64,
     operations_left: u64,
 }
 
-/// Runs a client until its time is over: what its machine boots.
+/// Runs a client until its deadline. This is the main function of a client's machine.
 pub async fn run(spec: ClientSpec, around: Surroundings, runtime: SimRuntime) {
     let stream = around.world.stream(&format!("client/{}", spec.name));
     let operations_left = spec.operations_max.unwrap_or(u64::MAX);
@@ -129,7 +129,7 @@ pub async fn run(spec: ClientSpec, around: Surroundings, runtime: SimRuntime) {
 }
 
 impl Client {
-    /// A client outside of any workload: the harness's own.
+    /// Creates a client for the harness's own use, outside the workload.
     pub fn of_harness(name: &str, around: Surroundings, runtime: SimRuntime) -> Client {
         let stream = around.world.stream(&format!("client/{name}"));
         let name = name.to_string();
@@ -137,33 +137,33 @@ impl Client {
         Client { around, runtime, name, stream, gap_us: 0, burst: 1, burst_left: 0, operations_left }
     }
 
-    /// What it is called.
+    /// The client's name.
     pub fn name(&self) -> &str {
         &self.name
     }
 
-    /// The world as its machine sees it.
+    /// The runtime of the client's process.
     pub fn runtime(&self) -> &SimRuntime {
         &self.runtime
     }
 
-    /// Whether its time is over.
+    /// Whether the client has reached its deadline or operation limit.
     pub fn over(&self) -> bool {
         self.operations_left == 0 || self.around.world.now_nanos() >= self.around.until
     }
 
-    /// So far from now, on its own clock.
+    /// The instant `ms` milliseconds from now, on the client's clock.
     pub fn after_ms(&self, ms: u64) -> Instant {
         self.runtime.now() + Duration::from_millis(ms)
     }
 
-    /// Waits a random while around `ms`.
+    /// Sleeps for a random time between 0.5 and 1.5 times `ms`.
     pub async fn rest_ms(&mut self, ms: u64) {
         let us = self.stream.between(ms * 500, ms * 1500);
         self.runtime.sleep_until(self.runtime.now() + Duration::from_micros(us)).await;
     }
 
-    /// Waits for the time of the next operation: none within a burst; before one anything up to twice the average.
+    /// Waits until the next operation is due: immediately within a burst, otherwise up to twice the mean gap.
     pub async fn next_operation(&mut self) {
         self.operations_left = self.operations_left.saturating_sub(1);
         if self.burst_left > 0 {
@@ -176,16 +176,15 @@ impl Client {
         self.runtime.sleep_until(self.runtime.now() + gap).await;
     }
 
-    /// How many brokers there are.
+    /// The number of brokers.
     pub fn brokers(&self) -> usize {
         self.around.brokers.len()
     }
 
-    /// One of the topics that exist from the start, and one of its partitions: one that is led where `session` leads to.
-    /// `None` when there seems to be none.
+    /// A random partition of the initial topics that the broker of `session` leads; `None` if none is found.
     pub fn any_partition_led(&mut self, session: &Session) -> Option<(String, i32)> {
         if self.brokers() > LOOKS_MAX as usize {
-            // Most looks would be in vain.
+            // With many brokers, most random picks would miss.
             let topics = self.around.topics.iter();
             let led: Vec<(&str, i32)> = topics
                 .flat_map(|topic| session.led_here(&topic.name).into_iter().map(|led| (&*topic.name, led)))
@@ -201,51 +200,51 @@ impl Client {
         None
     }
 
-    /// One of the topics that exist from the start, and one of its partitions.
+    /// A random partition of the initial topics.
     fn any_partition(&mut self) -> Option<(String, i32)> {
         let (topic, partition) = any_of(&self.around.topics, &mut self.stream)?;
         Some((topic.to_string(), partition))
     }
 
-    /// Where it is written down what clients do.
+    /// The recorder of the history.
     pub fn hub(&self) -> &Hub {
         &self.around.hub
     }
 
-    /// Whether somebody has asked to delete a topic and may be obeyed yet.
+    /// Whether a requested deletion of the topic may still take effect.
     pub fn may_vanish(&self, topic: &str) -> bool {
         self.around.hub.may_vanish(topic)
     }
 
-    /// Writes down that an operation begins.
+    /// Records the start of an operation and returns its ID.
     pub fn invoke(&self, call: Call) -> u64 {
         self.around.hub.invoke(&self.name, call)
     }
 
-    /// Writes down that it succeeded.
+    /// Records that an operation succeeded.
     pub fn ok(&self, op: u64, reply: Reply) {
         self.around.hub.finish(&self.name, op, Step::Ok { reply });
     }
 
-    /// Writes down that it certainly did not happen.
+    /// Records that an operation definitely had no effect.
     pub fn fail(&self, op: u64, error: impl Into<String>) {
         self.around.hub.finish(&self.name, op, Step::Fail { error: error.into() });
     }
 
-    /// Writes down that nobody knows.
+    /// Records that an operation's outcome is unknown.
     pub fn info(&self, op: u64, error: impl Into<String>) {
         self.around.hub.finish(&self.name, op, Step::Info { error: error.into() });
     }
 }
 
-/// One of these topics, and one of its partitions. `None` when there is none.
+/// A random partition of these topics; `None` if there are no topics.
 fn any_of<'a>(topics: &'a [TopicSpec], stream: &mut Stream) -> Option<(&'a str, i32)> {
     let topic = stream.pick(topics)?;
     let partition = stream.below(topic.partitions.max(1) as u64) as i32;
     Some((topic.name.as_str(), partition))
 }
 
-/// An error code for people.
+/// Formats an error code with its name.
 pub fn code(number: i16) -> String {
     format!("{:?} ({number})", protocol::ErrorCode::from_code(number))
 }

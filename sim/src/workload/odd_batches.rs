@@ -1,6 +1,6 @@
 //! Compressed batches with a correct CRC whose header or framing is wrong, as faulty clients send them.
 //!
-//! A batch's CRC selects the fault, so that these functions draw nothing from the client's random stream.
+//! A batch's CRC selects the fault, so that these functions do not consume the client's random stream.
 
 use bytes::Bytes;
 use model::Timestamp;

@@ -1,4 +1,4 @@
-//! Overseers: they ask groups' coordinators how far the groups have read, as tools do that watch for lag.
+//! Clients that fetch groups' committed offsets from their coordinators, as lag monitors do.
 
 use super::coordinators;
 use super::group_consumer::{durable, group_name};
@@ -6,9 +6,9 @@ use super::{Client, Session};
 use crate::history::{Call, Reply};
 use crate::scenario::TopicSpec;
 
-/// How often one coordinator is asked before the next one is looked for, at most.
+/// Maximum number of requests to one coordinator before the client picks a group again.
 const LOOKS_MAX: u64 = 10;
-/// Whoever asks is no member.
+/// The generation recorded for a non-member.
 const NO_MEMBER: i32 = -1;
 
 pub(super) async fn run(mut client: Client, groups: u32) {
@@ -29,15 +29,15 @@ pub(super) async fn run(mut client: Client, groups: u32) {
     }
 }
 
-/// Asks how far a group has read these topics, written down. Whether there was an answer to rely on.
+/// Fetches a group's offsets for these topics and records the operation. Returns whether it succeeded.
 pub(super) async fn ask(client: &Client, session: &mut Session, group: &str, topics: &[TopicSpec]) -> bool {
     let op = begin(client, group);
     let told = coordinators::fetch_offsets(client, session, group, topics).await;
     end(client, op, told)
 }
 
-/// Asks for all that a group has committed, also for topics that there are not any more, until there is an answer to rely on, written down.
-/// False when the client's time was over before.
+/// Fetches all of a group's offsets, including those of deleted topics, and records each attempt. Retries
+/// until it succeeds; returns false if the client's deadline passes first.
 pub(crate) async fn ask_all(client: &mut Client, group: &str) -> bool {
     while !client.over() {
         if let Some(mut session) = coordinators::session(client, group).await {

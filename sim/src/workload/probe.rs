@@ -37,7 +37,7 @@ pub(super) async fn run(mut client: Client, number: u32, value_bytes: u32, limit
     }
 }
 
-/// Shows the checkers a request that began at `began`, in nanoseconds, and has just ended.
+/// Reports to the checkers a request that started at `began`, in nanoseconds, and has just ended.
 fn report(client: &Client, request: &str, began: u64, limit_ms: u64, served: bool) {
     let took_ms = (client.around.world.now_nanos() - began) / 1_000_000;
     client.hub().probed(&Probed { client: client.name(), request, took_ms, limit_ms, served });

@@ -1,4 +1,5 @@
-//! Consumers by assignment: some partitions for a while, then others, from anywhere, poll by poll.
+//! Manually assigned consumers on raw Fetch requests. Each polls a few partitions from some starting offset,
+//! then switches to others.
 
 use super::session::Poll;
 use super::{Client, Session};
@@ -12,7 +13,7 @@ use protocol::messages::fetch::FetchRequest;
 const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;
 
-/// From this version of Fetch on, consumers may ask followers (KIP-392).
+/// The first Fetch version that lets consumers fetch from followers (KIP-392).
 const ANY_REPLICA_FROM: i16 = 11;
 
 pub(super) async fn run(mut client: Client, manner: Manner) {
@@ -34,7 +35,7 @@ pub(super) async fn run(mut client: Client, manner: Manner) {
     }
 }
 
-/// What a consumer is like.
+/// A consumer's settings.
 #[derive(Clone, Copy)]
 pub(super) struct Manner {
     pub(super) start: StartAt,
@@ -45,7 +46,8 @@ pub(super) struct Manner {
     pub(super) any_replica: bool,
 }
 
-/// Some partitions, none of them twice. None: there are none, or the session does not know their topic.
+/// Picks up to `max_count` distinct partitions. Returns `None` if there are none or the session does not know
+/// a topic.
 fn places(client: &mut Client, session: &Session, most: u32) -> Option<Vec<Place>> {
     let mut places: Vec<Place> = Vec::new();
     for _ in 0..client.stream.between(1, u64::from(most.max(1))) {
@@ -59,7 +61,7 @@ fn places(client: &mut Client, session: &Session, most: u32) -> Option<Vec<Place
     Some(places)
 }
 
-/// Takes partitions and polls them for a while. False when the connection is of no more use.
+/// Assigns partitions and polls them for a while. Returns false if the session must be reopened.
 async fn assignment(
     client: &mut Client,
     session: &mut Session,
@@ -72,7 +74,7 @@ async fn assignment(
     for place in places {
         let Place { topic, partition } = &place;
         let Some(from) = position(client, session, topic, partition.0, manner.start).await else {
-            // Refused, or broken: a new session finds out.
+            // The request was rejected or the connection failed, so open a new session.
             client.rest_ms(50).await;
             return false;
         };
@@ -93,7 +95,7 @@ async fn assignment(
         for ((_, from), poll) in wanted.iter_mut().zip(polls) {
             match poll {
                 Poll::Read { next, .. } => *from = Offset(next),
-                // A page-cache topic lost its end: a new assignment finds another.
+                // A page-cache topic may have lost its tail. A new assignment picks a valid offset.
                 Poll::OutOfRange | Poll::Refused => refused = true,
                 Poll::Broken => return false,
             }
@@ -102,14 +104,14 @@ async fn assignment(
             client.rest_ms(50).await;
             return client.brokers() == 1;
         }
-        // Who comes first in a request gets the bytes: it changes.
+        // Rotate the order, because the first partition in a request gets the byte budget.
         wanted.rotate_left(1);
     }
     true
 }
 
-/// A session with any broker, which may have a replica or not. None: it can't be had, or speaks a version in which only leaders
-/// are asked.
+/// A session with a random broker, which may not have a replica. Returns `None` if it cannot be opened or its
+/// Fetch version predates KIP-392.
 async fn any_replica(client: &mut Client) -> Option<Session> {
     let addr = *client.stream.pick(&client.around.brokers)?;
     let session = Session::open_at(client, addr).await?;

@@ -1,4 +1,5 @@
-//! Producers: batches of every size, codec and acks, one or several under way, some broken on purpose.
+//! Producers on raw Produce requests, with varied batch sizes, codecs, acks and pipelining. Some batches are
+//! deliberately invalid.
 
 use super::{Client, Session, code, odd_batches};
 use crate::history::{Call, Reply, Step, Value, definite};
@@ -15,7 +16,7 @@ use protocol::messages::produce::{ProduceRequest, ProduceResponse};
 use records::batch::{BatchBuilder, Compression, HEADER_LEN};
 use std::collections::VecDeque;
 
-/// What a producer is like.
+/// A producer's settings.
 struct Manner<'a> {
     number: u32,
     acks: i16,
@@ -28,16 +29,16 @@ struct Manner<'a> {
     timeout_ms: u64,
 }
 
-/// What is wrong with a send that must be refused.
+/// The defect of a batch that the broker must reject.
 #[derive(Clone, Copy)]
 enum Broken {
-    /// One bit of the records.
+    /// A flipped bit in the records.
     Checksum,
-    /// The format version.
+    /// An invalid format version.
     Magic,
     /// A partition that the topic does not have.
     Partition,
-    /// More records claimed than there are.
+    /// A record count that does not match the records.
     Count,
     /// No batch at all.
     Nothing,
@@ -75,7 +76,7 @@ pub(super) async fn run(mut client: Client, kind: &ClientKind) {
     }
 }
 
-/// Sends until the connection fails or the time is over, then waits for what is under way.
+/// Sends until the connection fails or the deadline passes, then waits for the requests in flight.
 async fn one_session(client: &mut Client, mut session: Session, manner: &Manner<'_>, counter: &mut u64) {
     let mut under_way: VecDeque<SimTask<bool>> = VecDeque::new();
     loop {
@@ -86,7 +87,7 @@ async fn one_session(client: &mut Client, mut session: Session, manner: &Manner<
         while under_way.front().is_some_and(SimTask::is_finished) || under_way.len() >= manner.in_flight {
             let oldest = under_way.pop_front().expect("there is a first one");
             if oldest.await != Ok(true) {
-                // Dropping the session ends the others: their outcome is unknown.
+                // Dropping the session fails the other requests, whose outcome is then unknown.
                 drop(session);
                 return drain(under_way).await;
             }
@@ -102,19 +103,19 @@ async fn one_session(client: &mut Client, mut session: Session, manner: &Manner<
 
 async fn drain(under_way: VecDeque<SimTask<bool>>) {
     for answer in under_way {
-        // Aborted tasks are those of a machine that is going down with this one.
+        // A task is aborted only when this machine is going down.
         let _ = answer.await;
     }
 }
 
-/// A batch on its way, as an operation of its own.
+/// A batch in flight, recorded as its own operation.
 struct Sent {
     op: u64,
     place: Place,
     broken: bool,
 }
 
-/// One request. What it gives tells, when it ends, whether the connection is still good.
+/// Sends one request. The returned task yields whether the connection is still usable.
 async fn send(
     client: &mut Client,
     session: &mut Session,
@@ -148,7 +149,7 @@ async fn send(
         batches.push((place, batch));
     }
     if batches.is_empty() {
-        // Nothing is led where it is connected to, or there are no topics.
+        // The connected broker leads no partition, or there are no topics.
         client.rest_ms(20).await;
         return if client.brokers() == 1 { Ok(None) } else { Err(()) };
     }
@@ -158,7 +159,7 @@ async fn send(
         let result = session.connection.send_unanswered(version, &request).await;
         for Sent { op, broken, .. } in sent {
             match &result {
-                // Whatever the broker does with rubbish, it may not store it.
+                // There is no response, but the broker must not store an invalid batch.
                 Ok(()) if broken => client.fail(op, "sent broken"),
                 Ok(()) => client.ok(op, Reply::Produced { base: -1 }),
                 Err(e) => client.info(op, e.to_string()),
@@ -178,7 +179,7 @@ async fn send(
     }
 }
 
-/// Waits for an answer and writes it down.
+/// Spawns a task that waits for the response and records it.
 fn wait(
     client: &Client,
     sent: Vec<Sent>,
@@ -190,7 +191,7 @@ fn wait(
         let answer = pending.answer(deadline).await;
         let mut usable = !matches!(&answer, Err(CallError::Closed(_) | CallError::TimedOut));
         for Sent { op, place, .. } in sent {
-            // Who leads is asked on the way to the next session.
+            // After a leader change, end the session. The next one refreshes the metadata.
             let told = answer.as_ref().ok().and_then(|answer| several::produced(answer, &place));
             usable &= told.is_none_or(|told| told.error_code != ErrorCode::NotLeaderOrFollower as i16);
             hub.finish(&name, op, outcome(&answer, &place));
@@ -199,7 +200,7 @@ fn wait(
     })
 }
 
-/// What an answer means for one of the batches.
+/// The outcome of one batch, according to the response.
 fn outcome(answer: &Result<ProduceResponse, CallError>, place: &Place) -> Step {
     let info = |error: String| Step::Info { error };
     match answer {
@@ -233,14 +234,14 @@ fn batch(client: &mut Client, manner: &Manner<'_>, values: &[Value]) -> Bytes {
             let filler = b'a' + (value.counter % 26) as u8;
             bytes.resize(length.max(bytes.len()), filler);
         }
-        // Not always in order: a client's clock may jump.
+        // Timestamps may be out of order, as when a client's clock jumps.
         let timestamp = Timestamp(now - client.stream.between(0, 50) as i64);
         builder.push(timestamp, None, Some(&bytes));
     }
     builder.build()
 }
 
-/// Spoils a batch or where it goes.
+/// Makes a batch or its target partition invalid.
 fn spoil(client: &mut Client, batch: Bytes, mut place: Place) -> (Bytes, Place) {
     let kinds = [Broken::Checksum, Broken::Magic, Broken::Partition, Broken::Count, Broken::Nothing];
     let mut bytes = batch.to_vec();
@@ -262,5 +263,5 @@ fn spoil(client: &mut Client, batch: Bytes, mut place: Place) -> (Bytes, Place) 
     (bytes.into(), place)
 }
 
-/// How long after its answer was due a producer's machine is given up, for who waits for all clients.
+/// How long the harness waits for clients to finish after the fault phase before it kills them.
 pub const LAST_WORDS: Duration = Duration::from_secs(15);

@@ -1,5 +1,4 @@
-//! Clients that move partitions from broker to broker while everything else goes on, think better of it, or send them
-//! somewhere else before they have arrived.
+//! Clients that reassign partitions during the fault phase, and cancel or replace reassignments in progress.
 
 use super::{Client, Session, code};
 use crate::history::{Call, Reply};
@@ -10,7 +9,7 @@ use protocol::messages::alter_partition_reassignments::{
 };
 use protocol::messages::list_partition_reassignments::ListPartitionReassignmentsRequest;
 
-/// How long the controller may take to begin a move, in milliseconds.
+/// Timeout for the controller to start a reassignment, in milliseconds.
 const BEGIN_MS: u64 = 5_000;
 
 pub(super) async fn run(mut client: Client, cancels_percent: u32) {
@@ -24,7 +23,7 @@ pub(super) async fn run(mut client: Client, cancels_percent: u32) {
     }
 }
 
-/// One operation. Whether the connection is of further use.
+/// Performs one operation. Returns whether the connection is still usable.
 async fn operate(client: &mut Client, session: &mut Session, cancels_percent: u32) -> bool {
     let Some(topic) = client.stream.pick(&client.around.topics).cloned() else { return true };
     let partition = client.stream.below(topic.partitions.max(1) as u64) as i32;
@@ -51,7 +50,7 @@ async fn operate(client: &mut Client, session: &mut Session, cancels_percent: u3
     told.is_ok()
 }
 
-/// So many different brokers, in any order.
+/// Picks `count` distinct brokers in random order.
 fn some_brokers(client: &mut Client, count: usize) -> Vec<i32> {
     let mut left = client.around.ids.to_vec();
     let mut brokers = Vec::new();
@@ -61,13 +60,13 @@ fn some_brokers(client: &mut Client, count: usize) -> Vec<i32> {
     brokers
 }
 
-/// What became of the one partition that was asked for.
+/// The error code for the single requested partition.
 fn answered(response: &AlterPartitionReassignmentsResponse) -> i16 {
     let of_partition = response.responses.first().and_then(|topic| topic.partitions.first());
     of_partition.map_or(response.error_code, |partition| partition.error_code)
 }
 
-/// Waits until no partition is on its way any more. False when the client's time is over before that.
+/// Waits until no reassignment is in progress. Returns false if the client's deadline passes first.
 pub(crate) async fn all_arrived(mut client: Client, hub: &Hub) -> bool {
     while let Some(mut session) = Session::open(&mut client).await {
         loop {

@@ -1,4 +1,4 @@
-//! Clients that delete the first records of partitions, in every version: up to anywhere that a leader has told to be committed.
+//! Clients that send DeleteRecords at every version, for offsets up to the leader's high watermark.
 
 use super::{Client, Session, code};
 use crate::history::{Call, Reply};
@@ -6,7 +6,7 @@ use protocol::messages::delete_records::{DeleteRecordsPartition, DeleteRecordsRe
 
 const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;
-/// How long replicas may take, in milliseconds.
+/// Request timeout, in milliseconds.
 const DELETE_MS: u64 = 3_000;
 
 pub(super) async fn run(mut client: Client) {
@@ -21,14 +21,14 @@ pub(super) async fn run(mut client: Client) {
     }
 }
 
-/// Deletes some records, written down. None: another session may do better.
+/// Deletes some records and records the operation. Returns `None` if the session should be reopened.
 async fn delete(client: &mut Client, session: &mut Session) -> Option<()> {
     let (name, partition) = client.any_partition_led(session)?;
     let topic = session.topic(&name)?.clone();
     let first = session.offset(client, &topic, partition, EARLIEST).await?;
     let end = session.offset(client, &topic, partition, LATEST).await?;
     let most = u64::try_from(end - first).unwrap_or(0);
-    // Mostly a little, so that something is left to be read.
+    // Usually delete only a little, so that records remain for consumers.
     let share = if client.stream.chance(200_000) { most } else { most / 4 };
     let to = first + client.stream.between(0, share) as i64;
     let op = client.invoke(Call::DeleteRecords { topic: name.clone(), partition, to });

@@ -1,6 +1,7 @@
-//! A client's connection with what it learnt on it: which versions it will speak, and the topics' ids.
+//! A client's connection, with its chosen API versions and cached topic metadata.
 //!
-//! Each session draws the version of every API anew from what the broker offers, so that all of them meet all faults.
+//! Each session samples the version of every API from those that the broker supports, so that every version
+//! is tested under every fault.
 
 use super::{Client, code};
 use crate::history::{Call, Reply};
@@ -17,46 +18,46 @@ use protocol::{ErrorCode, Message, Request};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 
-/// How long a client waits for a connection, and for the answers that begin one.
+/// Timeout for connecting and for the session's initial requests.
 const OPEN_MS: u64 = 3_000;
 
 /// An open session.
 pub struct Session {
     /// Its connection.
     pub connection: Connection<SimRuntime>,
-    /// Drawn version by API key.
+    /// The sampled version, by API key.
     versions: BTreeMap<i16, i16>,
-    /// What the broker offers, by API key.
+    /// The version range that both sides support, by API key.
     offered: BTreeMap<i16, (i16, i16)>,
     /// Topics by name.
     topics: BTreeMap<String, Topic>,
-    /// The broker that it is a session with.
+    /// The address of the connected broker.
     addr: SocketAddr,
-    /// Where topics' partitions are led, as far as somebody leads them.
+    /// The leader's address for each partition that has one.
     leaders: BTreeMap<String, BTreeMap<i32, SocketAddr>>,
-    /// Partitions that nobody leads and that are on no other brokers than those whose disks may have been replaced.
+    /// Leaderless partitions whose replicas are all on brokers whose disks may have been replaced.
     lost: BTreeMap<String, BTreeSet<i32>>,
 }
 
-/// How a poll ended, for who decides about the next one.
+/// The result of a poll.
 pub enum Poll {
-    /// So much was read: the next offset to ask for, and the high watermark told along.
+    /// The fetch succeeded.
     Read {
-        /// One past the last record, or where the poll began.
+        /// The next fetch offset.
         next: i64,
         /// The high watermark.
         high_watermark: i64,
     },
     /// The offset does not exist.
     OutOfRange,
-    /// The broker refused for another reason.
+    /// The broker returned another error.
     Refused,
-    /// The connection is of no more use.
+    /// The connection failed or returned corrupt records.
     Broken,
 }
 
 impl Session {
-    /// Opens one, trying until it works or the client's time is over.
+    /// Opens a session with a random broker, retrying until the client's deadline.
     pub async fn open(client: &mut Client) -> Option<Session> {
         let mut backoff_ms = 20;
         while !client.over() {
@@ -74,33 +75,33 @@ impl Session {
         Session::open_at(client, addr).await
     }
 
-    /// The broker that it is a session with.
+    /// The address of the connected broker.
     pub fn addr(&self) -> SocketAddr {
         self.addr
     }
 
-    /// Where a partition is led, as far as this session knows.
+    /// The address of a partition's leader, according to the cached metadata.
     pub fn leader(&self, topic: &str, partition: i32) -> Option<SocketAddr> {
         self.leaders.get(topic)?.get(&partition).copied()
     }
 
-    /// Whether it is a session with the leader of a partition.
+    /// Whether the connected broker leads the partition.
     pub fn is_with_leader(&self, topic: &str, partition: i32) -> bool {
         self.leader(topic, partition) == Some(self.addr)
     }
 
-    /// Which partitions of a topic the broker leads that it is a session with.
+    /// The partitions of a topic that the connected broker leads.
     pub fn led_here(&self, topic: &str) -> Vec<i32> {
         let all = self.leaders.get(topic).into_iter().flatten();
         all.filter(|(_, leader)| **leader == self.addr).map(|(partition, _)| *partition).collect()
     }
 
-    /// Whether a partition's only replicas may have been on disks that were replaced: nobody leads it.
+    /// Whether a partition has no leader and all its replicas may have been on replaced disks.
     pub fn is_lost(&self, topic: &str, partition: i32) -> bool {
         self.lost.get(topic).is_some_and(|lost| lost.contains(&partition))
     }
 
-    /// The session itself if it is one with the leader of a partition, else one with that if it can be had, or with any.
+    /// Returns a session with the partition's leader, reusing this one if possible. Falls back to any broker.
     pub async fn with_leader(self, client: &mut Client, topic: &str, partition: i32) -> Option<Session> {
         match self.leader(topic, partition) {
             Some(leader) if leader != self.addr => match Session::open_at(client, leader).await {
@@ -114,7 +115,7 @@ impl Session {
         }
     }
 
-    /// Opens one with this broker: one attempt.
+    /// Makes one attempt to open a session with this broker.
     pub async fn open_at(client: &mut Client, addr: SocketAddr) -> Option<Session> {
         let deadline = client.after_ms(OPEN_MS);
         let mut connection = Connection::open(&client.runtime, addr, &client.name, deadline).await.ok()?;
@@ -138,7 +139,7 @@ impl Session {
         Some(session)
     }
 
-    /// Asks for all topics and remembers their ids.
+    /// Refreshes the metadata of all topics.
     pub async fn refresh(&mut self, client: &Client) -> Result<MetadataResponse, CallError> {
         let version = self.highest::<protocol::messages::metadata::MetadataRequest>();
         let request = single::all_topics(version);
@@ -173,22 +174,22 @@ impl Session {
         Ok(response)
     }
 
-    /// A topic by both of its names.
+    /// A topic's name and ID.
     pub fn topic(&self, name: &str) -> Option<&Topic> {
         self.topics.get(name)
     }
 
-    /// The version that this session speaks of an API.
+    /// The version of an API that this session uses.
     pub fn version<Q: Request>(&self) -> i16 {
         self.versions.get(&(Q::KEY as i16)).copied().unwrap_or(Q::SCHEMA.versions.min)
     }
 
-    /// The highest that both sides know.
+    /// The highest version of an API that both sides support.
     pub fn highest<Q: Request>(&self) -> i16 {
         self.offered.get(&(Q::KEY as i16)).map_or(Q::SCHEMA.versions.min, |(_, max)| *max)
     }
 
-    /// One poll of one partition, written down.
+    /// Polls one partition and records the operation.
     pub async fn poll(
         &mut self,
         client: &Client,
@@ -202,7 +203,7 @@ impl Session {
         polls.into_iter().next().expect("as many as places")
     }
 
-    /// One poll of several partitions, each written down as an operation of its own. One outcome for each.
+    /// Polls several partitions in one request. Records one operation and returns one result for each.
     pub async fn poll_many(
         &mut self,
         client: &Client,
@@ -233,7 +234,7 @@ impl Session {
         }
     }
 
-    /// Asks for the offset of a timestamp, written down. None: there is no answer to rely on.
+    /// Looks up the offset for a timestamp and records the operation. Returns `None` on any error.
     pub async fn offset(
         &mut self,
         client: &Client,
@@ -263,7 +264,7 @@ impl Session {
     }
 }
 
-/// What an answer says of one partition, written down.
+/// Records the result for one partition of a fetch response.
 fn polled(client: &Client, op: u64, place: &Place, from: i64, response: &FetchResponse) -> Poll {
     let Some(data) = several::fetched(response, place) else {
         client.info(op, "nothing about it");
@@ -298,7 +299,8 @@ fn hello() -> ApiVersionsRequest {
     }
 }
 
-/// What both sides know, by API key. Produce is offered from version 0 on and served from 3 on.
+/// The version range that both sides support, by API key. Produce is advertised from version 0 but served
+/// only from 3.
 fn offered(offer: &ApiVersionsResponse) -> BTreeMap<i16, (i16, i16)> {
     let ours: BTreeMap<i16, (i16, i16)> =
         protocol::supported().iter().map(|s| (s.key as i16, (s.served_min, s.max))).collect();

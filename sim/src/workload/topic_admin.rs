@@ -1,4 +1,4 @@
-//! Clients that create topics, add partitions to some and delete some, while everything else goes on.
+//! Clients that create, grow and delete topics during the fault phase.
 
 use super::{Client, Session, code};
 use crate::history::{Call, Reply};
@@ -10,28 +10,28 @@ use protocol::messages::create_topics::{CreatableReplicaAssignment, CreateTopics
 use protocol::messages::delete_topics::{DeleteTopicState, DeleteTopicsRequest};
 use std::fmt;
 
-/// How long the broker may take, in milliseconds.
+/// Request timeout, in milliseconds.
 const CREATE_MS: u64 = 5_000;
 
-/// Partitions of a topic, at most.
+/// Maximum partitions per topic.
 const PARTITIONS_MAX: i32 = 6;
 
-/// What such a client does how often.
+/// A creator's settings.
 pub(super) struct Manner {
-    /// So many names, and then it stops.
+    /// Number of topic names after which the client stops.
     pub(super) topics: u32,
-    /// Of a hundred operations, how many delete a topic.
+    /// Percentage of operations that delete a topic.
     pub(super) deletes_percent: u32,
-    /// Of a hundred operations, how many add a partition to a topic.
+    /// Percentage of operations that add a partition to a topic.
     pub(super) grows_percent: u32,
 }
 
-/// Topics that should be there with so many partitions, and names that should be free.
+/// The topics that should exist, with their partition counts, and the names that should be free.
 #[derive(Default)]
 struct Topics {
     here: Vec<(String, i32)>,
     gone: Vec<String>,
-    /// How many names there have been.
+    /// Number of names used so far.
     names: u32,
 }
 
@@ -53,7 +53,7 @@ pub(super) async fn run(mut client: Client, manner: Manner) {
     }
 }
 
-/// One operation. Whether the connection is of further use.
+/// Performs one operation. Returns whether the connection is still usable.
 async fn operate(client: &mut Client, session: &mut Session, manner: &Manner, topics: &mut Topics) -> bool {
     let Topics { here, gone, names } = topics;
     let mut wants = |percent: u32| percent > 0 && client.stream.chance(10_000 * percent);
@@ -86,7 +86,8 @@ async fn operate(client: &mut Client, session: &mut Session, manner: &Manner, to
     created != Created::Broken
 }
 
-/// Gives a topic so many partitions, written down. False when the connection is of no more use.
+/// Increases a topic's partition count and records the operation. Returns whether the connection is still
+/// usable.
 async fn grow(client: &Client, session: &mut Session, name: &str, partitions: i32) -> bool {
     let op = client.invoke(Call::GrowTopic { topic: name.to_string(), partitions });
     let topic = CreatePartitionsTopic {
@@ -104,7 +105,7 @@ async fn grow(client: &Client, session: &mut Session, name: &str, partitions: i3
     ended(client, op, told.map(|told| told.results.first().map(|told| told.error_code)))
 }
 
-/// Deletes a topic, written down. False when the connection is of no more use.
+/// Deletes a topic and records the operation. Returns whether the connection is still usable.
 pub(super) async fn delete(client: &Client, session: &mut Session, name: &str) -> bool {
     let op = client.invoke(Call::DeleteTopic { topic: name.to_string() });
     let version = session.version::<DeleteTopicsRequest>();
@@ -121,8 +122,8 @@ pub(super) async fn delete(client: &Client, session: &mut Session, name: &str) -
     ended(client, op, told.map(|told| told.responses.first().map(|told| told.error_code)))
 }
 
-/// Writes down how an operation on one topic ended: with its error code, if the answer speaks of it. False when the
-/// connection is of no more use.
+/// Records the result of a single-topic operation, given the topic's error code if the response has one.
+/// Returns whether the connection is still usable.
 fn ended<E: fmt::Display>(client: &Client, op: u64, told: Result<Option<i16>, E>) -> bool {
     match &told {
         Ok(Some(0)) => client.ok(op, Reply::Done),
@@ -133,20 +134,20 @@ fn ended<E: fmt::Display>(client: &Client, op: u64, told: Result<Option<i16>, E>
     told.is_ok()
 }
 
-/// How a creation ended.
+/// The result of creating a topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Created {
-    /// The topic is there.
+    /// The topic was created.
     Yes,
-    /// It was there before: perhaps by an attempt that was thought to have failed.
+    /// The topic already existed, perhaps from an attempt that seemed to fail.
     Exists,
-    /// It is not, or nobody knows.
+    /// The creation failed or its outcome is unknown.
     No,
-    /// The connection is of no more use.
+    /// The connection failed.
     Broken,
 }
 
-/// Creates a topic, written down.
+/// Creates a topic and records the operation.
 pub async fn create(client: &Client, session: &mut Session, spec: &TopicSpec) -> Created {
     let TopicSpec { name, partitions, replicas, durable, configs, placed } = spec;
     let (partitions, replicas, durable) = (*partitions, *replicas, *durable);

@@ -1,7 +1,7 @@
-//! Renewers: they commit for topics that they delete, and for others that they create under the same names. Nothing that was committed for
-//! the one is of any use for the other, whoever coordinates the group by then.
+//! Clients that commit offsets for a topic, delete it and recreate it under the same name. Offsets of the old
+//! topic must never be returned for the new one, even after a coordinator change.
 //!
-//! Each has a group of its own that nobody is in: it commits as those do who assign partitions to themselves.
+//! Each client has its own group without members, and commits as a manually assigned consumer does.
 
 use super::topic_admin::{Created, create, delete};
 use super::zombie_committer::{Was, commit};
@@ -10,11 +10,11 @@ use crate::scenario::TopicSpec;
 use model::TopicId;
 use std::collections::BTreeSet;
 
-/// What is committed for one partition is seldom written over by what is for the next topic's.
+/// Several partitions, so that a commit for the new topic rarely overwrites one for the old topic.
 const PARTITIONS: i32 = 4;
-/// Topics of one name, at most.
+/// Maximum number of topics created under one name.
 const LIVES_MAX: u64 = 5;
-/// How often the group is asked and commits in the time of each, at most.
+/// Maximum number of fetch and commit rounds per topic.
 const LOOKS_MAX: u64 = 4;
 
 pub(super) async fn run(mut client: Client) {
@@ -32,8 +32,9 @@ pub(super) async fn run(mut client: Client) {
     }
 }
 
-/// Creates a topic, commits for it and deletes it. `gone`: what had its name before. False when nobody knows what has become of it: no other
-/// one may have its name, as it may come or go yet.
+/// Creates a topic, commits offsets for it and deletes it. `old_ids` has the IDs of earlier topics with its
+/// name. Returns false if the outcome is unknown; the name must then not be reused, because the creation or
+/// deletion may still take effect.
 async fn renew(client: &mut Client, nobody: &Was, topic: &TopicSpec, gone: &mut BTreeSet<TopicId>) -> bool {
     client.next_operation().await;
     let Some(mut session) = Session::open(client).await else { return false };
@@ -44,7 +45,7 @@ async fn renew(client: &mut Client, nobody: &Was, topic: &TopicSpec, gone: &mut 
     for _ in 0..client.stream.between(1, LOOKS_MAX) {
         client.next_operation().await;
         let Some(mut session) = coordinators::session(client, &nobody.group).await else { continue };
-        // A coordinator that has not heard of this one yet tells of the one before, rightly.
+        // A coordinator that does not know the new topic yet correctly returns the old topic's offsets.
         let known = session.topic(&topic.name).map(|known| known.id);
         let Some(id) = known.filter(|id| !gone.contains(id)) else { continue };
         own.insert(id);

@@ -1,9 +1,9 @@
-//! Consumers that must notice when what they have read is gone (KIP-320).
+//! Consumers that must detect the truncation of records they have read (KIP-320).
 //!
-//! Each reads one partition, and names the epoch in which it is led as far as it knows. Who leads it believes any broker, one that is
-//! behind or has been deposed as well; of another epoch it learns by being refused, and from nothing else. Then it asks whoever
-//! leads where the epoch of what it has read last ends. If that is before the place where it is, it begins anew there. So it reads on
-//! only where the log has all that it has read.
+//! Each reads one partition and sends the latest leader epoch that it knows. It accepts metadata from any
+//! broker, even a lagging or deposed one, and adopts a new epoch only after a fetch is fenced. It then
+//! requests from the leader the end offset of the epoch of its last record, and seeks there if that is below
+//! its position. So it continues only where the log has everything that it has read.
 
 use super::{Client, Session, code};
 use crate::history::{Call, Reply};
@@ -18,14 +18,14 @@ use protocol::messages::offset_for_leader_epoch::{
 };
 use records::batch::{self, BatchHeader};
 
-/// The last version of Fetch in which none but leaders answer consumers: a follower may be yet to hear what is gone.
+/// The last Fetch version in which only leaders serve consumers. A follower may not have truncated yet.
 const FETCH: i16 = 10;
 const EARLIEST: i64 = -2;
 /// No epoch.
 const UNKNOWN: i32 = -1;
-/// A consumer, where a follower would name itself.
+/// The replica ID of a consumer.
 const CONSUMER: i32 = -1;
-/// How long a poll waits for records, and how long everything waits for an answer.
+/// `max.wait.ms` of a fetch, and the timeout of every request.
 const MAX_WAIT_MS: i32 = 100;
 const ANSWER_MS: u64 = 3_000;
 
@@ -33,13 +33,13 @@ struct Witness {
     client: Client,
     topic: String,
     partition: i32,
-    /// The latest epoch of its leaders that it knows.
+    /// The latest leader epoch that the consumer knows.
     epoch: i32,
-    /// That one is over, or not known yet.
+    /// Whether `epoch` is stale or not known yet.
     refused: bool,
-    /// Where it goes on, if that is known.
+    /// The next fetch offset, if known.
     next: Option<i64>,
-    /// The epoch of the last record before that, if it has read it.
+    /// The epoch of the last record read, or `UNKNOWN`.
     last: i32,
 }
 
@@ -58,7 +58,7 @@ pub(super) async fn run(mut client: Client, max_bytes: u32, polls: u32) {
 }
 
 impl Witness {
-    /// Reads for a while, unless it is refused.
+    /// Polls a random number of times, stopping at the first error.
     async fn read(&mut self, session: &mut Session, max_bytes: u32, polls: u32) {
         for _ in 0..self.client.stream.between(1, u64::from(polls.max(1))) {
             self.client.next_operation().await;
@@ -68,7 +68,7 @@ impl Witness {
         }
     }
 
-    /// Whether it knows an epoch that may last, and where to go on.
+    /// Obtains a leader epoch and a position if either is missing. Returns whether the consumer has both.
     async fn is_ready(&mut self, session: &mut Session) -> bool {
         if self.refused && !self.learn(session).await {
             return false;
@@ -82,7 +82,7 @@ impl Witness {
         true
     }
 
-    /// Looks for a later epoch than the one that it knows, and finds out what is left in it of what it has read.
+    /// Looks for a newer leader epoch and validates the position against that leader's log.
     async fn learn(&mut self, session: &mut Session) -> bool {
         let Ok(told) = session.refresh(&self.client).await else { return false };
         let epoch = epoch_of(&told, &self.topic, self.partition).unwrap_or(UNKNOWN);
@@ -101,7 +101,8 @@ impl Witness {
         true
     }
 
-    /// The last epoch up to the one that it has read last, and where it ends, by whoever leads in `epoch`; -1 where there is none.
+    /// Sends OffsetForLeaderEpoch to the leader of `epoch`. Returns the largest epoch at or below the last
+    /// one read, and its end offset; -1 if there is none.
     async fn end_of_last(&self, session: &mut Session, epoch: i32) -> Option<(i32, i64)> {
         let (partition, leader_epoch) = (self.partition, self.last);
         let wanted = OffsetForLeaderPartition { partition, current_leader_epoch: epoch, leader_epoch };
@@ -114,7 +115,7 @@ impl Witness {
         (told.error_code == 0).then_some((told.leader_epoch, told.end_offset))
     }
 
-    /// Begins there, whatever it has read before.
+    /// Seeks to `from` and discards the epoch of the last record.
     fn assign(&mut self, from: i64) {
         let (topic, partition) = (self.topic.clone(), self.partition);
         let op = self.client.invoke(Call::Assign { topic, partition, from, in_epochs: true });
@@ -122,7 +123,7 @@ impl Witness {
         (self.next, self.last) = (Some(from), UNKNOWN);
     }
 
-    /// One poll. Whether there may be another of the same broker.
+    /// Polls once. Returns whether the consumer can poll the same broker again.
     async fn poll(&mut self, session: &mut Session, max_bytes: u32) -> bool {
         let (Some(from), Some(topic)) = (self.next, session.topic(&self.topic).cloned()) else {
             return false;
@@ -151,12 +152,12 @@ impl Witness {
         }
     }
 
-    /// Takes what it was told.
+    /// Processes the partition's data in a fetch response.
     fn polled(&mut self, op: u64, from: i64, data: &PartitionData) -> bool {
         if data.error_code != 0 {
             match ErrorCode::from_code(data.error_code) {
                 ErrorCode::FencedLeaderEpoch => self.refused = true,
-                // As any other consumer.
+                // Reset the position, as any consumer does.
                 ErrorCode::OffsetOutOfRange => self.next = None,
                 _ => {}
             }
@@ -167,7 +168,8 @@ impl Witness {
             Ok((records, next)) => {
                 (self.next, self.last) = (Some(next), last_epoch(data).unwrap_or(self.last));
                 let log_start = data.log_start_offset;
-                // Leaders that follow each other may tell of less at first (KIP-207): that is for others to judge.
+                // Omit the high watermark: a new leader may report a lower one at first (KIP-207), and other
+                // clients check it.
                 self.client.ok(op, Reply::Fetched { high_watermark: -1, log_start, records });
                 true
             }
@@ -179,7 +181,7 @@ impl Witness {
     }
 }
 
-/// In which epoch a partition is led, by a broker's account.
+/// A partition's leader epoch in a metadata response.
 fn epoch_of(told: &MetadataResponse, name: &str, partition: i32) -> Option<i32> {
     let topic = told.topics.iter().find(|topic| topic.name.as_deref() == Some(name))?;
     let partition = topic.partitions.iter().find(|told| told.partition_index == partition)?;

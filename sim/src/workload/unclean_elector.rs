@@ -1,18 +1,19 @@
-//! Whoever runs the cluster, once faults have healed: what has no leader though all brokers are there waits for a disk that was replaced,
-//! and is given to those that are left.
+//! A simulated operator that requests unclean elections after the faults have healed. A partition without a
+//! leader while all brokers are up is waiting for a replica whose disk was replaced.
 
 use super::{Client, Session};
 use ::runtime::Runtime;
 use protocol::messages::elect_leaders::{ElectLeadersRequest, ElectLeadersResponse};
 
-/// So long the cluster is left to itself first, in milliseconds: until then a process that has ended may be shown as available.
+/// Initial delay, in milliseconds. Until it has passed, a dead process may still be listed as available.
 const WATCH_MS: u64 = 12_000;
-/// How long the controller may take, in milliseconds.
+/// Request timeout, in milliseconds.
 const ELECT_MS: u64 = 5_000;
-/// ElectLeaders' number for unclean elections.
+/// The ElectLeaders election type for unclean elections.
 const UNCLEAN: i8 = 1;
 
-/// Asks for unclean elections when all brokers are available, until none is refused. Who reads afterwards notices if that has not helped.
+/// Requests unclean elections once all brokers are available, until none is rejected. The read-back checks
+/// the result.
 pub(crate) async fn elect_who_is_left(mut client: Client) {
     client.runtime().sleep_until(client.after_ms(WATCH_MS)).await;
     while let Some(mut session) = Session::open(&mut client).await {

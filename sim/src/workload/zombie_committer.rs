@@ -1,5 +1,5 @@
-//! Stragglers: each joins a group of its own, leaves it, often has it deleted, and then commits as the member that it was. Nobody
-//! may listen, whatever has become of the group and its coordinator meanwhile.
+//! Clients that join their own group, leave it, often delete it, and then commit as the former member. The
+//! commit must be rejected, whatever has happened to the group and its coordinator.
 
 use super::coordinators;
 use super::coordinators::PATIENCE_MS;
@@ -14,15 +14,15 @@ use protocol::messages::join_group::{JoinGroupRequest, JoinGroupRequestProtocol}
 use protocol::messages::leave_group::{LeaveGroupRequest, MemberIdentity};
 use protocol::messages::sync_group::{SyncGroupRequest, SyncGroupRequestAssignment};
 
-/// What kind of group it is, and by which assignor: of no consequence.
+/// The protocol type and assignor name; the value does not matter.
 const KIND: &str = "straggler";
 const SESSION_MS: i32 = 6_000;
-/// From this version on LeaveGroup names many.
+/// The first LeaveGroup version that takes several members.
 const MANY_FROM: i16 = 3;
-/// How often it commits in vain, at most.
+/// Maximum number of commits after leaving.
 const COMMITS_MAX: u64 = 3;
 
-/// Who it was.
+/// A member's identity in its group.
 pub(super) struct Was {
     pub(super) group: String,
     pub(super) member: String,
@@ -36,7 +36,7 @@ pub(super) async fn run(mut client: Client) {
         client.next_operation().await;
         lives += 1;
         let group = format!("{}-{lives}", client.name);
-        // What does not come about is of no interest: the next group may.
+        // Ignore failures and try again with the next group.
         let _ = straggle(&mut client, group, &topic).await;
     }
 }
@@ -63,7 +63,7 @@ async fn straggle(client: &mut Client, group: String, topic: &TopicSpec) -> Opti
     Some(())
 }
 
-/// Joins, as the only member, and gets something.
+/// Joins as the only member and completes the assignment.
 async fn join(client: &Client, session: &mut Session, group: String) -> Option<Was> {
     let mut member = String::new();
     let generation = loop {
@@ -135,7 +135,8 @@ async fn leave(client: &Client, session: &mut Session, was: &Was) -> Option<()> 
     }
 }
 
-/// Commits an offset of some partition, written down. None: there was no answer.
+/// Commits an offset of a random partition and records the operation. Returns `None` if there was no
+/// response.
 pub(super) async fn commit(
     client: &mut Client,
     session: &mut Session,

@@ -44,7 +44,8 @@ impl Scene {
         batches.map(|batch| BatchHeader::parse(&batch.unwrap()).unwrap()).collect()
     }
 
-    /// Connects to the leader, once it is the only replica in sync and its fsync takes hundreds of milliseconds.
+    /// Connects to the leader after making it the only ISR member, with fsyncs that take hundreds of
+    /// milliseconds.
     async fn lone_slow_leader(&self) -> Connection<SimRuntime> {
         self.in_sync(3).await;
         self.nodes[1].kill();

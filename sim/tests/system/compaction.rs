@@ -1,4 +1,5 @@
-//! What compaction leaves of a replicated partition: the last record of each key, where it was, on every replica.
+//! Tests compaction of a replicated partition: every replica keeps the last record of each key at its
+//! original offset.
 
 use super::retention::{FETCH, LATEST, PARTITION, PRODUCE, SMALL, Scene, run, topic};
 use crate::runtime::NodeHandle;
@@ -45,7 +46,7 @@ impl Scene {
         lasts
     }
 
-    /// Reads everything up to `end`, as consumers do. What is left of each key.
+    /// Consumes the log up to `end` and returns the last offset of each remaining key.
     async fn replay(&self, end: i64) -> Lasts {
         let (mut from, mut lasts) = (0, Lasts::new());
         while from < end {
@@ -70,7 +71,8 @@ impl Scene {
         lasts
     }
 
-    /// Whether disks hold hardly more than so many records, besides the active segment and what ends the others.
+    /// Asserts that each disk holds at most `records` records, plus the active segment and an empty batch per
+    /// segment.
     fn is_small(&self, records: u64) {
         for (bytes, segments) in self.stored() {
             let most = records * (VALUE as u64 + 80) + 6000 + 61 * segments as u64;
@@ -86,7 +88,7 @@ fn the_last_record_of_each_key_is_left_on_every_replica() {
         scene.seconds(10).await;
         scene.is_small(5);
         assert_eq!(scene.replay(100).await, lasts);
-        // Whoever was away copies what is left, gaps and all.
+        // A wiped follower replicates the compacted log, including its gaps.
         let away = if scene.leader().await.0 == 2 { 1 } else { 2 };
         scene.nodes[away].kill();
         scene.in_sync(2).await;
@@ -109,7 +111,7 @@ fn a_tombstone_stays_for_its_time() {
     run(12, COMPACT, |scene| async move {
         scene.put_each(3, 10).await;
         let at = scene.put(1, None).await;
-        // What comes later closes the segment that it is in.
+        // More records roll the segment that holds the tombstone.
         let mut lasts = scene.put_each(1, 10).await;
         scene.seconds(3).await;
         let end = at + 11;
@@ -138,7 +140,8 @@ fn a_power_cut_in_the_midst_of_it_loses_nothing() {
     }
 }
 
-/// A batch at `offset` that claims so many records and has one. Release c6f19e4 stored such batches.
+/// A batch at `offset` whose header claims `records` records but which has one. Release c6f19e4 stored such
+/// batches.
 fn claiming(offset: i64, records: i32) -> Bytes {
     let mut batch = BatchBuilder::new(Offset(offset), LeaderEpoch(0)).compression(Compression::Gzip);
     batch.push(Timestamp(0), Some(b"k"), Some(b"v"));
@@ -169,7 +172,7 @@ fn a_follower_copies_few_bytes_that_span_more_offsets_than_an_append_may() {
         assert_eq!(scene.offset(LATEST).await, (70 << 24) + 1);
         scene.boot(away);
         scene.in_sync(3).await;
-        // The cleaner cannot read them, and leaves them as they are.
+        // The cleaner cannot parse those batches and leaves them unchanged.
         scene.put_each(5, 10).await;
         scene.seconds(5).await;
         scene.in_sync(3).await;
@@ -184,7 +187,7 @@ fn a_record_without_a_key_is_refused_however_it_is_compressed() {
         {
             for keyless in [true, false] {
                 let mut batch = BatchBuilder::produced().compression(how);
-                // It takes several turns to look at this one.
+                // Validating this large record takes several time slices.
                 batch.push(Timestamp(scene.client.wall_ms()), Some(b"k"), Some(&[7; 600_000]));
                 let key = (!keyless).then_some(&b"k"[..]);
                 (0..2).for_each(|_| batch.push(Timestamp(scene.client.wall_ms()), key, Some(b"v")));

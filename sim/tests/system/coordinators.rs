@@ -1,5 +1,5 @@
-//! What a group's coordinator does while it can commit nothing, as too few replicas are in sync, or there is no space; and when a topic goes
-//! while another coordinator takes over.
+//! Tests the group coordinator when it cannot commit (too few in-sync replicas, or a full disk), and when a
+//! topic is deleted during a coordinator failover.
 
 use super::retention::{SMALL, Scene, run, topic};
 use ::runtime::Runtime;
@@ -15,13 +15,13 @@ use protocol::messages::offset_commit::{
 use protocol::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestTopic};
 use std::path::Path;
 
-/// Versions that know topics by their names, and ask about one group.
+/// Versions that identify topics by name and take one group.
 const CREATE: i16 = 2;
 const DELETE: i16 = 3;
 const COMMIT: i16 = 7;
 const FETCH: i16 = 7;
 
-/// So often a coordinator is asked for.
+/// Maximum number of attempts to reach the coordinator.
 const TRIES: usize = 600;
 
 impl Scene {
@@ -32,7 +32,7 @@ impl Scene {
         assert_eq!(ErrorCode::from_code(answer.topics[0].error_code), ErrorCode::None);
     }
 
-    /// Deletes the topic for which groups commit.
+    /// Deletes the topic for which the groups commit offsets.
     async fn delete_topic(&self) {
         let topic_names = vec![topic().name];
         let request = DeleteTopicsRequest { topic_names, timeout_ms: 10_000, ..Default::default() };
@@ -41,7 +41,8 @@ impl Scene {
         assert_eq!(ErrorCode::from_code(answer.responses[0].error_code), ErrorCode::None);
     }
 
-    /// Asks these nodes in turn, until one of them has the groups and knows them.
+    /// Sends the request to each of `nodes` repeatedly, until one is the coordinator and has loaded the
+    /// groups.
     pub(super) async fn ask_coordinator<Q: protocol::Request>(
         &self,
         nodes: &[usize],
@@ -62,19 +63,19 @@ impl Scene {
         panic!("nobody has the groups");
     }
 
-    /// Commits how far a group is that has no members.
+    /// Commits an offset for a group without members.
     pub(super) async fn commit(&self, nodes: &[usize], group: &str, offset: i64) -> ErrorCode {
         self.ask_coordinator(nodes, COMMIT, &commit(group, offset), code).await.1
     }
 
-    /// The same, asking once.
+    /// Like `commit`, but sends one request to one node.
     async fn commit_once(&self, node: usize, group: &str, offset: i64) -> ErrorCode {
         let soon = self.client.now() + Duration::from_secs(60);
         let answer = self.connect(node).await.call(COMMIT, &commit(group, offset), soon).await.unwrap();
         ErrorCode::from_code(code(&answer))
     }
 
-    /// How far a group is, as tools are told.
+    /// Fetches a group's committed offset.
     pub(super) async fn committed(&self, nodes: &[usize], group: &str) -> i64 {
         let of = OffsetFetchRequestTopic { name: topic().name, partition_indexes: vec![0] };
         let request =
@@ -85,7 +86,7 @@ impl Scene {
     }
 }
 
-/// The topic in which groups are: all in one partition, which commits nothing without so many in sync.
+/// The offsets topic, with one partition and the given `min.insync.replicas`.
 pub(super) fn offsets(min_insync: &str) -> CreatableTopic {
     let (name, value) = ("min.insync.replicas".to_owned(), Some(min_insync.to_owned()));
     CreatableTopic {
@@ -120,7 +121,7 @@ fn a_coordinator_takes_over_though_it_can_commit_nothing() {
         for group in ["g", "h"] {
             assert_eq!(scene.commit(&[0, 1, 2], group, 5).await, ErrorCode::None);
         }
-        // All replicas hear that this is committed, and write it down.
+        // Wait until all replicas have learned and checkpointed the high watermark.
         scene.seconds(10).await;
         (1..3).for_each(|node| scene.nodes[node].kill());
         scene.in_sync(1).await;
@@ -128,7 +129,7 @@ fn a_coordinator_takes_over_though_it_can_commit_nothing() {
         assert_eq!(scene.committed(&[0], "g").await, 5, "6 may be lost");
         scene.nodes[0].kill();
         scene.boot(0);
-        // That one can't know whether 6 was acknowledged.
+        // The restarted coordinator cannot know whether offset 6 of `g` was acknowledged, so use `h`.
         assert_eq!(scene.committed(&[0], "h").await, 5);
         assert_eq!(scene.commit(&[0], "h", 7).await, ErrorCode::CoordinatorNotAvailable);
         (1..3).for_each(|node| scene.boot(node));
@@ -156,7 +157,7 @@ fn a_coordinator_without_space_serves_and_does_not_try_with_each_commit() {
         for _ in 0..100 {
             scene.world.sleep(Duration::from_millis(200)).await;
             match scene.commit_once(0, "g", 6).await {
-                // Upon that everything is read anew.
+                // A failed write makes the coordinator reload its groups.
                 ErrorCode::NotCoordinator => tried += 1,
                 code => assert_eq!(code, ErrorCode::CoordinatorNotAvailable),
             }
@@ -170,7 +171,8 @@ fn a_coordinator_without_space_serves_and_does_not_try_with_each_commit() {
     });
 }
 
-/// The coordinator stands still when the topic is deleted. Whoever takes over has heard of that before, when it had no groups.
+/// The coordinator is paused when the topic is deleted. Its successor learns of the deletion before it loads
+/// the groups.
 #[test]
 fn what_is_committed_for_a_topic_goes_with_it_also_when_the_coordinator_changes() {
     run(62, &[], |scene| async move {
@@ -182,7 +184,7 @@ fn what_is_committed_for_a_topic_goes_with_it_also_when_the_coordinator_changes(
         assert_eq!(scene.commit(&[1], "g", 5).await, ErrorCode::None);
         scene.nodes[1].pause();
         scene.delete_topic().await;
-        // Until the other one has the groups, and has written down what is gone.
+        // Wait until the new coordinator has loaded the groups and written the tombstones.
         scene.committed(&[2], "g").await;
         scene.seconds(5).await;
         assert_eq!(scene.committed(&[2], "g").await, -1);

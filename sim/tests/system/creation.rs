@@ -1,4 +1,4 @@
-//! A topic that has just been created, and the broker that leads it, which is slower to open its log than another one is to answer.
+//! Tests a new topic whose leader takes longer to open the log than another broker takes to respond.
 
 use super::retention::{PARTITION, PRODUCE, Scene, run};
 use crate::net::Latency;
@@ -10,21 +10,21 @@ use protocol::ErrorCode;
 use protocol::messages::create_topics::{CreatableReplicaAssignment, CreatableTopic, CreateTopicsRequest};
 use records::batch::BatchBuilder;
 
-/// Versions that know topics by their names.
+/// Versions that identify topics by name.
 const CREATE: i16 = 2;
 const METADATA: i16 = 9;
 
 /// The node that leads each new topic, and its id.
 const LEADER: (usize, i32) = (1, 2);
-/// How long a message is on its way, in microseconds.
+/// One-way network latency, in microseconds.
 const TRIP_US: u64 = 200;
-/// How long a sync takes where the topic is led, in microseconds: longer than it takes to come by.
+/// Fsync latency on the leader, in microseconds. It is longer than the client needs to reach the leader.
 const SYNC_US: u64 = 10_000;
 
 impl Scene {
     async fn slow_down(&self) {
         self.in_sync(3).await;
-        // What that has written is everywhere by then: nobody is to be busy with it.
+        // Let the earlier writes finish on all nodes, so that they are idle.
         self.seconds(1).await;
         let mut net = self.world.net().knobs();
         net.link.latency = Latency::fixed(TRIP_US);
@@ -36,7 +36,7 @@ impl Scene {
         self.client.now() + Duration::from_secs(60)
     }
 
-    /// Creates a topic that has its only replica on that node, by another one.
+    /// Creates, through another broker, a topic whose only replica is on `LEADER`.
     async fn create_there(&self, name: &str) {
         let replicas = CreatableReplicaAssignment { partition_index: 0, broker_ids: vec![LEADER.1] };
         let topic = CreatableTopic {

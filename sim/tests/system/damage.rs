@@ -1,4 +1,5 @@
-//! A log in which something is damaged on one disk, and which others have whole: who serves it meanwhile, and that it is copied anew.
+//! Tests a log that is corrupt on one replica and intact on the others: which broker serves it, and that it
+//! is re-replicated.
 
 use super::retention::{SMALL, Scene, run};
 use crate::disk::{DiskOp, NextFailure, SimFile};
@@ -9,21 +10,21 @@ use std::path::PathBuf;
 
 /// Two of the three replicas have to be in sync.
 const CONFIGS: &[(&str, &str)] = &[SMALL, ("min.insync.replicas", "2")];
-/// After so many seconds nothing is read from memory any more.
+/// Seconds after which records are no longer read from the tail cache.
 const COLD_AFTER: u64 = 35;
-/// After so many it is written down how far logs need no recovery.
+/// Seconds after which the recovery points have been checkpointed.
 const NOTED_AFTER: u64 = 130;
-/// After so many a node that starts follows.
+/// Seconds after which a restarted node is following.
 const FOLLOWS_AFTER: u64 = 5;
-/// After so many the controller is asked once more about the same log.
+/// Seconds after which a broker reports the same corrupt log to the controller again.
 const AGAIN_AFTER: u64 = 15;
-/// So many reads fail of what can't be read: more than anybody tries.
+/// Number of injected read failures, more than any retry limit.
 const TRIES: usize = 100;
-/// So many logs that can't be read are no sector here and there.
+/// Number of unreadable logs that indicates a failing disk and not isolated bad sectors.
 const MANY: i32 = 12;
 
 impl Scene {
-    /// The segments on a node's disk in which there is something, the first one first.
+    /// The non-empty segments on a node's disk, in offset order.
     fn segments(&self, node: usize) -> Vec<PathBuf> {
         let live = self.nodes[node].disk().live();
         let logs = live.files().filter(|(path, len)| {
@@ -32,7 +33,7 @@ impl Scene {
         logs.map(|(path, _)| path.to_owned()).collect()
     }
 
-    /// What a node tells a consumer whose next record it can't read.
+    /// Fetches from a node while its read of the first segment fails, and returns the error code.
     async fn fetch_unreadable(&self, node: usize) -> ErrorCode {
         self.nodes[node].disk().fail_next(unreadable(&self.first_segment(node)));
         self.fetch_at(node, 0).await
@@ -42,17 +43,17 @@ impl Scene {
         self.segments(node)[0].to_string_lossy().into_owned()
     }
 
-    /// Has a node's disk give nothing back of what has this in its path.
+    /// Makes reads fail on a node for paths that contain this string.
     fn hide(&self, node: usize, path_contains: &str) {
         (0..TRIES).for_each(|_| self.nodes[node].disk().fail_next(unreadable(path_contains)));
     }
 
-    /// Has it give that back again.
+    /// Undoes `fail_reads`.
     fn show(&self, node: usize, path_contains: &str) {
         (0..TRIES).for_each(|_| self.nodes[node].disk().spare(&unreadable(path_contains)));
     }
 
-    /// Has somebody change a file of a node without a broker, durably.
+    /// Durably modifies a file on a node whose broker is stopped.
     async fn spoil<Fut>(&self, node: usize, path: PathBuf, how: impl FnOnce(SimFile) -> Fut + Send + 'static)
     where
         Fut: Future<Output = Result<(), DiskError>> + Send + 'static,
@@ -65,7 +66,7 @@ impl Scene {
         self.nodes[node].ended().await;
     }
 
-    /// Has a power cut cost a node its first segment.
+    /// Cuts a node's power and removes its first segment.
     async fn lose_first_segment(&self, node: usize) {
         self.nodes[node].power_loss();
         let first = self.segments(node).remove(0);
@@ -73,12 +74,12 @@ impl Scene {
         self.nodes[node].ended().await;
     }
 
-    /// Whether a node has set a damaged log aside.
+    /// Whether a node has quarantined a corrupt log.
     fn keeps_one(&self, node: usize) -> bool {
         self.nodes[node].disk().live().dirs().any(|dir| dir.to_string_lossy().ends_with("-stray"))
     }
 
-    /// Waits until a node has set its log aside, and all replicas are in sync and can be read from the beginning.
+    /// Waits until a node has quarantined its log, and all replicas are in sync and readable from offset 0.
     async fn mended(&self, node: usize) {
         for _ in 0..60 {
             if self.keeps_one(node) && self.leader().await.1 == 3 {
@@ -151,7 +152,7 @@ fn a_follower_with_a_record_that_has_rotted_copies_its_log_anew() {
         let first = scene.segments(follower).remove(0);
         scene.spoil(follower, first, invert_last).await;
         scene.boot(follower);
-        // It may still count as in sync when it has only begun to start.
+        // The follower may still be listed in the ISR just after it boots.
         scene.seconds(FOLLOWS_AFTER).await;
         scene.in_sync(3).await;
         // The last of the five records in the first segment.
@@ -188,7 +189,7 @@ fn a_follower_that_has_lost_the_beginning_of_its_log_copies_it_anew() {
     });
 }
 
-/// Nothing is written meanwhile, and nobody reads: there is nothing to find it by once more.
+/// There is no produce or fetch in between that could detect the loss again.
 #[test]
 fn a_lost_beginning_is_remembered_until_the_replica_can_be_spared() {
     for in_order in [false, true] {
@@ -217,7 +218,8 @@ fn a_lost_beginning_is_remembered_until_the_replica_can_be_spared() {
     }
 }
 
-/// All have everything still, but for what has rotted: whoever led cuts nothing off, and nobody has what it would have left.
+/// All replicas are complete except for the corrupt record. The old leader must not truncate there, and no
+/// follower may truncate to match it.
 #[test]
 fn a_killed_leader_does_not_lead_again_without_what_has_rotted() {
     run(64, CONFIGS, |scene| async move {
@@ -249,7 +251,7 @@ fn a_broker_starts_though_one_of_its_logs_cannot_be_read() {
             }
             scene.seconds(1).await;
         }
-        // The copy has a segment of the same name.
+        // The new replica has a segment with the same name.
         scene.show(follower, &first);
         scene.mended(follower).await;
     });
@@ -271,7 +273,7 @@ fn a_log_that_the_disk_gives_back_after_all_is_kept() {
     });
 }
 
-/// What is copied to a disk that fails is of no use.
+/// Re-replicating to a failing disk would be pointless.
 #[test]
 fn a_broker_that_cannot_read_many_of_its_logs_ends_and_gives_none_up() {
     run(67, CONFIGS, |scene| async move {

@@ -1,5 +1,6 @@
-//! Topics that are deleted and created again under their name, while the broker is killed and its power is cut: what was
-//! deleted never shows under the new topic, what was acknowledged under it is there, and in the end nothing is left over.
+//! Tests topics that are deleted and recreated under the same name while the broker is killed or loses power.
+//! Deleted records never appear in the new topic, its acknowledged records are kept, and no directory is left
+//! over.
 
 use super::*;
 use crate::random::Stream;
@@ -18,7 +19,7 @@ use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
 use tokio::sync::watch;
 
-/// Versions that know topics by their ids.
+/// Versions that identify topics by ID.
 const CREATE: i16 = 7;
 const DELETE: i16 = 6;
 const METADATA: i16 = 12;
@@ -37,17 +38,17 @@ struct Scene {
     client: SimRuntime,
     stream: Stream,
     connection: Option<Connection<SimRuntime>>,
-    /// What was acknowledged of each topic: partition and value.
+    /// The acknowledged records of each topic, as partition and value.
     acknowledged: BTreeMap<TopicId, BTreeSet<(i32, String)>>,
-    /// Topics that are certainly deleted.
+    /// Topics that are known to be deleted.
     deleted: BTreeSet<TopicId>,
     sent: u64,
     crashes: u64,
-    /// Tells the broker to stop in order.
+    /// Requests a clean shutdown of the broker.
     stop: Arc<Mutex<watch::Sender<bool>>>,
 }
 
-/// Nobody knows what became of a request: the broker went down.
+/// The outcome of a request is unknown, because the broker went down.
 struct Unknown;
 
 fn run<F, Fut>(seed: u64, main: F)
@@ -100,7 +101,8 @@ fn boot(broker: &NodeHandle, addr: SocketAddr, stop: &Mutex<watch::Sender<bool>>
     });
 }
 
-/// A deletion that was sent before the broker went down may take effect after it has come up.
+/// Accepts the errors of a topic that is being deleted. A deletion sent before a crash may take effect after
+/// the restart.
 fn going(code: i16) -> Result<(), Unknown> {
     match ErrorCode::from_code(code) {
         ErrorCode::None => Ok(()),
@@ -137,7 +139,7 @@ impl Scene {
         }
     }
 
-    /// The topic of the name, if there is one.
+    /// The current topic with this name, if any.
     async fn current(&mut self) -> Option<Topic> {
         loop {
             if let Ok(answer) = self.call(METADATA, &single::one_topic(NAME)).await {
@@ -159,7 +161,7 @@ impl Scene {
         Ok(())
     }
 
-    /// Sends a record whose fate is not waited for: what is done next happens while it is on its way.
+    /// Sends a record without waiting for the response, so that the next step races with it.
     async fn send(&mut self, topic: &Topic) -> Result<Pending<SimRuntime, ProduceRequest>, Unknown> {
         let partition = PartitionIndex(self.stream.below(PARTITIONS as u64) as i32);
         let mut batch = BatchBuilder::produced();
@@ -179,7 +181,7 @@ impl Scene {
         Ok(())
     }
 
-    /// Deletes the topic and creates it again before the deletion is answered.
+    /// Deletes the topic and recreates it before the deletion's response arrives.
     async fn replace(&mut self, topic: &Topic) -> Result<(), Unknown> {
         let topics = vec![DeleteTopicState { name: None, topic_id: topic.id.0 }];
         let request = DeleteTopicsRequest { topics, timeout_ms: 30_000, ..Default::default() };
@@ -190,7 +192,7 @@ impl Scene {
             let answer = self.call(CREATE, &single::create_topic(NAME, PARTITIONS, &[], 30_000)).await?;
             match ErrorCode::from_code(single::created(&answer).unwrap().error_code) {
                 ErrorCode::None => break,
-                // It has overtaken the deletion.
+                // The creation overtook the deletion.
                 code => assert_eq!(code, ErrorCode::TopicAlreadyExists),
             }
         }
@@ -213,7 +215,7 @@ impl Scene {
         Ok(())
     }
 
-    /// Everything that is in the topic is its own, and everything that was acknowledged is there.
+    /// Checks that the topic has only its own records, including all acknowledged ones.
     async fn check(&mut self) -> Result<(), Unknown> {
         let Some(topic) = self.current().await else { return Ok(()) };
         let mut found = BTreeSet::new();
@@ -246,7 +248,7 @@ impl Scene {
         Ok(())
     }
 
-    /// Takes the broker down within the next moments, and up again.
+    /// Takes the broker down after a short random delay, and restarts it.
     fn crash_soon(&mut self) {
         self.crashes += 1;
         let after = Duration::from_micros(self.stream.between(0, 40_000));
@@ -271,7 +273,7 @@ impl Scene {
         });
     }
 
-    /// One step, whatever becomes of it.
+    /// Performs one random operation.
     async fn step(&mut self) -> Result<(), Unknown> {
         match self.current().await {
             None => self.create().await,
@@ -283,7 +285,7 @@ impl Scene {
         }
     }
 
-    /// The directories of partitions, but for the metadata's.
+    /// The partition directories of the test topic.
     fn dirs(&self) -> Vec<String> {
         let live = self.broker.disk().live();
         let dirs = live.dirs().map(|dir| dir.to_string_lossy().into_owned());
@@ -321,7 +323,7 @@ fn deleted_and_created_again_through_crashes() {
         run(seed, |mut scene| async move {
             for _ in 0..12 {
                 scene.crash_soon();
-                // Until the broker has gone down and a little longer.
+                // Keep going until shortly after the broker has gone down.
                 let end = scene.world.now_nanos() + 150_000_000;
                 while scene.world.now_nanos() < end {
                     let _ = scene.step().await;

@@ -1,4 +1,4 @@
-//! What tools are told of the metadata quorum, and may change of features, in every version that they may speak.
+//! Tests DescribeQuorum and UpdateFeatures at every version.
 
 use super::retention::run;
 use ::runtime::Runtime;
@@ -25,7 +25,7 @@ fn the_quorum_is_described_in_every_version() {
     });
 }
 
-/// Asked of a broker that has to pass it on.
+/// The request goes to a broker that must forward it to the controller.
 #[test]
 fn a_feature_goes_down_and_up_in_every_version() {
     run(41, &[], |scene| async move {

@@ -1,4 +1,4 @@
-//! What a new leader says to a producer whose earlier batches are still owed an answer by the old one.
+//! Tests how a leader responds to a sequence gap when the producer's earlier batches may still be retried.
 
 use super::retention::{PARTITION, PRODUCE, Scene, run, topic};
 use ::client::single;
@@ -9,7 +9,7 @@ use protocol::ErrorCode;
 use records::batch::BatchBuilder;
 
 impl Scene {
-    /// Sends the batch of one record that a producer numbers so, once, to this node.
+    /// Sends a single-record batch with this producer ID and sequence number to `node`, without retries.
     async fn number(&self, node: usize, producer: i64, sequence: i32) -> ErrorCode {
         let mut batch = BatchBuilder::produced().producer(ProducerId(producer), 0, sequence);
         batch.push(Timestamp(self.client.wall_ms()), None, Some(b"value"));
@@ -29,7 +29,7 @@ fn whoever_is_early_comes_again_with_what_belongs_before() {
             scene.in_sync(3).await;
             scene.produce(1, 1).await;
             let (old, _) = scene.leader().await;
-            // The controller has to stay.
+            // The controller must stay up.
             if old == 0 {
                 return;
             }
@@ -38,7 +38,7 @@ fn whoever_is_early_comes_again_with_what_belongs_before() {
             scene.in_sync(2).await;
             scene.produce(1, 1).await;
             let (new, _) = scene.leader().await;
-            // 9 may have sent its first one to the old leader, which is gone with it.
+            // Producer 9 may have sent its first batch to the old leader, which died with it.
             for (producer, sequence) in [(7, 2), (9, 1)] {
                 assert_eq!(scene.number(new, producer, sequence).await, ErrorCode::NotLeaderOrFollower);
             }
@@ -67,7 +67,7 @@ fn whoever_is_behind_a_refused_batch_comes_again_with_it() {
     run(30, &[("min.insync.replicas", "3")], |scene| async move {
         scene.in_sync(3).await;
         let (leader, _) = scene.leader().await;
-        // Its answers, and the controller, have to stay.
+        // The leader and the controller must stay up.
         let other = if leader == 1 { 2 } else { 1 };
         scene.seconds(61).await;
         assert_eq!(
@@ -76,7 +76,7 @@ fn whoever_is_behind_a_refused_batch_comes_again_with_it() {
         );
         scene.nodes[other].kill();
         scene.in_sync(2).await;
-        // The first one of 8, too.
+        // This includes the first batch of producer 8.
         for (producer, sequence) in [(7, 2), (8, 0)] {
             assert_eq!(scene.number(leader, producer, sequence).await, ErrorCode::NotEnoughReplicas);
         }
@@ -100,7 +100,7 @@ fn a_producer_that_a_new_leader_may_have_forgotten_continues_after_one_retry() {
             scene.in_sync(3).await;
             scene.produce(2, 1).await;
             let (old, _) = scene.leader().await;
-            // The controller has to stay.
+            // The controller must stay up.
             if old == 0 {
                 return;
             }

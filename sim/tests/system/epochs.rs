@@ -1,5 +1,5 @@
-//! Consumers that name another epoch than the one in which their leader leads are refused, whatever they ask (KIP-320); whoever asks
-//! another than the leader is told who that is (KIP-951).
+//! Tests that every consumer request with a wrong leader epoch is rejected (KIP-320), and that a non-leader
+//! returns the current leader (KIP-951).
 
 use super::retention::{FETCH, LATEST, PARTITION, Scene, run, topic};
 use ::client::single::{self, FetchLimits};
@@ -12,11 +12,11 @@ use protocol::messages::offset_for_leader_epoch::{
 };
 use records::batch::BatchBuilder;
 
-/// Versions that know topics by their names.
+/// Versions that identify topics by name.
 const ENDS: i16 = 4;
 const LIST: i16 = 6;
 const METADATA: i16 = 9;
-/// Versions that know their ids, and name leaders with their addresses.
+/// Versions that have topic IDs, or leader hints with addresses.
 const METADATA_OF_IDS: i16 = 12;
 const PRODUCE_WITH_HINTS: i16 = 10;
 const FETCH_WITH_HINTS: i16 = 16;
@@ -25,7 +25,7 @@ const CONSUMER: i32 = -1;
 const LIMITS: FetchLimits = FetchLimits { max_wait_ms: 0, min_bytes: 0, max_bytes: 1 };
 
 impl Scene {
-    /// The epoch in which the partition is led.
+    /// The partition's leader epoch.
     async fn epoch(&self) -> i32 {
         let soon = self.client.now() + Duration::from_secs(60);
         let request = single::one_topic(&topic().name);
@@ -33,7 +33,8 @@ impl Scene {
         answer.topics[0].partitions[0].leader_epoch
     }
 
-    /// What the leader says to whoever names this epoch: and fetches, asks for the log's end, or for an epoch's.
+    /// The leader's error codes for Fetch, ListOffsets and OffsetForLeaderEpoch with this current leader
+    /// epoch.
     async fn told(&self, epoch: i32) -> [ErrorCode; 3] {
         let mut fetch = single::fetch(&topic(), PARTITION, Offset(0), LIMITS);
         fetch.topics[0].partitions[0].current_leader_epoch = epoch;
@@ -90,7 +91,7 @@ fn a_follower_tells_producers_and_consumers_who_leads_and_where() {
         assert_eq!((told.current_leader.leader_id, told.current_leader.leader_epoch), (id, epoch));
         assert_eq!((at.node_id, at.host.as_str(), at.port), (id, host.as_str(), 9092));
 
-        // Any replica serves what it has: this is beyond it.
+        // A follower serves the offsets that it has, so fetch beyond them.
         let request = single::fetch(&topic, PARTITION, Offset(7), LIMITS);
         let answer = follower.call(FETCH_WITH_HINTS, &request, soon).await.unwrap();
         let (told, at) = (single::fetched(&answer).unwrap(), &answer.node_endpoints[0]);

@@ -1,4 +1,5 @@
-//! A controller that hangs, can't write or dies, and brokers whose addresses lead nowhere: what others make of it.
+//! Tests failover when a controller or leader hangs, cannot write or dies, and fencing of brokers with
+//! unreachable addresses.
 
 use super::*;
 use crate::runtime::{NodeHandle, World, WorldKnobs, run_seed};
@@ -15,24 +16,26 @@ use records::batch::BatchBuilder;
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
 
-/// CreateTopics of an age that knows of partitions and errors, no more.
+/// An early CreateTopics version.
 const CREATE: i16 = 2;
-/// Metadata of an age that knows of no topic ids.
+/// A Metadata version without topic IDs.
 const METADATA: i16 = 9;
-/// Produce and Fetch of an age that knows of no topic ids.
+/// Produce and Fetch versions without topic IDs.
 const PRODUCE: i16 = 9;
 const FETCH: i16 = 12;
-/// Requests under way when the controller is paused.
+/// Number of requests in flight when the controller is paused.
 const REQUESTS: usize = 8;
-/// So soon after there is another controller everything must be answered, in nanoseconds. Nobody here waits for each other.
+/// Time limit for all responses after a new controller is elected, in nanoseconds.
 const ANSWERED_WITHIN: u64 = 1_000_000_000;
-/// So soon after its successor's election a dead controller's broker is found dead, in nanoseconds, if it was reachable.
+/// Time limit for the new controller to fence its dead predecessor's broker, in nanoseconds, if that was
+/// reachable.
 const FOUND_WITHIN: u64 = 500_000_000;
-/// So soon if it was not: before its session is over.
+/// Time limit for fencing a dead broker that was never reachable, in nanoseconds. It is shorter than the
+/// session timeout.
 const MISSED_WITHIN: u64 = 5_000_000_000;
-/// So soon after a leader had no space another leads that has some, in milliseconds.
+/// Time limit for leadership to move away from a full disk, in milliseconds.
 const GIVEN_WAY_WITHIN_MS: u64 = 2_000;
-/// So many connections may be tried in seven seconds while one broker is gone.
+/// Maximum number of connection attempts in seven seconds while one broker is dead.
 const CONNECTIONS_MAX: u64 = 100;
 
 /// Three brokers, some or all of them controllers too.
@@ -40,18 +43,18 @@ pub(super) struct Scene {
     pub(super) world: World,
     pub(super) nodes: Vec<NodeHandle>,
     pub(super) client: SimRuntime,
-    /// Who was elected, and when in true nanoseconds.
+    /// Each controller election: the node, and the time in true nanoseconds.
     elected: Arc<Mutex<Vec<(usize, u64)>>>,
-    /// Who was found dead by what, and when.
+    /// Each fencing: the node, the reason and the time.
     fenced: Arc<Mutex<Vec<(usize, Sign, u64)>>>,
 }
 
-/// What a cluster is like.
+/// The cluster's layout.
 #[derive(Clone, Copy)]
 pub(super) struct Kind {
-    /// So many of the nodes are controllers.
+    /// Number of nodes that are controllers.
     controllers: usize,
-    /// The brokers advertise addresses where nobody listens.
+    /// Whether the brokers advertise addresses on which nothing listens.
     unreachable: bool,
 }
 
@@ -132,7 +135,7 @@ impl Scene {
         }
     }
 
-    /// Creates a topic. What is to be answered, and when: in true nanoseconds.
+    /// Creates a topic. The future yields the error code and the response time, in true nanoseconds.
     fn create(
         &self,
         mut connection: Connection<SimRuntime>,
@@ -147,7 +150,7 @@ impl Scene {
         }
     }
 
-    /// The brokers that are shown to a client of the first one.
+    /// The brokers in the first node's metadata response.
     async fn brokers(&self) -> Vec<i32> {
         self.ask_leader(&mut self.connect(0).await, "none").await.1
     }
@@ -178,7 +181,7 @@ impl Scene {
         ErrorCode::from_code(single::produced(&response).unwrap().error_code)
     }
 
-    /// What a consumer is told that waits there for what comes at `from`.
+    /// Fetches from offset `from` with a maximum wait, and returns the error code.
     async fn fetch(&self, connection: &mut Connection<SimRuntime>, topic: &str, from: i64) -> ErrorCode {
         let topic = Topic { name: topic.to_owned(), id: TopicId(Uuid::ZERO) };
         let limits = FetchLimits { max_wait_ms: 500, min_bytes: 1, max_bytes: 1000 };
@@ -188,12 +191,12 @@ impl Scene {
         ErrorCode::from_code(single::fetched(&response).unwrap().error_code)
     }
 
-    /// The node that leads a topic's partition, as `node` tells.
+    /// The leader of a topic's partition, according to `node`.
     async fn leader_of(&self, node: usize, topic: &str) -> usize {
         self.ask_leader(&mut self.connect(node).await, topic).await.0
     }
 
-    /// The node that leads a topic's partition, if there is such a topic, and the ids of the brokers that are shown.
+    /// The leader of a topic's partition (0 if there is no such topic) and the listed broker IDs.
     async fn ask_leader(&self, connection: &mut Connection<SimRuntime>, topic: &str) -> (usize, Vec<i32>) {
         let topic = MetadataRequestTopic { name: Some(topic.to_owned()), ..MetadataRequestTopic::default() };
         let request = MetadataRequest {
@@ -230,7 +233,8 @@ impl Scene {
     }
 }
 
-/// The connections of a process end one after the other: its client may have asked before its followers have noticed.
+/// A dying process's connections close one by one, so its client may request metadata before its followers
+/// notice.
 #[test]
 fn whoever_asks_as_a_leader_dies_is_told_of_the_next_one() {
     for seed in 0..6 {
@@ -279,7 +283,8 @@ fn a_paused_controller_holds_nobody_up() {
             }
             let (next, elected) = scene.active();
             assert!(next != active && elected > paused, "another one leads");
-            // One was under way when the controller was paused: nobody can say what becomes of it. The others were in line.
+            // One request was in flight when the controller was paused, so its outcome is unknown. The others
+            // were queued.
             let unknown = answers.iter().filter(|(code, _)| *code == ErrorCode::NotController).count();
             assert!(unknown <= 1, "seed {seed}: {answers:?}");
             for (code, at) in answers {
@@ -303,7 +308,7 @@ fn a_controller_whose_disk_is_full_gives_way_to_one_that_has_space() {
             let (full, _) = scene.active();
             scene.nodes[full].disk().adjust(|knobs| knobs.capacity_bytes = 1);
             let other = (full + 1) % 3;
-            // The controller learns of it when it has something to write, and one may be on its way there meanwhile.
+            // The controller notices only when it has to write, and one more request may reach it meanwhile.
             let mut refused = Vec::new();
             loop {
                 let name = format!("after-{}", refused.len());
@@ -318,7 +323,7 @@ fn a_controller_whose_disk_is_full_gives_way_to_one_that_has_space() {
                 );
             }
             assert_ne!(scene.active().0, full, "seed {seed}");
-            // What is written from then on needs two nodes of three, and brokers that die are found dead.
+            // Later writes need two of the three nodes, and dead brokers are still detected.
             let dies = (0..3).find(|node| *node != full && *node != scene.active().0).expect("a third");
             scene.nodes[dies].kill();
             scene.boot(dies, USUAL);
@@ -375,7 +380,7 @@ fn a_leader_whose_disk_is_full_gives_way_to_one_that_has_space() {
             scene.seconds(3).await;
             let full = scene.leader_of(0, "t").await;
             let disk = scene.nodes[full].disk();
-            // Half of the times what the controllers decide finds space yet.
+            // In half of the seeds there is still space for metadata records.
             let left = seed % 2 * 10_000;
             disk.adjust(|knobs| knobs.capacity_bytes = disk.used_bytes() + left);
             let mut at = full;
@@ -386,7 +391,7 @@ fn a_leader_whose_disk_is_full_gives_way_to_one_that_has_space() {
                 let since = *refused.get_or_insert(now);
                 match code {
                     ErrorCode::None if at != full => break (now - since) / 1_000_000,
-                    // It has some space left.
+                    // The disk still has some space.
                     ErrorCode::None => refused = None,
                     ErrorCode::KafkaStorageError | ErrorCode::NotLeaderOrFollower => {}
                     other => panic!("seed {seed}: {other:?}"),
@@ -394,7 +399,7 @@ fn a_leader_whose_disk_is_full_gives_way_to_one_that_has_space() {
                 at = scene.leader_of((full + 1) % 3, "t").await;
             };
             assert!(after_ms < GIVEN_WAY_WITHIN_MS, "seed {seed}: after {after_ms} ms");
-            // It is shown for a while after it is fenced.
+            // A fenced broker stays in metadata responses for a short time.
             scene.seconds(3).await;
             let (_, shown) = scene.ask_leader(&mut scene.connect((full + 1) % 3).await, "t").await;
             assert!(!shown.contains(&(full as i32 + 1)), "seed {seed}: it is fenced");
@@ -410,7 +415,8 @@ fn a_leader_whose_disk_does_not_answer_gives_way_to_one_whose_disk_does() {
     for seed in 0..4 {
         run(seed, Kind { controllers: 1, ..USUAL }, move |scene| async move {
             scene.ready().await;
-            // A controller that hangs is found out by others, if there are any.
+            // Find a leader other than the controller, because a sole controller has no peer to detect that
+            // it hangs.
             let (mut hangs, mut topic) = (0, String::new());
             for number in 0..50 {
                 topic = format!("t{number}");
@@ -451,7 +457,7 @@ fn whoever_asks_who_leads_when_a_leader_has_died_hears_of_the_next_one_at_once()
                 connection = scene.connect(asked).await;
             }
             scene.nodes[first].kill();
-            // As soon as a client can hear of it.
+            // The earliest time at which a client could notice the death.
             scene.world.sleep(Duration::from_millis(2)).await;
             let died = scene.world.now_nanos();
             let (next, brokers) = scene.ask_leader(&mut connection, "t").await;
@@ -487,7 +493,7 @@ fn whoever_waits_at_a_leader_that_is_cut_off_is_sent_away_soon() {
             );
             let after_ms = (scene.world.now_nanos() - cut) / 1_000_000;
             assert!((3_000..5_000).contains(&after_ms), "seed {seed}: after {after_ms} ms");
-            // So is a consumer that has read everything, and would go on waiting.
+            // A caught-up consumer, which would otherwise keep waiting, gets the same error.
             let told = scene.fetch(&mut connection, "t", 1).await;
             assert_eq!(told, ErrorCode::NotLeaderOrFollower, "seed {seed}");
             let next = scene.leader_of((leader + 1) % 3, "t").await;
@@ -530,7 +536,7 @@ fn brokers_whose_addresses_lead_nowhere_are_fenced_when_they_are_dead_and_not_be
         run(seed, Kind { unreachable: true, ..USUAL }, move |scene| async move {
             scene.ready().await;
             scene.seconds(10).await;
-            // Another one leads, to which nobody has ever answered.
+            // Force the election of a new controller, which has never reached any broker.
             let (first, _) = scene.active();
             scene.nodes[first].pause();
             scene.seconds(3).await;
@@ -560,10 +566,10 @@ fn a_death_that_cannot_be_written_down_is_not_asked_about_without_end() {
         scene.seconds(3).await;
         let (active, _) = scene.active();
         let dead = active + 1;
-        // There is no other one that could take over.
+        // There is no other controller to take over.
         let disk = scene.nodes[active].disk();
         disk.adjust(|knobs| knobs.capacity_bytes = disk.used_bytes());
-        // Connections are numbered, those that were refused included.
+        // Every connection attempt gets an ID, even a refused one.
         let last = Arc::new(Mutex::new(0));
         let into = last.clone();
         scene.world.subscribe(move |record| {
@@ -576,7 +582,7 @@ fn a_death_that_cannot_be_written_down_is_not_asked_about_without_end() {
         drop(scene.connect(active).await);
         let before = *last.lock().unwrap();
         scene.nodes[dead].kill();
-        // Not until its session is over, which is another reason to fence it.
+        // Stay within the session timeout, which would be a second reason to fence the broker.
         scene.seconds(5).await;
         assert_eq!((scene.fenced(), scene.active().0), (Vec::new(), active));
         disk.adjust(|knobs| knobs.capacity_bytes = 0);

@@ -1,4 +1,4 @@
-//! A follower whose leader loses its power while it is asked for something: nothing tells that it will not answer.
+//! Tests a follower whose leader loses power during a request, so that no response or reset arrives.
 
 use super::retention::{SMALL, Scene, run, topic};
 use crate::net::{Latency, LinkKnobs};
@@ -10,13 +10,14 @@ use protocol::messages::alter_partition_reassignments::{
 };
 
 const MOVE: i16 = 0;
-/// From the leader to its follower, so that it can die in the midst of each answer.
+/// Latency from the leader to the follower, long enough for the leader to die during any response.
 const ONE_WAY_US: u64 = 300_000;
-/// So soon both are in sync when the leader is back. A question that is lost is given up after thirty seconds.
+/// Time limit for both replicas to be in sync after the leader returns. A lost request times out after thirty
+/// seconds.
 const FOLLOWED_WITHIN: Duration = Duration::from_secs(15);
 
 impl Scene {
-    /// Takes the controller's replica away: nobody but the other two can lead.
+    /// Reassigns the partition away from the controller, so that only the other two nodes can lead.
     async fn leave_to_others(&self) {
         let partitions = vec![ReassignablePartition { partition_index: 0, replicas: Some(vec![2, 3]) }];
         let topics = vec![ReassignableTopic { name: topic().name, partitions }];
@@ -29,7 +30,7 @@ impl Scene {
     }
 }
 
-/// What the follower needs next is gone: it asks where its leader's log begins.
+/// The follower's next offset has been deleted, so it requests the leader's log start offset.
 #[test]
 fn a_leader_that_lost_its_power_is_followed_soon_after_its_return() {
     for after_ms in (0..2400).step_by(200) {

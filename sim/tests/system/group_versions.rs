@@ -1,4 +1,4 @@
-//! What the groups' requests say at their several versions, and at the size for which coordinators are made.
+//! Tests group requests at different versions, and at the coordinator's design scale.
 
 use super::coordinators::{code, commit, offsets};
 use super::retention::{Scene, run, topic};
@@ -19,7 +19,7 @@ use protocol::messages::sync_group::{SyncGroupRequest, SyncGroupRequestAssignmen
 const NODES: &[usize] = &[0, 1, 2];
 
 impl Scene {
-    /// The node that coordinates all groups, of which there is one: `g`, at offset 5.
+    /// Creates group `g` with committed offset 5, and returns the node that coordinates all groups.
     async fn with_groups(&self) -> usize {
         self.in_sync(3).await;
         self.create_topic(offsets("2")).await;
@@ -51,7 +51,7 @@ fn join(group: &str, member: &str) -> JoinGroupRequest {
     }
 }
 
-/// A leader gives each member its own id.
+/// A SyncGroup request in which the leader uses each member's ID as its assignment.
 fn sync(group: &str, joined: &JoinGroupResponse) -> SyncGroupRequest {
     let own =
         |id: &String| SyncGroupRequestAssignment { member_id: id.clone(), assignment: id.clone().into() };
@@ -111,14 +111,15 @@ fn a_static_leader_that_is_back_assigns_nothing_at_any_version() {
         assert_eq!(connection.call(3, &sync("s", &first), scene.soon()).await.unwrap().error_code, 0);
         let told = connection.call(9, &request, scene.soon()).await.unwrap();
         assert!(told.skip_assignment && told.leader == told.member_id, "{told:?}");
-        // Who can't be told so takes another for the leader (KIP-814).
+        // Older versions have no `skip_assignment`, so the response names another member as leader (KIP-814).
         let told = connection.call(8, &request, scene.soon()).await.unwrap();
         assert!(told.error_code == 0 && told.leader != told.member_id, "{told:?}");
         assert_eq!(told.generation_id, first.generation_id);
     });
 }
 
-/// A thousand members join `big`, on a few connections: a broker of the scene has few descriptors. What each is told.
+/// Joins a thousand members to `big` and returns their responses. They share a few connections, because the
+/// brokers have few file descriptors.
 async fn thousand(scene: &Scene, connections: &mut [Connection<SimRuntime>]) -> Vec<JoinGroupResponse> {
     let leader = connections[0].call(1, &join("big", ""), scene.soon()).await.unwrap();
     let mut joins = Vec::new();

@@ -1,5 +1,5 @@
-//! Starts on a metadata log that other software wrote: one that must be refused, and one that Kafka cannot
-//! read.
+//! Tests startup on a metadata log that other software wrote: one that must be rejected, and one that Kafka
+//! cannot read.
 
 use super::kafka_peers::read_frame;
 use super::*;

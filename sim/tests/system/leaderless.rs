@@ -1,4 +1,5 @@
-//! What clients are told while there is no active controller: at once where none is to come, and after a moment where one is.
+//! Tests responses while there is no active controller: immediate if none can be elected, and briefly delayed
+//! during an election.
 
 use super::failovers::{Scene, USUAL, run};
 use crate::runtime::SimRuntime;
@@ -9,14 +10,14 @@ use protocol::ErrorCode;
 use protocol::messages::find_coordinator::FindCoordinatorRequest;
 use protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic};
 
-/// Metadata of an age that knows of no topic ids, and FindCoordinator of one that asks for one group.
+/// A Metadata version without topic IDs, and a FindCoordinator version that takes one group.
 const METADATA: i16 = 9;
 const FIND: i16 = 3;
-/// Whoever waits for nobody is answered within so many nanoseconds.
+/// Time limit for a response that does not wait for a controller, in nanoseconds.
 const AT_ONCE: u64 = 100_000_000;
 
 impl Scene {
-    /// Asks for a topic that there is not, and lets it be created.
+    /// Requests metadata for a topic, with automatic creation allowed.
     async fn want(&self, connection: &mut Connection<SimRuntime>, topic: &str) -> ErrorCode {
         let topic = MetadataRequestTopic { name: Some(topic.to_owned()), ..MetadataRequestTopic::default() };
         let request = MetadataRequest {
@@ -62,7 +63,7 @@ fn topics_are_created_by_themselves_while_another_controller_is_elected() {
             let (active, _) = scene.active();
             let mut connection = scene.connect((active + 1) % 3).await;
             scene.nodes[active].kill();
-            // It is known to be gone, and the election under way.
+            // The controller is now known to be dead, and the election is in progress.
             scene.world.sleep(Duration::from_millis(10 + 20 * seed)).await;
             let told = scene.want(&mut connection, "new").await;
             assert_eq!(told, ErrorCode::UnknownTopicOrPartition, "seed {seed}");

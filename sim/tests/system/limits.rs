@@ -1,4 +1,4 @@
-//! What a broker bounds: connections, fetch sessions, batches, and what a start has to recover.
+//! Tests a broker's limits on connections, fetch sessions, batches and the data to recover at startup.
 
 use super::retention::{FETCH, PARTITION, PRODUCE, Scene, run, topic};
 use crate::runtime::SimRuntime;
@@ -14,7 +14,7 @@ use protocol::messages::produce::PartitionProduceResponse;
 use records::batch::{BatchBuilder, BatchHeader, Compression};
 
 const METADATA: i16 = 9;
-/// The first batch and nothing else, at once.
+/// Fetches only the first batch, without waiting.
 const LIMITS: FetchLimits = FetchLimits { max_wait_ms: 0, min_bytes: 0, max_bytes: 1 };
 
 fn first_batch() -> FetchRequest {
@@ -22,13 +22,13 @@ fn first_batch() -> FetchRequest {
 }
 
 impl Scene {
-    /// Whether a connection gets an answer within a second.
+    /// Whether a connection gets a response within a second.
     async fn is_served(&self, connection: &mut Connection<SimRuntime>) -> bool {
         let soon = self.client.now() + Duration::from_secs(1);
         connection.call(METADATA, &single::one_topic("t"), soon).await.is_ok()
     }
 
-    /// Opens so many connections to a node at once. Those that are served.
+    /// Opens `count` connections to a node and returns those that are served.
     async fn crowd(&self, node: usize, count: usize) -> Vec<Connection<SimRuntime>> {
         let mut served = Vec::new();
         for _ in 0..count {
@@ -46,7 +46,7 @@ impl Scene {
         if self.leader().await.0 == 2 { 1 } else { 2 }
     }
 
-    /// Produces one record of so many bytes, dated an hour ago.
+    /// Produces one record of `bytes` bytes, with a timestamp one hour old.
     async fn produce_one(&self, version: i16, bytes: usize, how: Compression) -> PartitionProduceResponse {
         let mut batch = BatchBuilder::produced().compression(how);
         batch.push(Timestamp(self.client.wall_ms() - 3_600_000), None, Some(&vec![b'x'; bytes]));
@@ -78,7 +78,7 @@ fn an_address_has_so_many_connections_unless_it_has_a_number_of_its_own() {
         let node = scene.unfollowed().await;
         scene.configure(&[("max.connections.per.ip", "3")]).await;
         assert_eq!(scene.crowd(node, 8).await.len(), 3);
-        // The client's is among those that follow the nodes'.
+        // The client's address follows those of the nodes.
         let std::net::IpAddr::V4(last) = scene.nodes[2].ip() else { panic!("addresses are of IPv4") };
         let client = std::net::Ipv4Addr::from_bits(last.to_bits() + 1);
         scene.configure(&[("max.connections.per.ip.overrides", &format!("nowhere:1,{client}:5"))]).await;
@@ -95,7 +95,7 @@ fn connections_are_taken_at_the_brokers_rate() {
         scene.configure(&[("max.connection.creation.rate", "2")]).await;
         let began = scene.client.now();
         assert_eq!(scene.crowd(node, 40).await.len(), 40);
-        // Ten seconds' worth is saved up.
+        // The quota allows a burst of ten seconds.
         let took = scene.client.now().since(began);
         assert!((9..=10).contains(&took.as_secs()), "{took:?}");
     });
@@ -174,7 +174,8 @@ fn a_refusal_that_quotes_the_longest_name_is_still_told() {
     });
 }
 
-/// They were written once a minute, however much came in that time: after a kill all of it was checked and copied.
+/// Recovery points must follow the bytes written, not only a timer, because recovery after a kill checks and
+/// copies everything after them.
 #[test]
 fn recovery_points_keep_up_with_a_fast_producer() {
     run(129, &[], |scene| async move {

@@ -1,9 +1,10 @@
-//! Whole brokers in the simulated world, led through single situations: what one does, or three of them.
+//! System tests: one or three complete brokers in the simulated world, each driven through a specific
+//! situation.
 //!
-//! They are a program of their own, because the simulator's library has the broker compiled already, and this links it. Among the unit
-//! tests, of which no other one needs a broker, they would have it compiled once more: that takes minutes.
+//! They are a separate test binary so that they link the broker code that is already compiled into the
+//! simulator's library. As unit tests they would compile it a second time, which takes minutes.
 
-// The simulator's own machinery lives outside the simulated world: threads, files, the wall clock.
+// The simulator itself runs outside the simulation, so it uses real threads, files and time.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
 
 mod batches;

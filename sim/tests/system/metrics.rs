@@ -1,4 +1,4 @@
-//! What Prometheus reads of a cluster: how far groups are behind whose partitions are elsewhere, and what goes through whom.
+//! Tests Prometheus metrics: consumer lag for partitions on other brokers, and per-topic traffic.
 
 use super::retention::{Scene, run};
 use ::client::single;
@@ -11,14 +11,14 @@ use protocol::messages::offset_commit::{
 use std::net::SocketAddr;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-/// Versions that know topics by their names.
+/// Versions that identify topics by name.
 const CREATE: i16 = 2;
 const COMMIT: i16 = 7;
-/// One replica of each: none of the three brokers has them all.
+/// Each partition has one replica, so none of the three brokers has them all.
 const PARTITIONS: i32 = 6;
 
 impl Scene {
-    /// What a node tells.
+    /// A node's metrics page.
     async fn page(&self, node: usize) -> String {
         let stream = self.client.connect(SocketAddr::new(self.nodes[node].ip(), 9092)).await.unwrap();
         let (mut reader, mut writer) = stream.into_split();
@@ -28,13 +28,14 @@ impl Scene {
         String::from_utf8(page).unwrap()
     }
 
-    /// Of how many partitions a node tells how far the group is behind.
+    /// The number of partitions for which a node reports consumer lag.
     async fn lags(&self, node: usize) -> usize {
         let page = self.page(node).await;
         page.lines().filter(|line| line.starts_with("kafka_consumergroup_lag{")).count()
     }
 
-    /// What a node has counted of the topic: records and bytes in, bytes out, and what replication has taken in and out.
+    /// A node's counters for the topic: records in, bytes in, bytes out, replication bytes in and replication
+    /// bytes out.
     async fn traffic(&self, node: usize) -> [u64; 5] {
         let page = self.page(node).await;
         let names = ["messages_in", "bytes_in", "bytes_out", "replication_bytes_in", "replication_bytes_out"];
@@ -45,7 +46,7 @@ impl Scene {
         })
     }
 
-    /// Commits an offset for each partition of a topic. Where the group's coordinator is.
+    /// Commits an offset for each partition of a topic. Returns the coordinator's node.
     async fn commit_all(&self, name: &str) -> usize {
         let partition = |index| OffsetCommitRequestPartition {
             partition_index: index,
@@ -82,7 +83,7 @@ fn a_coordinator_tells_the_lag_of_partitions_that_are_elsewhere() {
         }
         let coordinator = scene.commit_all("one").await;
         assert_eq!(scene.lags(coordinator).await, PARTITIONS as usize);
-        // A leader that does not answer keeps nobody from being told of the others.
+        // An unresponsive leader does not prevent reporting the lag of the other partitions.
         scene.nodes[if coordinator == 2 { 1 } else { 2 }].pause();
         let lags = scene.lags(coordinator).await;
         assert!((1..PARTITIONS as usize).contains(&lags), "{lags} of {PARTITIONS}");
@@ -93,7 +94,7 @@ fn a_coordinator_tells_the_lag_of_partitions_that_are_elsewhere() {
 fn what_goes_through_a_topic_is_counted_where_it_comes_and_where_it_goes() {
     run(81, &[], |scene| async move {
         scene.in_sync(3).await;
-        // It is answered when the followers have it, too.
+        // With acks=all, the followers have the records when the response arrives.
         scene.produce(4, 3).await;
         let leader = scene.leader().await.0;
         assert_eq!(scene.fetch_at(leader, 0).await, ErrorCode::None);

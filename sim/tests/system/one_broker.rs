@@ -1,5 +1,5 @@
-//! What a broker does with new partitions while its disk is full or slow, where a checkpoint can't be synced, and with damage to the only
-//! copy that there is.
+//! Tests a single broker: listeners, new partitions on a full or slow disk, a failed checkpoint fsync, and
+//! corruption of the only replica.
 
 use super::*;
 use crate::disk::{DiskOp, NextFailure};
@@ -17,15 +17,15 @@ use records::batch::BatchBuilder;
 use std::net::SocketAddr;
 use std::path::Path;
 
-/// CreateTopics of an age that knows of partitions and errors, no more.
+/// An early CreateTopics version.
 const CREATE: i16 = 2;
-/// Produce by name.
+/// A Produce version that identifies topics by name.
 const PRODUCE: i16 = 9;
 
-/// Metadata and FindCoordinator of an age that asks for one group.
+/// A Metadata version, and a FindCoordinator version that takes one group.
 const METADATA: i16 = 9;
 const FIND: i16 = 3;
-/// Where a second listener is.
+/// The port of a second listener.
 const OUTSIDE: u16 = 9099;
 
 /// A broker with one shard, and a client connected to it.
@@ -46,7 +46,7 @@ where
     run_with(seed, |addr| vec![("listeners", format!("PLAINTEXT://{addr}"))], main)
 }
 
-/// The same on a broker that listens as `listen` says of its address.
+/// Like `run`, with the configs that `listen` returns for the broker's address.
 fn run_with<T, F, Fut>(seed: u64, listen: fn(SocketAddr) -> Vec<(&'static str, String)>, main: F) -> T
 where
     F: FnOnce(Scene) -> Fut + Send + 'static,
@@ -76,7 +76,7 @@ fn settings(listen: Vec<(&'static str, String)>) -> BrokerSettings {
 }
 
 impl Scene {
-    /// Starts the broker again. Whether it goes on.
+    /// Restarts the broker. Returns whether it is still running ten seconds later.
     async fn starts(&self) -> bool {
         let listen = vec![("listeners", format!("PLAINTEXT://{}", self.addr))];
         self.broker.boot(move |runtime| async move {
@@ -90,7 +90,7 @@ impl Scene {
         }
     }
 
-    /// Has somebody change a byte of a file, or change it back, while there is no broker.
+    /// Inverts one byte of a file while the broker is stopped. A second call restores it.
     async fn invert(&self, path: &'static Path, at: u64) {
         self.broker.boot(move |runtime| async move {
             let file = runtime.disk().open(path, OpenMode::Write).await.unwrap();
@@ -218,7 +218,7 @@ fn a_checkpoint_that_fails_to_sync_ends_the_broker() {
             assert_eq!(scene.produce(&mut connection, "topic").await, ErrorCode::None);
             let next = NextFailure { op: DiskOp::Sync, path_contains: checkpoint.to_owned() };
             scene.broker.disk().fail_next(next);
-            // They are written once a minute.
+            // The checkpoints are written once a minute.
             scene.world.sleep(Duration::from_secs(70)).await;
             assert!(!scene.broker.is_up(), "{checkpoint}");
         });
@@ -269,7 +269,8 @@ fn a_start_that_ends_for_one_damaged_log_leaves_the_others_to_the_next_as_they_a
         let at = stored(one).len() as u64 / 2;
         scene.invert(one, at).await;
         assert!(!scene.starts().await);
-        // That one is whole again. This one has rotted like it, and nobody has seen it.
+        // Repair the first log and corrupt the second in the same way. No startup has seen this corruption
+        // yet.
         scene.invert(one, at).await;
         scene.invert(other, at).await;
         let rotten = stored(other);
@@ -339,7 +340,7 @@ fn a_partition_is_served_while_others_are_opened() {
             }
         }
     });
-    // A sync takes a millisecond here, and opening 300 logs some thousand of them.
+    // An fsync takes a millisecond here, and opening 300 logs takes about a thousand of them.
     assert!(served > 10, "{served} requests were served while 300 logs were opened in {took:?}");
 }
 
@@ -365,7 +366,8 @@ fn brokers_with_a_listener_of_their_own_do_not_wait_behind_clients() {
     });
 }
 
-/// It asked to be registered before it had elected itself, and then waited for 50 ms: most of a start.
+/// A sole node must elect itself before it registers. Otherwise a 50 ms retry backoff would dominate its
+/// startup.
 #[test]
 fn a_node_by_itself_waits_for_little_but_its_disk() {
     for seed in 0..8 {

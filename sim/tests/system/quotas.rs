@@ -1,4 +1,5 @@
-//! Quotas of clients, by the simulated clock: whoever takes too much is told to wait, and held to it.
+//! Tests client quotas in simulated time: a client over its quota gets a throttle time, which the broker
+//! enforces.
 
 use super::retention::{PARTITION, PRODUCE, Scene, run, topic};
 use crate::runtime::SimRuntime;
@@ -16,7 +17,7 @@ use records::batch::BatchBuilder;
 
 const ALTER: i16 = 1;
 const METADATA: i16 = 9;
-/// CreateTopics, of clients that know a refusal for want of quota, and of those that don't.
+/// CreateTopics versions that do and do not support `THROTTLING_QUOTA_EXCEEDED`.
 const STRICT: i16 = 7;
 const PERMISSIVE: i16 = 2;
 
@@ -24,7 +25,7 @@ fn soon(scene: &Scene) -> Instant {
     scene.client.now() + Duration::from_secs(60)
 }
 
-/// Limits the scene's client, or how often each address may connect. The node that is asked knows it then.
+/// Sets a quota for the test client, or the default connection rate per IP. `node` has applied it on return.
 pub(super) async fn limit(scene: &Scene, node: usize, quota: &str, per_second: f64) {
     let (kind, name) = match quota {
         "connection_creation_rate" => ("ip", None),
@@ -38,7 +39,7 @@ pub(super) async fn limit(scene: &Scene, node: usize, quota: &str, per_second: f
     assert_eq!(ErrorCode::from_code(answer.entries[0].error_code), ErrorCode::None);
 }
 
-/// Asks for a topic of ten partitions. What comes of it, and how long the client is told to wait.
+/// Creates a topic with ten partitions. Returns the error code and the throttle time.
 async fn create(
     scene: &Scene,
     connection: &mut Connection<SimRuntime>,
@@ -57,11 +58,11 @@ async fn create(
     (ErrorCode::from_code(answer.topics[0].error_code), wait)
 }
 
-/// The broker that is asked passes the request on, and does not read from the client until it may go on.
+/// The broker forwards the request, then stops reading from the client for the throttle time.
 #[test]
 fn whoever_changes_too_much_is_refused_and_not_heard_for_a_while() {
     run(90, &[], |scene| async move {
-        // Eleven seconds' worth is saved up: five partitions and a half.
+        // The quota allows a burst of eleven seconds, or 5.5 partitions.
         limit(&scene, 1, "controller_mutation_rate", 0.5).await;
         let mut connection = scene.connect(1).await;
         assert_eq!(create(&scene, &mut connection, STRICT, "a").await, (ErrorCode::None, Duration::ZERO));
@@ -96,7 +97,7 @@ fn whoever_produces_too_much_is_not_heard_for_a_while() {
             assert_eq!(ErrorCode::from_code(single::produced(&answer).unwrap().error_code), ErrorCode::None);
             waits.push(answer.throttle_time_ms / 1000);
         }
-        // Ten seconds' worth is saved up: the second one is too much, and the third one waits for that.
+        // The quota allows a burst of ten seconds. The second request exceeds it, and the third is delayed.
         assert_eq!(waits, [0, 8, 9]);
         assert_eq!(scene.client.now().since(begun).as_secs(), 8);
     });
@@ -115,7 +116,7 @@ fn whoever_connects_too_often_is_turned_away_after_a_moment() {
             let answer = connection.call(METADATA, &single::one_topic("t"), soon(&scene)).await;
             served += usize::from(answer.is_ok());
         }
-        // Ten seconds' worth is saved up, and one more is let in on credit.
+        // The quota allows a burst of ten seconds, and one more connection on credit.
         assert_eq!(served, 11);
         assert!(scene.client.now().since(begun) < Duration::from_secs(2));
         scene.seconds(2).await;

@@ -1,4 +1,4 @@
-//! What consumers are told whose records part from the log, and what a follower tells of its own.
+//! Tests responses to consumers that have diverged from the log, and reads from followers.
 
 use super::retention::{PARTITION, Scene, run, topic};
 use ::client::single::{self, FetchLimits};
@@ -8,15 +8,15 @@ use model::time::Duration;
 use protocol::ErrorCode;
 use protocol::messages::list_offsets::ListOffsetsRequest;
 
-/// The first version that tells of epochs, and the last that knows topics by their names.
+/// The first Fetch version with diverging epochs, and the last that identifies topics by name.
 const FETCH: i16 = 12;
 const LIST: i16 = 6;
 const LATEST: i64 = -1;
 const LIMITS: FetchLimits = FetchLimits { max_wait_ms: 500, min_bytes: 1, max_bytes: 1000 };
 
 impl Scene {
-    /// What a consumer gets at `from` whose last record is of epoch `last`: whether there are records, and the epoch where the log
-    /// parts from its own, with its end.
+    /// Fetches at `from` with last fetched epoch `last`. Returns whether there are records, and the diverging
+    /// epoch with its end offset.
     async fn fetch_after(&self, last: i32, from: i64) -> Result<(bool, (i32, i64)), ErrorCode> {
         let mut request = single::fetch(&topic(), PARTITION, Offset(from), LIMITS);
         request.topics[0].partitions[0].last_fetched_epoch = last;
@@ -30,7 +30,7 @@ impl Scene {
         Ok((!told.records.is_empty(), parting))
     }
 
-    /// Where the log ends, as this node tells whoever asks as that replica.
+    /// The latest offset that `node` returns for a ListOffsets request with this replica ID.
     async fn end(&self, node: usize, replica_id: i32) -> Result<i64, ErrorCode> {
         let request = ListOffsetsRequest { replica_id, ..single::list_offsets(&topic(), PARTITION, LATEST) };
         let soon = self.client.now() + Duration::from_secs(60);
@@ -82,17 +82,17 @@ fn only_the_leader_says_that_a_record_is_gone() {
         let (leader, _) = scene.leader().await;
         assert_eq!(scene.delete(leader, 2).await, Ok(2));
         assert_eq!(scene.fetch_at(leader, 1).await, ErrorCode::OffsetOutOfRange);
-        // Its own retention may be ahead of the leader's.
+        // A follower's retention may be ahead of the leader's.
         let follower = (leader + 1) % 3;
         assert_eq!(scene.fetch_at(follower, 1).await, ErrorCode::NotLeaderOrFollower);
         assert_eq!(scene.fetch_at(follower, 2).await, ErrorCode::None);
     });
 }
 
-/// A consumer that was sent to a follower asks nobody else for five minutes, unless it is told to.
+/// A consumer that was redirected to a follower stays there for five minutes, unless it gets an error.
 #[test]
 fn a_follower_that_can_copy_nothing_sends_back_who_has_everything() {
-    // Its leader may be the controller, too: then it hears nothing of anybody.
+    // In some seeds the leader is also the controller, so the follower gets no metadata either.
     for seed in 53..57 {
         run(seed, &[], |scene| async move {
             scene.in_sync(3).await;

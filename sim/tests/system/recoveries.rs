@@ -1,4 +1,5 @@
-//! After a power cut of all replicas nobody can vouch for anything: whoever has most leads (KIP-966).
+//! Tests unclean recovery: after a power loss on all replicas none is known to be complete, so the one with
+//! the most records becomes leader (KIP-966).
 
 use super::retention::{LATEST, Scene, run};
 use ::runtime::Runtime;
@@ -11,7 +12,7 @@ const UNCLEAN: i8 = 1;
 const TWO: &[(&str, &str)] = &[("min.insync.replicas", "2")];
 
 impl Scene {
-    /// All lose their power, and these start again.
+    /// Cuts the power on all nodes and restarts those in `back`.
     async fn black_out(&self, back: [usize; 2]) {
         self.nodes.iter().for_each(|node| node.power_loss());
         back.into_iter().for_each(|node| self.boot(node));

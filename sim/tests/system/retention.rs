@@ -1,4 +1,4 @@
-//! Logs that end somewhere: what retention and DeleteRecords make of a replicated partition, on every replica's disk.
+//! Tests retention and DeleteRecords on a replicated partition, checking every replica's disk.
 
 use super::*;
 use crate::runtime::{NodeHandle, World, WorldKnobs, run_seed};
@@ -16,7 +16,7 @@ use protocol::messages::incremental_alter_configs::{
 use records::batch::BatchBuilder;
 use std::net::SocketAddr;
 
-/// Versions that know topics by their names.
+/// Versions that identify topics by name.
 const CREATE: i16 = 2;
 const DELETE_RECORDS: i16 = 2;
 pub(super) const FETCH: i16 = 11;
@@ -66,7 +66,7 @@ impl Scene {
         self.boot_for(node, None);
     }
 
-    /// Boots a broker that is asked to stop after so many seconds, if any.
+    /// Boots a broker that shuts down cleanly after `seconds`, if given.
     pub(super) fn boot_for(&self, node: usize, seconds: Option<u64>) {
         let ip = self.nodes[node].ip();
         let controller = format!("{}:{CONTROLLER_PORT}", self.nodes[0].ip());
@@ -119,7 +119,7 @@ impl Scene {
         }
     }
 
-    /// Creates a topic of so many partitions, with a replica of each on every node.
+    /// Creates a topic with a replica of each partition on every node.
     pub(super) async fn create(&self, name: &str, partitions: i32, configs: &[(&str, &str)]) {
         let config = |(name, value): &(&str, &str)| CreatableTopicConfig {
             name: name.to_string(),
@@ -137,7 +137,7 @@ impl Scene {
         assert_eq!(ErrorCode::from_code(answer.topics[0].error_code), ErrorCode::None);
     }
 
-    /// Sets configs of all brokers, and waits until they have heard of it.
+    /// Sets cluster-wide broker configs and waits for them to propagate.
     pub(super) async fn configure(&self, configs: &[(&str, &str)]) {
         let config = |(name, value): &(&str, &str)| AlterableConfig {
             name: name.to_string(),
@@ -153,7 +153,8 @@ impl Scene {
         self.seconds(1).await;
     }
 
-    /// Waits for all brokers: those that can't lead yet get replicas, too, and whoever was there first would lead each time.
+    /// Waits until all brokers are available. Otherwise the first broker to join would always become the
+    /// leader.
     async fn joined(&self) {
         let request = single::one_topic(NAME);
         while self.connect(0).await.call(METADATA, &request, self.soon()).await.unwrap().brokers.len() < 3 {
@@ -161,7 +162,7 @@ impl Scene {
         }
     }
 
-    /// The node that leads, and how many are in sync.
+    /// The leader's node and the size of the ISR.
     pub(super) async fn leader(&self) -> (usize, usize) {
         loop {
             let request = single::one_topic(NAME);
@@ -184,7 +185,7 @@ impl Scene {
         panic!("not {wanted} in sync after a minute");
     }
 
-    /// Asks whoever leads, again and again while that is not clear. What it has answered, with its error.
+    /// Sends a request to the leader, retrying on leadership errors. Returns the response and its error code.
     pub(super) async fn ask<Q: protocol::Request>(
         &self,
         version: i16,
@@ -206,7 +207,7 @@ impl Scene {
         panic!("nobody leads");
     }
 
-    /// Appends a batch of so many records, and waits for those in sync.
+    /// Produces a batch of `records` records with acks=all.
     async fn append(&self, records: usize, timeout_ms: i32) -> ErrorCode {
         let mut batch = BatchBuilder::produced();
         for _ in 0..records {
@@ -239,14 +240,14 @@ impl Scene {
         code
     }
 
-    /// What this node tells a consumer that takes it for the leader, and goes on there.
+    /// Fetches from `node` at offset `from`, and returns the error code.
     pub(super) async fn fetch_at(&self, node: usize, from: i64) -> ErrorCode {
         let request = single::fetch(&topic(), PARTITION, Offset(from), LIMITS);
         let answer = self.connect(node).await.call(FETCH, &request, self.soon()).await.unwrap();
         ErrorCode::from_code(single::fetched(&answer).unwrap().error_code)
     }
 
-    /// Where the log is to begin: the lowest offset at which one does, or why not.
+    /// Sends DeleteRecords to `node`. Returns the low watermark or the error.
     pub(super) async fn delete(&self, node: usize, to: i64) -> Result<i64, ErrorCode> {
         let partitions = vec![DeleteRecordsPartition { partition_index: 0, offset: to }];
         let topics = vec![DeleteRecordsTopic { name: NAME.to_owned(), partitions }];
@@ -334,7 +335,7 @@ fn a_clock_that_is_set_wrong_for_a_while_costs_no_record() {
 fn a_clock_that_is_wrong_at_a_start_costs_no_record() {
     run(8, &[SMALL, ("retention.ms", "3600000")], |scene| async move {
         scene.produce(12, 1).await;
-        // What time it is is written down once a minute.
+        // The retention clock is checkpointed once a minute.
         scene.seconds(70).await;
         for node in &scene.nodes {
             node.power_loss();
@@ -354,7 +355,7 @@ fn a_follower_whose_next_record_is_gone_begins_where_its_leader_does() {
     run(3, &[SMALL, ("retention.bytes", "10000")], |scene| async move {
         scene.produce(5, 1).await;
         let away = (scene.leader().await.0 + 1) % 3;
-        // The controller has to stay.
+        // The controller must stay up.
         let away = if away == 0 { 1 } else { away };
         scene.nodes[away].kill();
         scene.in_sync(2).await;
@@ -391,7 +392,7 @@ fn records_are_deleted_on_all_replicas_before_that_is_answered() {
         assert_eq!(scene.delete(leader, -1).await, Ok(60));
         scene.seconds(3).await;
         assert_eq!((scene.offset(EARLIEST).await, scene.offset(LATEST).await), (60, 60));
-        // Nobody waits for a broker that is gone.
+        // The request does not wait for a dead broker.
         scene.produce(1, 10).await;
         let away = if leader == 2 { 1 } else { 2 };
         scene.nodes[away].kill();
@@ -424,7 +425,7 @@ fn a_replica_is_filled_anew_from_the_midst_of_a_batch() {
 fn a_compacted_topic_keeps_its_records() {
     run(6, &[SMALL, ("cleanup.policy", "compact"), ("retention.ms", "1000")], |scene| async move {
         let (leader, _) = scene.leader().await;
-        // Its leader may hear of it later than who was asked.
+        // The leader may learn of the topic later than the broker that returned the metadata.
         scene.seconds(1).await;
         assert_eq!(scene.delete(leader, 0).await, Err(ErrorCode::PolicyViolation));
     });

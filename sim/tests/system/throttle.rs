@@ -1,4 +1,4 @@
-//! Throttles of replication (KIP-73), and logs that are synced though nobody waits for it, both by the simulated clock.
+//! Tests replication throttling (KIP-73) and background fsyncs, in simulated time.
 
 use super::retention::{Scene, run};
 use crate::trace::What;
@@ -10,9 +10,9 @@ use protocol::messages::incremental_alter_configs::{
 };
 use std::sync::{Arc, Mutex};
 
-/// Versions that know resources by name.
+/// The IncrementalAlterConfigs version.
 const ALTER: i16 = 0;
-/// `ConfigResource.Type`: a broker; without a name all of them.
+/// `ConfigResource.Type`: a broker, or all brokers if the name is empty.
 const BROKER: i8 = 4;
 /// `AlterConfigOp`.
 const SET: i8 = 0;
@@ -33,7 +33,8 @@ impl Scene {
         assert_eq!(code, ErrorCode::None);
     }
 
-    /// Has a replica miss 3.6 MB, and tells how long it takes to catch up, in seconds. `meanwhile` follows its start.
+    /// Makes a replica miss 3.6 MB and returns the seconds that it takes to catch up. `meanwhile` runs after
+    /// its restart.
     async fn catch_up<F: Future<Output = ()>>(&self, meanwhile: impl FnOnce() -> F) -> u64 {
         self.produce(1, 1).await;
         self.in_sync(3).await;
@@ -63,7 +64,7 @@ fn a_replica_that_catches_up_takes_its_time_and_nobody_else_does() {
                 assert!(scene.client.now().since(begun) < Duration::from_secs(2));
             };
             let took = scene.catch_up(clients).await;
-            // A megabyte has been saved up, and the last fetch may bring another one.
+            // The quota allows a burst of one megabyte, and the last fetch may add another.
             assert!((14..45).contains(&took), "{took} s with {rate}");
         });
     }
@@ -85,7 +86,7 @@ fn whoever_is_not_throttled_any_more_goes_on_at_once() {
     });
 }
 
-/// The offsets up to which logs are synced, of anybody.
+/// Collects the end offset of every data log fsync on any broker.
 fn synced(scene: &Scene) -> Arc<Mutex<Vec<i64>>> {
     let ends = Arc::new(Mutex::new(Vec::new()));
     let noted = ends.clone();

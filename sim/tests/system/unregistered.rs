@@ -1,4 +1,5 @@
-//! A broker that is unregistered while it runs: it goes on as it is, and stops at once when it is asked to.
+//! Tests a broker that is unregistered while it runs: it keeps serving, and shuts down immediately on
+//! request.
 
 use super::*;
 use crate::runtime::{NodeHandle, World, WorldKnobs, run_seed};
@@ -10,9 +11,9 @@ use protocol::messages::unregister_broker::UnregisterBrokerRequest;
 use std::net::SocketAddr;
 use tokio::sync::watch;
 
-/// So soon a broker stops that nobody has to let go, in nanoseconds.
+/// Time limit for a shutdown that needs no controller approval, in nanoseconds.
 const STOPS_WITHIN: u64 = 1_500_000_000;
-/// CreateTopics of an age that knows of partitions and errors, no more.
+/// An early CreateTopics version.
 const CREATE: i16 = 2;
 
 fn boot(nodes: &[NodeHandle], at: usize) -> watch::Sender<bool> {
@@ -69,7 +70,7 @@ fn an_unregistered_broker_goes_on_and_stops_at_once() {
             let stop = boot(&nodes, 1);
             let mut other = connect(&world, &client, &nodes[1]).await;
             let mut admin = connect(&world, &client, &nodes[0]).await;
-            // It serves, so it has joined.
+            // A response shows that the broker has registered.
             let soon = client.now() + Duration::from_secs(10);
             let created = other.call(CREATE, &single::create_topic("s", 1, &[], 5_000), soon).await.unwrap();
             assert_eq!(single::created(&created).unwrap().error_code, ErrorCode::None as i16, "seed {seed}");
@@ -78,7 +79,7 @@ fn an_unregistered_broker_goes_on_and_stops_at_once() {
             assert_eq!(answer.error_code, 0, "seed {seed}: {:?}", answer.error_message);
             world.sleep(Duration::from_secs(5)).await;
 
-            // It does not come back by itself, and passes on what it is asked.
+            // The broker does not register again, but still forwards requests.
             let soon = client.now() + Duration::from_secs(10);
             let created = other.call(CREATE, &single::create_topic("t", 2, &[], 5_000), soon).await.unwrap();
             assert_eq!(single::created(&created).unwrap().error_code, ErrorCode::None as i16, "seed {seed}");

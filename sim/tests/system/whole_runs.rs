@@ -1,4 +1,4 @@
-//! Determinism first: the same scenario twice is the same run. And a system that does not answer is found out.
+//! Tests that a whole run is deterministic, and that an unresponsive system is detected.
 
 use crate::harness::{self, Main, Outcome, world_knobs};
 use crate::runtime::run_seed;

@@ -1,13 +1,17 @@
-//! I1: a record that was acknowledged is still there, at the offset that the acknowledgement told.
+//! I1: every acknowledged record is still present, at the acknowledged offset.
 //!
-//! Judged each time everything is read back (`ReadAll` ... `ReadDone`): after chaos has healed, and again after the
-//! power was cut everywhere. In a durable topic acks=1 and acks=all bind for good (with one replica they promise
-//! the same); in a page-cache topic an acknowledgement binds until the next power cut. acks=0 promises nothing. A topic
-//! whose creation was acknowledged is there, too, with all of its partitions and those that were added, whatever it promises
-//! for its records; and one whose deletion was is not, unless somebody has tried to create it since. Once nobody knows what
-//! became of a creation, a growth or a deletion, nothing is expected of that name any more: it may take effect later. What lies
-//! below where its partition may begin by now need not be there; in a compacted topic, one behind which there is another of its key.
-//! Keys that are deleted there are judged by `tombstones`.
+//! Checked at each read-back (`ReadAll` ... `ReadDone`): after the faults have healed, and again after a
+//! power loss on all machines. In a durable topic, acks=1 and acks=all are permanent guarantees (equivalent
+//! with one replica). In a page-cache topic, an acknowledgement holds until the next power loss. acks=0
+//! guarantees nothing.
+//!
+//! A topic whose creation was acknowledged must exist with all its partitions, including added ones, whether
+//! or not it is durable. A topic whose deletion was acknowledged must not exist, unless a client has tried to
+//! create it since. After a creation, partition increase or deletion with an unknown outcome, the topic name
+//! is no longer checked, because the operation may still take effect.
+//!
+//! A record may be missing if it is below the highest allowed log start offset or, in a compacted topic, if a
+//! later record has the same key. The `tombstones` checker covers deleted keys.
 
 use crate::checkers::context::{Context, Place};
 use crate::checkers::support::reading::Reading;
@@ -18,16 +22,16 @@ use std::collections::{BTreeMap, BTreeSet};
 /// See the file's header.
 #[derive(Default)]
 pub struct AckedDurable {
-    /// Per partition and value: the offset acknowledged for it, if one was, and the era in which it was sent. By value, not by
-    /// offset: what was lost must not be forgotten when its offset is given to another.
+    /// Per partition and value: the acknowledged offset, if any, and the era in which the record was sent.
+    /// Keyed by value so that a lost record is still detected when its offset is reused.
     acked: BTreeMap<Place, BTreeMap<Value, (Option<i64>, u32)>>,
-    /// Topics whose creation or growth was acknowledged, and how many partitions they have.
+    /// Partition counts of topics whose creation or partition increase was acknowledged.
     created: BTreeMap<String, i32>,
     /// Topics whose deletion was acknowledged.
     deleted: BTreeSet<String>,
-    /// Topics of which nobody knows what became of a creation or a deletion.
+    /// Topics with a creation or deletion whose outcome is unknown.
     unsettled: BTreeSet<String>,
-    /// What the readers of this round have read so far.
+    /// The records read so far in the current read-back.
     reading: Option<Reading>,
 }
 
@@ -60,7 +64,8 @@ impl Checker for AckedDurable {
                     let acked = self.acked.entry((topic.clone(), *partition)).or_default();
                     for (n, value) in (0..).zip(values) {
                         let offset = (*base >= 0).then(|| base + n);
-                        // One that came again, when its place was forgotten, is still where it was told to be before.
+                        // A duplicate acknowledged without an offset must still be at the offset acknowledged
+                        // earlier.
                         let before = acked.get(value).filter(|(_, era)| *era == operation.era);
                         let offset = offset.or(before.and_then(|(offset, _)| *offset));
                         acked.insert(*value, (offset, operation.era));
@@ -137,10 +142,10 @@ impl AckedDurable {
             let present = context.era(topic);
             let is_there = |value: &Value, offset: Option<i64>| match offset {
                 Some(offset) => found.get(&offset) == Some(value),
-                // It came a second time, when its place was forgotten: it is somewhere.
+                // A duplicate acknowledged without an offset may be at any offset.
                 None => found.values().any(|other| other == value),
             };
-            // The last record of each key, where others may be gone for its sake.
+            // The last offset of each key; compaction may have removed earlier records.
             let mut lasts: BTreeMap<String, i64> = BTreeMap::new();
             if topic.starts_with(COMPACTED) {
                 lasts.extend(found.iter().map(|(offset, value)| (value.key(), *offset)));

@@ -1,4 +1,4 @@
-//! Acknowledged records that are gone must be missed, and only those that were promised.
+//! Tests that `acked_durable` reports lost records only when their durability was guaranteed.
 
 use crate::checkers::support::history_builder::Forge;
 

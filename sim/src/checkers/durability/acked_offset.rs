@@ -1,7 +1,7 @@
-//! I3: the offset acknowledged is the offset stored; and a value, sent once, is stored once.
+//! I3: a record is stored at its acknowledged offset, and a value that is sent once is stored once.
 //!
-//! Producers without idempotence never send a value again, and those with it send it again under the same sequence: so a value
-//! at two places is a duplicate made by a broker, or by a client that lost count.
+//! Non-idempotent producers never resend a value, and idempotent producers resend it with the same sequence
+//! number. So a value at two offsets is a duplicate created by a broker, or by a client with a sequence bug.
 
 use crate::checkers::context::{Context, Place};
 use crate::checkers::support::dense::ByValue;
@@ -12,9 +12,10 @@ use std::collections::BTreeMap;
 /// See the file's header.
 #[derive(Default)]
 pub struct AckedOffset {
-    /// The partition's number, the offset, and how that was told first.
+    /// Per value: the partition's number, the offset, and whether it was first seen as acknowledged or as
+    /// read.
     places: ByValue<(usize, i64, &'static str)>,
-    /// Numbers of partitions.
+    /// The number assigned to each partition.
     partitions: BTreeMap<Place, usize>,
 }
 
@@ -62,13 +63,13 @@ impl AckedOffset {
         }
     }
 
-    /// The number of a partition: it is compared with those of many values.
+    /// A small integer that identifies a partition and is cheap to compare.
     fn number(&mut self, topic: &str, partition: i32) -> usize {
         let next = self.partitions.len();
         *self.partitions.entry((topic.to_string(), partition)).or_insert(next)
     }
 
-    /// A partition for people.
+    /// The partition's name, for messages.
     fn name_of(&self, number: usize) -> String {
         let known = self.partitions.iter().find(|(_, known)| **known == number);
         known.map_or(String::new(), |((topic, partition), _)| format!("{topic}-{partition}"))

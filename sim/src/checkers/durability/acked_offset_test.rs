@@ -1,4 +1,4 @@
-//! A record elsewhere than acknowledged, or at two places, must be noticed.
+//! Tests that `acked_offset` reports duplicates and records at the wrong offset.
 
 use crate::checkers::support::history_builder::Forge;
 

@@ -1,8 +1,9 @@
-//! I1, from within: in a durable topic a leader commits and acknowledges nothing that this incarnation has not synced.
+//! I1, checked from broker events: in a durable topic, a leader commits and acknowledges only records that
+//! its current incarnation has fsynced.
 //!
-//! A follower that catches up may hear that something is committed before it has it in stable storage itself.
-//! It says at once what `acked_durable` says only when the power happens to go at the right moment, and says it of
-//! the broker's own account: a broker that lies in its events is left to the other.
+//! Followers are exempt, because one that is catching up may learn the high watermark before it has fsynced
+//! that far. This checker reports immediately what `acked_durable` finds only if power is lost at the right
+//! moment. It trusts the broker's events; `acked_durable` catches a broker whose events are wrong.
 
 use crate::checkers::context::Context;
 use crate::checkers::{Checker, Report, Seen};
@@ -14,11 +15,11 @@ use std::collections::{BTreeMap, BTreeSet};
 /// See the file's header.
 #[derive(Default)]
 pub struct AckedSynced {
-    /// Per broker and partition: the durable end by this incarnation's account.
+    /// Per broker and partition: the durable end offset reported by the current incarnation.
     synced: BTreeMap<(i32, PartitionKey), Offset>,
-    /// What it leads.
+    /// The partitions that each broker leads.
     leads: BTreeSet<(i32, PartitionKey)>,
-    /// Of topics that nobody has named yet, so that it is not known what they promise.
+    /// Possible violations in topics whose name, and therefore durability, is not known yet.
     pending: BTreeMap<PartitionKey, String>,
 }
 

@@ -1,4 +1,4 @@
-//! Commitments ahead of the disk must be noticed, incarnation by incarnation.
+//! Tests that `acked_synced` reports records committed before the current incarnation has fsynced them.
 
 use crate::checkers::support::history_builder::{Forge, T0, acknowledged, high_watermark, synced};
 use crate::history::Note;

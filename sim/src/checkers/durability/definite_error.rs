@@ -1,9 +1,9 @@
 //! I22: a definite error means that nothing was applied.
 //!
-//! The client that writes the history decides which errors are definite (`history::definite`); a record whose send
-//! failed definitely must never be read, before or after the error arrived. That a batch which comes again is refused as none
-//! that was written is such an error, from a broker that has it; but once a log has been opened again, or cut, whoever serves
-//! it need not know any more of all batches that they are in it.
+//! The client that writes the history decides which errors are definite (`history::definite`). A record whose
+//! send failed definitely must never be read, before or after the error arrived. This includes a broker
+//! rejecting the retry of a batch that it has already written. The exception is a log that was reopened or
+//! truncated since the first attempt, because the broker may no longer remember every batch in it.
 
 use crate::checkers::context::{Context, Place};
 use crate::checkers::support::dense::ByValue;
@@ -17,14 +17,15 @@ use std::collections::BTreeMap;
 pub struct DefiniteError {
     failed: ByValue<String>,
     read: ByValue<()>,
-    /// By the first value of a batch: the operation that sent it first, and when.
+    /// By a batch's first value: the ID and time of the operation that first sent it.
     begun: BTreeMap<Value, (u64, u64)>,
-    /// When a log of a partition was last opened or cut.
+    /// The last time that a replica of each partition was opened or truncated.
     reopened: BTreeMap<Place, u64>,
 }
 
 impl DefiniteError {
-    /// Whether a batch comes again whose place in the log may be forgotten: since it was sent first, a log was read anew.
+    /// Whether this is a retry that the broker may not recognize, because a log was reopened after the first
+    /// attempt.
     fn may_be_forgotten(&self, operation: &Operation) -> bool {
         let Call::Produce { topic, partition, values, .. } = &operation.call else { return false };
         let first = values.first().and_then(|value| self.begun.get(value));

@@ -1,4 +1,5 @@
-//! Refused records that are in the log all the same must be noticed, whichever is seen first.
+//! Tests that `definite_error` reports rejected records that are in the log, whether the read or the error
+//! comes first.
 
 use crate::checkers::support::history_builder::{Forge, produce, recovered};
 use crate::history::Step;
@@ -40,14 +41,14 @@ fn but_by_one_that_was_started_since() {
         .refused(1, &[1])
         .read("c1", 0, &[(0, 1)], 1)
         .fires(&[]);
-    // It was sent later.
+    // The first attempt came after the log was reopened.
     Forge::topic(true)
         .event(recovered(0, 0))
         .acked(1, &[1], 0)
         .refused(1, &[1])
         .read("c1", 0, &[(0, 1)], 1)
         .fires(&["definite_error"]);
-    // It does not come again.
+    // The rejected request is not a retry.
     let mut forge = Forge::topic(true);
     let op = forge.begin("p1", produce(1, &[1]));
     forge

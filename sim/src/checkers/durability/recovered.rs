@@ -1,9 +1,9 @@
-//! I19: the state that a broker recovers equals a replay of the bytes that it started from.
+//! I19: the state that a broker recovers equals a replay of its disk.
 //!
-//! The simulator reads the disk by itself (`harness::scrub`), batch by batch from the beginning, before a broker
-//! starts: what `Recovered` tells must be that. And after everything is quiet, each file on the disk must be
-//! derivable from the segments: indexes, time indexes, epoch and offset checkpoints. But for a disk that has lied: there
-//! files are as old as they like, each by itself.
+//! Before a broker starts, the simulator parses its disk batch by batch, and the `Recovered` event must match
+//! the result. After a clean shutdown, every other file must be consistent with the segments: offset indexes,
+//! time indexes, and epoch and offset checkpoints. Disks that have ignored fsyncs are exempt from the second
+//! check, because each of their files may be arbitrarily stale.
 
 use crate::checkers::context::Context;
 use crate::checkers::{Batch, Checker, Report, Seen, Sequenced};
@@ -12,34 +12,34 @@ use ::runtime::Event;
 use model::{LogEnd, Offset, PartitionKey};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What a replay of a partition's bytes gives.
+/// The result of replaying a partition's segments.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Replayed {
-    /// First offset kept.
+    /// The log start offset.
     pub start: Offset,
     /// One past the last record of the longest valid prefix.
     pub end: LogEnd,
     /// The batches between them.
     pub batches: Vec<Batch>,
-    /// Those of them that idempotent producers have sent.
+    /// The batches from idempotent producers.
     pub sequenced: Vec<Sequenced>,
 }
 
-/// A file that does not say what the segments say.
+/// A file that is inconsistent with the segments.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Rubbish {
     /// Its path.
     pub path: String,
-    /// What is wrong.
+    /// A description of the inconsistency.
     pub why: String,
 }
 
 /// See the file's header.
 #[derive(Default)]
 pub struct Recovered {
-    /// Where each log begins and ends on the disk.
+    /// Each log's start and end offsets on disk.
     expected: BTreeMap<(i32, PartitionKey), (Offset, LogEnd)>,
-    /// Brokers whose disks have lied.
+    /// Brokers whose disks have ignored fsyncs.
     deceived: BTreeSet<i32>,
 }
 
@@ -61,7 +61,7 @@ impl Checker for Recovered {
                 self.expected.extend(logs.iter().map(|(key, log)| ((*broker, *key), (log.start, log.end))));
             }
             Seen::Event { broker, event: Event::Recovered { partition, start, end, clean, .. } } => {
-                // Nothing on disk: a log that is created now. A log opens once per start.
+                // With nothing on disk, the log is new. Each log is opened once per start.
                 let Some(expected) = self.expected.remove(&(*broker, *partition)) else { return };
                 if expected != (*start, *end) {
                     report.violation(format!(

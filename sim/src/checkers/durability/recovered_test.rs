@@ -1,4 +1,4 @@
-//! A recovery that keeps more or less than the disk holds must be noticed.
+//! Tests that `recovered` reports a recovery that keeps more or less than the disk holds.
 
 use crate::checkers::support::history_builder::{Forge, T0, recovered};
 use crate::checkers::{Metadata, Replayed, Rubbish, Seen};

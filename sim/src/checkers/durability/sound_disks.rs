@@ -1,7 +1,8 @@
-//! I27: no broker gives its directory up whose disk has not failed: for want of space something is refused, or waits, and nothing
-//! ends.
+//! I27: a broker's log directory fails only if its disk does. On a full disk, operations are rejected or
+//! wait, and the process keeps running.
 //!
-//! Whether disks fail is the scenario's to say; where they do, or lie, nobody can tell what a broker has met.
+//! The check applies only to scenarios without disk failures or ignored fsyncs. In the others, it is unknown
+//! which errors a broker has seen.
 
 use crate::checkers::context::Context;
 use crate::checkers::{Checker, Report, Seen};
@@ -9,7 +10,7 @@ use ::runtime::{Event, Fence};
 
 /// See the file's header.
 pub struct SoundDisks {
-    /// No disk fails.
+    /// Whether the scenario is free of disk failures.
     sound: bool,
 }
 

@@ -1,4 +1,5 @@
-//! Whoever ends for want of space must be noticed, whoever meets a failure or has lost its place must not.
+//! Tests that `sound_disks` reports a log directory failure on a healthy disk, unless the cause is not the
+//! disk.
 
 use crate::checkers::Seen;
 use crate::checkers::support::history_builder::Forge;

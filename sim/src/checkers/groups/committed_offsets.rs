@@ -1,13 +1,13 @@
-//! I17: a group goes on where the latest commit that was acknowledged says, or a later one of which nobody has heard whether it
-//! counts.
+//! I17: a group resumes from its latest acknowledged commit, or from a later commit whose outcome is unknown.
 //!
-//! Commits and readings are put in order by generations as far as possible, because those are the coordinator's own: what one
-//! member commits in a generation comes before all that another one commits, or is told, in a later one. Within a generation,
-//! and for whoever is no member, it is the time that counts. A coordinator that is cut off from the others may serve those who are no
-//! members what it knows, until it hears that it is none any more: what they are told counts where whoever lives can answer.
+//! Commits and offset fetches are ordered by generation where possible, because the coordinator assigns
+//! generations: a member's commit precedes every commit and fetch of another member in a later generation.
+//! Within a generation, and for non-members, they are ordered by time. A partitioned coordinator may serve
+//! stale offsets to non-members until it learns that it was replaced, so their fetches must be current only
+//! in scenarios where every live broker is reachable.
 //!
-//! What was acknowledged for a topic that has been deleted since is told of no other one of its name. Whoever deletes a topic has nobody commit
-//! for it meanwhile.
+//! An offset acknowledged for a deleted topic must not be returned for a new topic with the same name. The
+//! workload does not commit offsets for a topic while deleting it.
 
 use crate::checkers::context::{Context, Place};
 use crate::checkers::{Checker, Operation, Outcome, Report, Seen};
@@ -26,28 +26,28 @@ struct Commit {
     acknowledged: Option<u64>,
 }
 
-/// Somebody who is told how far a group is.
+/// An offset fetch.
 struct Told<'a> {
     group: &'a str,
-    /// -1 if it is no member.
+    /// The caller's generation; -1 if it is not a member.
     generation: i32,
     begun: u64,
 }
 
 /// See the file's header.
 pub struct CommittedOffsets {
-    /// Whether those who are no members are told the latest.
+    /// Whether non-members must also receive the latest offset.
     calm: bool,
-    /// By group and partition. Those that were refused are gone.
+    /// Commits by group and partition. Rejected commits are removed.
     commits: BTreeMap<(String, Place), Vec<Commit>>,
-    /// Readings under way, and when they began.
+    /// Start times of in-flight offset fetches, by operation ID.
     readings: BTreeMap<u64, u64>,
-    /// Counts what is seen: two things at one time have an order, too.
+    /// A logical clock that counts observations, so that simultaneous ones are ordered.
     seen: u64,
 }
 
 impl CommittedOffsets {
-    /// Of a scenario that is [calm](crate::scenario::Scenario::is_calm), or not.
+    /// Creates a checker. `calm` is whether the scenario is [calm](crate::scenario::Scenario::is_calm).
     pub fn new(calm: bool) -> CommittedOffsets {
         CommittedOffsets { calm, commits: BTreeMap::new(), readings: BTreeMap::new(), seen: 0 }
     }
@@ -122,7 +122,8 @@ impl CommittedOffsets {
         }
     }
 
-    /// A topic is gone. What nobody has answered may be committed yet, and for another one of its name.
+    /// Removes a deleted topic's acknowledged commits. Unacknowledged ones may still apply to a new topic
+    /// with the same name.
     fn forget(&mut self, topic: &str) {
         for ((_, (of, _)), commits) in &mut self.commits {
             commits.retain(|commit| of != topic || commit.acknowledged.is_none());
@@ -132,7 +133,7 @@ impl CommittedOffsets {
     fn judge(&self, told: &Told<'_>, place: Place, offset: i64, who: &str, report: &mut Report) {
         let none = Vec::new();
         let commits = self.commits.get(&(told.group.to_string(), place.clone())).unwrap_or(&none);
-        // What it must have heard of.
+        // The commits that the response must reflect.
         let heard: Vec<&Commit> = commits.iter().filter(|commit| self.precedes(commit, told)).collect();
         let explained = match offset {
             ..0 => heard.is_empty(),
@@ -152,7 +153,7 @@ impl CommittedOffsets {
         }
     }
 
-    /// Whether whoever is told must have heard of a commit.
+    /// Whether the fetch must observe the commit.
     fn precedes(&self, commit: &Commit, told: &Told<'_>) -> bool {
         match (commit.acknowledged, told.generation) {
             (None, _) => false,
@@ -162,7 +163,7 @@ impl CommittedOffsets {
     }
 }
 
-/// Whether a commit can't have taken effect after another one, which has.
+/// Whether `commit` cannot have taken effect after `other`, which did take effect.
 fn comes_before(commit: &Commit, other: &Commit) -> bool {
     let heard = commit.acknowledged.is_some_and(|at| at < other.begun);
     heard || (commit.client != other.client && commit.generation < other.generation)

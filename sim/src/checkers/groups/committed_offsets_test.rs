@@ -1,4 +1,4 @@
-//! What a group has committed is what the next one is told, whoever asks.
+//! Tests that `committed_offsets` requires offset fetches to return the group's latest commit.
 
 use crate::checkers::support::history_builder::{Forge, commit, committed};
 use crate::history::{Call, Reply, Step};
@@ -11,7 +11,7 @@ fn unknown() -> Step {
     Step::Info { error: "no answer".into() }
 }
 
-/// Read up to 0, which needs no records.
+/// An empty durable topic.
 fn forge() -> Forge {
     Forge::topic(true)
 }
@@ -33,7 +33,7 @@ fn one_of_which_nobody_knows_may_count_or_not() {
     let both = || read().done("m1", commit(1, 1), done()).done("m1", commit(1, 2), unknown());
     both().done_by("m2", committed(2, 2)).fires(&[]);
     both().done_by("m2", committed(2, 1)).fires(&[]);
-    // Its generation is over: it can't come later than what the next one has committed.
+    // A commit from an old generation cannot override one from a later generation.
     let next = || both().done("m2", commit(2, 3), done());
     next().done_by("m3", committed(3, 3)).fires(&[]);
     next().done_by("m3", committed(3, 2)).fires(&["committed_offsets"]);
@@ -61,7 +61,7 @@ fn nobody_is_told_an_offset_of_an_earlier_topic_of_the_same_name() {
     };
     again().done_by("k1", committed(-1, -1)).fires(&[]);
     again().done_by("k1", committed(-1, 7)).fires(&["committed_offsets"]);
-    // It may have come late, when the other one was there.
+    // The commit may have arrived after the topic was recreated.
     again().done_by("k1", committed(-1, 8)).fires(&[]);
     again().done("k1", commit(-1, 9), done()).done_by("k1", committed(-1, 9)).fires(&[]);
 }

@@ -1,8 +1,8 @@
-//! I16: in a generation of a group each partition has one owner at most, and whoever's time is over commits nothing.
+//! I16: in each generation of a group, a partition has at most one owner, and a former owner cannot commit.
 //!
-//! A member's time is over for a partition when another one was told that it reads it in a later generation; and for all of them
-//! when it has left. What it commits from then on must be refused: it would take the group back, or past what the other one
-//! reads.
+//! A member loses a partition when another member is assigned it in a later generation, and loses all
+//! partitions when it leaves. Its later commits must be rejected, because they would move the group's offset
+//! back, or past the new owner's position.
 
 use crate::checkers::context::{Context, Place};
 use crate::checkers::{Checker, Outcome, Report, Seen};
@@ -12,13 +12,13 @@ use std::collections::{BTreeMap, BTreeSet};
 /// See the file's header.
 #[derive(Default)]
 pub struct Owners {
-    /// By group, generation and partition.
+    /// The owner, by group, generation and partition.
     given: BTreeMap<(String, i32, Place), String>,
-    /// By group and partition: the latest generation in which somebody was given it, and who.
+    /// By group and partition: the latest generation in which it was assigned, and its owner.
     latest: BTreeMap<(String, Place), (i32, String)>,
-    /// By group: who has left it, in which generation.
+    /// Members that have left, as (group, member, generation).
     left: BTreeSet<(String, String, i32)>,
-    /// Commits under way that must be refused, and why.
+    /// In-flight commits that must be rejected, with the reason.
     late: BTreeMap<u64, String>,
 }
 
@@ -80,7 +80,7 @@ impl Owners {
         }
     }
 
-    /// Why a commit that begins now comes too late, if it does.
+    /// The reason to reject a commit that starts now, if there is one.
     fn why_late(
         &self,
         who: &str,

@@ -1,4 +1,4 @@
-//! Two owners, and members who commit though their time is over, must be noticed.
+//! Tests that `owners` reports partitions with two owners, and commits by former owners.
 
 use crate::checkers::support::history_builder::{Forge, commit, given};
 use crate::history::{Call, Reply, Step};
@@ -31,7 +31,7 @@ fn a_commit_of_what_is_somebody_elses_by_now_is_noticed() {
     };
     zombie().done("m1", commit(1, 0), done()).fires(&["owners"]);
     zombie().done("m1", commit(1, 0), Step::Fail { error: "ILLEGAL_GENERATION".into() }).fires(&[]);
-    // Nobody knows whether it came in time.
+    // A commit with an unknown outcome is not a violation.
     zombie().done("m1", commit(1, 0), Step::Info { error: "no answer".into() }).fires(&[]);
 }
 

@@ -1,7 +1,9 @@
-//! I17, from the records' side: a group passes over nothing, whoever reads for it, and whatever becomes of them.
+//! I17, checked from the records: a group never skips a record, whichever members read and whatever happens
+//! to them.
 //!
-//! Members commit what they have dealt with. So wherever one of them begins, the group has read everything before that: nothing
-//! was compacted, and nothing of a topic that promises durability is lost. Twice is allowed.
+//! Members commit only what they have processed, so the group must have read everything before a member's
+//! starting offset. The topics that groups read are durable and not compacted. Reading a record twice is
+//! allowed.
 
 use crate::checkers::context::{Context, Place};
 use crate::checkers::{Checker, Outcome, Report, Seen};
@@ -11,9 +13,9 @@ use std::collections::BTreeMap;
 /// See the file's header.
 #[derive(Default)]
 pub struct PassedOver {
-    /// By member and partition: for which group it reads.
+    /// The group for which each member reads each partition.
     reads_for: BTreeMap<(String, Place), String>,
-    /// By group and partition: everything below was read.
+    /// By group and partition: the offset below which everything was read.
     read: BTreeMap<(String, Place), i64>,
 }
 
@@ -48,7 +50,7 @@ impl Checker for PassedOver {
                 let Some(group) = self.reads_for.get(&key) else { return };
                 let next = records.last().map_or(*from, |(offset, _)| offset + 1);
                 let read = self.read.entry((group.clone(), place)).or_default();
-                // That it begins where something was read before is for `polls` to see.
+                // `polls` checks that the fetch leaves no gap.
                 *read = (*read).max(next);
             }
             _ => {}

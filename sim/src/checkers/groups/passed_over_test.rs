@@ -1,4 +1,4 @@
-//! A group that goes on behind what it has read must be noticed, whoever reads for it.
+//! Tests that `passed_over` reports a group that resumes beyond the records it has read.
 
 use crate::checkers::support::history_builder::{Forge, commit};
 use crate::history::{Reply, Step};

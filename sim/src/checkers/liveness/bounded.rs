@@ -4,7 +4,7 @@ use crate::checkers::context::Context;
 use crate::checkers::{Checker, Report, Seen};
 use serde::{Deserialize, Serialize};
 
-/// What a broker uses, or may use at most.
+/// A broker's resource usage, or the limit on it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Usage {
@@ -19,7 +19,7 @@ pub struct Usage {
 }
 
 impl Usage {
-    /// The larger of the two, thing by thing.
+    /// The field-wise maximum.
     pub fn max(&self, other: &Usage) -> Usage {
         Usage {
             memory_bytes: self.memory_bytes.max(other.memory_bytes),
@@ -36,7 +36,7 @@ pub struct Bounded {
 }
 
 impl Bounded {
-    /// Watches over this budget.
+    /// Creates a checker for this budget.
     pub fn new(budget: Usage) -> Bounded {
         Bounded { budget }
     }

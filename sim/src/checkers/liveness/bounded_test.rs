@@ -1,4 +1,4 @@
-//! Each budget must fire by itself.
+//! Tests that `bounded` checks each resource limit separately.
 
 use crate::checkers::support::history_builder::Forge;
 use crate::checkers::{Seen, Usage};

@@ -1,7 +1,7 @@
-//! I23: once the faults have healed, everything works again within the scenario's time.
+//! I23: after all faults have healed, the cluster recovers within the scenario's time limit.
 //!
-//! The harness knows what it waits for: a broker that starts, a partition that is read to its end, a stop in order. It
-//! tells here what did not happen.
+//! The harness waits for brokers to start, for partitions to be read to their end and for clean shutdowns.
+//! This checker reports the steps that timed out.
 
 use crate::checkers::context::Context;
 use crate::checkers::{Checker, Report, Seen};

@@ -1,7 +1,8 @@
-//! I21: a consumer is told that there is nothing at an offset only where that is so.
+//! I21: a consumer gets `OFFSET_OUT_OF_RANGE` only for an offset that is really out of range.
 //!
-//! It begins elsewhere then, many a one with the first record there is. So nobody says it of an offset up to which somebody has read, or
-//! was told that it is committed, unless what is there may be gone by now.
+//! The error makes a consumer reset its position, often to the earliest offset. So a broker must not return
+//! it for an offset at or below one that a client has read or seen as the high watermark, unless those
+//! records may have been deleted or lost since.
 
 use crate::checkers::context::{Context, Place};
 use crate::checkers::{Checker, Outcome, Report, Seen};
@@ -12,11 +13,11 @@ use std::collections::{BTreeMap, BTreeSet};
 /// See the file's header.
 #[derive(Default)]
 pub struct InRange {
-    /// How far a partition is known to be committed, and in which era of its topic's contents that was found.
+    /// Per partition: the topic's era, and the highest offset known to be committed in it.
     committed: BTreeMap<Place, (u32, i64)>,
-    /// Fetches under way that begin no further than that.
+    /// In-flight fetches whose offset is at or below the committed offset.
     within: BTreeSet<u64>,
-    /// Topics that somebody has tried to delete: another may come under the same name.
+    /// Topics that a client has tried to delete, and which may therefore be recreated.
     deleted: BTreeSet<String>,
 }
 

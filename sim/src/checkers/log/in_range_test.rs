@@ -1,4 +1,4 @@
-//! Who is told of nothing where there is something must be noticed, and nobody else.
+//! Tests that `in_range` reports `OFFSET_OUT_OF_RANGE` only for committed offsets.
 
 use crate::checkers::support::history_builder::{Forge, fetch};
 use crate::history::{Call, Step};

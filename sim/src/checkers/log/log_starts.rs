@@ -1,7 +1,8 @@
-//! I28: a log begins later only by what is committed and may go; and where a broker said that it begins, it never begins earlier
-//! again, but where it is cut, or begins anew.
+//! I28: a log start offset advances only past records that are committed and eligible for deletion. Once a
+//! broker has reported it, it moves back only if the log is truncated or recreated.
 //!
-//! What may go is for `starts` to say. A start is noted before it is told: whatever a crash takes, it does not come back.
+//! `starts` decides which records are eligible. A broker persists the offset before it reports it, so a crash
+//! never brings deleted records back.
 
 use crate::checkers::context::Context;
 use crate::checkers::quorum::committed::METADATA;
@@ -14,9 +15,9 @@ use std::collections::BTreeMap;
 /// See the file's header.
 #[derive(Default)]
 pub struct LogStarts {
-    /// Where each broker's logs begin, by its own account.
+    /// The log start offset that each broker has reported.
     told: BTreeMap<(i32, PartitionKey), Offset>,
-    /// How far anybody has ever said that a partition is committed.
+    /// The highest high watermark ever reported for each partition.
     committed: BTreeMap<PartitionKey, Offset>,
 }
 

@@ -1,4 +1,4 @@
-//! Logs that begin too late, and those that begin earlier again.
+//! Tests that `log_starts` reports a log start offset that advances too far or moves back.
 
 use super::LogStarts;
 use crate::checkers::support::history_builder::{Forge, T0, high_watermark, recovered};

@@ -1,7 +1,9 @@
-//! I21, where a log may lose its end: whoever names the epochs of its leaders reads on in the log that it has read before (KIP-320).
+//! I21, for logs that may be truncated: a consumer that validates leader epochs never continues in a log that
+//! has diverged from what it has read (KIP-320).
 //!
-//! From one assignment to the next each record lies right behind the one before. Whether it did shows when everything is read: a
-//! record that is still there has had the same before it ever since it was written.
+//! Between two seeks, each record that the consumer reads must directly follow the previous one. This is
+//! checked at the read-back: a record that still exists has had the same predecessor ever since it was
+//! written.
 
 use crate::checkers::context::{Context, Place};
 use crate::checkers::{Checker, Outcome, Report, Seen};
@@ -11,7 +13,7 @@ use std::collections::BTreeMap;
 /// A record and its offset.
 type Record = (i64, Value);
 
-/// What one poll ended with, and the next one began with.
+/// The last record of one poll and the first record of the next.
 struct Joint {
     client: String,
     before: Record,
@@ -21,10 +23,10 @@ struct Joint {
 /// See the file's header.
 #[derive(Default)]
 pub struct OneLog {
-    /// Who names epochs where, and the last record that it has read there since it was assigned.
+    /// For each epoch-validating consumer and partition: the last record read since its seek.
     last: BTreeMap<(String, Place), Option<Record>>,
     joints: BTreeMap<Place, Vec<Joint>>,
-    /// What the present round of reading everything has found where there are joints.
+    /// Records found by the current read-back, in partitions that have poll boundaries.
     found: BTreeMap<Place, BTreeMap<i64, Value>>,
 }
 

@@ -1,8 +1,8 @@
-//! Whoever reads on in a log that is another one by now must be noticed, if it could have known.
+//! Tests that `one_log` reports an epoch-validating consumer that continues in a diverged log.
 
 use crate::checkers::support::history_builder::Forge;
 
-/// The power takes the second of two records, and others come. `e1` has read both.
+/// `e1` reads two records. A power loss discards the second, and new records replace it.
 fn cut(in_epochs: bool) -> Forge {
     let read = Forge::topic(false).acked(1, &[1, 2], 0).assigned("e1", 0, in_epochs);
     read.read("e1", 0, &[(0, 1), (1, 2)], 2).power_lost().acked(1, &[3, 4], 1)

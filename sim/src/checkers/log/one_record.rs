@@ -1,8 +1,9 @@
-//! I2: a (partition, offset) is one record, across acknowledgements and polls, forever; and nobody invents records.
+//! I2: an offset of a partition always holds the same record, across acknowledgements and polls, and every
+//! record that is read was sent by a producer.
 //!
-//! A page-cache topic that lost its tail to a power cut gives the lost offsets to new records: there, what was told
-//! by operations that began before the cut is forgotten as soon as something else is told after it. Where there are several
-//! replicas, what was told before the cut may be told after it as well, by a leader that was deposed and is cut off.
+//! A page-cache topic that loses its tail in a power loss reuses the lost offsets. So a value observed in an
+//! earlier era is replaced once a new value is observed at that offset. In a replicated topic, a deposed and
+//! partitioned leader may still serve the old value afterwards.
 
 use crate::checkers::context::{Context, Place};
 use crate::checkers::support::dense::{ByValue, Dense};
@@ -10,11 +11,11 @@ use crate::checkers::{Checker, Operation, Outcome, Report, Seen};
 use crate::history::{Call, Reply, Value};
 use std::collections::BTreeMap;
 
-/// What was told of an offset.
+/// The value observed at an offset.
 struct Known {
     value: Value,
     era: u32,
-    /// What was told of it in the era before.
+    /// The value observed in the previous era.
     earlier: Option<Value>,
 }
 
@@ -77,13 +78,13 @@ impl OneRecord {
         report: &mut Report,
     ) {
         let (topic, partition) = place.clone();
-        // What spans a power cut may speak of the time before or after it: in a page-cache topic it says nothing.
+        // In a page-cache topic, an operation that spans a power loss may reflect either era, so ignore it.
         if !context.binding(operation, &topic) {
             return;
         }
         let era = context.era(&topic);
-        // One that leads no more and can't hear of it may serve what the others have lost, to anybody but those who read when
-        // all brokers are there again.
+        // A deposed, partitioned leader may serve records that the other replicas have lost. The read-back is
+        // exempt, as it runs when all brokers are reachable.
         let late = context.replicated(&topic) && !operation.client.starts_with("reader-");
         let all = self.known.entry(place).or_default();
         for (offset, value) in records {
@@ -92,7 +93,7 @@ impl OneRecord {
                 continue;
             };
             let again = if known.era == era { known.earlier == Some(value) } else { known.value == value };
-            // Which of the two is the lost one shows only when one was told before.
+            // The lost value can be identified only if it was observed before the loss.
             let has_lost = known.era == era && era > 0;
             if known.era == era && known.value == value || (late || has_lost) && again {
                 continue;

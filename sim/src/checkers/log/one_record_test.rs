@@ -1,4 +1,4 @@
-//! Two records at one offset, and records from nowhere, must be noticed.
+//! Tests that `one_record` reports two records at one offset, and records that were never sent.
 
 use super::OneRecord;
 use crate::checkers::Checkers;
@@ -40,7 +40,7 @@ fn a_deposed_leader_may_tell_of_what_the_others_have_lost() {
     };
     told_again().acked(2, &[1], 0).fires(&[]);
     told_again().acked(2, &[1], 0).acked(3, &[1], 0).fires(&["one_record"]);
-    // And also when the others have given its offset to another record before.
+    // This also holds after the other replicas have reused the offset.
     told_again().acked(2, &[1], 0).read("c1", 0, &[(0, 1)], 1).fires(&[]);
 }
 

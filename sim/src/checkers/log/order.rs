@@ -1,15 +1,16 @@
-//! I4: per producer and partition, acknowledged sends lie in the log in the order in which they were sent.
+//! I4: per producer and partition, acknowledged batches are in the log in send order.
 //!
-//! An idempotent producer sees to it by sequences. One without sends over one connection at a time and never again what may have been applied;
-//! a broker serves one request of a connection after the other: so this holds with any number in flight. What was
-//! not acknowledged may lie anywhere: a broker can find the bytes of a dead connection late.
+//! An idempotent producer ensures this with sequence numbers. A non-idempotent producer uses one connection
+//! at a time and never resends a batch that may have been applied, and a broker handles a connection's
+//! requests in order. So the invariant holds with any number of requests in flight. Unacknowledged batches
+//! may be at any offset, because a broker may read a closed connection's bytes late.
 
 use crate::checkers::context::{Context, Place};
 use crate::checkers::{Checker, Outcome, Report, Seen};
 use crate::history::{Call, Reply};
 use std::collections::BTreeMap;
 
-/// Per producer and partition: the first counter of each batch acknowledged, and where it went.
+/// For one producer and partition: the base offset of each acknowledged batch, by its first counter.
 type Sends = BTreeMap<u64, Sent>;
 
 #[derive(Clone, Copy)]

@@ -1,4 +1,4 @@
-//! Sends of one producer that lie in the wrong order must be noticed.
+//! Tests that `order` reports a producer's batches that are out of order.
 
 use crate::checkers::support::history_builder::Forge;
 

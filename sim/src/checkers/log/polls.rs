@@ -1,7 +1,7 @@
-//! I21: what a consumer polls is contiguous and ascends, and its bytes match their checksums.
+//! I21: the records that a consumer polls are contiguous and ascending, and match their checksums.
 //!
-//! A consumer by assignment asks for the offset after the last one it got. But for topics that are compacted a gap is a
-//! violation of its own: records that exist were skipped. `Assign` starts anew.
+//! A manually assigned consumer fetches the offset after the last one it received. Except in compacted
+//! topics, a gap is a violation because records were skipped. `Assign` resets the position.
 
 use crate::checkers::context::{Context, Place};
 use crate::checkers::{Checker, Outcome, Report, Seen};
@@ -69,7 +69,7 @@ impl Checker for Polls {
     }
 }
 
-/// Whether whoever has everything below `next` can't go on at `at`.
+/// Whether a consumer at position `next` must not continue at offset `at`.
 fn is_wrong(topic: &str, next: i64, at: i64) -> bool {
     at < next || at > next && !topic.starts_with(COMPACTED)
 }

@@ -1,4 +1,4 @@
-//! Gaps, steps back and rubbish must be noticed.
+//! Tests that `polls` reports gaps, rewinds and corrupt records.
 
 use crate::checkers::support::history_builder::{Forge, fetch};
 use crate::history::{Reply, Step};

@@ -1,8 +1,8 @@
-//! I5, and I20 of producers: in a log each sequence number of a producer's epoch appears once, in ascending order, and nothing of an
-//! epoch comes behind a later one.
+//! I5, and I20 for producers: in a log, each sequence number of a producer epoch appears once, in ascending
+//! order, and no batch follows one from a later producer epoch.
 //!
-//! Told from the bytes: every disk is read whenever a process starts from it. Acknowledged or not, a batch that was sent twice
-//! is there once. No run lasts so long that a broker forgets who is silent.
+//! Checked from the disk whenever a process starts. A batch that was sent twice must be stored once, whether
+//! or not it was acknowledged. No run is long enough for a producer ID to expire.
 
 use crate::checkers::context::Context;
 use crate::checkers::{Checker, Report, Seen};
@@ -14,13 +14,13 @@ use std::collections::BTreeMap;
 pub struct Sequenced {
     /// Offset of its first record.
     pub base: Offset,
-    /// Who sent it.
+    /// The producer ID.
     pub producer: ProducerId,
-    /// In which of its epochs.
+    /// The producer epoch.
     pub epoch: i16,
     /// The sequence number of its first record.
     pub first: i32,
-    /// Of its last; smaller where they begin anew, behind `i32::MAX`.
+    /// The sequence number of its last record; less than `first` if the sequence wrapped at `i32::MAX`.
     pub last: i32,
 }
 
@@ -55,7 +55,7 @@ impl Checker for Sequences {
     }
 }
 
-/// Whether a batch may come behind another one of its producer's.
+/// Whether `batch` may follow `before` from the same producer.
 fn follows(before: &Sequenced, batch: &Sequenced) -> bool {
     match batch.epoch.cmp(&before.epoch) {
         std::cmp::Ordering::Less => false,

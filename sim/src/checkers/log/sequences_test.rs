@@ -1,11 +1,11 @@
-//! Batches that are there twice, or of an epoch that is over, must be noticed.
+//! Tests that `sequences` reports duplicate batches and batches from a stale producer epoch.
 
 use super::*;
 use crate::checkers::support::history_builder::{Forge, T0};
 use crate::checkers::{Checkers, Metadata, Replayed};
 use model::LogEnd;
 
-/// A log of batches of one producer each: id, epoch, first and last sequence number.
+/// Checks a log of batches, each given as (producer ID, epoch, first sequence, last sequence).
 #[track_caller]
 fn log(batches: &[(i64, i16, i32, i32)], fires: &[&str]) {
     let sequenced: Vec<Sequenced> = (0..)

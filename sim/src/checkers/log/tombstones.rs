@@ -1,7 +1,8 @@
-//! I18: a tombstone stays for `delete.retention.ms`, and what it has deleted does not outlive it. A key goes for no other reason.
+//! I18: a tombstone is kept for `delete.retention.ms`, a deleted value does not outlive its tombstone, and a
+//! key disappears only if it was deleted.
 //!
-//! Judged each time everything is read back, of the keys that are written once and then deleted ([`Value::tombstone`]). That the last record
-//! of all other keys stays is a part of I1 (`acked_durable`).
+//! Checked at each read-back, for the keys that are written once and then deleted ([`Value::tombstone`]). I1
+//! (`acked_durable`) checks that the last record of every other key is kept.
 
 use crate::checkers::context::{Context, Place};
 use crate::checkers::support::reading::Reading;
@@ -14,18 +15,18 @@ use std::collections::{BTreeMap, BTreeSet};
 pub struct Tombstones {
     /// `delete.retention.ms` in nanoseconds, of topics that set it.
     retention: BTreeMap<String, u64>,
-    /// By the tombstone that names them.
+    /// The state of each key, by partition and tombstone value.
     keys: BTreeMap<(Place, Value), Key>,
-    /// The round under way, and when it began.
+    /// The current read-back and its start time.
     reading: Option<(Reading, u64)>,
 }
 
-/// What is known of a key in one partition.
+/// The state of a key in one partition.
 #[derive(Default)]
 struct Key {
-    /// Its value, and where it was acknowledged: nowhere, if it came a second time when its place was forgotten.
+    /// The acknowledged value and its offset. A duplicate may be acknowledged without an offset.
     written: Option<(Value, Option<i64>)>,
-    /// When its tombstone was sent: no horizon is reckoned from an earlier time.
+    /// When the tombstone was first sent. Its retention period cannot start earlier.
     sent_at: Option<u64>,
     /// Whether the tombstone was acknowledged, and where.
     deleted: Option<Option<i64>>,
@@ -113,7 +114,8 @@ impl Tombstones {
                 (_, Some(at)) if !may_have_expired && is_kept(at) => {
                     format!("its tombstone at {at:?} is gone before its time")
                 }
-                // Whoever takes longer to read the log may get the one and miss the other: that is what the time is for.
+                // A read-back that takes longer than `delete.retention.ms` may see the value and miss the
+                // tombstone.
                 (Some((value, Some(at))), Some(Some(deleted)))
                     if found.contains(&(place, value)) && at < deleted && !is_over(began) =>
                 {

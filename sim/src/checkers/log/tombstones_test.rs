@@ -1,4 +1,4 @@
-//! Tombstones that go too early, keys that come back, and keys that go by themselves.
+//! Tests that `tombstones` reports tombstones removed too early, and keys that reappear or vanish.
 
 use crate::checkers::support::history_builder::Forge;
 use crate::history::{COMPACTED, Call, Note, Reply, Step, Value};
@@ -6,7 +6,8 @@ use crate::history::{COMPACTED, Call, Note, Reply, Step, Value};
 const WRITTEN: (i64, Value) = (0, Value { client: 1, counter: 7 });
 const DELETED: (i64, Value) = (1, Value { client: 1, counter: 15 });
 
-/// These records are acknowledged in a topic that keeps tombstones for ten seconds, and so many seconds later those are there.
+/// Acknowledges `acked` in a topic that keeps tombstones for ten seconds. A read-back `seconds` later finds
+/// `present`.
 fn history(acked: &[(i64, Value)], seconds: u64, there: &[(i64, Value)]) -> Forge {
     let topic = || COMPACTED.to_owned();
     let create = Call::CreateTopic {

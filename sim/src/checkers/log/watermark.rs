@@ -1,9 +1,11 @@
-//! I9: nothing at or above the high watermark is served, and the watermark that a client is told never goes back.
+//! I9: no record at or above the high watermark is served, and the high watermark that a client sees never
+//! decreases.
 //!
-//! Seen from outside in the history, and from inside in the events: there the watermark of one incarnation of a
-//! broker never goes back, and no answer carries more than it. In a page-cache topic a power cut may take
-//! committed records with it: the watermark starts anew, also that of brokers that kept their power and follow one that lost it. A new leader may tell at first of less than those before it
-//! (KIP-207): where there are several replicas, what counts is what a consumer is told from one assignment to the next.
+//! Checked both in the history and in broker events. Within one incarnation, a broker's high watermark never
+//! decreases and no response exceeds it. In a page-cache topic, a power loss may discard committed records
+//! and lower the high watermark, even on followers that did not lose power. A new leader may at first report
+//! a lower value than its predecessors (KIP-207), so in replicated topics a consumer's values are compared
+//! only between two seeks.
 
 use crate::checkers::context::{Context, Place};
 use crate::checkers::{Checker, Outcome, Report, Seen};
@@ -15,11 +17,11 @@ use std::collections::{BTreeMap, BTreeSet};
 /// See the file's header.
 #[derive(Default)]
 pub struct Watermark {
-    /// Per client and partition: the highest watermark told, and in which era.
+    /// Per client and partition: the highest high watermark received, and its era.
     told: BTreeMap<(String, Place), (i64, u32)>,
-    /// Who was assigned what, of topics of several replicas, since they were told anything else.
+    /// Clients and partitions of replicated topics for which an `Assign` was seen.
     assigned: BTreeSet<(String, Place)>,
-    /// Per broker and partition, in this incarnation: the watermark by the broker's own account, and in which era.
+    /// Per broker and partition: the high watermark reported by the current incarnation, and its era.
     own: BTreeMap<(i32, PartitionKey), (Offset, u32)>,
 }
 
@@ -53,7 +55,8 @@ impl Checker for Watermark {
                         operation.client
                     ));
                 }
-                // One that comes back to a partition knows little of it at first, and serves that to whoever still asks it.
+                // A recreated replica starts with a low high watermark and returns it to clients that still
+                // fetch from it.
                 let place = (topic.clone(), *partition);
                 if !context.binding(operation, topic) || context.moved(topic) || context.began_anew(&place) {
                     return;
@@ -96,16 +99,17 @@ impl Watermark {
                 }
                 *own = (*to, era);
             }
-            // Another replica, if there is one again.
+            // A later replica on this broker starts from scratch.
             Event::Left { partition } => _ = self.own.remove(&(broker, *partition)),
-            // Committed records are cut only where a page cache is lost; that it is so is for `in_sync` to see.
+            // Committed records are truncated only after a page cache loss; `in_sync` checks that.
             Event::Truncated { partition, end } if context.durable_by_id(*partition) == Some(false) => {
                 if let Some((own, _)) = self.own.get_mut(&(broker, *partition)) {
                     *own = (*own).min(end.0);
                 }
             }
             Event::Served { partition, from, to, high_watermark } => {
-                // A follower that has just started has told of none yet: it begins with the one that it had written down.
+                // A follower that has just started has emitted no high watermark yet and uses its
+                // checkpointed one.
                 let era = context.era_by_id(*partition).unwrap_or_default();
                 let (own, _) = *self.own.entry((broker, *partition)).or_insert((*high_watermark, era));
                 if to > high_watermark || *high_watermark > own {

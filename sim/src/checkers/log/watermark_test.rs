@@ -1,4 +1,5 @@
-//! Watermarks that go back, and records beyond them, must be noticed from outside and from inside.
+//! Tests that `watermark` reports a decreasing high watermark and records beyond it, in histories and in
+//! events.
 
 use super::Watermark;
 use crate::checkers::support::history_builder::{Forge, T0, high_watermark, in_sync, synced};

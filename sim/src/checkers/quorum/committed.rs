@@ -1,12 +1,14 @@
-//! I14: what the metadata quorum has committed is the same on every broker, for ever, and durable on a majority of them
-//! before anybody counts it as committed (Kafka's MajorityReachedHighWatermark and ConsistentCommittedData).
+//! I14: committed metadata is identical on every broker, never changes, and is durable on a majority before
+//! any broker treats it as committed (Kafka's MajorityReachedHighWatermark and ConsistentCommittedData).
 //!
-//! The checker keeps a copy of each broker's log: batches by their place, epoch and CRC. Events tell what is written, and when a
-//! process starts, the simulator's own reading of its disk takes their place: a process may end between a write and its
-//! event. A snapshot is of what is committed, and stands for it: a log that begins with one has all that was committed below.
+//! The checker keeps a model of each broker's log: the offsets, epoch and CRC of each batch. Events update
+//! the model. When a process starts, the model is replaced with what the simulator reads from the disk,
+//! because a process may die between a write and its event. A snapshot covers only committed records, so a
+//! log that starts at a snapshot is treated as having all committed batches below it.
 //!
-//! What is committed leaves a log by trimming only: no leader has anybody cut it off, no crash takes what was durable of it.
-//! (Kafka's simulation assumes this: truncation below the high watermark is not permitted.)
+//! Committed batches leave a log only when its start offset advances. No leader makes a follower truncate
+//! them, and no crash loses those that were durable. (Kafka's simulation assumes this too: truncation below
+//! the high watermark is not permitted.)
 
 use crate::checkers::context::Context;
 use crate::checkers::{Checker, Report, Seen};
@@ -24,9 +26,9 @@ pub(crate) const METADATA: PartitionKey =
 pub struct Batch {
     /// Offset of its first record.
     pub base: Offset,
-    /// One past its last.
+    /// One past the offset of its last record.
     pub end: Offset,
-    /// The epoch stamped on it.
+    /// The batch's leader epoch.
     pub epoch: LeaderEpoch,
     /// CRC-32C, as stored.
     pub crc: u32,
@@ -38,24 +40,25 @@ struct Log {
     /// Ascending, without gaps.
     batches: Vec<Batch>,
     durable: Offset,
-    /// So many of the first batches are those that were committed.
+    /// Number of leading batches known to match the committed log.
     agreed: usize,
-    /// What is on the disk that the next process starts from.
+    /// The batches on disk, from which the next process starts.
     disk: Vec<Batch>,
 }
 
 /// See the file's header.
 pub struct Committed {
-    /// Brokers that make a majority of the voters.
+    /// Size of a majority of the voters.
     majority: usize,
     logs: BTreeMap<i32, Log>,
-    /// What disks held that were replaced by empty ones: the leader may have been told, truly, and count it later.
+    /// Logs of replaced disks. The leader may still count an acknowledgement that was valid before the
+    /// replacement.
     gone: Vec<(i32, Log)>,
     committed: Vec<Batch>,
 }
 
 impl Committed {
-    /// For a quorum of so many voters.
+    /// Creates a checker for a quorum of `voters` voters.
     pub fn new(voters: usize) -> Committed {
         Committed { majority: voters / 2 + 1, logs: BTreeMap::new(), gone: Vec::new(), committed: Vec::new() }
     }
@@ -68,14 +71,15 @@ impl Log {
         self.agreed = self.agreed.min(self.batches.len());
     }
 
-    /// The process that starts has what is on the disk, and behind a snapshot what was committed `below`.
+    /// Resets the log at process start to the committed batches `below` its snapshot, followed by those on
+    /// disk.
     fn open(&mut self, below: &[Batch]) {
         self.batches = below.to_vec();
         self.batches.append(&mut self.disk);
         (self.durable, self.agreed) = (Offset::ZERO, below.len());
     }
 
-    /// Compares what has not been compared yet. The first batch that is another than was committed, with that one.
+    /// Compares the unchecked batches with the committed log. Returns the first mismatch as (own, committed).
     fn agree(&mut self, committed: &[Batch]) -> Option<(Batch, Batch)> {
         while let (Some(own), Some(known)) = (self.batches.get(self.agreed), committed.get(self.agreed)) {
             if own != known {
@@ -86,7 +90,7 @@ impl Log {
         None
     }
 
-    /// Nothing that is committed may go when only what is below `end` stays.
+    /// Reports a violation if truncating to `end` would remove a committed batch.
     fn keeps(&mut self, broker: i32, end: Offset, committed: &[Batch], how: &str, report: &mut Report) {
         self.agree(committed);
         if let Some(last) = self.batches[..self.agreed].last().filter(|last| last.end > end) {
@@ -94,7 +98,7 @@ impl Log {
         }
     }
 
-    /// A snapshot stands for everything below `start`: `below` was committed there.
+    /// Replaces everything below `start` with the committed batches `below`, which a snapshot covers.
     fn begin(&mut self, below: &[Batch], start: Offset) {
         let own = self.batches.partition_point(|batch| batch.end <= start);
         self.batches.splice(..own, below.iter().copied());
@@ -102,7 +106,7 @@ impl Log {
     }
 }
 
-/// The batches below `to`, if they end there.
+/// The batches below `to`; `None` if `to` is not a batch boundary.
 fn below(batches: &[Batch], to: Offset) -> Option<&[Batch]> {
     let batches = &batches[..batches.partition_point(|batch| batch.end <= to)];
     (batches.last().map_or(Offset::ZERO, |last| last.end) == to).then_some(batches)
@@ -186,7 +190,8 @@ impl Checker for Committed {
 }
 
 impl Committed {
-    /// What is committed below `end`, the end of a snapshot.
+    /// The committed batches below a snapshot's `end`. Reports a violation if the snapshot does not match
+    /// them.
     fn is_committed(
         &self,
         broker: i32,

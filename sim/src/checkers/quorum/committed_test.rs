@@ -1,4 +1,4 @@
-//! What is committed and then another, or durable on too few brokers, must be noticed.
+//! Tests that `committed` reports committed metadata that changes or is durable on too few brokers.
 
 use super::*;
 use crate::checkers::support::history_builder::Forge;
@@ -31,7 +31,7 @@ impl Quorum {
         self.seen(broker, Event::HighWatermark { partition: METADATA, to: Offset(to) })
     }
 
-    /// Broker `broker` starts: its log begins at `start` and holds a record of each of these epochs.
+    /// Starts `broker` with a log that begins at `start` and has one record for each of `epochs`.
     fn recovered(self, broker: i32, start: i64, epochs: &[i32]) -> Quorum {
         let batch = |(base, epoch): (i64, &i32)| Batch {
             base: Offset(base),
@@ -92,7 +92,7 @@ fn a_minority_that_commits_is_noticed() {
     Quorum::new().appended(1, 0, 1).synced(1, 1).committed(1, 1).fires(&["committed"]);
     let quorum = Quorum::new().appended(1, 0, 1).synced(1, 1).appended(2, 0, 1);
     quorum.committed(1, 1).fires(&["committed"]);
-    // The other one has something else there.
+    // Broker 2 has a different batch at that offset.
     let quorum = Quorum::new().appended(1, 0, 2).synced(1, 1).appended(2, 0, 1).synced(2, 1);
     quorum.committed(1, 1).fires(&["committed"]);
 }
@@ -117,10 +117,10 @@ fn a_snapshot_stands_for_what_was_committed_below() {
     let quorum = Quorum::new().agreed(&[1, 1, 2]).taken(1, 2, 1).installed(3, 3, 2).committed(3, 3);
     let trimmed = |start| Event::Trimmed { partition: METADATA, start: Offset(start) };
     let quorum = quorum.seen(1, trimmed(2)).recovered(1, 2, &[2]).committed(1, 3);
-    // It counts for the majority of what comes next.
+    // The broker that installed the snapshot counts toward later majorities.
     let quorum = quorum.appended(3, 3, 2).synced(3, 4).appended(1, 3, 2).synced(1, 4).committed(1, 4);
     quorum.recovered(3, 3, &[2]).committed(3, 4).fires(&[]);
-    // The process was killed before it could tell that the log was replaced.
+    // The process was killed before it could report that it had installed the snapshot.
     let quorum = Quorum::new().agreed(&[1, 1, 2]).appended(3, 0, 1).recovered(3, 3, &[]);
     quorum.committed(3, 3).fires(&[]);
     Quorum::new().agreed(&[1, 1]).seen(1, trimmed(3)).fires(&["committed"]);
@@ -132,7 +132,7 @@ fn a_snapshot_of_what_was_not_committed_is_noticed() {
     Quorum::new().agreed(&[1, 1]).taken(1, 2, 2).fires(&["committed"]);
     Quorum::new().agreed(&[1, 1]).installed(3, 3, 1).fires(&["committed"]);
     Quorum::new().agreed(&[1, 1]).recovered(3, 3, &[]).fires(&["committed"]);
-    // What was in the log before does not come back with the snapshot.
+    // Installing a snapshot discards the previous log.
     let quorum =
         Quorum::new().agreed(&[1, 1]).appended(3, 0, 1).appended(3, 1, 1).appended(3, 2, 1).synced(3, 3);
     quorum.installed(3, 2, 1).appended(1, 2, 1).synced(1, 3).committed(1, 3).fires(&["committed"]);
@@ -140,9 +140,9 @@ fn a_snapshot_of_what_was_not_committed_is_noticed() {
 
 #[test]
 fn what_was_written_just_before_the_end_of_a_process_was_never_told() {
-    // Broker 3 has two records on its disk, and told of none.
+    // Broker 3 has two records on disk and emitted no event for either.
     let quorum = Quorum::new().agreed(&[1]).recovered(3, 0, &[1, 2]).appended(3, 2, 2).synced(3, 3);
-    // It alone has them, and then it has others than those of a majority.
+    // First it is the only broker with them; then its records differ from the majority's.
     quorum.committed(3, 3).fires(&["committed"]);
     let quorum = Quorum::new().agreed(&[1]).recovered(3, 0, &[1, 2]).appended(1, 1, 1).synced(1, 2);
     quorum.committed(1, 2).fires(&["committed"]);
@@ -157,7 +157,7 @@ fn what_is_committed_and_leaves_a_log_is_noticed() {
     Quorum::new().agreed(&[1, 1]).recovered(2, 0, &[1, 2]).fires(&["committed"]);
     Quorum::new().agreed(&[1, 1]).installed(2, 1, 1).fires(&["committed"]);
     Quorum::new().agreed(&[1, 1]).appended(2, 2, 1).cut(2, 2).recovered(2, 0, &[1, 1]).fires(&[]);
-    // What was not durable may go with the power.
+    // A power loss may discard batches that were not durable.
     let quorum = Quorum::new().agreed(&[1, 1]).appended(3, 0, 1).appended(3, 1, 1).synced(3, 1);
     quorum.recovered(3, 0, &[1]).fires(&[]);
 }
@@ -168,10 +168,10 @@ fn an_empty_disk_in_the_place_of_another_has_nothing() {
     wiped(Quorum::new().agreed(&[1, 1])).fires(&[]);
     let quorum = wiped(Quorum::new().agreed(&[1, 1])).appended(1, 2, 1).synced(1, 3);
     quorum.committed(1, 3).fires(&["committed"]);
-    // The leader was told before, and counts it now.
+    // The leader counts an acknowledgement that it received before the wipe.
     let quorum = wiped(Quorum::new().agreed(&[1, 1]).appended(2, 2, 1).synced(2, 3));
     quorum.appended(1, 2, 1).synced(1, 3).committed(1, 3).fires(&[]);
-    // It is one broker, whatever it had and has.
+    // A broker's old and new disks count as one replica.
     let quorum = Quorum::new().agreed(&[1]).appended(2, 1, 1).synced(2, 2);
     let quorum = Quorum(quorum.0.note(Note::Wiped { broker: 2 })).recovered(2, 0, &[1, 1]);
     quorum.appended(3, 0, 1).appended(3, 1, 1).committed(3, 2).fires(&["committed"]);

@@ -1,7 +1,8 @@
-//! I29: a topic's config is what was set last: told by whoever knows everything that was answered before, it has a value that no
-//! later change, acknowledged by then, has replaced.
+//! I29: a topic's config has the value that was set last. A broker that has applied all acknowledged changes
+//! never returns a value that a later acknowledged change replaced.
 //!
-//! What a topic was created with is not known here: it explains anything until a change has been acknowledged.
+//! The checker does not know a topic's initial configs, so it accepts any value until a change is
+//! acknowledged.
 
 use crate::checkers::context::Context;
 use crate::checkers::{Checker, Outcome, Report, Seen};
@@ -21,11 +22,11 @@ struct Change {
 /// See the file's header.
 #[derive(Debug, Default)]
 pub struct Configs {
-    /// By topic and name. Those that were refused are gone.
+    /// Changes by topic and config name. Rejected changes are removed.
     changes: BTreeMap<(String, String), Vec<Change>>,
-    /// Readings under way, and when they began.
+    /// Start times of in-flight describe requests, by operation ID.
     readings: BTreeMap<u64, u64>,
-    /// Counts what is seen: two things at one time have an order, too.
+    /// A logical clock that counts observations, so that simultaneous ones are ordered.
     seen: u64,
 }
 
@@ -81,7 +82,7 @@ impl Checker for Configs {
 }
 
 impl Configs {
-    /// Judges what somebody is told who began to ask at `begun`.
+    /// Checks the response to a describe request that was sent at `started`.
     fn judge(&self, topic: &str, told: &[(String, String)], begun: u64, report: &mut Report) {
         for ((_, name), changes) in self.changes.iter().filter(|((of, _), _)| of == topic) {
             let value = told.iter().find(|(told, _)| told == name).map(|(_, value)| value);

@@ -1,4 +1,4 @@
-//! Whoever knows everything that was answered tells the config that was set last.
+//! Tests that `configs` requires a describe response to contain the value that was set last.
 
 use crate::checkers::support::history_builder::Forge;
 use crate::history::{Call, Reply, Step};

@@ -1,14 +1,15 @@
-//! I15: the image of the metadata that a node serves from is what its log says: the latest snapshot and all records behind it,
-//! whatever happened in between.
+//! I15: a node's metadata image equals its latest snapshot plus all later records in its log, regardless of
+//! faults.
 //!
-//! What a process has in memory shows in the snapshots that it takes: nobody else writes them but the leader that a far-behind
-//! node fetches one from. Disks are looked at when a snapshot has been taken, before the log is trimmed behind it, and at
-//! each start. Each snapshot found on a disk must be, record by record, what a replay gives of the log beside it
-//! from the snapshot before (or from nothing) up to its end; and snapshots of one end are the same on every node.
+//! A process's snapshots reveal its in-memory image. The only other source of a snapshot is the leader, when
+//! a lagging node fetches one. Disks are inspected at each start, and after a snapshot is taken but before
+//! the log start offset advances. Each snapshot on a disk must equal, record by record, a replay of that
+//! disk's log from the previous snapshot (or from an empty image). Snapshots with the same end offset must be
+//! identical on all nodes.
 //!
-//! The replay is the controller's own: a record that it takes for something else it takes so in both. What this notices are
-//! records left out, applied twice, or applied in another order, and images loaded from something else than the log. What must hold
-//! of every image is asserted on the way: no broker that is fenced leads a partition, or is in its ISR (I13).
+//! The replay uses the controller's own code, so it cannot detect a misinterpreted record. It detects records
+//! that are skipped, applied twice or reordered, and images that were not loaded from the log. It also
+//! asserts each image's invariants: a fenced broker is neither a leader nor in an ISR (I13).
 
 use crate::checkers::context::Context;
 use crate::checkers::{Checker, Metadata, Report, Seen};
@@ -20,9 +21,10 @@ use std::collections::BTreeMap;
 /// See the file's header.
 #[derive(Default)]
 pub struct Image {
-    /// Snapshots by their ends, each with whose was seen first.
+    /// The first snapshot seen at each end offset, and its broker.
     first: BTreeMap<Offset, (i32, Vec<MetadataRecord>)>,
-    /// Those that a replay has confirmed. Another's of the same end need only be the same.
+    /// End offsets of snapshots that a replay has verified. Other snapshots at these offsets are only
+    /// compared.
     confirmed: BTreeMap<Offset, ()>,
 }
 
@@ -71,8 +73,8 @@ impl Checker for Image {
     }
 }
 
-/// The records of the image that begins with a snapshot, or with nothing, and goes on with the log. None where the log does not
-/// have them all, or where what it says is of no end yet.
+/// Replays the log from `from` to `to` on top of `base` and returns the image's records. Returns `None` if
+/// the log lacks part of the range, or if the range ends inside a transaction.
 fn replay(
     base: &[MetadataRecord],
     from: Offset,
@@ -99,7 +101,7 @@ fn replay(
     })
 }
 
-/// The first record that differs.
+/// Describes the first record that differs.
 fn difference(found: &[MetadataRecord], expected: &[MetadataRecord]) -> String {
     let at = found.iter().zip(expected).take_while(|(left, right)| left == right).count();
     format!(

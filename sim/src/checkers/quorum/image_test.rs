@@ -1,4 +1,4 @@
-//! Snapshots that leave something out, hold what the log does not, or are not the same everywhere.
+//! Tests that `image` reports snapshots that have missing or extra records, or that differ between nodes.
 
 use super::*;
 use crate::checkers::support::history_builder::Forge;
@@ -45,7 +45,7 @@ fn fires(disks: &[Metadata], expected: &[&str]) {
 fn a_snapshot_is_what_the_log_gives_from_nothing_or_from_the_one_before() {
     fires(&[disk(0, &[1, 2, 3], &[(2, &[1, 2]), (3, &[1, 2, 3])])], &[]);
     fires(&[disk(2, &[3, 4], &[(2, &[1, 2]), (3, &[1, 2, 3])])], &[]);
-    // Nothing tells what is right where the log has gone.
+    // A snapshot cannot be verified once the log below it is deleted.
     fires(&[disk(3, &[4], &[(3, &[1, 3])])], &[]);
 }
 

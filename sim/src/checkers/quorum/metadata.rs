@@ -1,4 +1,4 @@
-//! What a broker's disk says of the cluster's metadata, read by the simulator before a process starts from it.
+//! The cluster metadata on a broker's disk, as the simulator reads it before a process starts.
 
 use crate::checkers::Batch;
 use model::{LeaderEpoch, Offset};
@@ -7,31 +7,31 @@ use records::metadata::MetadataRecord;
 /// See the file's header.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Metadata {
-    /// The epoch in `quorum-state`; none where there is no such file.
+    /// The epoch in `quorum-state`; `None` if the file does not exist.
     pub epoch: Option<LeaderEpoch>,
-    /// Where the log begins.
+    /// The log start offset.
     pub start: Offset,
     /// The log's batches, from its start.
     pub batches: Vec<Batch>,
-    /// The records of each of them; none of a control batch.
+    /// The records of each batch; empty for a control batch.
     pub records: Vec<Vec<MetadataRecord>>,
-    /// Whole snapshots, in the order of their ends.
+    /// Complete snapshots, ordered by end offset.
     pub snapshots: Vec<Snapshot>,
 }
 
 /// A snapshot.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Snapshot {
-    /// One past the last record that it stands for.
+    /// One past the offset of the last record that the snapshot covers.
     pub end: Offset,
     /// That record's epoch.
     pub epoch: LeaderEpoch,
-    /// What it consists of.
+    /// The snapshot's records.
     pub records: Vec<MetadataRecord>,
 }
 
 impl Metadata {
-    /// The records that lie between two offsets, each with its own; none of a log that does not hold all of them.
+    /// The records between two offsets, each with its offset; `None` if the log lacks any of them.
     pub fn between(&self, from: Offset, to: Offset) -> Option<Vec<(Offset, &MetadataRecord)>> {
         let mut next = from;
         let mut found = Vec::new();

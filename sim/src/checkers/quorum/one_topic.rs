@@ -1,8 +1,8 @@
-//! I14, as clients see it: what brokers tell of topics has been committed. So a name stands for one topic, whichever broker is asked, until
-//! somebody asks to delete it.
+//! I14, as clients see it: brokers expose only committed topic metadata. So a name has the same topic ID on
+//! every broker until a client requests its deletion.
 //!
-//! Whoever shows what a controller has decided and no majority has written down tells of topics that come to nothing when another
-//! one takes over; what is created under their names afterwards has other ids.
+//! A broker that exposes uncommitted controller decisions reports topics that vanish at a controller
+//! failover. Topics created later under those names have different IDs.
 
 use crate::checkers::context::Context;
 use crate::checkers::{Checker, Report, Seen};
@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 #[derive(Default)]
 pub struct OneTopic {
     told: BTreeMap<String, TopicId>,
-    /// Names that somebody has asked to delete: there may be another topic of that name at any time from then on.
+    /// Names whose deletion was requested. They may get a new topic ID at any later time.
     deleted: BTreeSet<String>,
 }
 

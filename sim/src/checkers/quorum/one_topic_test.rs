@@ -1,4 +1,4 @@
-//! A topic that is another one by now must be noticed, unless somebody wanted that.
+//! Tests that `one_topic` reports a changed topic ID unless a deletion was requested.
 
 use crate::checkers::support::history_builder::Forge;
 use crate::history::{Call, Reply, Step};

@@ -1,4 +1,4 @@
-//! I14: a voter votes for one candidate in an epoch, whatever happens to its process in between.
+//! I14: a voter votes for at most one candidate per epoch, even across restarts.
 
 use crate::checkers::context::Context;
 use crate::checkers::{Checker, Report, Seen};

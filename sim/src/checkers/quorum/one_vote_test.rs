@@ -1,11 +1,11 @@
-//! Two votes in one epoch must be noticed, also when the process died in between.
+//! Tests that `one_vote` reports two votes in one epoch, even with a restart between them.
 
 use crate::checkers::Seen;
 use crate::checkers::support::history_builder::{Forge, T0};
 use ::runtime::Event;
 use model::{BrokerId, LeaderEpoch};
 
-/// Broker 1 votes in these epochs, for these candidates, the power gone before each.
+/// Broker 1 casts each (epoch, candidate) vote, with a power loss before each.
 #[track_caller]
 fn vote(votes: &[(i32, i32)], fires: &[&str]) {
     let mut forge = Forge::topic(true);

@@ -1,8 +1,8 @@
-//! I25: the active controller takes no broker for dead whose process runs.
+//! I25: the active controller does not fence a broker whose process is running.
 //!
-//! An address that refuses belongs to no process, whatever goes wrong besides. Silence may have other reasons; where only
-//! processes end and connections break there are none. A process that is ending may refuse before it is gone, so a
-//! verdict is judged when it has had time to be.
+//! A refused connection always means that no process is listening. Missed heartbeats may have other causes,
+//! except in calm scenarios, where the only faults are process exits and broken connections. A process that
+//! is shutting down may refuse connections before it exits, so a fencing is checked after a grace period.
 
 use crate::checkers::context::Context;
 use crate::checkers::{Checker, Report, Seen};
@@ -11,16 +11,17 @@ use ::runtime::{Event, Sign};
 use model::BrokerEpoch;
 use std::collections::BTreeMap;
 
-/// So long may a process go on that refuses, in nanoseconds: answering its clients, closing its logs.
+/// Grace period, in nanoseconds, in which a process that refuses connections may finish its requests and
+/// close its logs.
 const ENDING_MAX: u64 = 15_000_000_000;
 
 /// See the file's header.
 pub struct OnlyTheDead {
-    /// Whether silence has no other reason than death.
+    /// Whether a broker can be unresponsive only because its process is dead.
     calm: bool,
-    /// Processes that serve, and their registrations. What is told of an earlier one is told of another process.
+    /// The broker epoch of each running process. Events with an earlier epoch refer to an earlier process.
     serving: BTreeMap<i32, BrokerEpoch>,
-    /// Those of them that were taken for dead, and when.
+    /// Running brokers that were fenced, with the time and the reason.
     doubted: BTreeMap<i32, (u64, Sign)>,
 }
 

@@ -1,4 +1,4 @@
-//! A broker that lives and is taken for dead must be noticed, one that is dead or about to be must not.
+//! Tests that `only_the_dead` reports the fencing of a live broker, but not of a dead or stopping one.
 
 use crate::checkers::Seen;
 use crate::checkers::support::history_builder::Forge;
@@ -20,7 +20,7 @@ fn fenced(forge: Forge, sign: Sign) -> Forge {
     forge.seen(&Seen::Event { broker: 2, event: &event })
 }
 
-/// Time enough for whoever was about to end.
+/// Advances past the grace period and triggers the check.
 fn judged(forge: Forge) -> Forge {
     forge.later(20).note(Note::Killed { broker: 3 })
 }

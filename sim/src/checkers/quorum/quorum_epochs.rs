@@ -1,9 +1,9 @@
-//! I11: in the metadata quorum, no node goes back to an epoch that it has left, and no leader to a high watermark before that of
-//! the epochs before (MonotonicEpoch and MonotonicHighWatermark of Kafka's RaftEventSimulationTest).
+//! I11: in the metadata quorum, a node's epoch never decreases, and a leader's high watermark is never below
+//! that of an earlier epoch (MonotonicEpoch and MonotonicHighWatermark in Kafka's RaftEventSimulationTest).
 //!
-//! What a node has remembered on disk binds it for good, until its disk is replaced by an empty one: votes, leaderships and what
-//! `quorum-state` says at a start. A voter that doesn't know whether it ever voted remembers nothing, and is bound by what it
-//! has seen as long as its process runs.
+//! An epoch that a node has persisted is a lower bound until its disk is replaced. This covers votes,
+//! leaderships and the contents of `quorum-state` at startup. A voter that does not know whether it has ever
+//! voted persists nothing, so the epochs it has seen are a lower bound only while its process runs.
 
 use super::committed::METADATA;
 use crate::checkers::context::Context;
@@ -17,17 +17,17 @@ use std::collections::BTreeMap;
 #[derive(Default)]
 pub struct QuorumEpochs {
     nodes: BTreeMap<i32, Node>,
-    /// How far the leader of each epoch has told that everything is committed.
+    /// The high watermark that the leader of each epoch has reported.
     committed: BTreeMap<LeaderEpoch, Offset>,
 }
 
 #[derive(Default)]
 struct Node {
-    /// The latest epoch that its process is known to be in.
+    /// The latest known epoch of the node's process.
     seen: LeaderEpoch,
-    /// The latest that its disk holds.
+    /// The latest epoch on the node's disk.
     remembered: LeaderEpoch,
-    /// Whether its process has a `quorum-state`, and so remembers whatever it says that it is in.
+    /// Whether the node has a `quorum-state` file, and so persists every epoch that it reports.
     remembers: bool,
     leading: Option<LeaderEpoch>,
 }

@@ -1,4 +1,5 @@
-//! A node that goes back to an epoch, by its own words or by its disk, and a leader that takes less for committed.
+//! Tests that `quorum_epochs` reports a decreasing epoch, in events or on disk, and a decreasing high
+//! watermark.
 
 use super::*;
 use crate::checkers::support::history_builder::Forge;
@@ -29,7 +30,7 @@ fn leads(forge: Forge, broker: i32, epoch: i32) -> Forge {
     told(forge, broker, Event::BecameLeader { partition: METADATA, epoch: LeaderEpoch(epoch) })
 }
 
-/// What is held for committed, whatever the logs hold.
+/// Runs only this checker, so that high watermarks need no matching log.
 fn only_epochs() -> Forge {
     Forge::with(Checkers::only(QuorumEpochs::default()))
 }
@@ -70,7 +71,7 @@ fn a_leader_that_takes_less_for_committed_is_noticed() {
     committed(leads(first(), 2, 2), 2, 8).fires(&[]);
     committed(leads(first(), 2, 2), 2, 6).fires(&["quorum_epochs"]);
     committed(first(), 1, 6).fires(&["quorum_epochs"]);
-    // A follower may be behind, and so may a leader that does not know yet that its epoch is over.
+    // A follower may lag, and so may a leader that does not yet know that it was replaced.
     committed(first(), 3, 2).fires(&[]);
     let both = committed(leads(leads(first(), 3, 2), 2, 3), 2, 9);
     committed(both, 3, 8).fires(&[]);

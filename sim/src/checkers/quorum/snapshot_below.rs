@@ -1,8 +1,10 @@
-//! I14: where a metadata log has no beginning any more, a snapshot stands for it; and who leads has no use for another's
-//! (SnapshotAtLogStart and LeaderNeverLoadSnapshot of Kafka's RaftEventSimulationTest).
+//! I14: a snapshot covers everything below the metadata log's start offset, and a leader never installs
+//! another node's snapshot (SnapshotAtLogStart and LeaderNeverLoadSnapshot in Kafka's
+//! RaftEventSimulationTest).
 //!
-//! A process may end between the removal of records and that of snapshots that have become superfluous, so at a start the
-//! latest must reach the log's beginning. That no older ones are left after a stop in order is the scrub's to see.
+//! A process may die after deleting records but before deleting obsolete snapshots, so at startup only the
+//! latest snapshot must reach the log start offset. The scrub checks that no older ones remain after a clean
+//! shutdown.
 
 use super::committed::METADATA;
 use crate::checkers::context::Context;

@@ -1,4 +1,5 @@
-//! A log that has lost its beginning, and a leader that takes another's snapshot.
+//! Tests that `snapshot_below` reports a gap below the log start offset, and a leader that installs a
+//! snapshot.
 
 use super::*;
 use crate::checkers::support::history_builder::Forge;

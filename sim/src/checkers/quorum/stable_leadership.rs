@@ -1,8 +1,9 @@
-//! I26: a leader of the metadata quorum that answers is left alone (StableLeadership of Kafka's RaftEventSimulationTest).
+//! I26: a responsive leader of the metadata quorum is not challenged (StableLeadership in Kafka's
+//! RaftEventSimulationTest).
 //!
-//! Judged while nothing goes wrong: everything has healed, was read, and has had time to settle. Then nobody votes, nobody
-//! gives the leadership up or takes it, and no follower begins to follow anew, which is what one does that
-//! stood and was told that the leader lives.
+//! Checked in the idle phase, after the faults have healed, the read-back is done and the cluster has
+//! settled. In that phase no node may vote, resign, become leader or become a follower again. A node becomes
+//! a follower again after it starts an election and learns that the leader is alive.
 
 use super::committed::METADATA;
 use crate::checkers::context::Context;

@@ -1,4 +1,4 @@
-//! Whoever touches a leadership at rest must be noticed; what happens before and after the rest must not.
+//! Tests that `stable_leadership` reports leadership changes only during the idle phase.
 
 use crate::checkers::quorum::committed::METADATA;
 use crate::checkers::support::history_builder::Forge;

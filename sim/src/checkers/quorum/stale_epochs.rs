@@ -1,12 +1,13 @@
-//! I20: who acts in an epoch that is over changes nothing.
+//! I20: a node that acts in a stale epoch changes nothing.
 //!
-//! * A leader of the metadata quorum: a batch of an epoch is first written by who leads that epoch, as long as it does; what
-//!   others append of that epoch is what it wrote; and an offset is written once in an epoch.
-//! * A broker: what the metadata log says of a broker's state, and the producer ids that it hands out to one, is of the
-//!   incarnation that is registered when it is said. A broker's epochs ascend.
+//! * Metadata quorum: a batch is first written by the leader of its epoch, while it is still the leader.
+//!   Other nodes append only what that leader wrote, and each offset is written once per epoch.
+//! * Brokers: metadata records about a broker's state or its producer ID blocks carry the epoch of its
+//!   current registration. Broker epochs increase.
 //!
-//! A heartbeat of an earlier incarnation that the controller takes for one of the present would not show: what it writes has
-//! the present epoch. Of partitions' leaders `partition_epochs` holds the same, of producers `sequences`.
+//! The checker cannot detect a controller that accepts an old incarnation's heartbeat as current, because the
+//! resulting record has the current epoch. `partition_epochs` checks the same invariant for partition
+//! leaders, and `sequences` for producers.
 
 use super::committed::METADATA;
 use crate::checkers::context::Context;
@@ -22,9 +23,9 @@ use std::collections::BTreeMap;
 pub struct StaleEpochs {
     /// The epoch that each broker leads now.
     leading: BTreeMap<i32, LeaderEpoch>,
-    /// Who led each epoch.
+    /// The leader of each epoch.
     leaders: BTreeMap<LeaderEpoch, i32>,
-    /// What was written in each epoch, by its first offset.
+    /// The batches written, by epoch and base offset.
     written: BTreeMap<(LeaderEpoch, Offset), Batch>,
 }
 
@@ -42,7 +43,7 @@ impl Checker for StaleEpochs {
             Seen::Event { broker, event } => self.event(*broker, event, report),
             Seen::Replayed { broker, metadata, .. } => {
                 for batch in &metadata.batches {
-                    // Whoever led the epoch may have ended between the write and its event.
+                    // The epoch's leader may have died between the write and its event.
                     let own = self.leaders.get(&batch.epoch) == Some(broker);
                     self.found(*broker, *batch, own, report);
                 }
@@ -76,7 +77,7 @@ impl StaleEpochs {
         }
     }
 
-    /// A broker has a batch in its log. `own`: it may have written it by itself.
+    /// Checks a batch in a broker's log. `own` is whether the broker may have written it as leader.
     fn found(&mut self, broker: i32, batch: Batch, own: bool, report: &mut Report) {
         let Batch { epoch, base, .. } = batch;
         match self.written.get(&(epoch, base)) {
@@ -95,7 +96,8 @@ impl StaleEpochs {
     }
 }
 
-/// Judges what a log says of brokers, from the first snapshot on, or from nothing.
+/// Checks the broker epochs in a metadata log, starting from its first snapshot if the log does not start at
+/// 0.
 fn registrations(broker: i32, metadata: &Metadata, report: &mut Report) {
     let first = metadata.snapshots.iter().find(|snapshot| snapshot.end >= metadata.start);
     let first = first.filter(|_| metadata.start > Offset::ZERO);
@@ -112,7 +114,7 @@ fn registrations(broker: i32, metadata: &Metadata, report: &mut Report) {
             MetadataRecord::RegisterBroker(record) => {
                 let now = (record.broker_epoch, record.incarnation_id);
                 let before = registered.insert(record.broker_id, now);
-                // Whoever was not answered registers again, as the incarnation that it is.
+                // A broker that got no response registers again with the same incarnation ID.
                 if before.is_some_and(|before| before.0 >= now.0 && before != now) {
                     report.violation(format!(
                         "broker {broker}, offset {offset}: broker {} is registered in epoch {}, after {before:?}",

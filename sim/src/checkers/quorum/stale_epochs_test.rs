@@ -1,4 +1,4 @@
-//! Batches written by who does not lead, and records about brokers' incarnations that are over.
+//! Tests that `stale_epochs` reports batches from non-leaders and records with stale broker epochs.
 
 use super::*;
 use crate::checkers::support::history_builder::Forge;
@@ -35,7 +35,7 @@ fn what_a_leader_has_written_others_may_have() {
     starts(appended(written(), 2, 3, 7), 2, 3, 7).fires(&[]);
     appended(written(), 2, 3, 8).fires(&["stale_epochs"]);
     appended(written(), 1, 3, 8).fires(&["stale_epochs"]);
-    // It ended between the write and its event.
+    // The leader died between the write and its event.
     let ended = || leads(only(), 1, 3).note(Note::Killed { broker: 1 });
     appended(starts(ended(), 1, 3, 7), 2, 3, 7).fires(&[]);
     starts(ended(), 2, 3, 7).fires(&["stale_epochs"]);
@@ -68,7 +68,7 @@ fn incarnation(epoch: i64, number: u8) -> MetadataRecord {
     .into()
 }
 
-/// A log that says this of broker 5, behind a snapshot if it begins later than at zero.
+/// Checks a log with these records about broker 5, after an optional snapshot.
 #[track_caller]
 fn log(snapshot: Option<MetadataRecord>, records: Vec<MetadataRecord>, fires: &[&str]) {
     let start = snapshot.as_ref().map_or(0, |_| 10);

@@ -1,8 +1,8 @@
-//! I12: whoever leads has everything that any leader of an earlier epoch has committed. One that learns late that it was
-//! elected may lack what a later one has: nothing it does counts any more.
+//! I12: a leader has every record that a leader of an earlier epoch committed. A broker that learns of its
+//! election late may lack records of later epochs, because it can no longer commit anything.
 //!
-//! Told by events: the ends of each replica's log, and how far leaders have moved their high watermarks. In a page-cache topic
-//! a power cut may take what was committed with it. What is at those offsets is for `log_matching` to say.
+//! Checked from events: each replica's log end offset and each leader's high watermark. In a page-cache
+//! topic, a power loss may discard committed records. `log_matching` checks the contents at those offsets.
 
 use crate::checkers::context::Context;
 use crate::checkers::{Checker, Report, Seen};
@@ -14,10 +14,10 @@ use std::collections::BTreeMap;
 /// See the file's header.
 #[derive(Default)]
 pub struct CompleteLeader {
-    /// Where each broker's log ends, as far as this incarnation has told.
+    /// Each replica's log end offset, as reported by the current incarnation.
     ends: BTreeMap<(i32, PartitionKey), Offset>,
     leads: BTreeMap<(i32, PartitionKey), LeaderEpoch>,
-    /// The highest watermark of each epoch's leader, and of which era they are.
+    /// Per partition: the era, and the highest high watermark of each leader epoch in it.
     committed: BTreeMap<PartitionKey, (u32, BTreeMap<LeaderEpoch, Offset>)>,
 }
 

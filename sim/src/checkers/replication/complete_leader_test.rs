@@ -1,4 +1,4 @@
-//! A leader that lacks what was committed must be noticed.
+//! Tests that `complete_leader` reports a leader that lacks committed records.
 
 use super::CompleteLeader;
 use crate::checkers::support::history_builder::{Forge, T0, in_sync};

@@ -1,15 +1,18 @@
-//! I13: whoever is in sync has everything that is committed, in stable storage where the topic promises that.
+//! I13: every ISR member has all committed records, and has fsynced them if the topic is durable.
 //!
-//! A leader tells who is in sync, and how far it has committed; each replica tells how far its log goes, and how far it is
-//! synced. What a machine without power or with an empty disk had is not asked for: it leaves the ISR before it comes back.
+//! Leaders report the ISR and the high watermark; each replica reports its log end offset and durable end
+//! offset. A broker that lost power or its disk is exempt, because it leaves the ISR before it returns.
 //!
-//! Looked at when a leader commits, when it says who is in sync, where all that was ever committed counts, also what it does
-//! not know of yet, and when one of those that are in sync cuts its log.
+//! The check runs when a leader advances the high watermark, when an ISR member truncates its log, and when a
+//! leader reports the ISR. The last case covers everything ever committed, even if that leader does not know
+//! of it yet.
 //!
-//! The controller elects by what it has written itself, of which the leader may hear late. So whatever a leader commits before it
-//! does must be on those as well whom the controller has taken in.
+//! The controller elects from the ISR that it has written, and the leader may learn of that ISR late. So
+//! records that the leader commits in the meantime must also be on the replicas that the controller has
+//! added.
 //!
-//! Who has set its log aside, and begins anew, must not be one of those. What is said in earlier epochs is of the log that it had.
+//! A replica that has quarantined its log and restarts from an empty one must not be in that ISR. Reports
+//! from earlier epochs refer to its old log.
 
 use crate::checkers::context::Context;
 use crate::checkers::{Checker, Report, Seen};
@@ -18,7 +21,7 @@ use ::runtime::Event;
 use model::{BrokerId, LeaderEpoch, Offset, PartitionEpoch, PartitionKey};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A replica's log, as far as it was told of.
+/// A replica's reported log end offset and durable end offset.
 #[derive(Clone, Copy, Default)]
 struct Ends {
     log: Offset,
@@ -31,32 +34,31 @@ pub struct InSync {
     replicas: BTreeMap<(i32, PartitionKey), Ends>,
     members: BTreeMap<PartitionKey, Account>,
     written: BTreeMap<PartitionKey, Written>,
-    /// How far any leader has committed, and in which era.
+    /// The highest offset that any leader has committed, and its era.
     committed: BTreeMap<PartitionKey, (Offset, u32)>,
-    /// Replicas whose logs were set aside.
+    /// Replicas whose logs were removed or quarantined.
     left: BTreeSet<(i32, PartitionKey)>,
-    /// Those that have begun anew since, and in which epoch.
+    /// Replicas that have been recreated since, and the leader epoch in which they were.
     anew: BTreeMap<(i32, PartitionKey), LeaderEpoch>,
-    /// Brokers that have lost what they had synced: their disks lied, or were replaced.
+    /// Brokers that have lost fsynced data, because their disk ignored fsyncs or was replaced.
     robbed: BTreeSet<i32>,
 }
 
-/// Who is in sync, in the words of the leader of the latest epoch. Who learns late that it led before says so, and nothing
-/// that it does counts any more.
+/// The ISR as reported by the leader of the latest epoch. Late reports from earlier leaders are ignored.
 struct Account {
     epoch: LeaderEpoch,
     partition_epoch: PartitionEpoch,
     leader: i32,
     members: BTreeSet<i32>,
-    /// Those of them that have lost what they had, as their leader is yet to hear.
+    /// Members that have lost data, although the leader does not know it yet.
     without: BTreeSet<i32>,
 }
 
-/// Who is in sync, in the words of the controller.
+/// The ISR as written by the controller.
 struct Written {
     epoch: LeaderEpoch,
     partition_epoch: PartitionEpoch,
-    /// Without those that have lost what they had since: they are to leave.
+    /// The members, excluding those that have since lost data and must leave the ISR.
     members: BTreeSet<i32>,
 }
 
@@ -122,7 +124,7 @@ impl InSync {
                 }
                 let members = ids(members);
                 let mut without = before.map(|before| &before.without & &members).unwrap_or_default();
-                // Whoever leads has what counts: `complete_leader` sees to that.
+                // The leader's log is authoritative; `complete_leader` checks it.
                 without.remove(&broker);
                 let (epoch, partition_epoch) = (*epoch, *partition_epoch);
                 let account = Account { epoch, partition_epoch, leader: broker, members, without };
@@ -143,20 +145,21 @@ impl InSync {
         }
     }
 
-    /// How far all leaders so far have committed, as far as it binds.
+    /// The highest offset committed by any leader in the current era.
     fn bound(&self, partition: PartitionKey, context: &Context) -> Offset {
         let era = context.era_by_id(partition);
         let known = self.committed.get(&partition).filter(|(_, of)| Some(*of) == era);
         known.map_or(Offset::ZERO, |(to, _)| *to)
     }
 
-    /// How far a replica has what its topic promises; `None` while nothing is known of it.
+    /// A replica's durable end offset if `durable`, otherwise its log end offset; `None` if it has reported
+    /// nothing.
     fn has(&self, broker: i32, partition: PartitionKey, durable: bool) -> Option<Offset> {
         let ends = self.replicas.get(&(broker, partition))?;
         Some(if durable { ends.synced } else { ends.log })
     }
 
-    /// A broker has set aside what it had of a partition, and has a replica of it again.
+    /// Checks a replica that was recreated after its log was removed.
     fn begins_anew(
         &mut self,
         broker: i32,
@@ -177,12 +180,12 @@ impl InSync {
         }
     }
 
-    /// Whether what is said of a replica in an epoch is of the log that it has now.
+    /// Whether a report from `epoch` refers to the replica's current log.
     fn is_meant(&self, broker: i32, partition: PartitionKey, epoch: LeaderEpoch) -> bool {
         self.anew.get(&(broker, partition)).is_none_or(|anew| *anew <= epoch)
     }
 
-    /// A leader says who is in sync.
+    /// Checks the ISR that a leader reports.
     fn told(&self, partition: PartitionKey, account: &Account, context: &Context, report: &mut Report) {
         let Some(durable) = context.durable_by_id(partition) else { return };
         let bound = self.bound(partition, context);
@@ -199,7 +202,7 @@ impl InSync {
         }
     }
 
-    /// A broker has cut its log.
+    /// Checks a truncation.
     fn cut(&self, broker: i32, partition: PartitionKey, end: Offset, context: &Context, report: &mut Report) {
         let Some(account) = self.members.get(&partition) else { return };
         if !self.is_meant(broker, partition, account.epoch) {
@@ -214,7 +217,7 @@ impl InSync {
         }
     }
 
-    /// A broker says how far is committed.
+    /// Checks a new high watermark.
     fn committed(
         &mut self,
         broker: i32,
@@ -230,7 +233,7 @@ impl InSync {
         if account.leader != broker {
             return;
         }
-        // A page cache is gone with the power; what was synced is not, where the disk is true.
+        // A power loss discards the page cache, but fsynced data survives unless the disk ignored fsyncs.
         let counts = |member: &&i32| {
             self.is_meant(**member, partition, account.epoch)
                 && (durable && !self.robbed.contains(*member) || !account.without.contains(*member))

@@ -1,4 +1,4 @@
-//! A member of the ISR that lacks what is committed must be noticed.
+//! Tests that `in_sync` reports an ISR member that lacks committed records.
 
 use super::InSync;
 use crate::checkers::support::history_builder::{Forge, T0, in_sync};
@@ -57,7 +57,7 @@ fn who_has_no_power_is_not_asked() {
     commits(forge, 5).fires(&[]);
 }
 
-/// Its leader has heard that it has synced, and is yet to hear that it is gone.
+/// The leader knows that the follower has fsynced, but not yet that it is down.
 #[test]
 fn what_was_synced_is_asked_for_after_a_power_cut_unless_the_disk_has_lied() {
     let back = |lied: bool| {
@@ -72,7 +72,8 @@ fn what_was_synced_is_asked_for_after_a_power_cut_unless_the_disk_has_lied() {
 
 #[test]
 fn whom_the_controller_has_taken_in_must_have_what_is_committed() {
-    // Broker 1 leads in epoch 0 and knows the partition as of its epoch 0; the controller, broker 3, writes something else of it.
+    // Broker 1 leads in epoch 0 and knows partition epoch 0. The controller, broker 3, writes a different
+    // ISR.
     let written = |log, epoch, partition_epoch| {
         let (epoch, partition_epoch) = (LeaderEpoch(epoch), PartitionEpoch(partition_epoch));
         let members = vec![BrokerId(1), BrokerId(2)];
@@ -82,9 +83,9 @@ fn whom_the_controller_has_taken_in_must_have_what_is_committed() {
     commits(written(5, 0, 1), 5).fires(&[]);
     commits(written(4, 0, 1), 5).fires(&["in_sync"]);
     commits(written(4, 0, 1), 4).fires(&[]);
-    // It has lost its power since, and leaves.
+    // Broker 2 has since lost power and will leave the ISR.
     commits(written(4, 0, 1).note(Note::PowerLost { broker: 2 }), 5).fires(&[]);
-    // The leader knows what is later, or is not asked any more: another one is.
+    // The leader's ISR is at least as recent, or the leader has been replaced.
     commits(written(4, 0, 0), 5).fires(&[]);
     commits(written(4, 1, 1), 5).fires(&[]);
 }
@@ -98,15 +99,16 @@ fn who_learns_late_that_it_led_changes_nothing() {
         let event = Event::HighWatermark { partition: T0, to: Offset(5) };
         forge.seen(&Seen::Event { broker, event: &event })
     };
-    // Broker 2 lacks something, and only follows when it hears what is committed.
+    // Broker 2 lacks a record, but it learns the high watermark only as a follower.
     let late = tell(tell(scene(true, (5, 4)), 1, 2, &[1]), 2, 1, &[2]);
     commit(late, 2).fires(&[]);
-    // The leader of the latest epoch is asked for what it said itself.
+    // The leader of the latest epoch is checked against its own ISR.
     let late = tell(tell(scene(true, (5, 4)), 1, 2, &[1, 2]), 2, 1, &[2]);
     commit(late, 1).fires(&["in_sync"]);
 }
 
-/// Broker 1 leads in epoch 0 and has committed up to 5, with broker 2 in sync; then `broker` does something.
+/// Broker 1 leads in epoch 0 and has committed up to 5, with broker 2 in the ISR. Then `broker` emits
+/// `event`.
 fn after_commit(event: Event, broker: i32, before: Option<Note>) -> Forge {
     let mut forge = commits(told(scene(true, (5, 5)), &[1, 2]), 5);
     if let Some(note) = before {
@@ -135,8 +137,8 @@ fn a_member_that_lacks_what_an_earlier_leader_committed_is_noticed() {
     joined(4, &[1, 2]).fires(&["in_sync"]);
 }
 
-/// Broker 1 leads in epoch 0 and has committed up to 5, with broker 2 in sync. That one sets its log aside, after the controller has begun an
-/// epoch with these members.
+/// Broker 1 leads in epoch 0 and has committed up to 5, with broker 2 in the ISR. The controller starts a new
+/// epoch with `members`, and then broker 2 recreates its log.
 fn begun_anew(members: &[i32]) -> Forge {
     let members = members.iter().copied().map(BrokerId).collect();
     let (epoch, partition_epoch) = (LeaderEpoch(1), PartitionEpoch(1));
@@ -160,8 +162,8 @@ fn a_member_that_begins_anew_is_noticed() {
 
 #[test]
 fn what_was_said_before_a_log_began_anew_is_of_the_old_one() {
-    // The leader has yet to hear of the epoch that has begun without broker 2.
+    // The leader has not yet learned of the new epoch, whose ISR excludes broker 2.
     commits(begun_anew(&[1]), 5).fires(&[]);
-    // In that epoch it can't be in sync.
+    // Broker 2 must not be in the new epoch's ISR.
     begun_anew(&[1]).event(in_sync(1, &[1, 2])).fires(&["in_sync"]);
 }

@@ -1,8 +1,10 @@
-//! I10: the same offset in the same leader epoch is the same batch in every replica, behind the same batches.
+//! I10: replicas that have a batch at the same offset and leader epoch have the same batch, and the same
+//! batches before it.
 //!
-//! Each disk is read whenever a process starts from it. A leader writes an offset of its epoch once, behind what it had then:
-//! whoever has that batch has it from there, with all that is before it. Of topics with one replica nothing is said: their
-//! leader may begin again in the same epoch, without what it had not synced. Nor of those that are compacted, by each replica for itself.
+//! Each disk is read whenever a process starts from it. A leader writes each offset once per epoch, so every
+//! replica of that batch copied it, and its prefix, from that leader. Topics with one replica are not
+//! checked, because their leader may restart in the same epoch without its unsynced records. Compacted topics
+//! are not checked, because each replica compacts independently.
 
 use crate::checkers::context::Context;
 use crate::checkers::{Checker, Report, Seen};
@@ -11,13 +13,13 @@ use crate::trace::Roll;
 use model::{LeaderEpoch, Offset, PartitionKey};
 use std::collections::BTreeMap;
 
-/// A batch as the first replica that showed it had it.
+/// A batch as seen on the first replica that had it.
 #[derive(Clone, Copy)]
 struct First {
     broker: i32,
     end: Offset,
     crc: u32,
-    /// Stands for all batches from offset 0 up to here; of a log that begins later there is none.
+    /// Hash of all batches from offset 0 through this one; `None` if the log starts later.
     prefix: Option<u128>,
     era: u32,
 }

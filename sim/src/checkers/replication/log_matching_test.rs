@@ -1,4 +1,4 @@
-//! Replicas that differ where they must not must be noticed.
+//! Tests that `log_matching` reports replicas that diverge.
 
 use super::LogMatching;
 use crate::checkers::support::history_builder::{Forge, T0, in_sync};
@@ -6,8 +6,8 @@ use crate::checkers::{Batch, Checkers, Metadata, Replayed, Seen};
 use model::{LeaderEpoch, LogEnd, Offset};
 use std::collections::BTreeMap;
 
-/// Logs of broker after broker, each as batches of one record: base, epoch and checksum. The topic is durable or not;
-/// broker 1, alone in sync, loses its power between two of them.
+/// Replays one log per broker, each a list of single-record batches (base offset, epoch, checksum). Broker 1,
+/// the only ISR member, loses power after each replay.
 #[track_caller]
 fn logs(durable: bool, replicas: i16, logs: &[&[(i64, i32, u32)]], fires: &[&str]) {
     let mut forge = Forge::with(Checkers::only(LogMatching::default())).created(durable, replicas);

@@ -1,8 +1,8 @@
-//! I11: an epoch has one leader, and a broker's epochs only grow.
+//! I11: an epoch has at most one leader, and the epochs in which a broker leads only increase.
 //!
-//! The metadata quorum's leader begins each leadership in an epoch of its own, whatever happened to the process before
-//! (KAFKA-10527). A partition's leader may be the same broker in the same epoch again once it has started anew, but no other.
-//! An election may be won late: a leader may learn of its epoch when another broker leads a later one.
+//! The metadata quorum's leader starts every leadership in a new epoch, even after a restart (KAFKA-10527). A
+//! partition's leader may resume the same epoch after a restart, but no other broker may lead in it. A broker
+//! may learn that it won an election when another broker already leads a later epoch.
 
 use crate::checkers::context::Context;
 use crate::checkers::{Checker, Report, Seen};
@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 /// See the file's header.
 #[derive(Default)]
 pub struct OneLeader {
-    /// Who led which epoch.
+    /// The leader of each epoch.
     leaders: BTreeMap<(PartitionKey, LeaderEpoch), i32>,
     /// The latest epoch that each broker has led in.
     latest: BTreeMap<(PartitionKey, i32), LeaderEpoch>,

@@ -1,4 +1,4 @@
-//! Two leaders of an epoch, and epochs that go back, must be noticed.
+//! Tests that `one_leader` reports two leaders in one epoch, and decreasing epochs.
 
 use super::OneLeader;
 use crate::checkers::support::history_builder::{Forge, T0};
@@ -8,7 +8,7 @@ use model::{LeaderEpoch, PartitionIndex, PartitionKey, TopicId, Uuid};
 
 const QUORUM: PartitionKey = PartitionKey { topic: TopicId(Uuid::METADATA_TOPIC), index: PartitionIndex(0) };
 
-/// Brokers become leaders, one after the other, each with the power gone before it.
+/// Makes each (broker, epoch) the leader in order, with a power loss before each.
 #[track_caller]
 fn lead(partition: PartitionKey, leaders: &[(i32, i32)], fires: &[&str]) {
     let mut forge = Forge::with(Checkers::only(OneLeader::default()));

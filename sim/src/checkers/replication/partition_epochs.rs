@@ -1,8 +1,9 @@
-//! I20 of partitions: who leads writes in its own epoch only, and others have of an epoch what its leader has written.
+//! I20 for partitions: a leader writes only in its own epoch, and followers have only batches that the
+//! epoch's leader wrote.
 //!
-//! A replica that has heard of a later epoch appends nothing more as the leader of an earlier one, and what it copies of an epoch has
-//! been written there: by a leader that said so, or whose disk shows it, as one that ended between the write and its event.
-//! The metadata log is `stale_epochs`' to watch.
+//! A replica that has learned of a later epoch stops appending as leader of an earlier one. Each replicated
+//! batch must have been written by the leader of its epoch, as shown by that leader's event or, if it died
+//! between the write and the event, by its disk. `stale_epochs` checks the metadata log.
 
 use crate::checkers::context::Context;
 use crate::checkers::quorum::committed::METADATA;
@@ -15,11 +16,11 @@ use std::collections::BTreeMap;
 /// See the file's header.
 #[derive(Default)]
 pub struct PartitionEpochs {
-    /// What each broker leads, and in which epoch.
+    /// The partitions that each broker leads, with the epoch.
     leading: BTreeMap<(i32, PartitionKey), LeaderEpoch>,
-    /// Who led each epoch.
+    /// The leader of each epoch.
     leaders: BTreeMap<(PartitionKey, LeaderEpoch), i32>,
-    /// Where what was written in each epoch ends, at most.
+    /// The highest end offset written in each epoch.
     written: BTreeMap<(PartitionKey, LeaderEpoch), Offset>,
 }
 

@@ -1,4 +1,4 @@
-//! Batches of an epoch whose leader has not written them must be noticed.
+//! Tests that `partition_epochs` reports batches that their epoch's leader did not write.
 
 use super::*;
 use crate::checkers::support::history_builder::{Forge, T0};
@@ -39,7 +39,7 @@ fn starts(forge: Forge, broker: i32, epoch: i32, end: i64) -> Forge {
 fn what_a_leader_has_written_others_may_have() {
     let written = || appended(leads(only(), 1, 3), 1, 3, 5);
     appended(follows(written(), 2, 3, 1), 2, 3, 5).fires(&[]);
-    // Copied from a later leader that had it from this one.
+    // The batch is replicated from a later leader, which got it from this one.
     appended(follows(leads(written(), 2, 4), 3, 4, 2), 3, 3, 5).fires(&[]);
     appended(follows(written(), 2, 3, 1), 2, 3, 6).fires(&["partition_epochs"]);
     appended(follows(written(), 2, 3, 1), 2, 2, 5).fires(&["partition_epochs"]);

@@ -1,7 +1,8 @@
-//! I23: where nothing has gone wrong for a while and nobody asks for anything, leaders have committed all that they have taken.
+//! I23: after a period with no faults and no requests, every leader has committed all records in its log.
 //!
-//! A replica that is in sync and never gets on holds the watermark for good. Whoever reads up to there notices nothing, and until
-//! `replica.lag.time.max.ms` is over no leader does either. And whoever has compacted a log up to somewhere does not do it again, for ever.
+//! An ISR member that stops making progress blocks the high watermark. A consumer that reads up to the high
+//! watermark cannot detect this, and neither can the leader until `replica.lag.time.max.ms` has passed. The
+//! checker also reports a replica that compacts up to the same offset twice, which indicates an endless loop.
 
 use crate::checkers::context::Context;
 use crate::checkers::quorum::committed::METADATA;
@@ -14,16 +15,16 @@ use std::collections::{BTreeMap, BTreeSet};
 /// See the file's header.
 #[derive(Default)]
 pub struct Settled {
-    /// Where each replica's log ends.
+    /// Each replica's log end offset.
     ends: BTreeMap<(i32, PartitionKey), Offset>,
     leaders: BTreeMap<PartitionKey, Leader>,
-    /// Up to where each replica was compacted last, by the process that it has.
+    /// The offset up to which the current process last compacted each replica.
     cleaned: BTreeMap<(i32, PartitionKey), Offset>,
-    /// Topics that somebody wanted deleted: what was not committed by then may never be.
+    /// Topics whose deletion was requested. Their remaining records may never be committed.
     deleted: BTreeSet<String>,
 }
 
-/// Who led last, and how far it has committed.
+/// The latest leader and its high watermark.
 struct Leader {
     epoch: LeaderEpoch,
     broker: i32,

@@ -1,4 +1,4 @@
-//! A leader that never commits what it has taken must be noticed.
+//! Tests that `settled` reports a leader that never commits its records.
 
 use super::Settled;
 use crate::checkers::support::history_builder::{Forge, T0, high_watermark, recovered};

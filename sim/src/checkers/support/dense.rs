@@ -1,27 +1,28 @@
-//! Things by number where most numbers follow each other: offsets, and what producers count.
+//! Paged maps for mostly consecutive integer keys, such as offsets and producer counters.
 //!
-//! Checkers look up every record that anybody reads, each time that it is read. Here neighbours lie side by side, and so do the first
-//! pages of them; a number far from all others costs its page.
+//! Checkers look up every record on every read. Adjacent keys share a page, and the low pages are stored in a
+//! vector. An isolated key costs one page.
 
 use crate::history::Value;
 use std::collections::BTreeMap;
 
-/// So many neighbours make a page.
+/// Number of keys per page.
 const PAGE: u64 = 64;
 
-/// So many pages lie side by side, too. What is beyond is seldom: offsets behind a gap that a producer claimed, for one.
+/// Number of pages stored in the vector. Higher keys are rare; one example is offsets after a gap that a
+/// producer claimed.
 const NEAR_PAGES: u64 = 1 << 16;
 
-/// Things by number.
+/// A map from integers to values.
 pub(crate) struct Dense<T> {
-    /// A page is empty until something is there.
+    /// The low pages. A page is allocated on its first insert.
     near: Vec<Page<T>>,
     far: BTreeMap<u64, Page<T>>,
 }
 
 type Page<T> = Vec<Option<T>>;
 
-/// Things by the value of a record.
+/// A map keyed by record value.
 pub(crate) struct ByValue<T> {
     producers: BTreeMap<u32, Dense<T>>,
 }
@@ -39,7 +40,7 @@ impl<T> Dense<T> {
         page?.get_mut(place)?.as_mut()
     }
 
-    /// Puts something there, in place of what was.
+    /// Inserts or replaces the entry.
     pub(crate) fn insert(&mut self, number: u64, thing: T) {
         let (page, place) = place(number);
         let page = if page >= NEAR_PAGES {
@@ -57,7 +58,7 @@ impl<T> Dense<T> {
     }
 }
 
-/// On which page a number is, and where there.
+/// The page number and the index within that page.
 fn place(number: u64) -> (u64, usize) {
     (number / PAGE, (number % PAGE) as usize)
 }
@@ -67,7 +68,7 @@ impl<T> ByValue<T> {
         self.producers.get(&value.client)?.get(value.counter)
     }
 
-    /// Puts something there, in place of what was.
+    /// Inserts or replaces the entry.
     pub(crate) fn insert(&mut self, value: Value, thing: T) {
         self.producers.entry(value.client).or_default().insert(value.counter, thing);
     }

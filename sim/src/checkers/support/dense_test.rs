@@ -1,4 +1,4 @@
-//! What is put there is found there, and nowhere else.
+//! Tests inserts and lookups in the paged maps.
 
 use super::*;
 

@@ -1,12 +1,14 @@
-//! Which power cuts and failures of disks may have taken something that page caches held: those by which as many in-sync replicas of
-//! a partition as `min.insync.replicas` asks for, or all of them, have lost their power or their disk since they were taken into the
-//! ISR. A topic survives fewer at a time than it has everything wait for. After a failed write or sync nobody knows what of a page
-//! cache will reach the disk: the process ends, and its replicas are no copies until they have everything again.
+//! Tracks which power losses and disk failures may have lost acknowledged data from page caches.
 //!
-//! Who is in sync is what leaders tell. Of a broker that has lost something nothing is counted until it is taken in anew: it
-//! leaves the ISR before that, as it was not stopped in order (KIP-966). What a leader has is what counts from then on, whatever was
-//! lost. A leader may tell of it late: what was decided before a
-//! broker lost something says nothing of what it has since. Without any word of a leader nothing is counted.
+//! Data may be lost when `min.insync.replicas` members of a partition's ISR, or all of them, have lost power
+//! or their disk since they joined the ISR. A topic tolerates fewer simultaneous losses than that. After a
+//! failed write or fsync, it is unknown what part of the page cache reaches the disk. The process exits, and
+//! its replicas do not count as copies until they have caught up.
+//!
+//! The ISR is taken from leaders' events. A broker that has lost data does not count until it rejoins the
+//! ISR, which it must first leave because its shutdown was unclean (KIP-966). A leader's log always counts,
+//! whatever was lost before. A leader may report an ISR late, so an ISR decided before a broker lost data
+//! does not show that the broker has caught up. No loss is counted until a leader has reported an ISR.
 
 use model::{LeaderEpoch, PartitionEpoch, PartitionKey, TopicId};
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,31 +17,31 @@ use std::collections::{BTreeMap, BTreeSet};
 #[derive(Debug, Default)]
 pub(crate) struct Exposure {
     partitions: BTreeMap<PartitionKey, Copies>,
-    /// How often too many copies of a partition had lost something, by topic.
+    /// Per topic: the number of times that too many replicas of a partition had lost data.
     losses: BTreeMap<TopicId, u32>,
 }
 
 #[derive(Debug, Default)]
 struct Copies {
-    /// Of the leader that told.
+    /// The epoch of the leader that reported the ISR.
     epoch: LeaderEpoch,
     in_sync: BTreeSet<i32>,
-    /// Those of them that have lost what they had not synced.
+    /// ISR members that have lost their unsynced data.
     without: BTreeSet<i32>,
-    /// The latest change of the partition that was decided.
+    /// The latest known partition epoch.
     decided: PartitionEpoch,
-    /// Which one that was when a broker lost something last.
+    /// Per broker: the latest known partition epoch when it last lost data.
     lost_at: BTreeMap<i32, PartitionEpoch>,
 }
 
 impl Exposure {
-    /// A controller has decided who is in sync.
+    /// Records that a controller has written an ISR change.
     pub(crate) fn decided(&mut self, partition: PartitionKey, at: PartitionEpoch) {
         let copies = self.partitions.entry(partition).or_default();
         copies.decided = at.max(copies.decided);
     }
 
-    /// The leader of a partition tells who is in sync. Who learns late that it led in an earlier epoch is not heard.
+    /// Records the ISR that a leader reports. Reports from earlier leader epochs are ignored.
     pub(crate) fn in_sync(
         &mut self,
         partition: PartitionKey,
@@ -61,7 +63,8 @@ impl Exposure {
         copies.in_sync = members;
     }
 
-    /// A broker has lost what its page cache held, or may have. `min`: a topic's `min.insync.replicas`.
+    /// Records that a broker has lost, or may have lost, its page cache. `min` returns a topic's
+    /// `min.insync.replicas`.
     pub(crate) fn cache_lost(&mut self, broker: i32, min: impl Fn(TopicId) -> usize) {
         self.partitions.values_mut().for_each(|copies| _ = copies.lost_at.insert(broker, copies.decided));
         let of_broker = |(_, copies): &(&PartitionKey, &mut Copies)| copies.in_sync.contains(&broker);
@@ -73,12 +76,12 @@ impl Exposure {
         }
     }
 
-    /// Topics of which something may have been lost.
+    /// Topics that may have lost data.
     pub(crate) fn with_losses(&self) -> impl Iterator<Item = TopicId> {
         self.losses.keys().copied()
     }
 
-    /// How often something of this topic may have been lost.
+    /// The number of times that this topic may have lost data.
     pub(crate) fn losses(&self, topic: TopicId) -> u32 {
         self.losses.get(&topic).copied().unwrap_or(0)
     }

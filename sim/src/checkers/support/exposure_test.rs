@@ -1,9 +1,11 @@
-//! Which power cuts count: a topic that has two replicas in sync survives one at a time.
+//! Tests which power losses count as possible data loss. A topic with two in-sync replicas tolerates one at a
+//! time.
 
 use super::*;
 use crate::checkers::support::history_builder::T0;
 
-/// Words of the leader, which names itself first, and power cuts of single brokers, in order: how often the last copy was lost.
+/// Applies ISR reports (`Ok`, leader first) and broker power losses (`Err`) in order, then checks the loss
+/// count.
 #[track_caller]
 fn losses(steps: &[Result<&[i32], i32>], expected: u32) {
     let mut exposure = Exposure::default();
@@ -40,7 +42,7 @@ fn after_a_loss_what_is_left_counts() {
     losses(&[Ok(&[1]), Err(1), Ok(&[1, 2]), Err(2), Ok(&[1]), Err(1)], 2);
 }
 
-/// The power goes almost everywhere, and everywhere a moment later: power_cut_of_all_replicas 30327 and 31394.
+/// Most replicas lose power, and the rest lose it shortly afterwards.
 #[test]
 fn who_has_lost_something_is_no_copy_after_a_loss_either() {
     losses(&[Ok(&[3, 1, 4]), Err(1), Err(4), Ok(&[3, 1]), Err(3)], 2);

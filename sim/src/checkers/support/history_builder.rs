@@ -1,4 +1,5 @@
-//! Small histories for the checkers' own tests: each says in a line or two what a broken broker would do.
+//! Builds small histories for the checkers' unit tests, so that a test can describe a broker bug in a line or
+//! two.
 
 use crate::checkers::{Checkers, Expected, Seen, Usage};
 use crate::history::{Call, Entry, Note, Reply, Step, Value};
@@ -8,12 +9,12 @@ use model::{
     Uuid,
 };
 
-/// The id of the topic that `Forge` creates under the name `t`.
+/// The ID of topic `t`, which `HistoryBuilder` creates.
 pub const TOPIC: TopicId = TopicId(Uuid([7; 16]));
-/// Its partition 0.
+/// Partition 0 of topic `t`.
 pub const T0: PartitionKey = PartitionKey { topic: TOPIC, index: PartitionIndex(0) };
 
-/// Feeds all checkers with one forged line after the other. Client `p<n>` is producer `n`.
+/// Feeds synthetic history entries to the checkers. Client `p<n>` is producer `n`.
 pub struct Forge {
     checkers: Checkers,
     time: u64,
@@ -26,12 +27,12 @@ impl Forge {
         Forge::of(durable, true)
     }
 
-    /// As [`Forge::topic`], of a scenario that is calm or not.
+    /// Like [`HistoryBuilder::topic`], but also sets whether the scenario is calm.
     pub fn of(durable: bool, calm: bool) -> Forge {
         Forge::expecting(calm, true).created(durable, 1)
     }
 
-    /// A history on disks that may fail, or not.
+    /// An empty history. `sound` is whether the scenario is free of disk faults.
     pub fn on_disks(sound: bool) -> Forge {
         Forge::expecting(true, sound)
     }
@@ -41,7 +42,7 @@ impl Forge {
         Forge::with(Checkers::of_simulation(&Expected { budget, voters: 3, calm, sound }))
     }
 
-    /// The topic `t` is created.
+    /// Creates topic `t`.
     pub fn created(mut self, durable: bool, replicas: i16) -> Forge {
         self.checkers.learn(TOPIC, "t");
         let call = Call::CreateTopic {
@@ -57,13 +58,13 @@ impl Forge {
         self.done("admin", call, Step::Ok { reply: Reply::Done })
     }
 
-    /// Somebody is told that `t` has this id.
+    /// Registers `id` as the ID of topic `t`.
     pub fn told_of(mut self, id: TopicId) -> Forge {
         self.checkers.learn(id, "t");
         self
     }
 
-    /// Some checkers only, and no topic.
+    /// An empty history with the given checkers and no topic.
     pub fn with(checkers: Checkers) -> Forge {
         Forge { checkers, time: 0, op: 0 }
     }
@@ -87,19 +88,19 @@ impl Forge {
         self
     }
 
-    /// An operation and its end.
+    /// Adds an operation's invocation and completion.
     pub fn done(mut self, client: &str, call: Call, step: Step) -> Forge {
         let op = self.begin(client, call);
         self.finish(client, op, step)
     }
 
-    /// `producer` sends `counters` to `t-0` and is told `base`.
+    /// `producer` sends `counters` to `t-0` and is acknowledged at offset `base`.
     pub fn acked(self, producer: u32, counters: &[u64], base: i64) -> Forge {
         let step = Step::Ok { reply: Reply::Produced { base } };
         self.done(&format!("p{producer}"), produce(producer, counters), step)
     }
 
-    /// `producer` sends `counters` to `t-0` and is told no.
+    /// `producer` sends `counters` to `t-0` and gets a definite error.
     pub fn refused(self, producer: u32, counters: &[u64]) -> Forge {
         let step = Step::Fail { error: "CORRUPT_MESSAGE".into() };
         self.done(&format!("p{producer}"), produce(producer, counters), step)
@@ -112,12 +113,13 @@ impl Forge {
         self.done(client, fetch(from), step)
     }
 
-    /// `client` is told something of the group `g`: an operation of [`committed`].
+    /// `client` performs an offset fetch built by [`committed`].
     pub fn done_by(self, client: &str, (call, step): (Call, Step)) -> Forge {
         self.done(client, call, step)
     }
 
-    /// `client` is given `t-0` in a generation of the group `g`, which has read it up to `from`, and gets `records` of producer 1.
+    /// `client` is assigned `t-0` in a generation of group `g`, fetches committed offset `from`, and reads
+    /// `records` of producer 1.
     pub fn group_reads(self, client: &str, generation: i32, from: i64, records: &[(i64, u64)]) -> Forge {
         let given = self.done_by(client, committed(generation, from));
         let from = from.max(0);
@@ -125,13 +127,13 @@ impl Forge {
         given.assigned(client, from, false).read(client, from, records, end)
     }
 
-    /// `client` begins at `from` on `t-0`, and names leaders' epochs or not.
+    /// `client` seeks to `from` on `t-0`. `in_epochs` is whether it validates leader epochs.
     pub fn assigned(self, client: &str, from: i64, in_epochs: bool) -> Forge {
         let assign = Call::Assign { topic: "t".into(), partition: 0, from, in_epochs };
         self.done(client, assign, Step::Ok { reply: Reply::Done })
     }
 
-    /// Everything is read: `records` of producer 1 are there.
+    /// Adds a full read-back that returns `records` of producer 1.
     pub fn read_all(self, round: u32, records: &[(i64, u64)]) -> Forge {
         let end = records.last().map_or(0, |(o, _)| o + 1);
         self.note(Note::ReadAll { round })
@@ -139,36 +141,36 @@ impl Forge {
             .note(Note::ReadDone { round })
     }
 
-    /// Something is done to a broker.
+    /// Adds a note.
     pub fn note(mut self, note: Note) -> Forge {
         self.line("harness", 0, Step::Note { note });
         self
     }
 
-    /// Broker 1's power goes.
+    /// Broker 1 loses power.
     pub fn power_lost(self) -> Forge {
         self.note(Note::PowerLost { broker: 1 })
     }
 
-    /// Time passes.
+    /// Advances the time.
     pub fn later(mut self, seconds: u64) -> Forge {
         self.time += seconds * 1_000_000_000;
         self
     }
 
-    /// Something else is seen.
+    /// Passes an observation to the checkers.
     pub fn seen(mut self, seen: &Seen<'_>) -> Forge {
         self.time += 1;
         self.checkers.observe(self.time, seen);
         self
     }
 
-    /// Broker 1 tells an event.
+    /// Broker 1 emits an event.
     pub fn event(self, event: Event) -> Forge {
         self.seen(&Seen::Event { broker: 1, event: &event })
     }
 
-    /// The names of the checkers that fired.
+    /// Asserts that exactly the `expected` checkers reported violations.
     #[track_caller]
     pub fn fires(self, expected: &[&str]) {
         let mut fired: Vec<&str> = self.checkers.violations().iter().map(|v| v.checker.as_str()).collect();
@@ -188,7 +190,7 @@ pub fn fetch(from: i64) -> Call {
     Call::Fetch { topic: "t".into(), partition: 0, from }
 }
 
-/// A member of the group `g` is given partitions of `t`.
+/// A member of group `g` is assigned partitions of `t`.
 pub fn given(generation: i32, partitions: &[i32]) -> Call {
     let partitions = partitions.iter().map(|partition| ("t".to_string(), *partition)).collect();
     Call::JoinGroup { group: "g".into(), generation, partitions }
@@ -199,7 +201,7 @@ pub fn commit(generation: i32, offset: i64) -> Call {
     Call::CommitOffsets { group: "g".into(), generation, offsets: vec![("t".into(), 0, offset)] }
 }
 
-/// Somebody is told how far the group `g` has read `t-0`.
+/// An offset fetch that returns group `g`'s committed offset for `t-0`.
 pub fn committed(generation: i32, offset: i64) -> (Call, Step) {
     let reply = Reply::Offsets { offsets: vec![("t".into(), 0, offset)] };
     (Call::FetchOffsets { group: "g".into(), generation }, Step::Ok { reply })
@@ -215,7 +217,7 @@ pub fn high_watermark(to: i64) -> Event {
     Event::HighWatermark { partition: T0, to: Offset(to) }
 }
 
-/// `InSync` of `t-0`, as of the partition's epoch with the same number.
+/// `InSync` of `t-0`, with the partition epoch equal to the leader epoch.
 pub fn in_sync(epoch: i32, members: &[i32]) -> Event {
     Event::InSync {
         partition: T0,

@@ -1,13 +1,13 @@
-//! What the readers find when everything is read back (`ReadAll` ... `ReadDone`).
+//! Collects the records found by a read-back (`ReadAll` ... `ReadDone`).
 
 use crate::checkers::context::Place;
 use crate::history::Value;
 use std::collections::BTreeMap;
 
-/// One round of that.
+/// One read-back.
 pub(crate) struct Reading {
     round: u32,
-    /// So far, by offset.
+    /// The records read so far, by partition and offset.
     pub(crate) found: BTreeMap<Place, BTreeMap<i64, Value>>,
 }
 
@@ -16,8 +16,8 @@ impl Reading {
         Reading { round, found: BTreeMap::new() }
     }
 
-    /// Whether a client is one of the round's readers: the first one, `reader-1`, or one of those that read along with it,
-    /// `reader-1.7`.
+    /// Whether a client belongs to this read-back: the main reader (`reader-1`) or a parallel one
+    /// (`reader-1.7`).
     pub(crate) fn is_by(&self, client: &str) -> bool {
         let of = |round: &str| round.parse() == Ok(self.round);
         let number = client.strip_prefix("reader-");

@@ -1,21 +1,22 @@
-//! Where partitions may begin by now: what lies below need not be there any more.
+//! Tracks the highest log start offset that each partition may have. Records below it may be missing.
 //!
-//! Clients have asked to delete records, or a topic's retention is over. Of the second a simulation judges by the disk of the
-//! broker that lets go of records, at the moment when it says so; a mere history takes a broker's word for it.
+//! The bound rises when a client deletes records or when retention expires them. A simulation verifies
+//! retention against the broker's disk when the broker reports the new offset. With only a history, the
+//! broker's reported offset is trusted.
 
 use crate::checkers::context::Place;
 use crate::history::{Call, Reply};
 use model::Offset;
 use std::collections::BTreeMap;
 
-/// Batches of a log on a disk, those that nobody may read any more included.
+/// A batch on disk, possibly below the log start offset.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Stored {
     /// Offset of the first record.
     pub base: Offset,
-    /// Bytes.
+    /// Size in bytes.
     pub len: u64,
-    /// The latest of its records' timestamps.
+    /// The batch's maximum timestamp.
     pub latest_ms: i64,
 }
 
@@ -29,25 +30,25 @@ struct Rules {
 /// See the file's header.
 #[derive(Debug, Default)]
 pub(crate) struct Starts {
-    /// Of topics that have any.
+    /// Retention limits of the topics that have any.
     rules: BTreeMap<String, Rules>,
     may: BTreeMap<Place, Offset>,
-    /// Whether brokers' words are all that there is.
+    /// Whether to trust the log start offsets that brokers report.
     believes: bool,
 }
 
 impl Starts {
-    /// Of a mere history.
+    /// Creates a tracker that trusts brokers, for checking a history alone.
     pub(crate) fn believing() -> Starts {
         Starts { believes: true, ..Starts::default() }
     }
 
-    /// Where a partition may begin, at most.
+    /// The highest allowed log start offset of a partition.
     pub(crate) fn may_begin(&self, place: &Place) -> Offset {
         self.may.get(place).copied().unwrap_or(Offset::ZERO)
     }
 
-    /// A client asks for something.
+    /// Processes a client's request.
     pub(crate) fn invoked(&mut self, call: &Call) {
         match call {
             Call::CreateTopic { topic, retention_bytes: bytes, retention_ms: ms, .. }
@@ -62,7 +63,7 @@ impl Starts {
         }
     }
 
-    /// A client was answered.
+    /// Processes a successful response.
     pub(crate) fn told(&mut self, call: &Call, reply: &Reply) {
         if let (Call::Fetch { topic, partition, .. }, Reply::Fetched { log_start, .. }) = (call, reply)
             && self.believes
@@ -72,14 +73,15 @@ impl Starts {
         }
     }
 
-    /// A broker has found a log to begin at `start` when it started: it had noted that before anybody heard of it.
+    /// Processes a recovered log start offset. The broker may have persisted it and died before reporting it.
     pub(crate) fn found(&mut self, place: Place, start: Offset) {
         if self.rules.contains_key(&place.0) {
             self.raise(place, start);
         }
     }
 
-    /// A broker lets go of what is below `start`, at this time of its own. Counts if what it has stored is over.
+    /// Processes an advance of the log start offset at the broker's time `now_ms`. Raises the bound only if
+    /// retention allows the advance.
     pub(crate) fn let_go(&mut self, place: Place, start: Offset, stored: &[Stored], now_ms: i64) {
         let rules = self.rules.get(&place.0);
         if rules.is_some_and(|rules| rules.are_over(start, stored, now_ms)) {
@@ -94,7 +96,8 @@ impl Starts {
 }
 
 impl Rules {
-    /// Whether all that is below `start` may go: there is enough behind each batch, or it is too old.
+    /// Whether retention allows deleting every batch below `start`: each is too old, or is followed by at
+    /// least `retention.bytes`.
     fn are_over(self, start: Offset, stored: &[Stored], now_ms: i64) -> bool {
         let (below, kept) = stored.split_at(stored.partition_point(|batch| batch.base < start));
         let mut behind: u64 = kept.iter().map(|batch| batch.len).sum();

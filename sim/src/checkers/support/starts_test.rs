@@ -1,4 +1,4 @@
-//! Which starts count, by size, by time and on request.
+//! Tests the allowed log start offset under size retention, time retention and DeleteRecords.
 
 use super::*;
 
