@@ -42,7 +42,7 @@ pub struct AbortedTransaction {
 pub struct AbortedTransactions(Option<Arc<Vec<AbortedTransaction>>>);
 
 impl AbortedTransactions {
-    /// Those that overlap the offsets from `from` up to `below`.
+    /// The transactions that overlap the offset range `from..below`.
     pub fn overlapping(&self, from: Offset, below: Offset) -> impl Iterator<Item = &AbortedTransaction> {
         let later = &self.all()[self.all().partition_point(|aborted| aborted.marker < from)..];
         let last = later.iter().position(|aborted| aborted.last_stable >= below);
@@ -104,7 +104,7 @@ impl TransactionIndex {
         }
     }
 
-    /// Drops the transactions whose markers are not from `start` up to `end`.
+    /// Drops the transactions whose markers are outside `start..end`.
     fn retain(&mut self, start: Offset, end: Offset) {
         let within = |aborted: &AbortedTransaction| (start..end).contains(&aborted.marker);
         if !self.aborted.all().iter().all(within) {

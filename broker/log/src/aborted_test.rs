@@ -58,7 +58,7 @@ fn written() -> (MemoryDisk, TestLog) {
     (disk, log)
 }
 
-/// Producer and first offset of what a fetch of these offsets lists.
+/// The producer ID and first offset of each aborted transaction that a fetch of these offsets lists.
 fn listed(log: &TestLog, from: i64, below: i64) -> Vec<(i64, i64)> {
     let aborted = log.aborted_transactions();
     aborted.overlapping(Offset(from), Offset(below)).map(|entry| (entry.producer.0, entry.first.0)).collect()

@@ -10,7 +10,7 @@ use records::batch::{BatchBuilder, BatchHeader};
 
 const RETENTION: Retention = Retention { bytes: None, ms: Some(100) };
 
-/// The log start offset that retention asks for at `now`.
+/// The log start offset that retention computes at `now`.
 fn start_at(log: &mut TestLog, now: i64) -> i64 {
     match log.look(RETENTION, Timestamp(now), log.end().0) {
         Some(look) => log.looked(finish(look.read()).unwrap()).0,

@@ -1,4 +1,4 @@
-//! Appending batches: one vectored write per call, and the decision when a segment ends.
+//! Appends batches with one vectored write per call, and decides when to roll the active segment.
 
 use crate::Log;
 use crate::checkpoint::past_retrying;
@@ -15,45 +15,45 @@ use std::sync::Arc;
 /// Index entries kept in memory before they are written out: 16 MiB of log at the default interval.
 const ENTRIES_IN_MEMORY_MAX: usize = 4096;
 
-/// A gap at least so wide between two segments is compaction's doing, at the leader that the batches come from;
-/// anything less is damage.
+/// Smallest offset gap between two segments that is attributed to compaction on the leader. A smaller gap is
+/// corruption.
 pub(crate) const GAP_MIN: i64 = 1 << 30;
 
-/// Offsets that the batches of one append may span.
+/// Maximum number of offsets that the batches of one append may span.
 pub const SPAN_MAX: i64 = GAP_MIN;
 
-/// A batch to be appended, its offset and leader epoch final, its bytes in one or two pieces.
+/// A batch to append, with its final offset and leader epoch. Its bytes are in one or two pieces.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AppendBatch {
     /// The header as stored.
     pub header: BatchHeader,
-    /// The stored bytes, or the first of them.
+    /// The stored bytes, or their first piece.
     pub head: Bytes,
-    /// The rest of them, or nothing.
+    /// The second piece, which may be empty.
     pub rest: Bytes,
 }
 
 impl AppendBatch {
-    /// A batch that is stored as it is.
+    /// A batch that is stored unchanged.
     pub fn whole(header: BatchHeader, bytes: Bytes) -> AppendBatch {
         AppendBatch { header, head: bytes, rest: Bytes::new() }
     }
 
-    /// A producer's batch under another header (its place in the log); the records are not copied.
+    /// A produced batch with a new header that holds its offset and leader epoch. The records are not copied.
     pub fn placed(header: BatchHeader, produced: &Bytes) -> AppendBatch {
         let (head, rest) = header.pieces(produced);
         AppendBatch { header, head, rest }
     }
 }
 
-/// The append did not happen: the log ends where it did.
+/// A failed append. The log end offset is unchanged.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum AppendError {
     /// The disk is full. The log remains usable.
     NoSpace(DiskError),
-    /// The disk failed. The log is fenced from now on, and its directory must be.
+    /// The disk failed. The log is now marked as failed, and the caller must take its log directory offline.
     Io(DiskError),
-    /// The log is fenced since an earlier failure, this one.
+    /// The log failed earlier, with this error.
     Fenced(DiskError),
 }
 
@@ -69,16 +69,17 @@ impl fmt::Display for AppendError {
 impl std::error::Error for AppendError {}
 
 impl<D: Disk> Log<D> {
-    /// Appends the batches, which follow each other and the end of the log, in one write to one segment; rolls
-    /// before that when the time has come. On success readers may have them; they are not durable. On an error
-    /// the log ends where it did. The future must be driven to its end.
+    /// Appends the batches to one segment in one write, and rolls first if necessary. The batches must be in
+    /// offset order and start at or after the log end. On success they are readable but not durable. On an
+    /// error the log end is unchanged. The future must be polled to completion.
     ///
-    /// Without a clock, a segment does not age where batches have no timestamps: see [`Log::append_at`].
+    /// This method has no clock, so batches without timestamps do not age the segment. See
+    /// [`Log::append_at`].
     pub async fn append(&mut self, batches: &[AppendBatch]) -> Result<(), AppendError> {
         self.append_batches(batches, None).await
     }
 
-    /// As [`Log::append`]. `now` is the wall clock, by which a segment ages where batches have no timestamps.
+    /// As [`Log::append`]. `now` is the wall clock, which ages the segment if batches have no timestamps.
     pub async fn append_at(&mut self, batches: &[AppendBatch], now: Timestamp) -> Result<(), AppendError> {
         self.append_batches(batches, Some(now)).await
     }
@@ -95,7 +96,7 @@ impl<D: Disk> Log<D> {
         match self.write(&call, batches).await {
             Ok(()) => {}
             Err(error) if self.survives(&error) => {
-                // Gives the space back. Should it fail, the next append tries again.
+                // Free the space of the partial write. If this fails, the next append retries it.
                 let _ = self.cut_garbage().await;
                 return Err(AppendError::NoSpace(error));
             }
@@ -121,8 +122,8 @@ impl<D: Disk> Log<D> {
         Ok(())
     }
 
-    /// Everything of an append that can fail. What it changes before failing does no harm: a segment sealed
-    /// early, garbage that nobody reads and the next append cuts off.
+    /// Runs the fallible part of an append. A failure can leave an early roll or a partial write. Both are
+    /// harmless: the partial write is never read, and the next append truncates it.
     async fn write(&mut self, call: &Call, batches: &[AppendBatch]) -> Result<(), DiskError> {
         self.cut_garbage().await?;
         self.replace_if_worn().await?;
@@ -139,7 +140,7 @@ impl<D: Disk> Log<D> {
         Ok(())
     }
 
-    /// Cuts off what a failed write has left behind the last batch.
+    /// Truncates the bytes that a failed write left after the last batch.
     pub(crate) async fn cut_garbage(&mut self) -> Result<(), DiskError> {
         if self.active.torn {
             self.active.file.set_len(self.active.size).await?;
@@ -149,8 +150,8 @@ impl<D: Disk> Log<D> {
         Ok(())
     }
 
-    /// By how much earlier than after `segment.ms` the active segment is closed: drawn from its name, and so the same after a
-    /// restart.
+    /// The jitter that is subtracted from `segment.ms` for the active segment. It is derived from the file
+    /// name, so a restart does not change it.
     fn jitter_ms(&self) -> i64 {
         let most = self.config.segment_jitter_ms.min(self.config.segment_ms);
         if most <= 0 {
@@ -161,11 +162,12 @@ impl<D: Disk> Log<D> {
         i64::from(drawn) % most
     }
 
-    /// Gives the last segment another file where it has no batches and a sync of it would prove nothing. One that has some
-    /// is sealed instead.
+    /// Replaces the file of an empty active segment if an fsync of it is unreliable. A segment with batches
+    /// is rolled instead.
     pub(crate) async fn replace_if_worn(&mut self) -> Result<(), DiskError> {
         if self.active.worn && self.active.size == 0 {
-            // Of indexes that a kill has left there nobody knows what they say. They are gone, durably, with the next sync.
+            // Index files left by a killed process have unknown content. The next sync makes their removal
+            // durable.
             let indexes = [names::OFFSET_INDEX, names::TIME_INDEX];
             remove_files(&self.disk, &self.dir, self.active.base, &indexes).await?;
             self.active.file = rewrite::replace_by_empty(&self.disk, &self.dir, self.active.base).await?;
@@ -180,7 +182,8 @@ impl<D: Disk> Log<D> {
     fn must_roll(&self, call: &Call) -> bool {
         let active = &self.active;
         if active.size == 0 {
-            // One that was begun behind a gap, for a batch that found no space then, is no place for what comes before it.
+            // A failed append may have rolled to a base offset after a gap. That segment cannot hold lower
+            // offsets.
             return call.first < active.base || call.last.0 - active.base.0 > i64::from(i32::MAX);
         }
         let (since, until) = match active.indexes.first_timestamp {
@@ -195,13 +198,15 @@ impl<D: Disk> Log<D> {
             || call.last.0 - active.base.0 > i64::from(i32::MAX)
     }
 
-    /// A new segment begins where the log ends, so that a hole between two segments is always damage. Only when
-    /// the batch is so far away that its offset would not fit into the index, it begins there.
+    /// The base offset of a new segment. This is the log end, so that a gap between two segments always means
+    /// corruption. If the batch is too far ahead for the index's relative offsets, it is the batch's first
+    /// offset.
     fn base_for(&self, call: &Call) -> Offset {
         if call.first.0 - self.end.0.0 < GAP_MIN { self.end.0 } else { call.first }
     }
 
-    /// Seals the active segment and begins another where the log ends, unless the active one is empty.
+    /// Seals the active segment and starts a new one at the log end. Does nothing if the active segment is
+    /// empty.
     pub async fn roll(&mut self) -> Result<(), AppendError> {
         if let Some(failure) = self.durability.fence() {
             return Err(AppendError::Fenced(failure.clone()));
@@ -219,7 +224,8 @@ impl<D: Disk> Log<D> {
         }
     }
 
-    /// A full disk is the one failure that a log survives, unless it was a sync that met it.
+    /// Whether the log stays usable after `error`. Only a full disk is recoverable, and not if an fsync
+    /// reported it.
     fn survives(&self, error: &DiskError) -> bool {
         error.kind == DiskErrorKind::NoSpace && !self.durability.is_fenced()
     }
@@ -229,14 +235,16 @@ impl<D: Disk> Log<D> {
         self.cut_garbage().await?;
         self.seal(Some(base)).await?;
         if self.active.worn {
-            // Older indexes may have had the names of these, and are believed when they come back beside a later segment.
+            // Stale index files may have had the same names. If a crash restored them next to a later
+            // segment, recovery would trust them.
             self.disk.sync_dir(&self.dir).await.map_err(past_retrying)?;
         }
         let next = Active::create(&self.disk, &self.dir, base).await?;
         self.durability.file_created();
         let sealed = std::mem::replace(&mut self.active, next);
         if sealed.size == 0 {
-            // The next batch was too far away for it. An empty segment behind a gap would look like damage.
+            // The next batch was too far ahead for this segment. An empty segment after a gap would look
+            // corrupt.
             return remove_segment(&self.disk, &self.dir, sealed.base).await;
         }
         self.sealed = Arc::new(self.sealed.iter().copied().chain([sealed.sealed()]).collect());
@@ -245,17 +253,18 @@ impl<D: Disk> Log<D> {
         Ok(())
     }
 
-    /// Completes the active segment's indexes and syncs them, but not its batches: those are for the next ticket.
-    /// Whoever finds a later segment may believe the indexes, and that the file ends with its last batch: a
-    /// recovery point at its end may have been written before it was sealed. `producers`: stores them, for a log that
-    /// ends or goes on there.
+    /// Completes and fsyncs the indexes of the active segment. The next sync ticket covers its batches.
+    ///
+    /// Once a later segment exists, recovery trusts these indexes and that the file ends with its last batch,
+    /// because a recovery point at its end may have been checkpointed before the roll. If `producers` is set,
+    /// also writes a producer snapshot at that offset.
     pub(crate) async fn seal(&mut self, producers: Option<Offset>) -> Result<(), DiskError> {
         let mut files = self.active.indexes.seal(&self.disk, &self.dir).await?.to_vec();
         if self.active.cut {
             files.push(self.active.file.clone());
         }
         let mut stored = None;
-        // A start replays no marker below a producer snapshot, so the aborted transactions are stored first.
+        // Recovery replays no marker below a producer snapshot, so store the aborted transactions first.
         let is_indexed = match self.save_aborted().await {
             Ok(()) => true,
             Err(error) if error.kind == DiskErrorKind::NoSpace => false,
@@ -275,7 +284,8 @@ impl<D: Disk> Log<D> {
         Ok(())
     }
 
-    /// Makes room in memory. A full disk does not stop the append: the entries stay where they are.
+    /// Writes the in-memory index entries to their files. On a full disk they stay in memory and the append
+    /// continues.
     async fn spill_indexes(&mut self) -> Result<(), DiskError> {
         let new = self.active.indexes.offsets.persisted() == 0;
         for outcome in [
@@ -295,11 +305,11 @@ impl<D: Disk> Log<D> {
     }
 }
 
-/// The batches of one call, taken together.
+/// A summary of the batches of one append.
 struct Call {
     first: Offset,
     last: Offset,
-    /// Where the log ends after them.
+    /// The log end offset after the append.
     next: Offset,
     bytes: u64,
     /// Highest timestamp.
@@ -309,7 +319,8 @@ struct Call {
 }
 
 impl Call {
-    /// `None` when there are no batches. Panics when they don't follow each other: offsets are the owner's.
+    /// Returns `None` if there are no batches. Panics if they are out of order, because the caller assigns
+    /// the offsets.
     fn of(batches: &[AppendBatch], end: Offset, now: Option<Timestamp>) -> Option<Call> {
         let first = batches.first()?.header;
         let mut call =

@@ -1,4 +1,4 @@
-//! Batches that are far away from those before them, as compaction leaves them.
+//! Appends after large offset gaps, such as compaction leaves.
 
 use crate::memory_disk::{MemoryDisk, finish};
 use crate::{AppendBatch, Log, LogConfig, Recovery};
@@ -25,7 +25,7 @@ fn sync(disk: &MemoryDisk, log: &mut Log<MemoryDisk>) {
     log.finish_sync(done);
 }
 
-/// So much is gone where few keys are written again and again, and whoever follows copies the gap.
+/// Compaction leaves such gaps when a few keys are overwritten many times, and a follower replicates them.
 #[test]
 fn a_segment_may_begin_far_behind_the_one_before() {
     for far in [(1 << 30) + 1, 1 << 40] {
@@ -44,7 +44,8 @@ fn a_segment_may_begin_far_behind_the_one_before() {
     }
 }
 
-/// The segment that was begun for it is in nobody's way, wherever the space ended.
+/// The segment that was rolled for the failed batch must not block lower offsets, at whichever byte the disk
+/// filled up.
 #[test]
 fn a_far_batch_without_space_keeps_no_nearer_one_out() {
     for room in 0..300 {

@@ -1,7 +1,7 @@
-//! Walking over the batches of a segment file, header by header, reading the file in large pieces.
+//! Scans the batches of a segment file header by header, with large reads.
 //!
-//! The walk trusts nothing: lengths are bounded by the file, and what is not a batch is told apart from the end.
-//! Bodies are read only when asked for.
+//! The scanner does not trust the file: it bounds every length by the file size, and distinguishes invalid
+//! bytes from the end. It reads a batch's body only on request.
 
 use bytes::Bytes;
 use model::{LeaderEpoch, Offset};
@@ -9,29 +9,29 @@ use records::batch::{BatchError, BatchHeader, HEADER_LEN, check_crc};
 use runtime::{DiskError, File};
 use std::fmt;
 
-/// Bytes of one read.
+/// Size of one read in bytes.
 const CHUNK_LEN: usize = 256 << 10;
 
-/// Why the bytes at a position are not the next batch of a log.
+/// The reason why the bytes at a position are not a valid next batch of a log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Flaw {
-    /// They are no batch, or one that is cut short, or its checksum does not match.
+    /// The batch is malformed or incomplete, or its checksum does not match.
     Batch(BatchError),
-    /// Its first offset is below what must come next.
+    /// The batch's base offset is too low.
     Offset {
         /// The batch's base offset.
         found: Offset,
-        /// The least that it may be.
+        /// The lowest valid base offset.
         expected: Offset,
     },
-    /// Its leader epoch is below that of the batch before it.
+    /// The batch's leader epoch is below that of the previous batch.
     Epoch {
-        /// The batch's.
+        /// The batch's epoch.
         found: LeaderEpoch,
-        /// That of the batch before.
+        /// The previous batch's epoch.
         after: LeaderEpoch,
     },
-    /// Its last offset is too far from the segment's base offset for the indexes, or its position is.
+    /// The batch's relative offset or file position is too large for the indexes.
     TooFar,
 }
 
@@ -48,62 +48,63 @@ impl fmt::Display for Flaw {
     }
 }
 
-/// A batch, or what is there instead.
+/// The result of one scan step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Step {
-    /// A batch that lies within the limit as a whole. Its checksum has not been looked at.
+    /// A batch that is entirely within the limit. Its checksum is not verified yet.
     Batch(At),
-    /// The walk is over.
+    /// The scan reached its limit.
     End,
-    /// Not a batch.
+    /// The bytes are not a batch.
     Flaw(Flaw),
 }
 
-/// A batch and its first byte's position.
+/// A batch header and its position in the file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct At {
     /// Its header.
     pub(crate) header: BatchHeader,
-    /// Its first byte.
+    /// The position of its first byte.
     pub(crate) position: u64,
 }
 
-/// A walk over the batches of a file.
+/// A sequential scan over the batches of a file.
 pub(crate) struct Walk<F> {
     file: F,
-    /// Where the walk began.
+    /// The start position.
     from: u64,
-    /// First byte of the next batch.
+    /// The position of the next batch.
     next: u64,
-    /// Where the walk ends.
+    /// The end position.
     limit: u64,
-    /// The bytes read last, and where they are from.
+    /// The bytes of the last read, which started at `chunk_at`.
     chunk: Bytes,
     chunk_at: u64,
 }
 
 impl<F: File> Walk<F> {
-    /// Walks from `from`, which must be where a batch begins, to `limit`.
+    /// Scans from `from`, which must be a batch boundary, to `limit`.
     pub(crate) fn new(file: F, from: u64, limit: u64) -> Walk<F> {
         Walk { file, from, next: from, limit, chunk: Bytes::new(), chunk_at: 0 }
     }
 
-    /// First byte of the next batch.
+    /// The position of the next batch.
     pub(crate) fn position(&self) -> u64 {
         self.next
     }
 
-    /// Whether the walk began within the file and has met no batch: the index that sent it there was wrong.
+    /// Whether the scan started inside the file and has found no batch. After an invalid batch, this means
+    /// that the index entry was wrong.
     pub(crate) fn misled(&self) -> bool {
         self.next == self.from && self.from > 0
     }
 
-    /// Begins again, at the beginning of the file.
+    /// Restarts at the beginning of the file.
     pub(crate) fn restart(&mut self) {
         (self.from, self.next) = (0, 0);
     }
 
-    /// The next batch. After a flaw the walk stays where it is.
+    /// The next batch. After an invalid batch the position does not advance.
     pub(crate) async fn next(&mut self) -> Result<Step, DiskError> {
         if self.next >= self.limit {
             return Ok(Step::End);
@@ -123,7 +124,7 @@ impl<F: File> Walk<F> {
         Ok(Step::Batch(At { header, position }))
     }
 
-    /// All bytes of a batch that `next` gave, their checksum checked.
+    /// Reads a whole batch that `next` returned, and verifies its checksum.
     pub(crate) async fn checked(&mut self, at: &At) -> Result<Result<Bytes, BatchError>, DiskError> {
         let bytes = self.read(at.position, at.header.total_len()).await?;
         Ok(check_crc(&bytes).map(|()| bytes))
@@ -146,25 +147,25 @@ impl<F: File> Walk<F> {
     }
 }
 
-/// What must hold from one batch to the next.
+/// Validates the offsets and epochs of consecutive batches.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Order {
     /// The segment's base offset.
     base: Offset,
-    /// The least base offset of the next batch.
+    /// The lowest valid base offset of the next batch.
     pub(crate) expected: Offset,
-    /// Epoch of the last batch; unknown at the beginning.
+    /// The epoch of the previous batch. Initially unknown.
     epoch: LeaderEpoch,
 }
 
 impl Order {
-    /// At the beginning of a segment.
+    /// A validator for the start of a segment.
     pub(crate) fn new(base: Offset) -> Order {
         Order { base, expected: base, epoch: LeaderEpoch::UNKNOWN }
     }
 
-    /// Takes a batch as the next one, or says why it can't be. Gaps between batches are compaction's doing, here
-    /// or at the leader it was copied from.
+    /// Validates the next batch. Offset gaps are allowed, because compaction on this replica or on the leader
+    /// creates them.
     pub(crate) fn admit(&mut self, header: &BatchHeader, position: u64) -> Result<(), Flaw> {
         if header.base_offset < self.expected {
             return Err(Flaw::Offset { found: header.base_offset, expected: self.expected });

@@ -1,14 +1,14 @@
-//! Small text files that are replaced as a whole: Kafka's checkpoint format, version 0.
+//! Small text files that are replaced atomically, and Kafka's checkpoint format, version 0.
 //!
 //! ```text
 //! 0            version
-//! 2            entries that follow
+//! 2            number of entries
 //! topic 0 17   one entry per line
 //! topic 1 4
 //! ```
 //!
-//! A replacement is a new file, synced, renamed over the old one, and the directory synced: a crash leaves the
-//! old content or the new one.
+//! A replacement writes and fsyncs a new file, renames it over the old one, and fsyncs the directory. A crash
+//! leaves either the old or the new content.
 
 use crate::PartitionName;
 use bytes::Bytes;
@@ -19,21 +19,21 @@ use std::fmt;
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
 
-/// The only version there is.
+/// The only version of the format.
 const VERSION: &str = "0";
-/// No file that is read as a whole may be longer: more means that it is not one of ours.
+/// Maximum size of a file that is read into memory at once. A larger file is treated as malformed.
 const FILE_BYTES_MAX: u64 = 64 << 20;
 
 /// A small file could not be read.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CheckpointError {
-    /// The disk refused.
+    /// The disk returned an error.
     Disk(DiskError),
-    /// The content is not what belongs there.
+    /// The content is invalid.
     Malformed {
-        /// Which file.
+        /// The file's path.
         path: PathBuf,
-        /// What is wrong with it.
+        /// A description of the problem.
         why: String,
     },
 }
@@ -55,8 +55,8 @@ impl fmt::Display for CheckpointError {
 
 impl std::error::Error for CheckpointError {}
 
-/// Makes `content` the content of `dir/name`, durably and atomically. Behind [`DiskErrorKind::NoSpace`] everything is as it
-/// was, and it may be tried again; behind another error the old content may be there or the new.
+/// Replaces the content of `dir/name`, durably and atomically. After [`DiskErrorKind::NoSpace`] nothing has
+/// changed and the caller may retry. After any other error the file has either the old or the new content.
 pub async fn replace<D: Disk>(disk: &D, dir: &Path, name: &str, content: Bytes) -> Result<(), DiskError> {
     let temporary = dir.join(format!("{name}{}", crate::names::TEMPORARY));
     let written = async {
@@ -68,7 +68,7 @@ pub async fn replace<D: Disk>(disk: &D, dir: &Path, name: &str, content: Bytes) 
         Ok(file) => file,
         Err(error) => {
             if error.kind == DiskErrorKind::NoSpace {
-                // What there is of it takes space that others need.
+                // Free the space of the partial file.
                 let _ = disk.remove_file(&temporary).await;
             }
             return Err(error);
@@ -79,8 +79,8 @@ pub async fn replace<D: Disk>(disk: &D, dir: &Path, name: &str, content: Bytes) 
     disk.sync_dir(dir).await.map_err(past_retrying)
 }
 
-/// Creates a file, and never opens one that was left under its name: a sync of that may have failed, and then no later one
-/// proves anything.
+/// Creates a file, and first removes any leftover with that name. An fsync of the leftover may have failed,
+/// which makes every later fsync of it unreliable.
 async fn create<D: Disk>(disk: &D, path: &Path) -> Result<D::File, DiskError> {
     match disk.open(path, OpenMode::CreateNew).await {
         Err(error) if error.kind == DiskErrorKind::AlreadyExists => {
@@ -91,8 +91,8 @@ async fn create<D: Disk>(disk: &D, path: &Path) -> Result<D::File, DiskError> {
     }
 }
 
-/// Like [`replace`], for a file that may be missing: where there is no space for the new content, the old one goes, durably, which
-/// takes none. Whether the new content is there.
+/// As [`replace`], for an optional file. If the disk is full, durably removes the old file instead, which
+/// needs no space. Returns whether the new content was stored.
 pub(crate) async fn replace_or_remove<D: Disk>(
     disk: &D,
     dir: &Path,
@@ -111,7 +111,8 @@ pub(crate) async fn replace_or_remove<D: Disk>(
     Ok(false)
 }
 
-/// What was begun can't be taken back: a disk that is full in the midst of it, or of a sync, is no reason to try again.
+/// Converts a full-disk error to an I/O error. Use it for an fsync or a half-done operation, which must not
+/// be retried.
 pub(crate) fn past_retrying(error: DiskError) -> DiskError {
     match error.kind {
         DiskErrorKind::NoSpace => DiskError { kind: DiskErrorKind::Io, ..error },
@@ -119,7 +120,7 @@ pub(crate) fn past_retrying(error: DiskError) -> DiskError {
     }
 }
 
-/// The whole content of a small file; `None` when there is no such file.
+/// Reads a whole small file. Returns `None` if it does not exist.
 pub(crate) async fn read_whole<D: Disk>(disk: &D, path: &Path) -> Result<Option<Bytes>, CheckpointError> {
     let file = match disk.open(path, OpenMode::Read).await {
         Ok(file) => file,
@@ -133,7 +134,7 @@ pub(crate) async fn read_whole<D: Disk>(disk: &D, path: &Path) -> Result<Option<
     Ok(Some(file.read_at(0, len as usize).await?))
 }
 
-/// The content as text.
+/// Reads a whole small file as UTF-8. Returns `None` if it does not exist.
 pub async fn read_text<D: Disk>(disk: &D, path: &Path) -> Result<Option<String>, CheckpointError> {
     let Some(bytes) = read_whole(disk, path).await? else { return Ok(None) };
     match String::from_utf8(bytes.to_vec()) {
@@ -155,7 +156,8 @@ pub(crate) fn encode_lines<T: fmt::Display>(entries: impl ExactSizeIterator<Item
     Bytes::from(text)
 }
 
-/// Reads the lines of a checkpoint file; says what is wrong. As in Kafka, an empty file holds nothing.
+/// Parses the lines of a checkpoint file, or describes the problem. As in Kafka, an empty file has no
+/// entries.
 pub(crate) fn decode_lines<T>(text: &str, entry: impl Fn(&[&str]) -> Option<T>) -> Result<Vec<T>, String> {
     let mut lines = text.lines();
     let Some(version) = lines.next() else { return Ok(Vec::new()) };
@@ -177,7 +179,7 @@ pub(crate) fn decode_lines<T>(text: &str, entry: impl Fn(&[&str]) -> Option<T>) 
 /// `recovery-point-offset-checkpoint` and `log-start-offset-checkpoint`: an offset for each partition.
 pub type OffsetCheckpoint = BTreeMap<PartitionName, Offset>;
 
-/// Reads a map of offsets; a missing file is an empty one.
+/// Reads an offset checkpoint. A missing file yields an empty map.
 pub(crate) async fn read_offsets<D: Disk>(
     disk: &D,
     path: &Path,
@@ -193,7 +195,7 @@ pub(crate) async fn read_offsets<D: Disk>(
     Ok(entries.map_err(|why| malformed(path, why))?.into_iter().collect())
 }
 
-/// Replaces a map of offsets.
+/// Replaces an offset checkpoint.
 pub(crate) async fn write_offsets<D: Disk>(
     disk: &D,
     name: &str,

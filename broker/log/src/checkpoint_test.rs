@@ -1,4 +1,4 @@
-//! Checkpoint files: Kafka's bytes, and a crash leaves the old or the new.
+//! Tests of the checkpoint format and of atomic replacement.
 
 use super::*;
 use crate::memory_disk::{MemoryDisk, finish, run};
@@ -58,7 +58,7 @@ fn a_crash_anywhere_leaves_the_old_content_or_the_new() {
     }
 }
 
-/// Recovery points are written again a minute later, whatever became of them before.
+/// The broker rewrites the recovery points every minute, even if the previous attempt failed.
 #[test]
 fn what_is_written_after_a_failed_sync_is_durable() {
     let disk = MemoryDisk::default();

@@ -1,15 +1,17 @@
-//! Compaction (`cleanup.policy=compact`): of every key the last record stays, the others go in time.
+//! Log compaction (`cleanup.policy=compact`), which keeps the last record of each key and eventually removes
+//! the others.
 //!
 //! ```text
-//! Log::dirty           -> Dirty            how much there is to clean, in memory
+//! Log::dirty           -> Dirty            how much there is to clean; no I/O
 //! Log::begin_cleaning  -> Cleaning         one at a time
-//! Cleaning::run                            in a task of its own, while the log goes on
+//! Cleaning::run                            in its own task, while the log stays in use
 //!   Log::begin_swap    -> Swap             for each group of segments: see `swap`
 //! Log::end_cleaning
 //! ```
 //!
-//! Offsets never change, and neither does what lies at or beyond the high watermark, or in the active segment. Replicas clean by themselves,
-//! at different times: of what both still have they have the same. `filter` has the rules.
+//! Compaction never changes an offset, the active segment, or records at or above the high watermark.
+//! Replicas compact independently and at different times, and the records that two replicas both retain are
+//! identical. `filter` has the rules.
 
 mod cleaning;
 mod dirty;
@@ -29,15 +31,16 @@ use runtime::DiskError;
 use std::fmt;
 use std::sync::Arc;
 
-/// What a log knows of its compaction.
+/// The compaction state of a log.
 pub(crate) struct Compaction<F> {
-    /// Below, each key has one record. Not below the log's start, whatever this says.
+    /// The offset below which each key has one record. The log start offset applies instead if it is higher.
     clean_to: Offset,
-    /// Lives while the log is being cleaned and nobody has cut it. Nothing of it is removed meanwhile.
+    /// A token that is held while a cleaning runs, and dropped on truncation. No segment is deleted while it
+    /// is held.
     cleaning: Option<Arc<()>>,
-    /// New segments whose files are on the way to their names: readers take them as they are open.
+    /// New segments whose files are being renamed. Readers use these open handles.
     pub(crate) moving: Option<Arc<Vec<Renewed<F>>>>,
-    /// Lives until a name is given to another file.
+    /// A token that is replaced when a swap gives a segment's name to another file.
     pub(crate) intact: Arc<()>,
 }
 
@@ -46,7 +49,7 @@ impl<F> Compaction<F> {
         Compaction { clean_to, cleaning: None, moving: None, intact: Arc::new(()) }
     }
 
-    /// The log ends at `end` now. A cleaning that is under way is over.
+    /// Records a truncation to `end`, which cancels a running cleaning.
     pub(crate) fn cut(&mut self, end: Offset) {
         assert!(self.moving.is_none(), "cut while a swap is under way");
         self.cleaning = None;
@@ -54,25 +57,25 @@ impl<F> Compaction<F> {
     }
 }
 
-/// What the offsets of a log's keys may take.
+/// The memory limit of the offset map.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Memory {
     /// `log.cleaner.dedupe.buffer.size`.
     pub bytes: u64,
-    /// `log.cleaner.io.buffer.load.factor`: so much of it may be used.
+    /// `log.cleaner.io.buffer.load.factor`: the fraction of the buffer that may be filled.
     pub load: f64,
 }
 
-/// A log was not cleaned, or not all of it. What was put in its place stays there.
+/// The reason why a cleaning did not finish. Segments that it already replaced stay replaced.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Unclean {
-    /// The log was cut, or let go of.
+    /// The cleaning was cancelled, because the log was truncated or closed.
     Over,
-    /// The disk is full, or the table of open files: later it may not be.
+    /// The disk is full, or too many files are open. A later attempt may succeed.
     Full(DiskError),
-    /// The log can't be read: cleaning it again would end the same way.
+    /// The log cannot be read. A retry would fail in the same way.
     Unreadable(ReadError),
-    /// The disk failed: its directory must be fenced.
+    /// The disk failed. The caller must take the log directory offline.
     Failed(DiskError),
 }
 

@@ -1,25 +1,25 @@
-//! What the owner of a log decides: when segments end, and how far the disk may be believed at the start.
+//! A log's configuration, and the state of the previous process that determines how the log is recovered.
 
 use model::Offset;
 
-/// Kafka's topic configs that a log obeys, validated by whoever made them.
+/// The Kafka topic configs that apply to a log. The caller validates them.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogConfig {
-    /// `segment.bytes`: a segment is closed before it would grow beyond this. A single append that is larger gets
-    /// a segment of its own.
+    /// `segment.bytes`: the log rolls before a segment would exceed this size. A single larger append gets
+    /// its own segment.
     pub segment_bytes: u32,
-    /// `segment.ms`: a segment is closed when a batch is this much later, by the batches' timestamps, than the
-    /// segment's first one.
+    /// `segment.ms`: the log rolls when a batch's timestamp is this much later than that of the segment's
+    /// first batch.
     pub segment_ms: i64,
-    /// `segment.jitter.ms`: by up to so much earlier, so that logs that were begun together don't close their segments
-    /// together.
+    /// `segment.jitter.ms`: the maximum amount subtracted from `segment.ms`, so that logs that were created
+    /// together do not roll together.
     pub segment_jitter_ms: i64,
-    /// `index.interval.bytes`: at most one index entry for so many bytes of log.
+    /// `index.interval.bytes`: the minimum number of log bytes between two index entries.
     pub index_interval_bytes: u32,
-    /// `segment.index.bytes`: a segment is closed when an index has no room left in so many bytes.
+    /// `segment.index.bytes`: the log rolls when an index reaches this size.
     pub segment_index_bytes: u32,
-    /// Whether the log's producers are told from it when it is opened, and stored beside it. Not in the metadata log, which
-    /// has none. Does not change while the log is open.
+    /// Whether the log rebuilds its producer state when it is opened, and writes producer snapshots. False
+    /// for the metadata log, which has no producers. Must not change while the log is open.
     pub producers: bool,
 }
 
@@ -37,29 +37,31 @@ impl Default for LogConfig {
     }
 }
 
-/// What is known about a log before it is opened. The default knows nothing, and all of the log is checked.
+/// The state of a log before it is opened. With the default value, recovery validates the whole log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub struct Recovery {
-    /// Whether the clean-shutdown file vouches for this log: everything in it was synced before it was closed.
+    /// Whether the clean shutdown file covers this log, so that all of it was fsynced before it was closed.
     pub clean: bool,
-    /// Whether all that is there to be found has been made durable since the process started, its directory's name included, and nothing
-    /// has touched the log since: what needs no repair needs no sync.
+    /// Whether all of the log's files and its directory entry were made durable after this process started,
+    /// and have not changed since. Recovery then fsyncs only what it repairs.
     pub settled: bool,
-    /// Whether whoever had the log last was killed, and nothing else: all that was written is there, but for the end of the last write. Any
-    /// other flaw is damage then, and the log is not opened.
+    /// Whether the previous process was killed without a power loss. All written data is then present, except
+    /// for the end of the last write. Any other defect is corruption, and opening fails.
     pub killed: bool,
-    /// From `recovery-point-offset-checkpoint`: everything below was synced by an earlier incarnation. Must have
-    /// been lowered, durably, before a truncation below it.
+    /// From `recovery-point-offset-checkpoint`: an earlier process fsynced everything below this offset. The
+    /// caller must durably lower it before truncating below it.
     pub recovery_point: Offset,
-    /// From `log-start-offset-checkpoint`: records below are gone for readers.
+    /// From `log-start-offset-checkpoint`: records below this offset are deleted.
     pub log_start: Offset,
-    /// From `cleaner-offset-checkpoint`: below, compaction has left one record of each key. Must have been forgotten,
-    /// durably, before a truncation: where that ends the log, a batch's beginning, nobody knows before.
+    /// From `cleaner-offset-checkpoint`: below this offset, compaction has left one record per key. The
+    /// caller must durably remove it before a truncation, because the batch boundary at which the log will
+    /// end is not known in advance.
     pub clean_to: Offset,
 }
 
 impl Recovery {
-    /// Up to where a log is clean that was found to reach from `start` to `end`. What goes beyond it is another log's.
+    /// The first dirty offset of a log that spans `start..end`. A checkpoint beyond `end` belongs to an
+    /// earlier log and is ignored.
     pub(crate) fn clean_to(&self, start: Offset, end: Offset) -> Offset {
         if self.clean_to > end { start } else { self.clean_to.max(start) }
     }

@@ -1,11 +1,13 @@
-//! Damage to what was written, told from a write that a kill has cut short, and remembered.
+//! Distinguishes corruption from a write that a kill interrupted, and records corruption on disk.
 //!
-//! What a process has written outlives it while the kernel runs on, and one write to a log follows the other. So a kill leaves one of them
-//! unfinished at the most, and of that one the beginning: the log's last file ends within a batch, and nothing lies behind. Whatever else is wrong
-//! has changed on the disk, and may have been acknowledged. After a power cut nobody can tell: there everything from the first flaw on is cut off.
+//! Written data survives a killed process while the kernel runs, and the writes to a log are sequential. So a
+//! kill leaves at most one incomplete write, and only a prefix of it: the last segment ends within a batch.
+//! Any other defect is corruption of data that may have been acknowledged. After a power loss the two cannot
+//! be distinguished, so recovery truncates the log at the first invalid batch.
 //!
-//! The start after the next may not know of the kill any more, and would cut. So a file in the log's directory says that it is damaged, until the
-//! log can be opened after all, or somebody removes the file who wants to have it cut.
+//! A later start may no longer know about the kill, and would truncate. So a marker file in the log's
+//! directory records the corruption. It remains until the log opens successfully, or an operator removes it
+//! to allow the truncation.
 
 use crate::OpenError;
 use crate::batch_scanner::Flaw;
@@ -15,24 +17,26 @@ use records::batch::{BatchError, BatchHeader, CRC_COVERS_FROM, HEADER_LEN, crc32
 use runtime::{Disk, DiskError, File, OpenMode};
 use std::path::Path;
 
-/// The file that says what is wrong with a log.
+/// The name of the marker file, which contains a description of the corruption.
 pub(crate) const FILE: &str = "damaged";
 
-/// Bytes in which the end of a batch is looked for at a time: where its length is wrong, all that follows may have to be read.
+/// Bytes per read when searching for the end of a batch. If its length is corrupt, the search may read the
+/// rest of the file.
 const LOOK_LEN: usize = 1 << 20;
 
-/// Notes what is wrong with the log in `dir`, durably.
+/// Durably writes the corruption marker for the log in `dir`.
 pub(crate) async fn note<D: Disk>(disk: &D, dir: &Path, what: &OpenError) -> Result<(), DiskError> {
     replace(disk, dir, FILE, Bytes::from(format!("{what}\n"))).await
 }
 
-/// Forgets it, durably.
+/// Durably removes the corruption marker.
 pub(crate) async fn forget<D: Disk>(disk: &D, dir: &Path) -> Result<(), DiskError> {
     disk.remove_file(&dir.join(FILE)).await?;
     disk.sync_dir(dir).await
 }
 
-/// Whether a kill explains the flaw at `position` in a log's last file: from there on it has the beginning of one batch, and nothing else.
+/// Whether a kill explains the invalid batch at `position` in the last segment: the rest of the file must be
+/// a prefix of one batch.
 pub(crate) async fn is_cut_short<D: Disk>(
     disk: &D,
     path: &Path,
@@ -44,12 +48,12 @@ pub(crate) async fn is_cut_short<D: Disk>(
     }
     let file = disk.open(path, OpenMode::Read).await?;
     let first = file.read_at(position, HEADER_LEN).await?;
-    // The beginning of a header, and nothing else.
+    // Only a prefix of a header remains.
     let Ok(header) = BatchHeader::parse(&first) else { return Ok(true) };
     let mut crc = crc32c_append(0, &first[CRC_COVERS_FROM..]);
     let mut at = position + HEADER_LEN as u64;
     loop {
-        // With what may be the next batch's header.
+        // Include the bytes that may be the next batch's header.
         let bytes = file.read_at(at, LOOK_LEN + HEADER_LEN).await?;
         let is_last = bytes.len() < LOOK_LEN + HEADER_LEN;
         let len = if is_last { bytes.len() } else { LOOK_LEN };
@@ -63,8 +67,9 @@ pub(crate) async fn is_cut_short<D: Disk>(
     }
 }
 
-/// Whether a batch of the checksum `whole` ends at one of the next `len` bytes though its header says that it is longer. The checksum does not
-/// cover the length, and so tells where the batch ends: there the file does, too, or another batch begins. `crc` is that of the batch so far.
+/// Whether a batch with checksum `expected_crc` ends within the next `len` bytes, although its header
+/// declares a greater length. The checksum does not cover the length field, so it identifies the real end,
+/// where the file ends or another batch starts. `crc` is the running checksum of the batch.
 fn ends_within(bytes: &[u8], len: usize, crc: &mut u32, whole: u32) -> bool {
     let mut covered = 0;
     for end in (0..=len).filter(|end| *end == len || may_begin(&bytes[*end..])) {
@@ -77,7 +82,7 @@ fn ends_within(bytes: &[u8], len: usize, crc: &mut u32, whole: u32) -> bool {
     false
 }
 
-/// Whether a batch may begin so, of which not all need be there.
+/// Whether `bytes` can be the start of a batch, which may be incomplete.
 fn may_begin(bytes: &[u8]) -> bool {
     matches!(BatchHeader::parse(bytes), Ok(_) | Err(BatchError::Truncated { .. }))
 }

@@ -1,4 +1,4 @@
-//! What a kill leaves of the last write, and whatever else may have happened to what was written, are never taken for each other.
+//! Property tests that recovery after a kill never confuses a partial write with corruption.
 
 use super::tests::{end, killed};
 use super::*;
@@ -8,10 +8,10 @@ use model::Offset;
 use proptest::prelude::*;
 use proptest::sample::Index;
 
-/// Batches of a segment that is full.
+/// Number of batches in a full segment.
 const FULL: i64 = 3;
 
-/// The segment that begins at `base`.
+/// The path of the segment with base offset `base`.
 fn segment(base: i64) -> String {
     format!("t-0/{base:020}.log")
 }
@@ -19,7 +19,7 @@ fn segment(base: i64) -> String {
 proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
 
-    /// Of three batches.
+    /// The interrupted write has three batches.
     #[test]
     fn a_write_that_was_cut_short_is_no_damage(before in 0..8i64, noted in 0..8i64, cut in any::<Index>()) {
         let (disk, len) = (MemoryDisk::default(), batch(0).head.len());
@@ -36,7 +36,7 @@ proptest! {
         check_records(&log);
     }
 
-    /// But for an offset or an epoch: no checksum covers these.
+    /// The base offset and the leader epoch are excluded, because the checksum does not cover them.
     #[test]
     fn whatever_else_has_changed_is_damage(
         victim in 0..6i64,
@@ -48,7 +48,7 @@ proptest! {
     ) {
         let (disk, len, count) = (MemoryDisk::default(), batch(0).head.len(), victim + 1 + behind);
         append(&mut open(&disk, point(0)), count as usize);
-        // And the beginning of one more.
+        // Also append a prefix of one more batch.
         let last = segment(count / FULL * FULL);
         let content = disk.content(&last).unwrap_or_default();
         disk.put(&last, &[&content[..], &batch(count).head[..cut.index(len)]].concat());

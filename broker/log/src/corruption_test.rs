@@ -1,4 +1,4 @@
-//! A damaged log stays as it is until it is whole again, or somebody decides.
+//! Tests that a corrupt log stays unchanged until it is restored or an operator removes the marker.
 
 use super::*;
 use crate::memory_disk::{MemoryDisk, finish};
@@ -9,20 +9,20 @@ use records::batch::BatchBuilder;
 use runtime::DiskErrorKind;
 use std::path::PathBuf;
 
-/// The first three batches.
+/// The segment with the first three batches.
 const SEGMENT: &str = "t-0/00000000000000000000.log";
 
-/// After a kill, with this recovery point.
+/// The recovery state after a kill, with this recovery point.
 pub(super) fn killed(recovery_point: i64) -> Recovery {
     Recovery { killed: true, ..point(recovery_point) }
 }
 
-/// Where the log ends that is opened so.
+/// Opens the log and returns its end offset.
 pub(super) fn end(disk: &MemoryDisk, how: Recovery) -> Result<LogEnd, OpenError> {
     finish(Log::open(disk.clone(), PathBuf::from("t-0"), config(), how)).map(|(log, _)| log.end())
 }
 
-/// A log of so many batches, all of them synced.
+/// A disk with a log of `batches` batches, all fsynced.
 fn left(batches: usize) -> MemoryDisk {
     let disk = MemoryDisk::default();
     let mut log = open(&disk, point(0));
@@ -38,7 +38,7 @@ fn a_damaged_log_is_refused_until_it_is_whole_or_somebody_decides() {
     let mut rotten = whole.clone();
     rotten[len + 100] ^= 1;
     disk.put(SEGMENT, &rotten);
-    // Who starts later may know of no kill, or has lost the power since.
+    // A later start may not know about the kill, or may follow a power loss.
     for how in [killed(0), point(0), Recovery { clean: true, ..point(0) }] {
         let refused = end(&disk, how);
         let there = matches!(refused, Err(OpenError::Changed { position, .. }) if position == len as u64);
@@ -71,7 +71,7 @@ fn a_segment_that_is_gone_is_damage_after_a_kill() {
     assert_eq!(found(point(0)), Ok(LogEnd(Offset(3))));
 }
 
-/// Whether these bytes are taken for the beginning of a batch, where a log ends with them.
+/// Whether a log that ends with these bytes counts as ending in a partial write.
 fn cut_short(bytes: &[u8]) -> bool {
     let disk = MemoryDisk::default();
     disk.put(SEGMENT, bytes);
@@ -83,7 +83,7 @@ fn cut_short(bytes: &[u8]) -> bool {
 fn a_batch_that_says_it_is_longer_is_known_by_its_checksum() {
     let mut builder = BatchBuilder::new(Offset(1), LeaderEpoch(0));
     builder.push(Timestamp(1), None, Some(&vec![7; LOOK_LEN + 100]));
-    // The second one does not end where it is looked for first.
+    // The second batch ends beyond the first read.
     for whole in [batch(1).head, builder.build()] {
         let next = batch(2).head;
         let mut longer = whole.to_vec();
@@ -116,7 +116,7 @@ fn only_batches_have_to_be_readable() {
     assert_eq!(disk.content("t-0/damaged"), None, "the disk may give it back");
 }
 
-/// It may be kept for long.
+/// A corrupt log may stay on disk for a long time.
 #[test]
 fn a_damaged_log_is_not_kept_twice() {
     let disk = left(9);

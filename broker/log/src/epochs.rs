@@ -1,8 +1,9 @@
-//! Which leader epoch begins at which offset (KIP-101): what followers and consumers find divergence with.
+//! The leader epoch cache (KIP-101): the start offset of each epoch, which followers and consumers use to
+//! detect divergence.
 //!
-//! The file `leader-epoch-checkpoint` need not know of epochs that begin above the recovery point, because
-//! recovery finds those in the batches. It must know of all below: so it is written by the same sync that makes
-//! an epoch's first batch durable.
+//! `leader-epoch-checkpoint` may omit epochs that start above the recovery point, because recovery finds
+//! those in the batches. It must contain all epochs below, so the sync that makes an epoch's first batch
+//! durable also writes the file.
 
 use crate::checkpoint::{CheckpointError, decode_lines, encode_lines, read_text, replace_or_remove};
 use bytes::Bytes;
@@ -13,7 +14,7 @@ use std::path::Path;
 /// The file's name in the partition's directory.
 pub(crate) const FILE: &str = "leader-epoch-checkpoint";
 
-/// The epochs of one log, oldest first; epochs and starts both strictly ascend.
+/// The epochs of one log, oldest first. Epochs and start offsets both strictly increase.
 #[derive(Clone, Debug, PartialEq, Eq, Default)]
 pub(crate) struct Epochs {
     entries: Vec<EpochStart>,
@@ -30,8 +31,8 @@ impl Epochs {
         self.entries.last().map(|entry| entry.epoch)
     }
 
-    /// Records that `epoch` begins at `start`. Entries that contradict it, those not older or not earlier, are
-    /// wrong and go. Tells whether anything changed.
+    /// Records that `epoch` starts at `start`, and removes entries with an equal or higher epoch or start
+    /// offset. Returns whether anything changed.
     pub(crate) fn assign(&mut self, epoch: LeaderEpoch, start: Offset) -> bool {
         assert!(epoch >= LeaderEpoch(0) && start >= Offset::ZERO, "epoch {epoch} from {start}");
         if self.entries.last().is_some_and(|last| last.epoch == epoch && last.start <= start) {
@@ -43,14 +44,15 @@ impl Epochs {
         true
     }
 
-    /// Forgets epochs that begin at `end` or above: the log now ends there.
+    /// Removes epochs that start at or above `end`, the new log end. Returns whether anything changed.
     pub(crate) fn truncate_from_end(&mut self, end: Offset) -> bool {
         let before = self.entries.len();
         self.entries.retain(|entry| entry.start < end);
         self.entries.len() != before
     }
 
-    /// Forgets epochs that end at `start` or below; the oldest that is left begins at `start`.
+    /// Removes epochs that end at or below `start`, and moves the oldest remaining one to `start`. Returns
+    /// whether anything changed.
     pub(crate) fn truncate_from_start(&mut self, start: Offset) -> bool {
         let covering = self.entries.partition_point(|entry| entry.start <= start);
         if covering == 0 || (covering == 1 && self.entries[0].start == start) {
@@ -61,7 +63,7 @@ impl Epochs {
         true
     }
 
-    /// What they say of a log that reaches from `start` to `end`.
+    /// A copy that is limited to a log that spans `start..end`.
     pub(crate) fn within(&self, start: Offset, end: Offset) -> Epochs {
         let mut within = self.clone();
         within.truncate_from_end(end);
@@ -69,7 +71,8 @@ impl Epochs {
         within
     }
 
-    /// Where `epoch` ends in a log that ends at `log_end`; `None` when that can't be told.
+    /// The end offset of `epoch` in a log that ends at `log_end`. `None` if the epoch is unknown or above the
+    /// latest.
     pub(crate) fn end_of(&self, epoch: LeaderEpoch, log_end: Offset) -> Option<EpochEnd> {
         if epoch == LeaderEpoch::UNKNOWN {
             return None;
@@ -79,12 +82,13 @@ impl Epochs {
         }
         let above = self.entries.partition_point(|entry| entry.epoch <= epoch);
         let next = self.entries.get(above)?;
-        // Nothing known that old: the records are gone, and the follower starts where the log does.
+        // If the epoch is older than all entries, its records are deleted and the follower starts at the log
+        // start.
         let floor = above.checked_sub(1).map_or(epoch, |index| self.entries[index].epoch);
         Some(EpochEnd { epoch: floor, end: next.start })
     }
 
-    /// The last epoch up to `epoch` that has records in a log that ends at `log_end`, and where they end.
+    /// The last epoch up to `epoch` that has records in a log that ends at `log_end`, and its end offset.
     pub(crate) fn records_up_to(&self, epoch: LeaderEpoch, log_end: Offset) -> Option<EpochEnd> {
         let above = self.entries.partition_point(|entry| entry.epoch <= epoch && entry.start < log_end);
         let last = self.entries[..above].last()?;
@@ -94,7 +98,7 @@ impl Epochs {
         })
     }
 
-    /// The epoch that the record at `offset` was, or would be, written in.
+    /// The epoch in which the record at `offset` was, or would be, written.
     pub(crate) fn at(&self, offset: Offset) -> Option<LeaderEpoch> {
         let after = self.entries.partition_point(|entry| entry.start <= offset);
         after.checked_sub(1).map(|index| self.entries[index].epoch)
@@ -129,7 +133,8 @@ impl Epochs {
     }
 }
 
-/// Reads the checkpoint. `None` when it is missing, empty, unreadable or malformed: the batches know better.
+/// Reads the checkpoint. Returns `None` if it is missing, empty, unreadable or malformed. Recovery then
+/// rebuilds it from the batches.
 pub(crate) async fn load<D: Disk>(disk: &D, dir: &Path) -> Result<Option<Epochs>, DiskError> {
     match read_text(disk, &dir.join(FILE)).await {
         Err(CheckpointError::Disk(error)) if error.kind != DiskErrorKind::Unreadable => Err(error),
@@ -138,8 +143,8 @@ pub(crate) async fn load<D: Disk>(disk: &D, dir: &Path) -> Result<Option<Epochs>
     }
 }
 
-/// Replaces the checkpoint, durably; removes it where there is no space for that, so that the next start reads all batches.
-/// Whether it is there.
+/// Durably replaces the checkpoint. On a full disk, removes it instead, so that the next start reads all
+/// batches. Returns whether it was stored.
 pub(crate) async fn store<D: Disk>(disk: &D, dir: &Path, content: Bytes) -> Result<bool, DiskError> {
     replace_or_remove(disk, dir, FILE, content).await
 }

@@ -1,4 +1,4 @@
-//! The epoch cache, case by case as in KIP-101, and its file byte for byte.
+//! Tests of the leader epoch cache against the cases of KIP-101, and of its file format.
 
 use super::*;
 use crate::memory_disk::{MemoryDisk, finish};

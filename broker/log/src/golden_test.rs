@@ -1,6 +1,6 @@
-//! The files of a small log, byte for byte.
+//! Compares the files of a small log with the expected bytes.
 //!
-//! Apache Kafka 4.1 read these very files with `DumpLogSegments`, and rebuilt the same indexes from the `.log`.
+//! Apache Kafka 4.1 read these files with `DumpLogSegments`, and rebuilt the same indexes from the `.log`.
 
 use crate::memory_disk::{MemoryDisk, finish};
 use crate::*;
@@ -8,7 +8,8 @@ use model::{LeaderEpoch, Offset, Timestamp};
 use records::batch::{BatchBuilder, BatchHeader};
 use std::path::PathBuf;
 
-/// Two segments: nine batches of two records, 87 bytes each, a third timestamp that goes back, two epochs.
+/// Writes two segments and two epochs: nine batches of two records, 87 bytes each. The timestamp of batch 3
+/// goes backwards.
 fn write(disk: &MemoryDisk) -> Offset {
     let config = LogConfig { segment_bytes: 600, index_interval_bytes: 150, ..LogConfig::default() };
     let open = Log::open(disk.clone(), PathBuf::from("golden-0"), config, Recovery::default());
@@ -48,8 +49,8 @@ fn the_files_are_what_kafka_would_have_written() {
     assert_eq!(file("leader-epoch-checkpoint"), b"0\n2\n0 0\n3 8\n");
 
     assert_eq!(file("00000000000000000000.log").len(), 6 * 87);
-    // More than 150 bytes lie before the batches at 174 and 348. The fourth batch's timestamp goes back, so
-    // that batch 2 still has the highest until batch 4, which is indexed at 348.
+    // More than 150 bytes precede the batches at 174 and 348. The timestamp of batch 3 goes backwards, so
+    // batch 2 has the max timestamp until batch 4, which is indexed at 348.
     assert_eq!(file("00000000000000000000.index"), offset_index(&[(5, 174), (9, 348)]));
     assert_eq!(file("00000000000000000000.timeindex"), time_index(&[(2, 5), (4, 9), (5, 11)]));
 

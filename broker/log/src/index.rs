@@ -1,28 +1,28 @@
-//! A segment's sparse index: fixed-size entries in ascending order, in a file of nothing else.
+//! A segment's sparse index: a file of fixed-size entries in ascending order.
 //!
-//! The index of the active segment grows in memory and is written out in large pieces and when the segment is
-//! closed; of all other segments nothing is kept in memory, and a lookup reads what it needs. Indexes are hints:
-//! whoever follows an entry checks what is found there, and recovery rebuilds them from the batches.
+//! The index of the active segment grows in memory, and is written in large pieces and when the segment is
+//! sealed. Indexes of sealed segments are not cached, and a lookup reads only what it needs. Indexes are
+//! hints: a reader validates the batch that an entry points to, and recovery rebuilds them from the batches.
 
 use bytes::Bytes;
 use model::Offset;
 use runtime::{Disk, DiskError, DiskErrorKind, File, OpenMode};
 use std::path::Path;
 
-/// Entries of one read when searching a file.
+/// Number of entries per read when searching a file.
 const BLOCK_ENTRIES: u32 = 512;
 
-/// An entry of an index. `key` strictly ascends within a file.
+/// An index entry. Keys strictly increase within a file.
 pub(crate) trait IndexEntry: Copy + Send + Sync + 'static {
-    /// Bytes of an entry.
+    /// Size of an entry in bytes.
     const LEN: usize;
-    /// What the index's file name ends with.
+    /// The suffix of the index's file name.
     const SUFFIX: &'static str;
 
     /// Appends the stored form to `out`. `base` is the segment's base offset.
     fn encode(&self, base: Offset, out: &mut Vec<u8>);
 
-    /// Reads the stored form, which is exactly `LEN` bytes. Any bytes are an entry.
+    /// Decodes exactly `LEN` bytes. Every byte pattern is a valid entry.
     fn decode(base: Offset, bytes: &[u8]) -> Self;
 }
 
@@ -30,11 +30,11 @@ pub(crate) trait IndexEntry: Copy + Send + Sync + 'static {
 #[derive(Clone, Debug)]
 pub(crate) struct Index<E> {
     base: Offset,
-    /// Entries at the beginning of the file.
+    /// Number of entries in the file.
     persisted: u32,
-    /// Entries behind those, in memory only.
+    /// Later entries, which are only in memory.
     tail: Vec<E>,
-    /// The last of all.
+    /// The last entry, in the file or in memory.
     last: Option<E>,
 }
 
@@ -44,18 +44,18 @@ impl<E: IndexEntry> Index<E> {
         Index { base, persisted: 0, tail: Vec::new(), last: None }
     }
 
-    /// An index whose file begins with `persisted` entries, the last of them `last`.
+    /// An index whose file starts with `persisted` entries, of which `last` is the last.
     pub(crate) fn on_file(base: Offset, persisted: u32, last: Option<E>) -> Index<E> {
         assert_eq!(persisted == 0, last.is_none(), "{persisted} entries without a last one, or the reverse");
         Index { base, persisted, tail: Vec::new(), last }
     }
 
-    /// All entries there are.
+    /// The total number of entries.
     pub(crate) fn entries(&self) -> u32 {
         self.persisted + self.tail.len() as u32
     }
 
-    /// How many of them are in the file.
+    /// The number of entries in the file.
     pub(crate) fn persisted(&self) -> u32 {
         self.persisted
     }
@@ -70,15 +70,15 @@ impl<E: IndexEntry> Index<E> {
         &self.tail
     }
 
-    /// Adds an entry behind the last one; the caller knows that it belongs there.
+    /// Appends an entry. The caller guarantees the order.
     pub(crate) fn push(&mut self, entry: E) {
         self.tail.push(entry);
         self.last = Some(entry);
     }
 
-    /// Writes the tail to the file and forgets it. With `exact` the file is cut to the entries it should have.
-    /// On an error nothing is forgotten, and the next call writes the same bytes to the same place. Returns a
-    /// handle to the file for a sync, and whether the file is a new one.
+    /// Moves the in-memory entries to the file. With `exact`, also truncates the file after the last entry.
+    /// On an error the entries stay in memory, and the next call repeats the write. Returns the file, for an
+    /// fsync.
     pub(crate) async fn write_out<D: Disk>(
         &mut self,
         disk: &D,
@@ -87,7 +87,7 @@ impl<E: IndexEntry> Index<E> {
     ) -> Result<D::File, DiskError> {
         let path = crate::names::segment_file(dir, self.base, E::SUFFIX);
         if self.persisted == 0 {
-            // A file whose entries nobody counts is a stranger's or stale, and may have failed to sync.
+            // An existing file is stale or from another process, and an fsync of it may have failed.
             match disk.remove_file(&path).await {
                 Err(error) if error.kind != DiskErrorKind::NotFound => return Err(error),
                 _ => {}
@@ -117,7 +117,7 @@ pub(crate) fn encode_all<E: IndexEntry>(base: Offset, entries: &[E]) -> Bytes {
     Bytes::from(out)
 }
 
-/// Opens an index; `None` when it is missing.
+/// Opens an index. Returns `None` if it is missing.
 pub(crate) async fn open<D: Disk, E: IndexEntry>(
     disk: &D,
     dir: &Path,
@@ -129,8 +129,8 @@ pub(crate) async fn open<D: Disk, E: IndexEntry>(
     }
 }
 
-/// Of the first `entries` entries of a file: how many satisfy `below`, which is true for the first ones only, and
-/// the last that does. A missing or shorter file is an index without entries.
+/// Binary search over the first `entries` entries of a file. `below` must hold for a prefix of them. Returns
+/// the length of that prefix and its last entry. A missing or shorter file counts as empty.
 pub(crate) async fn partition<D: Disk, E: IndexEntry>(
     disk: &D,
     dir: &Path,
@@ -144,7 +144,7 @@ pub(crate) async fn partition<D: Disk, E: IndexEntry>(
     }
 }
 
-/// The same of a file that is open.
+/// As [`partition`], for an open file.
 pub(crate) async fn partition_of<F: File, E: IndexEntry>(
     file: Option<F>,
     base: Offset,
@@ -152,7 +152,7 @@ pub(crate) async fn partition_of<F: File, E: IndexEntry>(
     below: impl Fn(&E) -> bool + Send,
 ) -> Result<(u32, Option<E>), DiskError> {
     let Some(file) = file.filter(|_| entries > 0) else { return Ok((0, None)) };
-    // Entries before `low` satisfy, entries from `high` on don't.
+    // `below` holds for the entries before `low`, and not for those from `high` on.
     let (mut low, mut high) = (0, entries);
     while high - low > BLOCK_ENTRIES {
         let middle = low + (high - low) / 2;
@@ -191,7 +191,7 @@ pub(crate) async fn last_on_file<D: Disk, E: IndexEntry>(
     }
 }
 
-/// The same of a file that is open.
+/// As [`last_on_file`], for an open file.
 pub(crate) async fn last_of<F: File, E: IndexEntry>(
     file: Option<F>,
     base: Offset,

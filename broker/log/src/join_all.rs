@@ -1,10 +1,11 @@
-//! Work of many logs that each wait for the device, side by side.
+//! Runs the disk operations of several logs concurrently.
 
 use std::future::{Future, poll_fn};
 use std::pin::Pin;
 use std::task::Poll;
 
-/// Runs so few futures that all of them may be asked whenever one has got on. Their outcomes, in order.
+/// Runs the futures concurrently and returns their outputs in order. Every wakeup polls all pending futures,
+/// so pass only a few.
 pub(crate) async fn together<F: Future>(futures: impl IntoIterator<Item = F>) -> Vec<F::Output> {
     let mut running: Vec<Pin<Box<F>>> = futures.into_iter().map(Box::pin).collect();
     let mut outcomes: Vec<Option<F::Output>> = running.iter().map(|_| None).collect();

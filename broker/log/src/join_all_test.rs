@@ -1,10 +1,10 @@
-//! Futures that take turns.
+//! Tests of `join_all`.
 
 use super::*;
 use std::cell::RefCell;
 use std::task::{Context, Waker};
 
-/// Waits so many times.
+/// Returns `Pending` `times` times, and records each poll in `seen`.
 async fn waits(times: u32, seen: &RefCell<Vec<u32>>) -> u32 {
     let mut left = times;
     poll_fn(|_| {

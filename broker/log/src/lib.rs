@@ -1,8 +1,8 @@
-//! One partition's log on a Disk: segments, indexes, recovery, checkpoints, snapshots.
+//! A partition's log on a `Disk`: segments, indexes, recovery, checkpoints and snapshots.
 //!
-//! Everything is in Kafka's file formats, byte for byte, and every line that writes is written against the crash
-//! contract in `runtime`'s `disk.rs`. Where to begin: [`Log`] is one partition, [`Directory`] the data directory
-//! around all of them.
+//! All files use Kafka's formats, byte for byte. Every write relies only on the crash contract in `runtime`'s
+//! `disk.rs`. Start with [`Log`], which is one partition, and [`Directory`], the data directory that contains
+//! all logs.
 
 mod aborted;
 mod age;

@@ -1,17 +1,15 @@
-//! One partition's log: the state that appends, syncs, reads and truncations share.
-//!
-//! The files:
+//! A partition's log: the state that appends, syncs, reads and truncations share.
 //!
 //! ```text
 //! topic-0/
 //!   00000000000000000000.log  .index  .timeindex     sealed: synced, or waiting for the next sync
 //!   00000000000000004711.log                         active: indexes are written out as they fill
-//!   00000000000000004711.snapshot                    who has produced what lies below
+//!   00000000000000004711.snapshot                    producer state below offset 4711
 //!   leader-epoch-checkpoint  partition.metadata
 //! ```
 //!
-//! The offsets: `start <= durable_end <= end`. A failed sync, or a write that failed for another reason than a
-//! full disk, fences the log for good: what is on disk is then for the next start to find out.
+//! The invariant is `start <= durable_end <= end`. A failed fsync, or a write error other than a full disk,
+//! permanently marks the log as failed. Recovery at the next start determines what is on disk.
 
 use crate::cleaner::Compaction;
 use crate::epochs::Epochs;
@@ -26,74 +24,76 @@ use runtime::{Disk, DiskError};
 use std::path::Path;
 use std::sync::Arc;
 
-/// One partition's log. Has one owner; readers work on [`crate::Slice`]s.
+/// A partition's log. It has one owner, and readers use [`crate::Slice`]s.
 pub struct Log<D: Disk> {
     pub(crate) disk: D,
-    /// Relative to the data directory.
+    /// The log's directory, relative to the data directory.
     pub(crate) dir: Arc<Path>,
     pub(crate) config: LogConfig,
-    /// First offset that readers may have. Moved by `move_start` and `start_over`, and back by a `truncate` within the
-    /// batch that holds it.
+    /// The log start offset. `move_start` and `reset_to` change it, and so does a `truncate` within the batch
+    /// that contains it.
     pub(crate) start: Offset,
-    /// Where the next batch goes. Changed by `append`, `truncate`, `start_over` and nobody else.
+    /// The log end offset. Only `append`, `truncate` and `reset_to` change it.
     pub(crate) end: LogEnd,
-    /// Segments before the active one, ascending. Shared with slices; replaced as a whole.
+    /// The segments before the active one, in offset order. Slices share the list, so it is replaced and
+    /// never modified.
     pub(crate) sealed: Arc<Vec<Sealed>>,
     pub(crate) active: Active<D>,
     pub(crate) epochs: Epochs,
-    /// How old its first segment is, if that has been looked up.
+    /// The cached age of the first segment, if retention has read it.
     pub(crate) oldest: Option<Oldest>,
-    /// Where the log ended when it was opened. See `age`.
+    /// The log end offset when the log was opened. See `age`.
     pub(crate) opened_end: Offset,
-    /// Whether a removal is out.
+    /// Whether a segment removal is in progress.
     pub(crate) removing: bool,
-    /// How far it has been cleaned, and what is being done about that.
+    /// The compaction state.
     pub(crate) compaction: Compaction<D::File>,
-    /// Its producers, as all batches up to `end` tell them.
+    /// The producer state after all batches up to `end`.
     pub(crate) account: Account,
     pub(crate) durability: Durability<D>,
 }
 
 impl<D: Disk> Log<D> {
-    /// First offset that readers may have.
+    /// The log start offset.
     pub fn start(&self) -> Offset {
         self.start
     }
 
-    /// Where the next batch goes.
+    /// The log end offset.
     pub fn end(&self) -> LogEnd {
         self.end
     }
 
-    /// One past the last record that was synced in this incarnation (or by an earlier one that stopped in order).
+    /// The offset after the last record that was fsynced, by this process or before a clean shutdown.
     pub fn durable_end(&self) -> DurableEnd {
         self.durability.end()
     }
 
-    /// What to write into the recovery-point checkpoint: all below is durable, with its indexes and epochs. Only
-    /// from here on does the next start check batches.
+    /// The offset for the recovery point checkpoint. Everything below it is durable, including indexes and
+    /// epochs. Recovery validates only the batches from here on.
     pub fn recovery_point(&self) -> Offset {
         self.durability.end().0
     }
 
-    /// The epoch of the last batch, or the one begun since.
+    /// The epoch of the last batch, or a later one from [`Log::begin_epoch`].
     pub fn latest_epoch(&self) -> Option<LeaderEpoch> {
         self.epochs.latest()
     }
 
-    /// Where each epoch begins, oldest first.
+    /// The start offset of each epoch, oldest first.
     pub fn epochs(&self) -> &[EpochStart] {
         self.epochs.entries()
     }
 
-    /// Where `epoch` ends here (KIP-101, KIP-320); `None` when that can't be told: the epoch is unknown (-1) or
-    /// higher than any in the log.
+    /// The end offset of `epoch` (KIP-101, KIP-320). `None` if the epoch is unknown (-1) or higher than any
+    /// in the log.
     pub fn epoch_end_offset(&self, epoch: LeaderEpoch) -> Option<EpochEnd> {
         self.epochs.end_of(epoch, self.end.0)
     }
 
-    /// The last epoch up to `epoch` of which there are records, and where they end; where there are none, the start of the log and
-    /// [`LeaderEpoch::UNKNOWN`]. An epoch that has only begun does not count: other replicas know nothing of it.
+    /// The last epoch up to `epoch` that has records, and its end offset. If there is none,
+    /// [`LeaderEpoch::UNKNOWN`] and the log start offset. An epoch without records is skipped, because other
+    /// replicas do not know it.
     pub fn records_up_to(&self, epoch: LeaderEpoch) -> EpochEnd {
         let none = EpochEnd { epoch: LeaderEpoch::UNKNOWN, end: self.start() };
         self.epochs.records_up_to(epoch, self.end.0).unwrap_or(none)
@@ -104,7 +104,7 @@ impl<D: Disk> Log<D> {
         self.epochs.at(offset)
     }
 
-    /// A leader's first act: its epoch begins where the log ends, even when nothing is ever written in it.
+    /// Starts `epoch` at the log end, even if nothing is ever written in it. A new leader calls this first.
     pub fn begin_epoch(&mut self, epoch: LeaderEpoch) {
         self.assign_epoch(epoch, self.end.0);
     }
@@ -115,27 +115,27 @@ impl<D: Disk> Log<D> {
         }
     }
 
-    /// Who has produced to it, and what last.
+    /// The producer state.
     pub fn producers(&self) -> &Producers {
         &self.account.table
     }
 
-    /// Forgets producers that have not been heard of for `after_ms`: see [`Producers`]. How many it were.
+    /// Expires producers that have been idle for `after_ms`, and returns their number. See [`Producers`].
     pub fn forget_producers(&mut self, now: Timestamp, after_ms: i64) -> usize {
         self.account.table.forget(now, after_ms)
     }
 
-    /// Bytes of all batches.
+    /// The total size of all batches in bytes.
     pub fn size_bytes(&self) -> u64 {
         self.sealed.iter().map(|segment| segment.size).sum::<u64>() + self.active.size
     }
 
-    /// How many segments there are, one at least.
+    /// The number of segments, at least one.
     pub fn segments(&self) -> usize {
         self.sealed.len() + 1
     }
 
-    /// Base offset of the segment that is appended to: it changes when the log rolls.
+    /// The base offset of the active segment, which changes when the log rolls.
     pub fn active_base(&self) -> Offset {
         self.active.base
     }
@@ -145,7 +145,7 @@ impl<D: Disk> Log<D> {
         &self.dir
     }
 
-    /// Obeys other configs from the next append on.
+    /// Replaces the configuration, with effect from the next append.
     pub fn set_config(&mut self, config: LogConfig) {
         assert_eq!(
             config.producers, self.config.producers,
@@ -154,20 +154,20 @@ impl<D: Disk> Log<D> {
         self.config = config;
     }
 
-    /// Whether a failure has fenced the log: nothing more is written or synced.
+    /// Whether the log has failed. A failed log accepts no more writes or syncs.
     pub fn is_fenced(&self) -> bool {
         self.durability.is_fenced()
     }
 
-    /// What has to be synced so that everything appended up to now is durable. `None` when it is already, while
-    /// another ticket is out, and when the log is fenced. Appends may go on meanwhile; the ticket's outcome must
-    /// come back through [`Log::finish_sync`] or [`Log::fail_sync`], or nothing will ever be durable again.
+    /// Returns a ticket that makes all appended records durable. Returns `None` if they already are, if
+    /// another ticket is outstanding, or if the log has failed. Appends may continue meanwhile. The caller
+    /// must pass the result to [`Log::finish_sync`] or [`Log::fail_sync`], or no further sync can start.
     pub fn begin_sync(&mut self) -> Option<SyncTicket<D>> {
         self.durability.begin(&self.dir, self.end, &self.active.file, &self.epochs)
     }
 
-    /// Syncs everything and completes the files, so that the next start needs to read next to nothing. The log
-    /// is gone afterwards; on success its recovery point is what this returns. No ticket may be out.
+    /// Fsyncs everything and completes the indexes, so that the next start reads very little. Returns the
+    /// recovery point. No ticket may be outstanding.
     pub async fn close(mut self) -> Result<Offset, DiskError> {
         self.assert_idle();
         if let Some(failure) = self.durability.fence() {
@@ -175,7 +175,7 @@ impl<D: Disk> Log<D> {
         }
         self.cut_garbage().await?;
         let end = self.end.0;
-        // The next start believes what is closed, and goes on in its last file.
+        // The next start trusts a cleanly closed log, and appends to its last file.
         self.replace_if_worn().await?;
         if self.active.worn {
             self.roll_at(end).await?;
@@ -190,7 +190,7 @@ impl<D: Disk> Log<D> {
         Ok(self.recovery_point())
     }
 
-    /// Nothing may be at its files.
+    /// Asserts that no sync, removal or swap is in progress.
     pub(crate) fn assert_idle(&self) {
         self.durability.assert_idle();
         assert!(!self.removing, "a removal is under way");
@@ -200,7 +200,7 @@ impl<D: Disk> Log<D> {
     pub(crate) fn assert_invariants(&self) {
         assert!(self.start <= self.end.0, "start {} beyond end {}", self.start, self.end);
         assert!(self.durability.end().0 <= self.end.0, "durable {} of {}", self.durability.end(), self.end);
-        // A segment that begins behind a gap does so before its first batch is there.
+        // A segment after a gap is created before its first batch is appended.
         let begun = self.active.base <= self.end.0 || self.active.size == 0;
         assert!(begun, "active {} beyond end {}", self.active.base, self.end);
         let last = self.sealed.last().map(|segment| segment.base);

@@ -1,18 +1,17 @@
-//! Moving a log's start: records that are no longer wanted (DeleteRecords, retention), or that a snapshot stands for
-//! (KIP-630).
+//! Advances the log start offset and deletes the segments below it, for DeleteRecords, retention and
+//! snapshots (KIP-630).
 //!
 //! ```text
-//! the log-start checkpoint, durable     until here: the old start
-//! move_start                            readers are refused what lies below; those that are under way read on
-//! begin_removal     -> Removal          segments that lie wholly below. One at a time
-//! run               -> Removed          their files go, while appends and syncs go on
+//! write the log start checkpoint, durably     the commit point
+//! move_start                                  new reads below the start are rejected; running reads continue
+//! begin_removal     -> Removal                segments entirely below the start; one removal at a time
+//! run               -> Removed                deletes their files while appends and syncs continue
 //! finish_removal
 //! ```
 //!
-//! Whoever moves the start writes it into the log-start checkpoint first, durably: a start that somebody was told
-//! does not go back in a crash then, whatever has become of the files. Without it a log begins, when it is opened,
-//! with its first segment. A segment that the checkpoint has put below the start and a crash has saved is removed by
-//! the next removal.
+//! The caller checkpoints the new start first, so that a crash cannot lower a log start offset that a client
+//! has seen. Without a checkpoint, a reopened log starts at its first segment. If a crash leaves a segment
+//! below the checkpointed start, the next removal deletes it.
 
 use crate::Log;
 use crate::producers::files;
@@ -22,14 +21,14 @@ use runtime::{Disk, DiskError};
 use std::path::Path;
 use std::sync::Arc;
 
-/// Segments that one removal takes away at the most: each takes a sync, and the log can't be cut meanwhile.
+/// Maximum number of segments per removal. Each needs an fsync, and the log cannot be truncated meanwhile.
 const AT_ONCE_MAX: usize = 16;
 
-/// Files of a log that nobody wants any more.
+/// The pending deletion of a log's oldest segments.
 #[must_use = "the log waits for its removal to come back"]
 pub struct Removal<D: Disk> {
     disk: D,
-    /// Segments by their first offsets, the log's first ones.
+    /// The base offsets of the segments to delete.
     segments: Vec<Offset>,
     done: Removed,
 }
@@ -39,18 +38,18 @@ pub struct Removal<D: Disk> {
 #[derive(Debug)]
 pub struct Removed {
     dir: Arc<Path>,
-    /// Where the log's first segment begins.
+    /// The base offset of the first remaining segment.
     first: Offset,
-    /// Snapshots of producers that went with them.
+    /// The producer snapshots that are deleted with the segments.
     snapshots: Vec<Offset>,
 }
 
 impl<D: Disk> Removal<D> {
-    /// Removes the files. After an error the log's directory must be fenced.
+    /// Removes the files. After an error the caller must take the log directory offline.
     pub async fn run(self) -> Result<Removed, DiskError> {
         let Removal { disk, segments, done } = self;
-        // Names are lost and kept in any order, and behind a hole everything would be taken for damage: so each goes
-        // when those before it are gone for good and those behind it are there for good.
+        // Directory changes can persist in any order, and recovery treats a gap as corruption. So delete each
+        // segment only after the earlier deletions and the later segments' entries are durable.
         for base in segments {
             disk.sync_dir(&done.dir).await?;
             remove_segment(&disk, &done.dir, base).await?;
@@ -64,8 +63,8 @@ impl<D: Disk> Removal<D> {
 }
 
 impl<D: Disk> Log<D> {
-    /// Moves the log's start up to `to`, which is durable here (and in the log-start checkpoint: see above). A start
-    /// that is there or beyond does not move. No file is touched: slices that are out read what they were planned for.
+    /// Advances the log start offset to `to`, if that is higher. The log must be durable up to `to`, and the
+    /// caller must have checkpointed it. No file changes, so outstanding slices are not affected.
     pub fn move_start(&mut self, to: Offset) {
         assert!(to <= self.durable_end().0, "trimmed to {to}, durable up to {}", self.durable_end());
         self.start = self.start.max(to);
@@ -75,32 +74,34 @@ impl<D: Disk> Log<D> {
         self.assert_invariants();
     }
 
-    /// Where the segment begins that holds the start: those before it are nobody's any more.
+    /// The base offset of the segment that contains the log start offset. Earlier segments can be deleted.
     pub fn first_needed(&self) -> Offset {
         let all = self.sealed.iter().map(|segment| segment.base).chain([self.active.base]);
         all.take_while(|base| *base <= self.start).last().unwrap_or(self.start)
     }
 
-    /// Whether segments lie wholly below the start.
+    /// Whether any segment is entirely below the log start offset.
     pub fn has_garbage(&self) -> bool {
         self.sealed.first().is_some_and(|first| first.base < self.first_needed())
     }
 
-    /// What has to be removed for no segment to lie wholly below `below`, a few segments at a time. `None` when there is
-    /// nothing, when the log is fenced, and while it is being cleaned. The active segment stays, whatever is in it: roll first to be rid of it.
+    /// Plans the deletion of a limited number of segments that are entirely below `below`. Returns `None` if
+    /// there are none, if the log has failed, or during a cleaning. The active segment is never deleted, so
+    /// roll first to include it.
     ///
-    /// Where `below` is beyond the start, the removal moves it up to the first segment that is left, durably: on a
-    /// disk that has no space left for the checkpoint. `below` must be durable here.
+    /// The log must be durable up to `below`. If `below` is above the log start offset, the removal durably
+    /// advances the start to the first remaining segment. This works on a disk that has no space for the
+    /// checkpoint.
     ///
-    /// Appends, rolls and syncs may go on meanwhile, nothing else: the removal must come back through
-    /// [`Log::finish_removal`]. Slices that are out read what they were planned for, or are told that it is gone.
+    /// Until [`Log::finish_removal`], only appends, rolls and syncs may modify the log. An outstanding slice
+    /// returns its planned data or an error.
     pub fn begin_removal(&mut self, below: Offset) -> Option<Removal<D>> {
         assert!(!self.removing, "two removals at once");
         assert!(below <= self.durable_end().0, "trimmed to {below}, durable up to {}", self.durable_end());
         if self.is_fenced() || self.is_being_cleaned() {
             return None;
         }
-        // A segment ends where the next one begins, or before that.
+        // A segment ends at or before the next segment's base offset.
         let next_bases = self.sealed.iter().skip(1).map(|next| next.base).chain([self.active.base]);
         let gone = self.sealed.iter().zip(next_bases).take_while(|(_, next_base)| *next_base <= below);
         let gone: Vec<(Offset, Offset)> =
@@ -112,7 +113,7 @@ impl<D: Disk> Log<D> {
         Some(Removal { disk: self.disk.clone(), segments, done })
     }
 
-    /// Takes back a removal that has run.
+    /// Completes a removal that has run.
     pub fn finish_removal(&mut self, removed: Removed) {
         assert_eq!(removed.dir, self.dir, "the removal of another log");
         assert!(self.removing, "a removal ended that was not begun");
@@ -125,8 +126,8 @@ impl<D: Disk> Log<D> {
         self.move_start(removed.first);
     }
 
-    /// Moves the log's start, and removes the sealed segments that lie wholly below it. Those are gone, durably, on
-    /// return. On an error the log is fenced; the future must be driven to its end.
+    /// Advances the log start offset, and durably deletes the sealed segments that are entirely below it. An
+    /// error marks the log as failed. The future must be polled to completion.
     pub async fn trim_to(&mut self, to: Offset) -> Result<(), DiskError> {
         if let Some(failure) = self.durability.fence() {
             return Err(failure.clone());

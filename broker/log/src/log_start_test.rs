@@ -1,4 +1,4 @@
-//! Trims interrupted at each of their operations, by kills and power cuts; readers that meet them.
+//! Tests of advancing the log start offset, with crashes at each disk operation and with concurrent readers.
 
 use crate::memory_disk::{MemoryDisk, finish, run};
 use crate::recovery_tests::{TestLog, append, batch, check_records, config, open, point, sync};
@@ -62,7 +62,7 @@ fn a_crash_at_any_operation_of_a_trim_loses_no_record_above_it() {
                 if log_start == 0 {
                     continue;
                 }
-                // What the crash has saved goes with the next trim.
+                // The next call deletes the segments that the crash left.
                 finish(log.trim_to(Offset(to))).expect("trims");
                 let second = log.sealed.get(1).map(|second| second.base);
                 assert!(second.is_none_or(|second| second > log.start()), "a segment below the start");
@@ -132,7 +132,8 @@ fn segments_begun_since_the_last_sync_are_not_orphaned_by_a_crash() {
     }
 }
 
-/// The log begins where the checkpoint says or, should that be lost, with a segment that a trim to `to` may have left.
+/// Checks that the log starts at the checkpointed offset or, without a checkpoint, at a segment base no
+/// higher than `to`.
 fn check_trimmed(log: &TestLog, to: i64, log_start: i64, durable: i64) {
     assert!(log.end().0 >= Offset(durable), "durable up to {durable}, found {}", log.end());
     match log_start {
@@ -158,7 +159,7 @@ fn a_slice_that_is_being_read_gives_what_was_there_or_an_error() {
     for operations in 0..10 {
         let (disk, mut log) = written();
         let mut slice = Box::pin(log.slice(Offset(2), Offset(11), 1, true).read());
-        // The read hangs where it is when the segment goes, and then goes on.
+        // Block the read, delete the segment, then resume the read.
         disk.stop_after(Some(operations));
         let early = run(slice.as_mut());
         disk.stop_after(None);

@@ -1,4 +1,4 @@
-//! Single behaviours of a log, each with the reason why it is so.
+//! Unit tests of appends, syncs, reads, truncation and recovery.
 
 use crate::memory_disk::{MemoryDisk, finish};
 use crate::*;
@@ -69,13 +69,13 @@ fn one_append_is_one_write_whatever_it_holds() {
     let disk = MemoryDisk::default();
     let mut log = fresh(&disk);
     let batches: Vec<_> = (0..5).map(|base| batch(base, 3, 0, b"value")).collect();
-    // All of it, or nothing: the second write would fail.
+    // The log's size and a full read must both equal the total size of the batches.
     let len: usize = batches.iter().map(|batch| batch.head.len()).sum();
     finish(log.append(&batches)).unwrap();
     assert_eq!((log.size_bytes(), read(&log, 0, usize::MAX, false).len()), (len as u64, len));
 }
 
-/// An index entry leads to the batch before, which may be as long.
+/// An index entry points to the preceding batch, which may be equally large.
 #[test]
 fn a_long_batch_is_read_without_the_one_before_it() {
     let disk = MemoryDisk::default();
@@ -184,7 +184,7 @@ fn what_a_failed_sync_lost_is_written_again_at_the_next_start() {
     log.fail_sync(&error);
     assert!(log.begin_sync().is_none(), "no retry");
     drop(log);
-    // Killed, not cut off: the record reads back fine, from memory alone.
+    // After a kill without power loss, the record is readable but only from the page cache.
     let (log, found) = try_open(&disk, &LogConfig::default(), Recovery::default()).unwrap();
     assert_eq!((log.durable_end(), found.rewritten_bytes), (DurableEnd(Offset(1)), log.size_bytes()));
     drop(log);
@@ -227,7 +227,8 @@ fn an_epoch_without_records_claims_none_that_come_after_a_restart() {
         let recovery_point = finish(log.close()).unwrap();
         let how = Recovery { clean: true, recovery_point, ..Recovery::default() };
         log = open(&disk, &LogConfig::default(), how);
-        // Of an earlier leader, which has them alone and leads again.
+        // A record of epoch 1, replicated from the earlier leader, which alone had it and is the leader
+        // again.
         append(&mut log, 1, 0, b"y");
         assert_eq!(log.end(), LogEnd(Offset(expected)));
         assert_eq!(log.epoch_at(Offset(1)), Some(LeaderEpoch(1)));
@@ -324,7 +325,7 @@ fn a_cut_that_comes_undone_shows_nothing_that_recovery_has_moved_on() {
         let (log, _) = try_open(&disk, &LogConfig::default(), at(3)).unwrap();
         assert_eq!(logs(&disk), ["", "3"]);
         finish(log.close()).unwrap();
-        // As it was before the cut, but that its blocks have been given to somebody else meanwhile.
+        // Restore the file's length from before the truncation, with other data in the freed blocks.
         let path = "t-0/00000000000000000000.log";
         let mut content = disk.content(path).unwrap();
         let last = content[2 * one as usize..].to_vec();
@@ -412,7 +413,7 @@ fn readers_of_a_log_that_changes_get_whole_batches_or_nothing() {
     finish(log.truncate(Offset(1))).unwrap();
     assert_eq!(finish(sealed.read()).unwrap().len(), 69);
     assert_eq!(finish(removed.read()), Err(ReadError::Gone));
-    // The file of the active segment is held open: what was there is still there.
+    // The slice holds the active segment's file open, so it can still read the old data.
     assert_eq!(finish(active.read()).unwrap().len(), 69);
 }
 
@@ -444,7 +445,7 @@ fn records_that_nobody_can_read_do_not_fail_a_search() {
     }
 }
 
-/// What becomes of a log before it goes on in a file of another incarnation.
+/// The operation on a reopened log before it is appended to again.
 #[derive(Clone, Copy, Debug)]
 enum GoesOn {
     AsItWas,
@@ -480,7 +481,7 @@ fn nothing_is_appended_to_a_file_that_may_have_failed_to_sync() {
         let mut log = fresh(&disk);
         (0..3).for_each(|_| append(&mut log, 0, 1, b"x"));
         sync(&disk, &mut log);
-        // Nothing is lost by it, and nothing shows it.
+        // This failed fsync loses no data and leaves no trace on disk.
         log.begin_epoch(LeaderEpoch(1));
         disk.fail_syncs(1);
         finish(log.begin_sync().expect("an epoch has begun").run(&disk)).expect_err("the sync fails");

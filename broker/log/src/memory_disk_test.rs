@@ -1,8 +1,9 @@
-//! A disk in memory that keeps the crash contract and nothing more: what it need not keep, a crash takes.
+//! An in-memory disk for tests. A crash may lose everything that the crash contract does not guarantee.
 //!
-//! `power_loss` draws from a seed which unsynced writes, lengths and names survive; writes are torn by sector. A
-//! kill is dropping the log: the disk stays. `stop_after` hangs every operation from the n-th on, so that a crash
-//! can be put anywhere. Files whose sync failed keep showing what was lost.
+//! `power_loss` uses a seed to choose which unsynced writes, lengths and directory entries survive, and tears
+//! writes at sector boundaries. To simulate a kill, drop the log and keep the disk. `stop_after` blocks every
+//! operation from the n-th on, so a test can crash at any point. After a failed fsync, a file still returns
+//! the lost data.
 #![allow(clippy::disallowed_types, reason = "the state that all handles of a disk share")]
 
 use bytes::{Bytes, BytesMut};
@@ -16,7 +17,7 @@ use std::task::{Context, Poll, Wake, Waker};
 
 const SECTOR: usize = 512;
 
-/// Runs a future whose disk is in memory; `None` when it hangs, which is what a crash looks like from inside.
+/// Runs a future on the in-memory disk. Returns `None` if it blocks, which simulates a crash.
 pub(crate) fn run<T>(future: impl Future<Output = T>) -> Option<T> {
     let mut future = pin!(future);
     let woken = Arc::new(Woken::default());
@@ -24,7 +25,7 @@ pub(crate) fn run<T>(future: impl Future<Output = T>) -> Option<T> {
     loop {
         match future.as_mut().poll(&mut Context::from_waker(&waker)) {
             Poll::Ready(value) => return Some(value),
-            // It has only yielded.
+            // The future only yielded.
             Poll::Pending if std::mem::take(&mut *woken.0.lock().unwrap()) => {}
             Poll::Pending => return None,
         }
@@ -40,12 +41,12 @@ impl Wake for Woken {
     }
 }
 
-/// Runs a future that can't hang.
+/// Runs a future that must not block.
 pub(crate) fn finish<T>(future: impl Future<Output = T>) -> T {
     run(future).expect("nothing on this disk hangs")
 }
 
-/// Draws: the same seed, the same faults.
+/// A deterministic random number generator for faults.
 pub(crate) struct Draws(pub(crate) u64);
 
 impl Draws {
@@ -68,10 +69,10 @@ enum Change {
 struct Inode {
     visible: Vec<u8>,
     durable: Vec<u8>,
-    /// Changes since the last sync, good or failed.
+    /// Changes since the last fsync, whether it succeeded or failed.
     dirty: Vec<Change>,
     modified_ms: i64,
-    /// Whether a sync has failed since the power was there: later ones succeed, and prove nothing.
+    /// Whether an fsync has failed since the last power loss. Later fsyncs succeed but persist nothing.
     worn: bool,
     unreadable: bool,
 }
@@ -90,14 +91,14 @@ struct State {
     next_inode: u64,
     visible: Names,
     durable: Names,
-    /// Changes of names since the last `sync_dir` of their parent; each happens as a whole.
+    /// Directory entry changes since the last `sync_dir` of their parent. Each is atomic.
     dirty_names: Vec<Vec<(PathBuf, Option<Node>)>>,
     locked: BTreeSet<PathBuf>,
-    /// Operations until everything hangs.
+    /// Number of operations before all operations block.
     stop_after: Option<u64>,
     /// Bytes that may still be written.
     space: Option<u64>,
-    /// Files that may yet be created.
+    /// Number of files that may still be created.
     names: Option<u64>,
     fail_syncs: u64,
     fail_writes: u64,
@@ -105,7 +106,7 @@ struct State {
     operations: u64,
     sync_rounds: u64,
     bytes_read: u64,
-    /// What files are stamped with that are written to.
+    /// The modification time for files that are written.
     now_ms: i64,
 }
 
@@ -148,12 +149,12 @@ fn apply(data: &mut Vec<u8>, change: &Change) {
     }
 }
 
-/// A crash's way with one unsynced change.
+/// Applies one unsynced change as a power loss would: fully, partly or not at all.
 fn survive(data: &mut Vec<u8>, change: &Change, draws: &mut Draws) {
     match (change, draws.below(5)) {
         (_, 0) => {}
         (Change::Write(at, bytes), 1) => {
-            // The length without the data.
+            // The new length survives without the data.
             if data.len() < at + bytes.len() {
                 data.resize(at + bytes.len(), 0);
             }
@@ -199,7 +200,8 @@ impl State {
         if !inode.worn {
             dirty.iter().for_each(|change| apply(&mut inode.durable, change));
         }
-        // A failed sync forgets what was dirty: it reads back fine and will never be durable, nor will what is written later.
+        // A failed fsync clears the dirty data. It stays readable but never becomes durable, and neither do
+        // later writes.
         !fails
     }
 
@@ -241,7 +243,7 @@ impl MemoryDisk {
         self.state.lock().expect("nobody panicked")
     }
 
-    /// Counts an operation; hangs from the chosen one on.
+    /// Counts an operation, and blocks once the `stop_after` limit is reached.
     async fn step(&self) {
         let stopped = {
             let mut state = self.state();
@@ -264,7 +266,8 @@ impl MemoryDisk {
         }
     }
 
-    /// Cuts the power: of what was not synced, the seed decides what is left. Seed 0 leaves nothing, seed 1 all.
+    /// Simulates a power loss. The seed selects which unsynced changes survive: none for seed 0, all for seed
+    /// 1.
     pub(crate) fn power_loss(&self, seed: u64) {
         let mut state = self.state();
         let state = &mut *state;
@@ -301,22 +304,23 @@ impl MemoryDisk {
         state.fail_removals = 0;
     }
 
-    /// Hangs every operation after the next `operations`; `None` ends that, and what hangs goes on when it is polled.
+    /// Blocks every operation after the next `operations`. `None` removes the limit, and blocked operations
+    /// resume when polled.
     pub(crate) fn stop_after(&self, operations: Option<u64>) {
         self.state().stop_after = operations;
     }
 
-    /// Lets so many bytes be written; `None`: any number. Without any left no file is created either.
+    /// Limits the bytes that may be written. `None` removes the limit. At zero, file creation fails too.
     pub(crate) fn set_space(&self, bytes: Option<u64>) {
         self.state().space = bytes;
     }
 
-    /// Lets so many files be created; `None`: any number.
+    /// Limits the number of files that may be created. `None` removes the limit.
     pub(crate) fn set_names_left(&self, left: Option<u64>) {
         self.state().names = left;
     }
 
-    /// Sets the clock by which files tell when they were written to.
+    /// Sets the clock for file modification times.
     pub(crate) fn set_now_ms(&self, now_ms: i64) {
         self.state().now_ms = now_ms;
     }
@@ -326,7 +330,7 @@ impl MemoryDisk {
         self.state().fail_syncs = count;
     }
 
-    /// Fails the next writes, not for want of space.
+    /// Fails the next writes with an I/O error.
     pub(crate) fn fail_writes(&self, count: u64) {
         self.state().fail_writes = count;
     }
@@ -336,7 +340,7 @@ impl MemoryDisk {
         self.state().fail_removals = count;
     }
 
-    /// Rounds of `sync` and `sync_many` so far.
+    /// The number of `sync` and `sync_many` calls so far.
     pub(crate) fn sync_rounds(&self) -> u64 {
         self.state().sync_rounds
     }
@@ -346,13 +350,13 @@ impl MemoryDisk {
         self.state().bytes_read
     }
 
-    /// What a file shows.
+    /// The readable content of a file.
     pub(crate) fn content(&self, path: impl AsRef<Path>) -> Option<Vec<u8>> {
         let state = self.state();
         state.file(path.as_ref()).map(|inode| state.inodes[&inode].visible.clone())
     }
 
-    /// Puts a file there, durably.
+    /// Durably creates or replaces a file.
     pub(crate) fn put(&self, path: impl AsRef<Path>, content: &[u8]) {
         let mut state = self.state();
         let inode = state.next_inode;
@@ -368,7 +372,7 @@ impl MemoryDisk {
         }
     }
 
-    /// Takes a file away, durably.
+    /// Durably removes a file.
     pub(crate) fn forget(&self, path: impl AsRef<Path>) {
         let mut state = self.state();
         state.visible.remove(path.as_ref());
@@ -376,14 +380,14 @@ impl MemoryDisk {
         state.dirty_names.retain(|change| change.iter().all(|(changed, _)| changed != path.as_ref()));
     }
 
-    /// Gives nothing back of a file any more, but to whoever writes another one in its place.
+    /// Makes every read of a file fail, until another file replaces it.
     pub(crate) fn spoil(&self, path: impl AsRef<Path>) {
         let mut state = self.state();
         let inode = state.file(path.as_ref()).expect("a file");
         state.inodes.get_mut(&inode).expect("an inode").unreadable = true;
     }
 
-    /// The paths there are.
+    /// All existing paths.
     pub(crate) fn paths(&self) -> Vec<String> {
         self.state().visible.keys().map(|path| path.display().to_string()).collect()
     }

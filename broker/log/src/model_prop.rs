@@ -1,8 +1,9 @@
-//! A log against a list of batches, through kills, power cuts, failed syncs, full disks and torn recoveries.
+//! Compares a log with a list of batches, under kills, power losses, failed fsyncs, full disks and
+//! interrupted recoveries.
 //!
-//! What must hold: between the log's start and the durable end nothing is ever lost; what is read is what was appended, in order and
-//! without a hole; a search finds what a scan finds; opening twice gives the same log; its producers are those that its
-//! batches tell, and of what has been trimmed no more is known than is true.
+//! The properties: no record between the log start and the durable end is lost. Reads return what was
+//! appended, in order and without gaps. A search agrees with a scan. Opening twice gives the same log. The
+//! producer state matches the batches, and is correct for deleted batches too.
 
 #[path = "model_steps_prop.rs"]
 mod drawn;
@@ -26,37 +27,37 @@ struct Stored {
     bytes: Bytes,
 }
 
-/// The log, the disk below it, and what should be in it.
+/// The log, its disk, and the expected content.
 struct World {
     disk: MemoryDisk,
     config: LogConfig,
-    /// Taken while restarting.
+    /// `None` during a restart.
     log: Option<Log<MemoryDisk>>,
-    /// What was appended, from the batch on that holds the start.
+    /// The appended batches, from the one that contains the log start offset.
     stored: Vec<Stored>,
-    /// What was there before and has been trimmed.
+    /// The batches below the log start offset.
     gone: Vec<Stored>,
-    /// All that was written since the log was opened. Beyond what was synced, a crash may leave any of it: also
-    /// batches whose append failed half-way, and in the place of later ones.
+    /// All batches written since the log was opened. Above the durable end, a crash may leave any of them,
+    /// including a batch whose append failed, in place of a later one.
     written: Vec<Bytes>,
-    /// The highest durable end that the log has ever claimed and that no truncation took back.
+    /// The highest durable end that the log reported, lowered by truncations.
     durable: Offset,
-    /// The recovery point as checkpointed.
+    /// The checkpointed recovery point.
     point: Offset,
-    /// The log's start.
+    /// The log start offset.
     start: Offset,
-    /// The same as checkpointed: before a trim.
+    /// The checkpointed log start offset, which is written before the start advances.
     log_start: Offset,
-    /// Where an interrupted `start_over` was to begin the log: next time it begins there, or nothing has changed.
+    /// The offset of an interrupted `reset_to`. The reopened log either starts there or is unchanged.
     anew: Option<Offset>,
     epoch: LeaderEpoch,
     /// Whether everything is made durable before the log is opened.
     settles: bool,
-    /// Whether the power has gone since the log was opened last.
+    /// Whether there was a power loss since the log was last opened.
     torn: bool,
 }
 
-/// When all files were written to, by their disk's clock.
+/// The modification time of all files.
 const MODIFIED: i64 = 250;
 
 fn dir() -> PathBuf {
@@ -99,7 +100,7 @@ impl World {
         Recovery { clean, killed, recovery_point, log_start, ..Recovery::default() }
     }
 
-    /// Opens the log and compares it with what may be left.
+    /// Opens the log and checks that its content is one of the allowed outcomes.
     fn open(&mut self, clean: bool) {
         let settled = self.settles && finish(self.disk.sync_all());
         let how = Recovery { settled, ..self.how(clean) };
@@ -109,14 +110,16 @@ impl World {
         assert_eq!(found.durable_end.0, found.end.0, "recovery syncs what it keeps");
         if let Some(at) = self.anew.take()
             && (found.start, found.end.0) == (at, at)
-            // Of a log that was empty there before, or lost all that it had not synced, nobody can tell.
+            // A reset is undetectable if the log was already empty at that offset, or lost all of its
+            // unsynced records.
             && (self.start, self.durable) != (at, at)
         {
             self.begins_anew(at);
         }
         assert!(found.end.0 >= self.durable, "durable up to {}, found {found:?}", self.durable);
         if self.log_start < self.start {
-            // The old log is still there that was to begin anew below its start, as far as it was not removed.
+            // A reset below the log start did not happen, so the old segments that were not yet deleted are
+            // visible again.
             self.comes_back(found.start);
         }
         assert_eq!(found.start, self.start);
@@ -144,13 +147,13 @@ impl World {
         (self.start, self.log_start, self.durable) = (at, at, at);
     }
 
-    /// An offset that the log may begin at.
+    /// A valid new log start offset, selected by `share`.
     fn durable_offset(&self, share: u8) -> Offset {
         let room = self.durable.0 - self.start.0;
         self.start.plus(i64::from(share) % (room + 1))
     }
 
-    /// Writes the checkpoint that comes before a trim.
+    /// Checkpoints a new log start offset.
     fn trims_to(&mut self, to: Offset) -> Offset {
         (self.start, self.log_start) = (to, to);
         let gone = self.stored.partition_point(|stored| stored.header.next_offset() <= to);
@@ -164,7 +167,7 @@ impl World {
         (self.start, self.log_start) = (start, start);
     }
 
-    /// Writes the checkpoints that come before a fresh start.
+    /// Lowers the checkpoints before a reset.
     fn starts_over(&mut self, at: i16) -> Offset {
         let at = Offset((self.end().0 + i64::from(at)).max(0));
         self.point = self.point.min(at);
@@ -199,7 +202,7 @@ impl World {
                 expected.push((header.leader_epoch, header.base_offset.max(self.start)));
             }
         }
-        // Of a log that was trimmed to its end, the last epoch may be remembered there.
+        // If the log start has reached the log end, the last epoch may remain there.
         let end = self.end();
         let found = self.log().epochs().iter().filter(|entry| entry.start < end);
         let found: Vec<_> = found.map(|entry| (entry.epoch, entry.start)).collect();
@@ -232,7 +235,7 @@ impl World {
             }
         }
         if self.gone.is_empty() {
-            // But for how many batches in a row are known beyond those: a snapshot has only these.
+            // Ignore the length of the known sequence run, because a snapshot stores only the last batches.
             let list = |table: &Producers| {
                 let known = table.iter().map(|(id, known)| {
                     (id, known.epoch(), known.batches().to_vec(), known.timestamp(), known.transaction())
@@ -316,7 +319,7 @@ impl World {
                     self.durable = self.log().finish_sync(done).0;
                     assert_eq!(self.durable, covered);
                 } else {
-                    // The ticket drawn above is lost with its log.
+                    // The ticket from the assertion above is dropped with the log.
                     self.restart(Some(1));
                 }
             }
@@ -329,7 +332,8 @@ impl World {
                 assert!(matches!(self.append(batches), Err(AppendError::Fenced(_))));
                 assert!(self.log().begin_sync().is_none());
                 self.restart(None);
-                // What recovery called durable must be, although those syncs failed once.
+                // Everything that recovery reported as durable must survive, despite the earlier failed
+                // fsync.
                 self.restart(Some(0));
             }
             Step::Full { room, names } => {
@@ -460,7 +464,7 @@ impl World {
                 let (log, found) =
                     finish(Log::open(self.disk.clone(), dir(), self.config.clone(), self.how(true))).unwrap();
                 assert!(found.clean, "a clean log was not believed");
-                // The epochs, two index entries and the end of a segment: not the log.
+                // A clean start reads only the epochs, two index entries and the end of one segment.
                 assert!(self.disk.bytes_read() - read < 12_000);
                 self.log = Some(log);
                 assert_eq!(self.read_all().len(), self.stored.len());
@@ -513,10 +517,10 @@ impl World {
         }
         self.open(false);
         if power_loss.is_none() {
-            // What a kill left must be good enough to go on from.
+            // After a kill, continue with the log as recovered.
             return;
         }
-        // Again: nothing is left to repair, and nothing comes back.
+        // Open again: nothing needs repair, and no removed data reappears.
         self.log = None;
         self.disk.power_loss(0);
         self.torn = true;
@@ -580,7 +584,8 @@ proptest! {
     }
 }
 
-/// Not what begins anew: the log that was to begin anew there has lost the one batch that it had.
+/// The log loses its only batch and so is empty at the reset offset. The model must not mistake that for a
+/// completed reset.
 #[test]
 fn a_log_that_has_lost_all_is_no_other_log() {
     let config = LogConfig { segment_bytes: 400, producers: true, ..LogConfig::default() };

@@ -1,4 +1,4 @@
-//! What is over of a log that is compared with a list of batches, found out the long way.
+//! A naive retention model for the log's property test.
 
 use super::{MODIFIED, Stored, World};
 use crate::Retention;
@@ -7,7 +7,7 @@ use model::{Offset, Timestamp};
 use std::collections::VecDeque;
 
 impl World {
-    /// Lets go of what is over, as Kafka does in two rounds: first by size, then by time.
+    /// Applies retention in two passes, as Kafka does: first by size, then by time.
     pub(super) fn retain(&mut self, retention: Retention, now: Timestamp, committed: Offset) {
         let log = self.log.as_mut().expect("open");
         let bases: Vec<Offset> =

@@ -1,4 +1,4 @@
-//! What is done to a log that is compared with a list of batches, and how it is configured.
+//! Generates the steps and configurations of the log's property test.
 
 use crate::LogConfig;
 use proptest::prelude::*;
@@ -10,18 +10,18 @@ pub(super) enum Step {
         batches: Vec<(u8, u16, i16, i8)>,
         epoch_up: bool,
     },
-    /// With so much space left for the round's checkpoint.
+    /// A sync with limited space for the epoch checkpoint.
     Sync {
         room: Option<u16>,
     },
     SyncDuringAppend,
     FailedSync,
-    /// With so much space left, and so many names.
+    /// An append with limits on free bytes and on new files.
     Full {
         room: u16,
         names: Option<u8>,
     },
-    /// Of an append, with so much space left.
+    /// A crash during an append with limited space.
     CrashInAppend {
         room: u16,
         after: u8,
@@ -41,11 +41,11 @@ pub(super) enum Step {
         after: u8,
         cut: Option<u64>,
     },
-    /// Only the start, and no file.
+    /// Advances the log start offset without deleting files.
     MoveStart {
         share: u8,
     },
-    /// Of files below the start, while the log goes on.
+    /// Deletes segments below the log start offset, with concurrent appends if `busy`.
     Remove {
         busy: bool,
     },
@@ -53,7 +53,7 @@ pub(super) enum Step {
         after: u8,
         cut: Option<u64>,
     },
-    /// What is over, of what is below a share of the durable log.
+    /// Applies retention below a high watermark that `share` selects.
     Retain {
         bytes: Option<u16>,
         ms: Option<u16>,
@@ -91,9 +91,9 @@ pub(super) enum Step {
 
 pub(super) fn steps() -> impl Strategy<Value = Vec<Step>> {
     let cut = || prop::option::of(0u64..1000);
-    // Bytes that a full disk still takes.
+    // Free bytes on a nearly full disk.
     let room = || prop::option::weighted(0.3, prop_oneof![Just(0u16), 0u16..200]);
-    // Records, bytes of each, timestamp, producer.
+    // Record count, bytes per record, timestamp and producer.
     let batch = (1u8..4, 0u16..900, -1i16..500, -1i8..4);
     let append = || {
         (prop::collection::vec(batch.clone(), 1..4), prop::bool::weighted(0.1))

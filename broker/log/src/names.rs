@@ -1,4 +1,4 @@
-//! File and directory names, Kafka's to the letter (`LogFileUtils`, `LocalLog.logDirName`).
+//! File and directory names, identical to Kafka's (`LogFileUtils`, `LocalLog.logDirName`).
 
 use model::{LeaderEpoch, Offset, PartitionIndex, SnapshotId, Uuid};
 use std::fmt;
@@ -12,46 +12,46 @@ pub(crate) const OFFSET_INDEX: &str = ".index";
 pub(crate) const TIME_INDEX: &str = ".timeindex";
 /// A segment's aborted transactions.
 pub(crate) const TRANSACTION_INDEX: &str = ".txnindex";
-/// The producers of all that lies below an offset.
+/// A snapshot of the producer state below an offset.
 pub(crate) const PRODUCERS: &str = ".snapshot";
-/// A segment being written by recovery, or by a cleaning. Kafka, too, deletes such a file when it starts.
+/// A segment that recovery or the cleaner is writing. Kafka also deletes such files at startup.
 pub(crate) const UNFINISHED: &str = ".cleaned";
 /// A checkpoint being written.
 pub(crate) const TEMPORARY: &str = ".tmp";
-/// Says that the log is to begin, empty, at this offset: see `start_over`.
+/// The marker of a pending reset to an empty log at this offset. See `reset`.
 pub(crate) const START_OVER: &str = ".start-over";
 /// A file that Kafka was about to delete.
 pub(crate) const DELETED: &str = ".deleted";
-/// A file of a compacted segment that is about to take the place of others.
+/// A file of a compacted segment that is about to replace other segments.
 pub(crate) const SWAP: &str = ".swap";
 /// A directory that is to be removed.
 const DELETED_DIR: &str = "-delete";
-/// A directory that nobody uses, and that somebody may still want. Apache Kafka leaves it alone, too.
+/// A stray directory, which is unused but kept for the operator. Apache Kafka also ignores it.
 const STRAY_DIR: &str = "-stray";
-/// Bytes of a file's name.
+/// Maximum length of a file name in bytes.
 const FILE_NAME_MAX: usize = 255;
 
-/// The file of the segment that begins at `base`.
+/// The path of a file of the segment with base offset `base`.
 pub(crate) fn segment_file(dir: &Path, base: Offset, suffix: &str) -> PathBuf {
     dir.join(format!("{:020}{suffix}", base.0))
 }
 
-/// What a file in a partition's directory is, by its name.
+/// The kind of a file in a partition's directory, according to its name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum FileName {
-    /// Batches from this offset on.
+    /// The segment with this base offset.
     Log(Offset),
     /// Offset index of the segment at this offset.
     OffsetIndex(Offset),
     /// Time index of the segment at this offset.
     TimeIndex(Offset),
-    /// The producers of all that lies below this offset.
+    /// The producer snapshot at this offset.
     Producers(Offset),
-    /// The log is to begin, empty, at this offset.
+    /// The marker of a pending reset to this offset.
     StartOver(Offset),
-    /// Left behind by work that a crash cut short; nothing refers to it.
+    /// An unreferenced file left by an interrupted operation.
     Leftover,
-    /// Somebody else's business.
+    /// Any other file.
     Other,
 }
 
@@ -98,7 +98,7 @@ pub(crate) fn snapshot_file(dir: &Path, id: SnapshotId, suffix: &str) -> PathBuf
     dir.join(format!("{:020}-{:010}{suffix}", id.end.0, id.epoch.0))
 }
 
-/// Which snapshot has a file of this name, less its suffix.
+/// Parses a snapshot's file name without its suffix.
 pub(crate) fn snapshot_id(name: &str) -> Option<SnapshotId> {
     let (end, epoch) = name.split_once('-')?;
     let digits = epoch.len() == 10 && epoch.bytes().all(|b| b.is_ascii_digit());
@@ -106,29 +106,29 @@ pub(crate) fn snapshot_id(name: &str) -> Option<SnapshotId> {
     Some(SnapshotId { end: base_offset(end)?, epoch: LeaderEpoch(epoch) })
 }
 
-/// Why a partition's directory is set aside.
+/// The reason why a partition's directory is renamed and taken out of use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Aside {
-    /// Its topic, or this replica of it, is gone: it is to be removed.
+    /// Its topic or this replica was deleted. The directory will be removed.
     Deleted,
-    /// It is of no topic that is known: somebody may still want what is in it.
+    /// It belongs to no known topic. The directory is kept for the operator.
     Stray,
-    /// Something in its log is damaged, and others have all of it. Kept as well.
+    /// Its log is corrupt, and other replicas have all of its records. The directory is kept.
     Damaged,
 }
 
-/// Whether the directory of this name is a partition's that is to be removed.
+/// Whether `name` is a partition directory that was renamed for deletion.
 pub fn is_deleted_dir(name: &str) -> bool {
     name.ends_with(DELETED_DIR)
 }
 
-/// The partition's directory whose content was set aside under this name, and is kept. Of a long topic's name a part is missing.
+/// The original name of a stray or quarantined partition directory. A long topic name may be shortened.
 pub fn kept_of(name: &str) -> Option<&str> {
     let (partition, _) = name.strip_suffix(STRAY_DIR)?.rsplit_once('.')?;
     Some(partition)
 }
 
-/// A partition by its topic's name: the key of directories and checkpoint files.
+/// A topic name and partition index, which identify a partition in directory names and checkpoint files.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct PartitionName {
     /// The topic's name.
@@ -138,7 +138,7 @@ pub struct PartitionName {
 }
 
 impl PartitionName {
-    /// Names a partition.
+    /// Creates a partition name.
     pub fn new(topic: impl Into<String>, index: PartitionIndex) -> PartitionName {
         PartitionName { topic: topic.into(), index }
     }
@@ -148,8 +148,9 @@ impl PartitionName {
         PathBuf::from(self.to_string())
     }
 
-    /// What its directory is called once it is set aside: `topic-0.<32 hexadecimal digits>-delete`. `unique` tells it from
-    /// others of the same partition; a long topic's name is cut, so that the whole is a file name.
+    /// The directory's name after it is taken out of use: `topic-0.<32 hexadecimal digits>-delete`, or
+    /// `-stray`. `unique` distinguishes directories of the same partition. A long topic name is shortened to
+    /// fit the file name limit.
     pub fn aside_dir(&self, unique: Uuid, why: Aside) -> PathBuf {
         let suffix = match why {
             Aside::Deleted => DELETED_DIR,
@@ -161,8 +162,8 @@ impl PartitionName {
         PathBuf::from(format!("{topic}{rest}"))
     }
 
-    /// The partition whose directory has this name; `None` for directories that are no partition's (or one that
-    /// is being deleted, moved or was found stray).
+    /// Parses a partition's directory name. Returns `None` for other directories, including deleted, future
+    /// and stray ones.
     pub fn from_dir(name: &str) -> Option<PartitionName> {
         if is_deleted_dir(name) || name.ends_with("-future") || name.ends_with(STRAY_DIR) {
             return None;

@@ -1,4 +1,4 @@
-//! Names round trip, and nothing but Kafka's exact names is taken for a segment.
+//! Tests that names round-trip and that only Kafka's exact names count as segments.
 
 use super::*;
 

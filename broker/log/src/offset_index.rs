@@ -1,5 +1,5 @@
-//! `.index`: the last offset of a batch, relative to the segment's base, and the batch's position in the file.
-//! Eight bytes, big-endian, as Kafka's `OffsetIndex`.
+//! The `.index` file. An entry is a batch's last offset, relative to the segment's base offset, and its file
+//! position: eight bytes, big-endian, as in Kafka's `OffsetIndex`.
 
 use crate::index::{Index, IndexEntry};
 use model::Offset;
@@ -9,7 +9,7 @@ use model::Offset;
 pub(crate) struct OffsetEntry {
     /// The batch's last offset.
     pub(crate) offset: Offset,
-    /// Its first byte.
+    /// The batch's file position.
     pub(crate) position: u32,
 }
 
@@ -30,19 +30,19 @@ impl IndexEntry for OffsetEntry {
     }
 }
 
-/// Where to start looking for an offset in the segment that is being written.
+/// The starting point of a search for an offset within a segment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Start {
-    /// At this batch.
+    /// Start at this batch.
     At(OffsetEntry),
-    /// Where the file says, which has so many entries.
+    /// Search the index file, which has this many entries.
     AskFile(u32),
-    /// At the segment's beginning.
+    /// Start at the beginning of the segment.
     Beginning,
 }
 
 impl Index<OffsetEntry> {
-    /// Where to start looking for `offset`, as far as memory knows.
+    /// The starting point of a search for `offset`, according to the in-memory entries.
     pub(crate) fn start_for(&self, offset: Offset) -> Start {
         let within = self.tail().partition_point(|entry| entry.offset <= offset);
         match within.checked_sub(1) {

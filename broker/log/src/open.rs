@@ -1,9 +1,9 @@
-//! Opening a log: surveying the directory, and believing it or not.
+//! Opens a log: lists its directory, then either trusts the files or recovers them.
 //!
 //! ```text
-//! no segments                   -> an empty log
-//! clean file, ends fit together -> believed; only the end of the last segment is read
-//! otherwise                     -> recovery, from the recovery point on
+//! no segments                       -> an empty log
+//! clean shutdown, consistent files  -> trusted; only the end of the last segment is read
+//! otherwise                         -> recovery, from the recovery point on
 //! ```
 
 use crate::batch_scanner::Flaw;
@@ -34,30 +34,32 @@ use std::sync::Arc;
 pub enum OpenError {
     /// The disk failed.
     Disk(DiskError),
-    /// Below the recovery point, where everything had been synced, the bytes are not a log. Cutting them off
-    /// would lose acknowledged records.
+    /// A segment is corrupt below the recovery point, where everything was fsynced. Truncating it would lose
+    /// acknowledged records.
     Damaged {
         /// The segment's file.
         path: PathBuf,
-        /// Where in it.
+        /// The byte position in the file.
         position: u64,
-        /// What is wrong.
+        /// The defect.
         flaw: Flaw,
     },
-    /// The same above it, where a process that was killed has left all that it wrote.
+    /// A segment is corrupt above the recovery point, although the previous process was only killed and lost
+    /// no writes.
     Changed {
         /// The segment's file.
         path: PathBuf,
-        /// Where in it.
+        /// The byte position in the file.
         position: u64,
-        /// What is wrong.
+        /// The defect.
         flaw: Flaw,
     },
-    /// The log ends below the recovery point, or before what a process has written that was killed: acknowledged records are gone.
+    /// The log ends below the recovery point, or below data that a killed process wrote. Acknowledged records
+    /// are lost.
     Lost {
-        /// Where it ends.
+        /// The log end offset that was found.
         end: Offset,
-        /// How far it reached at the least.
+        /// An offset that the log is known to have reached.
         reached: Offset,
     },
 }
@@ -84,20 +86,20 @@ impl fmt::Display for OpenError {
 
 impl std::error::Error for OpenError {}
 
-/// What opening found.
+/// The result of opening a log.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Recovered {
-    /// First offset that readers may have.
+    /// The log start offset.
     pub start: Offset,
-    /// Where the log goes on.
+    /// The log end offset.
     pub end: LogEnd,
-    /// What survives a power cut from now on. Equal to `end`: recovery syncs what it keeps.
+    /// The durable end. It equals `end`, because recovery fsyncs everything that it keeps.
     pub durable_end: DurableEnd,
     /// Whether the log needed no recovery: it is new, or the clean-shutdown file exists and the files match it.
     pub clean: bool,
-    /// Bytes cut off behind the last whole batch, removed segments included.
+    /// Bytes truncated after the last valid batch, including removed segments.
     pub truncated_bytes: u64,
-    /// Bytes written again, to a new file, because an earlier incarnation may have failed to sync them.
+    /// Bytes copied to a new file, because an earlier process may have failed to fsync them.
     pub rewritten_bytes: u64,
 }
 
@@ -106,13 +108,13 @@ pub struct Recovered {
 pub(crate) struct Listed {
     pub(crate) base: Offset,
     pub(crate) size: u64,
-    /// Lengths of its index files, where there are any.
+    /// The sizes of its index files, if they exist.
     pub(crate) offset_index: Option<u64>,
     pub(crate) time_index: Option<u64>,
 }
 
 impl Listed {
-    /// As it is, if its indexes have whole entries.
+    /// The segment without validation. `None` if an index is missing or has a partial entry.
     pub(crate) fn believed(&self) -> Option<Sealed> {
         let entries = |len: Option<u64>, entry_len: usize| {
             let (len, entry_len) = (len?, entry_len as u64);
@@ -128,8 +130,8 @@ impl Listed {
 }
 
 impl<D: Disk> Log<D> {
-    /// Opens the log in `dir`, creating it when it is missing. On return everything in it is durable, and so is
-    /// the directory's name; but for epochs in which nothing was written, which go with the next sync.
+    /// Opens the log in `dir`, and creates it if it is missing. On return the log and its directory entry are
+    /// durable. Epochs without records may remain in the checkpoint until the next sync.
     pub async fn open(
         disk: D,
         dir: PathBuf,
@@ -145,13 +147,13 @@ impl<D: Disk> Log<D> {
             Err(error) => return Err(error.into()),
         };
         if created || !(how.clean || how.settled) {
-            // Also when it was there: its name may live in memory only, since before a kill.
+            // Also if the directory existed: after a kill, its entry may be only in the page cache.
             disk.sync_dir(dir.parent().unwrap_or(Path::new(""))).await?;
         }
         let Survey { mut segments, mut snapshots, transaction_indexes, marks, has_epochs, is_damaged } =
             survey(&disk, &dir, entries).await?;
         let dir: Arc<Path> = dir.into();
-        // Whatever has happened since that was found: nothing is cut off.
+        // If an earlier start found corruption, never truncate, however the previous process stopped.
         let how = if is_damaged { Recovery { clean: false, killed: true, ..how } } else { how };
         for at in marks {
             let bases: Vec<Offset> = segments.iter().map(|segment| segment.base).collect();
@@ -172,16 +174,16 @@ impl<D: Disk> Log<D> {
             }
             return fresh(disk, dir, config, how).await;
         }
-        // To look for a file that is not there takes longer than to read one that is.
+        // Opening a missing file takes longer than reading an existing one.
         let mut epochs = if has_epochs { epochs::load(&disk, &dir).await? } else { None };
         if segments.iter().all(|segment| segment.size == 0) {
-            // Nothing has been written in any but the last epoch, if it is there. What tells of more is to be replaced: it is
-            // another log's, which was here before (see `start_over`), or of records that are gone.
+            // An empty log has at most one epoch, at its base offset. A checkpoint with other entries
+            // describes deleted records or the log before a reset (see `reset`), and must be replaced.
             let others = |known: &Epochs| known.entries().iter().any(|epoch| epoch.start != segments[0].base);
             let others = epochs.as_ref().is_some_and(others);
             epochs = (!others).then(Epochs::default);
         } else {
-            // What is stored from the log's start on has epochs: a checkpoint without any is damaged.
+            // Batches at or above the log start have epochs, so an empty checkpoint is corrupt.
             let has_any = segments.iter().any(|segment| segment.size > 0 && segment.base >= how.log_start);
             epochs = epochs.filter(|known| !known.entries().is_empty() || !has_any);
         }
@@ -223,23 +225,23 @@ impl<D: Disk> Log<D> {
     }
 }
 
-/// What a partition's directory holds.
+/// The files in a partition's directory.
 struct Survey {
-    /// Ascending.
+    /// The segments, in offset order.
     segments: Vec<Listed>,
-    /// Of producers.
+    /// The offsets of the producer snapshots.
     snapshots: BTreeSet<Offset>,
     /// Base offsets of the transaction index files.
     transaction_indexes: Vec<Offset>,
-    /// Where the log is to begin anew, before anything else: none, or one.
+    /// The offset of a pending reset, which must be completed first. There is at most one.
     marks: Vec<Offset>,
-    /// Whether there is a checkpoint of its epochs.
+    /// Whether the leader epoch checkpoint exists.
     has_epochs: bool,
-    /// Whether an earlier start has found it damaged.
+    /// Whether an earlier start left a corruption marker.
     is_damaged: bool,
 }
 
-/// Lists the segments, of what is in the directory, and removes what unfinished work has left.
+/// Classifies the directory's entries, and removes files left by interrupted operations.
 async fn survey<D: Disk>(disk: &D, dir: &Path, mut entries: Vec<Entry>) -> Result<Survey, OpenError> {
     let (mut marks, mut has_epochs, mut is_damaged) = (Vec::new(), false, false);
     let mut logs = BTreeMap::new();
@@ -280,17 +282,17 @@ async fn survey<D: Disk>(disk: &D, dir: &Path, mut entries: Vec<Entry>) -> Resul
     Ok(Survey { segments: listed.collect(), snapshots, transaction_indexes, marks, has_epochs, is_damaged })
 }
 
-/// Removes what a recovery has written that came to nothing. While all logs of a full disk hold on to what they could get, none of them is
-/// ever recovered; and a damaged log may be kept for long.
+/// Removes the temporary files of a failed recovery. On a full disk they could block the recovery of every
+/// log, and a corrupt log may stay on disk for a long time.
 async fn discard_unfinished<D: Disk>(disk: &D, dir: &Path) {
     let Ok(entries) = disk.list(dir).await else { return };
     for entry in entries.iter().filter(|entry| entry.name.ends_with(names::UNFINISHED)) {
-        // What stays is removed by the next attempt.
+        // The next attempt removes any file that remains.
         let _ = disk.remove_file(&dir.join(&entry.name)).await;
     }
 }
 
-/// A log without records.
+/// Opens a log that has no segments.
 async fn fresh<D: Disk>(
     disk: D,
     dir: Arc<Path>,
@@ -306,8 +308,8 @@ async fn fresh<D: Disk>(
     Ok((log, found))
 }
 
-/// A log without records that begins at `base`. The first segment's name is made durable at once: were it lost and
-/// a later one kept, the log would seem to begin there.
+/// Creates an empty log at `base`. The first segment's directory entry is fsynced at once: if a crash lost it
+/// and kept a later one, the log would appear to start there.
 async fn empty<D: Disk>(
     disk: D,
     dir: Arc<Path>,
@@ -319,7 +321,7 @@ async fn empty<D: Disk>(
     Ok(without_records(disk, dir, config, active))
 }
 
-/// A log that begins and ends where `active` begins, durably.
+/// An empty, durable log at the base offset of `active`.
 pub(crate) fn without_records<D: Disk>(
     disk: D,
     dir: Arc<Path>,
@@ -348,7 +350,7 @@ pub(crate) fn without_records<D: Disk>(
     }
 }
 
-/// Takes the directory as it is, which the clean-shutdown file vouches for. `None` when it does not bear that out.
+/// Opens a log after a clean shutdown, without recovery. Returns `None` if the files are inconsistent.
 async fn believe<D: Disk>(
     disk: &D,
     dir: &Arc<Path>,
@@ -368,7 +370,8 @@ async fn believe<D: Disk>(
     let mut durability = Durability::new(DurableEnd(end));
     let within = epochs.within(start, end);
     if within != epochs {
-        // Left on file, an epoch in which nothing was written would claim what others wrote before it, and is copied from them now.
+        // If an epoch without records stayed in the checkpoint, it would cover records of earlier epochs that
+        // are replicated later.
         durability.epochs_changed();
     }
     Ok(Some(Log {

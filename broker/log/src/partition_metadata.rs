@@ -1,7 +1,7 @@
-//! `partition.metadata`: which incarnation of its topic a partition's directory belongs to (KIP-516).
+//! The `partition.metadata` file, which holds the topic ID of a partition's directory (KIP-516).
 //!
-//! Written before the first record. It is what tells the leftovers of a deleted topic from the partition of a
-//! new one that has the same name.
+//! It is written before the first record. It distinguishes the leftovers of a deleted topic from a new topic
+//! with the same name.
 
 use crate::checkpoint::{CheckpointError, malformed, read_text, replace};
 use bytes::Bytes;

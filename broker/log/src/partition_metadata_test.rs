@@ -1,4 +1,4 @@
-//! `partition.metadata`, byte for byte.
+//! Tests of the `partition.metadata` format.
 
 use super::*;
 use crate::memory_disk::{MemoryDisk, finish};

@@ -1,16 +1,15 @@
-//! Who has produced to a partition, and what last (KIP-98): by that a batch that comes a second time is known, and one
-//! before which another is missing.
+//! The producer state of a partition (KIP-98), which detects duplicate batches and sequence gaps.
 //!
-//! The table is what its log says: each batch in the log has been applied, in order, those that leaders
-//! append and those that followers copy alike. Only leaders [judge](Draft::admit) batches before that, by the rules of
-//! Kafka's `ProducerAppendInfo`. What has been trimmed off the log's beginning stays known; what has been
-//! forgotten is not known any more until its producer sends again.
+//! The table is derived from the log: every batch is applied in order, on leaders and followers alike. Only a
+//! leader [validates](Draft::admit) a batch first, by the rules of Kafka's `ProducerAppendInfo`. A producer
+//! stays in the table when its batches fall below the log start offset. An expired producer is unknown until
+//! it sends again.
 //!
 //! ```text
-//! unknown ──any first sequence──▶ known ──the next sequence──▶ known        the last five batches are remembered
+//! unknown ──any first sequence──▶ known ──the next sequence──▶ known        the last five batches are cached
 //!    ▲                              │ └──a later epoch, from sequence 0──▶ known
-//!    └── silent for too long, or ───┘
-//!        too many others are known
+//!    └── idle for too long, or ─────┘
+//!        too many producers
 //! ```
 
 mod encoding;
@@ -25,52 +24,53 @@ use model::{Offset, ProducerId, Timestamp};
 use records::batch::BatchHeader;
 use std::collections::BTreeMap;
 
-/// Producers that one partition knows. One more, and a tenth of them is forgotten, those first that have not produced here
-/// for the longest by the log's own order, and that have no transaction open. (Kafka has no limit, and runs out of memory.)
+/// Maximum number of producers per partition. When it is exceeded, a tenth of them are evicted: those without
+/// an open transaction first, in the order of their last offsets. (Kafka has no limit, and can run out of
+/// memory.)
 pub const PRODUCERS_MAX: usize = 100_000;
 
 /// The producers of one partition.
 #[derive(Clone, Debug, Default)]
 pub struct Producers {
     known: BTreeMap<ProducerId, Known>,
-    /// One past the last batch that has changed the table, or may have.
+    /// The offset after the last batch that may have changed the table.
     changed: Offset,
 }
 
 #[derive(Clone, Debug)]
 struct Known {
     producer: Producer,
-    /// Whether it has been heard of, or loaded, since the last [`Producers::forget`].
+    /// Whether the producer appended or was loaded since the last [`Producers::expire`].
     heard: bool,
 }
 
 impl Producers {
-    /// What is known of a producer.
+    /// The state of a producer.
     pub fn get(&self, id: ProducerId) -> Option<&Producer> {
         self.known.get(&id).map(|known| &known.producer)
     }
 
-    /// All that are known, by their ids.
+    /// All producers, in the order of their IDs.
     pub fn iter(&self) -> impl Iterator<Item = (ProducerId, &Producer)> {
         self.known.iter().map(|(id, known)| (*id, &known.producer))
     }
 
-    /// How many are known.
+    /// The number of producers.
     pub fn len(&self) -> usize {
         self.known.len()
     }
 
-    /// Whether none is.
+    /// Whether the table is empty.
     pub fn is_empty(&self) -> bool {
         self.known.is_empty()
     }
 
-    /// The table as it will be when what is admitted has been appended.
+    /// Starts a view of the table that includes admitted batches before they are appended.
     pub fn draft(&self) -> Draft<'_> {
         Draft { table: self, changed: BTreeMap::new() }
     }
 
-    /// Takes note of a batch that is in the log now. Nothing is checked: it is there.
+    /// Applies a batch that is already in the log, without validation.
     pub(crate) fn apply(&mut self, header: &BatchHeader, marker: Option<Marker>) {
         if !header.has_producer_id() || (header.is_control() && marker.is_none()) {
             return;
@@ -86,10 +86,11 @@ impl Producers {
         self.make_room(PRODUCERS_MAX);
     }
 
-    /// Forgets producers without an open transaction whose last batch is, by its own timestamp, `after_ms` old or older
-    /// (`producer.id.expiration.ms`), unless something has come of them since the last call: a clock that jumps, or a producer
-    /// that is behind, must not cost a batch that is sent again just now its memory. (Kafka looks at the clock alone.)
-    /// How many it were.
+    /// Expires producers without an open transaction whose last batch has a timestamp at least `after_ms` old
+    /// (`producer.id.expiration.ms`). Returns their number.
+    ///
+    /// A producer that was active since the last call is kept, so that a clock jump or old timestamps cannot
+    /// disable the deduplication of a current retry. (Kafka uses only the clock.)
     pub(crate) fn forget(&mut self, now: Timestamp, after_ms: i64) -> usize {
         let before = self.known.len();
         self.known.retain(|_, known| {
@@ -99,12 +100,13 @@ impl Producers {
         before - self.known.len()
     }
 
-    /// Whether nothing at `end` or above has changed the table, so that it is also that of a log that ends there.
+    /// Whether no batch at or above `end` changed the table, so that it stays valid after a truncation to
+    /// `end`.
     pub(crate) fn is_of_log_to(&self, end: Offset) -> bool {
         self.changed <= end
     }
 
-    /// A table that was stored for a log that ended at `end`.
+    /// Builds the table from a snapshot at offset `end`.
     fn of(producers: BTreeMap<ProducerId, Producer>, end: Offset) -> Producers {
         let known = producers.into_iter().map(|(id, producer)| (id, Known { producer, heard: true }));
         let mut table = Producers { known: known.collect(), changed: end };
@@ -128,19 +130,20 @@ impl Producers {
     }
 }
 
-/// A table with batches that are not in the log yet. Dropped, it leaves nothing behind.
+/// The table plus batches that are admitted but not yet appended. Dropping it leaves the table unchanged.
 pub struct Draft<'a> {
     table: &'a Producers,
     changed: BTreeMap<ProducerId, Producer>,
 }
 
 impl Draft<'_> {
-    /// What will be known of a producer.
+    /// The state of a producer after the admitted batches.
     pub fn get(&self, id: ProducerId) -> Option<&Producer> {
         self.changed.get(&id).or_else(|| self.table.get(id))
     }
 
-    /// Judges a client's batch, its offset given to it, and takes note of it if it is to be appended.
+    /// Validates a client's batch, whose offset is already assigned. Adds it to the draft if it is to be
+    /// appended.
     pub fn admit(&mut self, header: &BatchHeader) -> Result<Verdict, Refusal> {
         if !header.has_producer_id() {
             return Ok(Verdict::Append);

@@ -1,11 +1,11 @@
-//! The table against a naive model that keeps all batches ever appended, and judges by looking through them.
+//! Compares the producer table with a naive model that keeps every batch and validates by scanning them.
 
 use super::files::Account;
 use super::*;
 use proptest::prelude::*;
 use records::batch::BatchBuilder;
 
-/// A client's batch: of whom, in which epoch, which sequence, how many records; or what another leader has let in.
+/// A generated batch. If `copied`, it is replicated from another leader without validation.
 #[derive(Clone, Debug)]
 struct Sent {
     id: i64,
@@ -17,9 +17,9 @@ struct Sent {
 
 #[derive(Clone, Debug)]
 enum Sequence {
-    /// What comes next, give or take.
+    /// The next sequence number plus this difference.
     Next(i32),
-    /// That of the batch so many before the last, with its count.
+    /// A retry of the batch this many before the last.
     Again(usize),
     Any(i32),
 }
@@ -36,7 +36,7 @@ fn sent() -> impl Strategy<Value = Sent> {
         .prop_map(|(id, epoch, sequence, records, copied)| Sent { id, epoch, sequence, records, copied })
 }
 
-/// What becomes of a batch.
+/// The outcome for an accepted batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Judged {
     New,
@@ -44,7 +44,7 @@ enum Judged {
     Written,
 }
 
-/// All batches, one after the other.
+/// All appended batches, in order.
 #[derive(Default)]
 struct History(Vec<BatchHeader>);
 
@@ -53,7 +53,7 @@ impl History {
         self.0.iter().filter(|header| header.producer_id.0 == id).copied().collect()
     }
 
-    /// The producer's batches since it entered its latest epoch.
+    /// The producer's batches in its latest epoch.
     fn current(&self, id: i64) -> Vec<BatchHeader> {
         let all = self.of(id);
         let Some(last) = all.last() else { return Vec::new() };
@@ -64,7 +64,7 @@ impl History {
         current
     }
 
-    /// The sequence numbers before the last five batches, back to where one was left out.
+    /// The sequence numbers before the last five batches, back to the latest gap.
     fn long_since(current: &[BatchHeader]) -> Vec<i32> {
         let gap = |pair: &[BatchHeader]| {
             pair[0].last_sequence().wrapping_add(1) & i32::MAX != pair[1].base_sequence
@@ -137,7 +137,7 @@ proptest! {
         let mut history = History::default();
         let mut account = Account::default();
         for write in sends.chunks(writes) {
-            // Judged as one write, applied when it is done.
+            // Validate the batches as one write, and apply them afterwards.
             let mut appended = Vec::new();
             let mut draft = account.table.draft();
             for sent in write {
@@ -161,7 +161,7 @@ proptest! {
             for header in &appended {
                 account.apply(header, || unreachable!("no marker"));
             }
-            // And what a leader elsewhere has let in, by rules of its own.
+            // Also apply a batch that another leader accepted.
             if let Some(sent) = write.first().filter(|sent| sent.copied) {
                 let header = history.build(sent);
                 history.0.push(header);

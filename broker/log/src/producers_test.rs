@@ -1,4 +1,4 @@
-//! The rules for producers' batches one by one, as Kafka's `ProducerStateManager` has them.
+//! Tests of each validation rule for producer batches, following Kafka's `ProducerStateManager`.
 
 use super::*;
 use records::batch::{Attributes, BatchBuilder};
@@ -6,14 +6,14 @@ use records::control::{ControlRecord, EndTxnMarker};
 
 const PRODUCER: ProducerId = ProducerId(7);
 
-/// A log's producers, with the log reduced to where it ends.
+/// A producer table and a log end offset.
 #[derive(Default)]
 struct Partition {
     table: Producers,
     end: i64,
 }
 
-/// A batch of an epoch: its first sequence, and how many records.
+/// A batch header with this producer epoch, first sequence number and record count.
 fn batch(epoch: i16, first: i32, records: i32) -> BatchHeader {
     let mut builder = BatchBuilder::produced().producer(PRODUCER, epoch, first);
     builder.push(Timestamp(100), None, None);
@@ -36,7 +36,7 @@ impl Partition {
         header
     }
 
-    /// As a leader takes it.
+    /// Validates and appends a batch, as a leader does.
     fn send(&mut self, header: BatchHeader) -> Result<Verdict, Refusal> {
         let before = self.end;
         let placed = self.place(header);
@@ -48,7 +48,7 @@ impl Partition {
         verdict
     }
 
-    /// As a follower takes it.
+    /// Appends a batch without validation, as a follower does.
     fn copy(&mut self, header: BatchHeader) {
         let placed = self.place(header);
         self.table.apply(&placed, None);
@@ -102,7 +102,8 @@ fn one_of_the_last_five_is_answered_again_and_those_before_them_are_known_to_be_
 
 #[test]
 fn nobody_says_that_a_batch_is_there_which_may_not_be() {
-    // What was before the first batch that this log has of a producer, or before a gap that another leader has left.
+    // Sequences before the producer's first batch in this log, or before a gap that another leader left, may
+    // be missing.
     let mut log = Partition::default();
     for first in [4, 5, 6, 7, 8, 9] {
         assert_eq!(log.send(batch(0, first, 1)), Ok(Verdict::Append));
@@ -137,7 +138,7 @@ fn sequences_wrap_from_the_highest_to_zero() {
 
 #[test]
 fn an_unknown_producer_begins_wherever_it_is() {
-    // KIP-360: the records that told of it may be gone.
+    // KIP-360: the producer's earlier records may have been deleted.
     let mut log = Partition::default();
     assert_eq!(log.send(batch(5, 77, 2)), Ok(Verdict::Append));
     assert_eq!(log.send(batch(5, 0, 1)), out_of_order(0, 78));
@@ -245,7 +246,7 @@ fn markers_are_read_from_their_batch() {
     let mut table = Producers::default();
     table.apply(&header, Some(read));
     assert_eq!(table.get(PRODUCER).map(Producer::epoch), Some(2));
-    // The cleaner leaves the batch and takes its record.
+    // The cleaner can remove the record and keep the batch header.
     assert_eq!(Marker::read(&bytes.slice(..61)), None);
     let mut empty = Producers::default();
     empty.apply(&header, None);

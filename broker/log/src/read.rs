@@ -1,7 +1,7 @@
-//! Reading batches: a slice is drawn from the log without I/O and read by whoever asked, outside the log's task.
+//! Reads batches. The log plans a slice without I/O, and the caller reads it outside the log's task.
 //!
-//! Nothing holds the log still meanwhile. Segments may be sealed, cut, removed or replaced; a slice keeps what it needs to
-//! find its way and checks each header it meets, so that it gives whole batches in order or an error.
+//! The log is not locked meanwhile, so segments may be sealed, truncated, deleted or replaced. A slice keeps
+//! a snapshot of the segment list and validates each header. It returns whole batches in order, or an error.
 
 use crate::Log;
 use crate::batch_scanner::Flaw;
@@ -18,12 +18,12 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Weak};
 
-/// Read beyond what was asked for: the search from an index entry passes over so many bytes at the default
-/// interval, give or take a batch.
+/// Extra bytes to read for the scan from an index entry to the first batch. At the default index interval
+/// this covers the scan, give or take a batch.
 const SEARCH_LEN: usize = 8 << 10;
 
-/// So much is read together with the search. More is read when that is over: the batch that an entry names may be as long as all that is
-/// wanted, and most often lies before it.
+/// Largest request that is read together with the scan. A larger one is read afterwards, because the indexed
+/// batch usually precedes the requested data and may be equally large.
 const ALONG_MAX: usize = 64 << 10;
 
 /// Batches could not be read.
@@ -31,17 +31,17 @@ const ALONG_MAX: usize = 64 << 10;
 pub enum ReadError {
     /// The disk failed.
     Disk(DiskError),
-    /// The segment has been removed since: the offset is below the log's start now.
+    /// The segment was deleted, so the offset is now below the log start offset.
     Gone,
-    /// Segments have taken the place of others since: plan it again.
+    /// Compaction replaced segments after the read was planned. Plan it again.
     Replaced,
-    /// What is there is not the next batch.
+    /// The segment does not contain the expected batch.
     Corrupt {
         /// The segment's file.
         path: PathBuf,
-        /// Where in it.
+        /// The byte position in the file.
         position: u64,
-        /// What is wrong.
+        /// The defect.
         flaw: Flaw,
     },
 }
@@ -70,7 +70,7 @@ impl fmt::Display for ReadError {
 
 impl std::error::Error for ReadError {}
 
-/// The segments of a log at one moment, for readers outside its task.
+/// A snapshot of a log's segment list, for readers outside its task.
 pub(crate) struct View<D: Disk> {
     pub(crate) disk: D,
     pub(crate) dir: Arc<Path>,
@@ -78,16 +78,18 @@ pub(crate) struct View<D: Disk> {
     pub(crate) active_base: Offset,
     pub(crate) active_size: u64,
     pub(crate) active_file: D::File,
-    /// Segments that are not where they belong yet.
+    /// New segments whose files are still being renamed.
     moving: Option<Arc<Vec<Renewed<D::File>>>>,
-    /// Dead when a name has been given to another file since.
+    /// A token that expires when a swap gives a segment's name to another file.
     intact: Weak<()>,
 }
 
 impl<D: Disk> Log<D> {
-    /// Plans a read, without I/O: whole batches, the first one that contains `from` (or follows it, where `from`
-    /// has been compacted away), none that reaches `below` or the end of the log, all of one segment, at most
-    /// `max_bytes` together; with `at_least_one` the first one whatever its size.
+    /// Plans a read of whole batches from one segment, without I/O.
+    ///
+    /// The first batch contains `from`, or follows it if compaction removed `from`. All batches end at or
+    /// before `below` and the log end. Together they have at most `max_bytes`, but with `at_least_one` the
+    /// first is returned regardless of its size.
     pub fn slice(&self, from: Offset, below: Offset, max_bytes: usize, at_least_one: bool) -> Slice<D> {
         Slice {
             view: self.view(),
@@ -116,7 +118,7 @@ impl<D: Disk> Log<D> {
 /// A planned read. Holds no data.
 pub struct Slice<D: Disk> {
     view: View<D>,
-    /// Where to start should `from` be in the active segment.
+    /// The starting point if `from` is in the active segment.
     start: Start,
     from: Offset,
     below: Offset,
@@ -124,27 +126,27 @@ pub struct Slice<D: Disk> {
     at_least_one: bool,
 }
 
-/// Which batches of a file are a segment's.
+/// The part of a file that belongs to a segment.
 #[derive(Clone, Copy)]
 struct Range {
-    /// Offset of the first.
+    /// The segment's base offset.
     base: Offset,
-    /// None is at or above it.
+    /// The next segment's base offset. Batches from there on are ignored.
     next_base: Offset,
-    /// Bytes of the file.
+    /// The segment's size in bytes.
     size: u64,
 }
 
-/// What one segment had to say.
+/// The result of reading one segment.
 enum Found {
-    /// The batches; none when the first is too large or beyond the bound.
+    /// The batches. Empty if the first is too large or beyond the upper bound.
     Batches(Bytes),
-    /// All its batches are below: ask the next segment.
+    /// All batches are below the requested offset, so the read continues in the next segment.
     Below,
 }
 
 impl<D: Disk> Slice<D> {
-    /// Reads it. Empty when there is nothing to be had within the bounds.
+    /// Reads the batches. The result is empty if none is within the bounds.
     pub async fn read(self) -> Result<Bytes, ReadError> {
         if self.from >= self.below || (self.max_bytes == 0 && !self.at_least_one) {
             return Ok(Bytes::new());
@@ -175,8 +177,9 @@ impl<D: Disk> Slice<D> {
             && u64::from(entry.position) < size
         {
             let window = Window::open(file, entry.position.into(), size, self.search_len()).await?;
-            // An index is a hint. One that points beyond its batch is not followed. Before Apache Kafka 4.0 an entry could name
-            // the last of several batches that were appended together, and tell where the first of them is (KAFKA-806).
+            // An index is a hint, so ignore an entry that points beyond its batch. Before Apache Kafka 4.0,
+            // an entry could hold the offset of the last batch of an append and the position of the first
+            // (KAFKA-806).
             if window.header().is_ok_and(|header| header.last_offset() <= entry.offset) {
                 return self.read_from(window, range).await;
             }
@@ -185,12 +188,12 @@ impl<D: Disk> Slice<D> {
         self.read_from(window, range).await
     }
 
-    /// What is read where the first batch is looked for.
+    /// The size of the read that searches for the first batch.
     fn search_len(&self) -> usize {
         if self.max_bytes <= ALONG_MAX { self.max_bytes + SEARCH_LEN } else { SEARCH_LEN }
     }
 
-    /// Passes over batches below `from`, then takes as many as the bounds allow.
+    /// Skips the batches below `from`, then takes as many as the bounds allow.
     async fn read_from(&self, mut window: Window<'_, D::File>, range: Range) -> Result<Found, ReadError> {
         let corrupt = |window: &Window<'_, D::File>, flaw| ReadError::Corrupt {
             path: segment_file(&self.view.dir, range.base, names::LOG),
@@ -204,8 +207,8 @@ impl<D: Disk> Slice<D> {
             }
             let header = match window.header() {
                 Ok(header) => header,
-                // The window ends within the header, or the file does, having been cut meanwhile. What follows a long batch is
-                // most often what is looked for.
+                // The window ends within the header, or the file was truncated meanwhile. The batch after a
+                // large one is usually the requested one, so read the full amount.
                 Err(BatchError::Truncated { .. }) => {
                     let all = self.max_bytes.saturating_add(SEARCH_LEN);
                     if window.advance(all).await? {
@@ -221,7 +224,7 @@ impl<D: Disk> Slice<D> {
             if header.base_offset >= range.next_base {
                 return Ok(Found::Below);
             }
-            // Within the segment nothing is cut short: its size counts whole batches.
+            // The segment's size counts only whole batches, so a partial batch is corruption.
             let (needed, have) = (header.total_len(), (window.size - window.position()) as usize);
             if needed > have {
                 return Err(corrupt(&window, Flaw::Batch(BatchError::Truncated { needed, have })));
@@ -244,7 +247,7 @@ impl<D: Disk> Slice<D> {
         Ok(Found::Batches(self.take(window.rest(), range.next_base)))
     }
 
-    /// The batches that `bytes` begins with, as many as whole ones are there and the bounds allow.
+    /// The whole batches at the start of `bytes` that are within the bounds.
     fn take(&self, bytes: Bytes, next_base: Offset) -> Bytes {
         let mut end = 0;
         let mut expected = Offset::ZERO;
@@ -264,9 +267,9 @@ impl<D: Disk> Slice<D> {
 }
 
 impl<D: Disk> View<D> {
-    /// The sealed segments from the one on that may hold `from`, each with the base of the next one, active or
-    /// sealed, at which it ends: what its file has of later offsets, recovery has moved on, and the cut that was to
-    /// take it away may have come undone (see `rewrite`).
+    /// The sealed segments, starting with the one that may contain `from`, each with the next segment's base
+    /// offset. A segment ends at that offset. Its file may still hold later batches that recovery moved, if a
+    /// crash undid the truncation (see `rewrite`).
     pub(crate) fn sealed_from(&self, from: Offset) -> impl Iterator<Item = (Sealed, Offset)> + '_ {
         let after = match from >= self.active_base {
             true => self.sealed.len(),
@@ -277,7 +280,8 @@ impl<D: Disk> View<D> {
         segments.iter().copied().zip(next_bases)
     }
 
-    /// What was opened, if names meant until then what they did when the view was drawn. A file that is open stays the same.
+    /// Returns `opened`, unless a swap has reused segment names since the view was created. A swap does not
+    /// affect a file that is already open.
     fn unless_replaced<T>(&self, opened: Result<T, DiskError>) -> Result<T, ReadError> {
         if self.intact.strong_count() == 0 { Err(ReadError::Replaced) } else { Ok(opened?) }
     }
@@ -290,7 +294,7 @@ impl<D: Disk> View<D> {
         }
     }
 
-    /// Opens the file of a sealed segment that nobody else replaces.
+    /// Opens the file of a sealed segment. The caller must ensure that no swap replaces it.
     pub(crate) async fn open_by_name(&self, base: Offset) -> Result<D::File, DiskError> {
         self.disk.open(&segment_file(&self.dir, base, names::LOG), OpenMode::Read).await
     }
@@ -319,7 +323,7 @@ impl<D: Disk> View<D> {
         self.moving.iter().flat_map(|moving| moving.iter()).find(|moving| moving.segment.base == base)
     }
 
-    /// Where to start looking for an offset; `None`: at the segment's beginning.
+    /// The index entry from which to scan for an offset. `None` means the start of the segment.
     pub(crate) async fn find(
         &self,
         base: Offset,
@@ -338,15 +342,15 @@ impl<D: Disk> View<D> {
     }
 }
 
-/// A piece of a segment file, and a place in it.
+/// A buffered part of a segment file, with a cursor.
 struct Window<'a, F> {
     file: &'a F,
-    /// Bytes of the segment.
+    /// The segment's size in bytes.
     size: u64,
-    /// First byte of `bytes` in the file.
+    /// The file position of `bytes`.
     start: u64,
     bytes: Bytes,
-    /// The place, within `bytes` or just behind.
+    /// The cursor, relative to `bytes`. It may be past their end.
     at: usize,
 }
 
@@ -373,12 +377,12 @@ impl<'a, F: File> Window<'a, F> {
         BatchHeader::parse(self.bytes.get(self.at..).unwrap_or_default())
     }
 
-    /// Moves the place behind a batch.
+    /// Moves the cursor past a batch.
     fn skip(&mut self, len: usize) {
         self.at += len;
     }
 
-    /// Reads up to `len` bytes from the place on. False when that gives nothing new.
+    /// Reads up to `len` bytes from the cursor. Returns false if that yields no new bytes.
     async fn advance(&mut self, len: usize) -> Result<bool, DiskError> {
         let had = self.rest().len();
         self.start = self.position();

@@ -1,19 +1,20 @@
-//! Recovery: what an unclean stop left is checked, cut where it stops making sense, and written again.
+//! Recovers a log after an unclean shutdown: validates it, truncates it at the first invalid batch, and
+//! rewrites the unsynced part.
 //!
-//! Below the recovery point everything was synced once: only the framing is followed there, and what does not
-//! parse is damage, not a torn write. From the recovery point on each batch is checked whole. The first flaw ends
-//! its segment, and a hole between two segments ends the log; what lies beyond can't be told from writes that a
-//! power cut tore or reordered. Where there was a kill and no power cut it can be: see `damage`.
+//! Everything below the recovery point was fsynced, so only batch headers are read there, and an invalid one
+//! is corruption. From the recovery point on, each batch is validated in full. The first invalid batch ends
+//! its segment, and a gap between two segments ends the log, because later data may be writes that a power
+//! loss tore or reordered. After a kill without a power loss the rules are stricter. See `corruption`.
 //!
-//! What is kept from above the recovery point may live in memory only, and a sync of it may have failed in the
-//! last incarnation, after which the file can't be trusted again: it is copied to new files and synced there
-//! (see `rewrite`). So on return the durable end is the end, whatever happened before.
+//! Batches above the recovery point may be only in the page cache. The previous process may also have failed
+//! to fsync them, which makes later fsyncs of that file unreliable. So they are copied to new files and
+//! fsynced there (see `rewrite`). On return the durable end always equals the log end.
 //!
-//! A crash in the midst of recovery finds it repeatable: files are replaced by renames of synced ones, and
-//! nothing is removed before what precedes it is durable.
+//! Recovery can be repeated after a crash: files are replaced by renaming fsynced copies, and nothing is
+//! removed before the preceding data is durable.
 //!
-//! Most logs were at rest when their process was killed: they end at their recovery point, and nothing has to be repaired. Where
-//! everything was made durable when the process started ([`Recovery::settled`]), nothing is written or synced for them either.
+//! Most logs are idle when their process is killed. They end at their recovery point and need no repair. If
+//! everything was made durable at startup ([`Recovery::settled`]), recovery neither writes nor fsyncs them.
 
 use crate::append::GAP_MIN;
 use crate::batch_scanner::{Flaw, Order, Step, Walk};
@@ -40,28 +41,29 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
 
-/// What a check of one segment found.
+/// The result of validating one segment.
 pub(crate) struct Checked {
-    /// The segment's first offset.
+    /// The segment's base offset.
     pub(crate) base: Offset,
-    /// Bytes of the file.
+    /// The file's size in bytes.
     pub(crate) size: u64,
-    /// Bytes of batches that are valid and belong here.
+    /// Bytes of valid batches that belong to this segment.
     pub(crate) valid: u64,
-    /// Of those, the bytes of batches that lie below the recovery point as a whole.
+    /// Bytes of valid batches that are entirely below the recovery point.
     pub(crate) trusted: u64,
-    /// Where those behind `trusted` begin, if there are any: where it ends, however wide a gap compaction has left there. A
-    /// segment that began with the first of them would look like one behind a hole.
+    /// The base offset for the valid batches after `trusted`, if there are any. It is the end offset of the
+    /// trusted batches, even if compaction left a gap there. Otherwise the new segment would appear to follow
+    /// lost data.
     pub(crate) suffix_base: Option<Offset>,
-    /// Where the log goes on behind the valid batches.
+    /// The offset after the last valid batch.
     pub(crate) end: Offset,
-    /// What ended the check before the file ended.
+    /// The defect that stopped the validation before the end of the file.
     flaw: Option<Flaw>,
     /// Indexes of the trusted batches.
     pub(crate) indexes: Indexes,
 }
 
-/// Checks the log, repairs it, and opens it. Those of its producers' `snapshots` that are no longer there are taken out.
+/// Validates, repairs and opens the log. Removes from `snapshots` the producer snapshots that it deletes.
 pub(crate) async fn recover<D: Disk>(
     disk: D,
     dir: Arc<Path>,
@@ -72,12 +74,12 @@ pub(crate) async fn recover<D: Disk>(
     snapshots: &mut BTreeSet<Offset>,
 ) -> Result<(Log<D>, Recovered), OpenError> {
     let point = how.recovery_point;
-    // A name may live in memory only, since a recovery that was killed. What is cut off below because a segment of
-    // that name has it must not come to nothing with the name.
+    // A killed recovery may have left a directory entry only in the page cache. Make it durable before
+    // truncating batches that were moved to that segment.
     if !how.settled {
         disk.sync_dir(&dir).await?;
     }
-    // Without a usable epoch checkpoint all headers are read: the batches know their epochs.
+    // Without a usable epoch checkpoint, read all batch headers to rebuild it.
     let first = match epochs {
         Some(_) => segments.partition_point(|segment| segment.base <= point).saturating_sub(1),
         None => 0,
@@ -96,17 +98,17 @@ pub(crate) async fn recover<D: Disk>(
     }
     let stored = epochs.clone();
     let mut epochs = epochs.unwrap_or_default();
-    // What begins later is taken from the batches that are kept.
+    // Later epochs are rebuilt from the batches that are kept.
     epochs.truncate_from_end(segments[first].base);
     if first == 0 {
-        // Before those there is nothing, unless another log was here: see `start_over`.
+        // Any earlier epoch belongs to the log before a reset. See `reset`.
         epochs = Epochs::default();
     }
 
     let mut end = segments[first].base;
     let mut dropped = segments.len();
     for (index, segment) in segments.iter().enumerate().skip(first) {
-        // Apache Kafka's cleaner leaves holes between segments.
+        // Apache Kafka's cleaner leaves gaps between segments.
         if index > first && is_hole(end, segment.base) && segment.base > point.max(how.clean_to) {
             if how.killed {
                 return Err(OpenError::Lost { end, reached: segment.base });
@@ -117,7 +119,7 @@ pub(crate) async fn recover<D: Disk>(
         let next = segments.get(index + 1).map(|next| next.base);
         let checked = check(&disk, &dir, &config, segment, point, next, &mut epochs).await?;
         end = checked.end;
-        // Nothing is missing where the log goes on in the next segment.
+        // No record is missing if the next segment starts where the valid batches end.
         if let Some(flaw) = checked.flaw
             && next.is_none_or(|next| end < next)
         {
@@ -145,7 +147,7 @@ pub(crate) async fn recover<D: Disk>(
 
     if how.log_start > end {
         let bases: Vec<Offset> = sealed.iter().map(|s| s.base).chain(kept.iter().map(|k| k.base)).collect();
-        // Everything stored lies below it, having been deleted by its owners.
+        // All stored records are below the log start offset, so they have been deleted.
         let old = Old { segments: &bases, snapshots };
         let active = reset::replace(&disk, &dir, old, how.log_start).await.map_err(DiskError::from)?;
         snapshots.clear();
@@ -167,7 +169,8 @@ pub(crate) async fn recover<D: Disk>(
     epochs.truncate_from_start(start);
     let mut durability = Durability::new(DurableEnd(end));
     if stored.as_ref().is_some_and(|stored| stored.within(start, end) == epochs) {
-        // At most it tells of more than there is, such as an epoch in which nothing was written: as where a log is believed.
+        // The checkpoint has at most extra entries, such as an epoch without records. The next sync removes
+        // them, as after a clean shutdown.
         if stored.as_ref() != Some(&epochs) {
             durability.epochs_changed();
         }
@@ -175,10 +178,11 @@ pub(crate) async fn recover<D: Disk>(
         durability.epochs_missing();
     }
     let file = disk.open(&segment_file(&dir, last.base, names::LOG), OpenMode::Write).await?;
-    // Its indexes are in memory. Older ones of its name, where they are left, go before they could be taken for those: see `roll_at`.
+    // The active segment's indexes are in memory. Stale index files with its name are removed before they
+    // could be trusted. See `roll_at`.
     if !at_rest {
-        // Garbage that the last incarnation cut off, and segments removed, must not come back; names of segments may
-        // have lived in memory only.
+        // Truncated bytes and removed segments must not reappear, and directory entries may be only in the
+        // page cache.
         file.sync().await.map_err(past_retrying)?;
         remove_files(&disk, &dir, last.base, &[names::OFFSET_INDEX, names::TIME_INDEX]).await?;
         disk.sync_dir(&dir).await?;
@@ -205,18 +209,18 @@ pub(crate) async fn recover<D: Disk>(
     Ok((log, found))
 }
 
-/// Whether something is missing between the end of a segment and the beginning of the next. A log begins a
-/// segment where the last one ended, unless the gap is too wide for an index: see `Log::append`.
+/// Whether records are missing between the end of a segment and the base of the next. A new segment starts at
+/// the log end, unless the gap is too wide for an index. See `Log::append`.
 fn is_hole(end: Offset, next_base: Offset) -> bool {
     next_base != end && next_base.0 - end.0 < GAP_MIN
 }
 
-/// Repairs segments, one after the other, as their checks say.
+/// Repairs validated segments in order.
 struct Repair<'a, D: Disk> {
     disk: &'a D,
     dir: &'a Path,
     config: &'a LogConfig,
-    /// Copies that take the place of what they are copies of: as good before as after.
+    /// Copies that replace their originals. A crash may safely leave either version.
     round: Round<'a, D>,
     kept: Vec<Kept>,
     truncated: u64,
@@ -236,7 +240,7 @@ impl<'a, D: Disk> Repair<'a, D> {
         }
     }
 
-    /// Leaves of a segment what is valid, all of it durable.
+    /// Keeps the valid part of a segment and makes it durable.
     async fn settle(&mut self, checked: Checked) -> Result<(), OpenError> {
         self.truncated += checked.size - checked.valid;
         let suffix = checked.suffix_base;
@@ -270,7 +274,8 @@ impl<'a, D: Disk> Repair<'a, D> {
     }
 }
 
-/// Reads a segment: the headers below the recovery point, everything from there on, and takes note of the epochs.
+/// Validates a segment: only the headers below the recovery point, and whole batches from there on. Adds the
+/// epochs that it finds to `epochs`.
 async fn check<D: Disk>(
     disk: &D,
     dir: &Path,
@@ -302,7 +307,7 @@ async fn check<D: Disk>(
                 return Ok(checked);
             }
         };
-        // Truncated bytes that came back, or what an interrupted rewrite had moved on: the next segment's.
+        // These batches belong to the next segment. A crash undid their truncation or interrupted a rewrite.
         if next_base.is_some_and(|next| at.header.base_offset >= next) {
             return Ok(checked);
         }
@@ -330,9 +335,9 @@ async fn check<D: Disk>(
     }
 }
 
-/// Cuts a segment where the next one begins, should it go on beyond: an earlier recovery has moved what is there, and the
-/// sync of its cut may have proved nothing, because an older one had failed on that file (see `rewrite`). `None` when its
-/// indexes go on beyond as well: they were cut with it, and nothing syncs a cut of a hint.
+/// Truncates a segment that extends beyond the next segment's base offset. An earlier recovery moved those
+/// batches, and the fsync of its truncation may have been ineffective after a failed fsync of that file (see
+/// `rewrite`). Returns `None` if the indexes also extend too far, because their truncation is never fsynced.
 async fn cut_again<D: Disk>(
     disk: &D,
     dir: &Path,
@@ -355,7 +360,7 @@ async fn cut_again<D: Disk>(
             Step::Batch(at) if at.header.base_offset >= next_base => break at.position,
             Step::Batch(at) if at.header.next_offset() >= next_base => break walk.position(),
             Step::Batch(_) => {}
-            // Damage, if it is any, is told to whoever reads there.
+            // Corruption here is reported when a reader reaches it.
             Step::End | Step::Flaw(_) => return Ok(Some(sealed)),
         }
     };
@@ -366,8 +371,8 @@ async fn cut_again<D: Disk>(
     Ok(Some(Sealed { size: end, ..sealed }))
 }
 
-/// Builds the missing indexes of a segment that lies below the recovery point; a rewrite that was interrupted may
-/// have left there what is the next segment's by now.
+/// Rebuilds the missing indexes of a segment below the recovery point. Truncates batches that an interrupted
+/// rewrite has already moved to the next segment.
 async fn index_again<D: Disk>(
     disk: &D,
     dir: &Path,
@@ -391,7 +396,7 @@ async fn index_again<D: Disk>(
     Ok(store_indexes(disk, dir, segment.base, checked.valid, checked.indexes, round).await?)
 }
 
-/// Completes the indexes of a segment that will not grow any more and replaces its files, with the round.
+/// Completes the indexes of a sealed segment and stages their files in `staged`.
 async fn store_indexes<D: Disk>(
     disk: &D,
     dir: &Path,

@@ -1,4 +1,4 @@
-//! Recovery interrupted at each of its operations, by each of many power cuts.
+//! Tests that interrupt recovery at each disk operation, with many power loss outcomes.
 
 use crate::memory_disk::{MemoryDisk, finish, run};
 use crate::producers::Kept;
@@ -22,10 +22,10 @@ pub(crate) fn open(disk: &MemoryDisk, how: Recovery) -> TestLog {
     finish(Log::open(disk.clone(), PathBuf::from("t-0"), config(), how)).expect("opens").0
 }
 
-/// Producers that take turns.
+/// Number of producers, which alternate.
 const PRODUCERS: i64 = 2;
 
-/// Batches of one record and 571 bytes: three to a segment.
+/// A batch of one record and 571 bytes. Three fit in a segment.
 pub(crate) fn batch(base: i64) -> AppendBatch {
     let builder = BatchBuilder::new(Offset(base), LeaderEpoch(base as i32 / 4));
     let mut builder = builder.producer(ProducerId(base % PRODUCERS), 0, (base / PRODUCERS) as i32);
@@ -53,7 +53,8 @@ fn check(log: &TestLog, durable: i64) {
     check_records(log);
 }
 
-/// Whoever has a batch in the log is known by it. Of what was there before, no more is known than is true.
+/// Checks that every producer with a batch in the log is in the table, and that entries for deleted batches
+/// are correct.
 pub(crate) fn check_producers(log: &TestLog) {
     for id in 0..PRODUCERS {
         let kept = |base| Kept {
@@ -77,7 +78,7 @@ pub(crate) fn check_producers(log: &TestLog) {
     }
 }
 
-/// Reads and searches all from the log's start on.
+/// Reads and searches every record from the log start offset on.
 pub(crate) fn check_records(log: &TestLog) {
     check_producers(log);
     let mut from = log.start();
@@ -92,7 +93,7 @@ pub(crate) fn check_records(log: &TestLog) {
     }
 }
 
-/// Five batches and a stop in order; three more, synced; two more, not.
+/// A disk with five batches from before a clean shutdown, three more that are synced, and two that are not.
 fn left_behind() -> MemoryDisk {
     let disk = MemoryDisk::default();
     let mut log = open(&disk, point(0));
@@ -163,7 +164,7 @@ fn a_power_cut_in_a_recovery_after_a_killed_recovery_loses_nothing_durable() {
     }
 }
 
-/// Which cuts nothing off but the end of the last write.
+/// Recovery after a kill truncates only the partial last write.
 #[test]
 fn a_killed_recovery_leaves_nothing_that_the_next_one_takes_for_damage() {
     const LAST: &str = "t-0/00000000000000000009.log";
@@ -196,7 +197,7 @@ fn a_recovery_that_finds_no_space_holds_none() {
     check(&open(&disk, point(5)), 10);
 }
 
-/// Not even its old indexes are touched. They must not come back beside a later segment.
+/// Even the stale indexes are left in place. They must not reappear next to a later segment.
 #[test]
 fn a_log_at_rest_takes_no_sync_where_everything_is_settled() {
     for seed in 0..200 {
@@ -232,7 +233,8 @@ fn garbage_cut_off_before_a_roll_does_not_come_back() {
         finish(log.roll()).expect("rolls");
         drop(log);
         disk.power_loss(seed);
-        // The recovery point is where the next segment begins: the first one is believed by its length.
+        // The recovery point is the next segment's base offset, so recovery trusts the first segment's
+        // length.
         let log = open(&disk, point(2));
         check(&log, 2);
     }
@@ -269,7 +271,7 @@ fn a_segment_begun_before_a_kill_is_durable_after_recovery() {
     check(&open(&disk, point(3)), 4);
 }
 
-/// Entries of both indexes, of one of them, and the records themselves may come back, each without the others.
+/// A crash may restore the truncated batches and the entries of either index, in any combination.
 #[test]
 fn what_was_cut_off_a_sealed_segment_does_not_come_back_by_its_indexes() {
     const SEALED: &str = "t-0/00000000000000000000";

@@ -1,19 +1,18 @@
-//! Replacing a whole log by an empty one that begins elsewhere: a follower that has installed a snapshot (KIP-630),
-//! and a log all of which its owners have deleted.
+//! Resets a log: replaces it with an empty one at another offset. This happens when a follower installs a
+//! snapshot (KIP-630), and when all records of a log have been deleted.
 //!
-//! Names come and go in any order when the power is cut, so that the segments can't vanish as one. What does is the
-//! name of a mark, `%020d.start-over`:
+//! A power loss can persist directory changes in any order, so the segments cannot be removed atomically. The
+//! commit point is instead the creation of a marker file, `%020d.start-over`:
 //!
 //! ```text
-//! mark created, durable      until here: the old log. From here on: the empty one, which opening brings about.
-//! segments and snapshots of producers removed, durable
-//! mark renamed to the first segment, durable      only then may anything be appended: it would be removed with the rest
+//! 1. create the marker, durably        from here on, opening the log completes the reset
+//! 2. remove the segments and producer snapshots, durably
+//! 3. rename the marker to the first segment, durably        appends are safe only after this
 //! ```
 //!
-//! So only the mark needs space: with a segment created beside it, a disk that fills up in between would leave neither log.
-//!
-//! The checkpoint of the epochs may still tell of the old log until the next sync: opening leaves out what does not
-//! lie within the log.
+//! Only the marker needs disk space. If a separate segment had to be created, a disk that filled up in
+//! between would leave neither log. The epoch checkpoint may describe the old log until the next sync, so
+//! opening ignores epochs outside the log.
 
 use crate::Log;
 use crate::checkpoint::past_retrying;
@@ -28,14 +27,15 @@ use std::path::Path;
 use std::sync::Arc;
 
 impl<D: Disk> Log<D> {
-    /// Replaces the log by an empty one, without epochs and producers, that begins at `at`, wherever that is.
-    /// Durable on return; a crash before leaves the old log or the empty one. When `at` is below what the recovery-point
-    /// checkpoint or the log-start checkpoint says, that must have been lowered before, durably. What the records below `at` stand for, a snapshot,
-    /// should be durable too.
+    /// Durably replaces the log with an empty one at any offset `at`, without epochs or producers. A crash
+    /// leaves either the old log or the empty one. If `at` is below the checkpointed recovery point or log
+    /// start offset, the caller must durably lower those first. The snapshot that replaces the records below
+    /// `at` should also be durable.
     ///
-    /// A ticket that is out proves nothing any more. Slices that are out are told that theirs is gone, or read what
-    /// was there. Without space for the mark nothing has changed, and it may be tried again ([`DiskErrorKind::NoSpace`], and the
-    /// log is not fenced). On other errors the log is fenced; the future must be driven to its end.
+    /// An outstanding sync ticket no longer advances the durable end. An outstanding slice returns the old
+    /// data or an error. If there is no space for the marker, this returns [`DiskErrorKind::NoSpace`],
+    /// nothing has changed, and the caller may retry. Any other error marks the log as failed. The future
+    /// must be polled to completion.
     pub async fn start_over(&mut self, at: Offset) -> Result<(), DiskError> {
         if let Some(failure) = self.durability.fence() {
             return Err(failure.clone());
@@ -69,19 +69,19 @@ impl<D: Disk> Log<D> {
     }
 }
 
-/// What is to be replaced, by the offsets in its names.
+/// The files that a reset removes, identified by their offsets.
 #[derive(Clone, Copy)]
 pub(crate) struct Old<'a> {
     pub(crate) segments: &'a [Offset],
-    /// Of producers.
+    /// The offsets of the producer snapshots.
     pub(crate) snapshots: &'a BTreeSet<Offset>,
 }
 
-/// What has become of a log that was not replaced.
+/// The state of a log after a failed reset.
 pub(crate) enum Unreplaced {
-    /// There is no space; nothing has changed.
+    /// The disk is full, and nothing has changed.
     AsItWas(DiskError),
-    /// Nobody knows.
+    /// The reset may be partly done.
     HalfWay(DiskError),
 }
 
@@ -93,7 +93,7 @@ impl From<Unreplaced> for DiskError {
     }
 }
 
-/// Replaces a log by an empty segment that begins at `at`.
+/// Replaces a log with an empty segment at `at`.
 pub(crate) async fn replace<D: Disk>(
     disk: &D,
     dir: &Path,
@@ -108,14 +108,14 @@ pub(crate) async fn replace<D: Disk>(
     finish(disk, dir, old, at).await.map_err(Unreplaced::HalfWay)
 }
 
-/// Brings about what the mark says, which is there.
+/// Completes a reset whose marker exists.
 pub(crate) async fn finish<D: Disk>(
     disk: &D,
     dir: &Path,
     old: Old<'_>,
     at: Offset,
 ) -> Result<Active<D>, DiskError> {
-    // Also a mark that was found: its name may live in memory only, since before a kill.
+    // Also for a marker found at startup: after a kill, its entry may be only in the page cache.
     disk.sync_dir(dir).await?;
     for base in old.segments {
         remove_segment(disk, dir, *base).await?;

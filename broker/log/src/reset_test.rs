@@ -1,5 +1,5 @@
-//! Fresh starts interrupted at each of their operations, by kills and power cuts: the old log is there, or the empty
-//! one, and what is appended to that stays.
+//! Tests that interrupt a reset at each disk operation with kills and power losses. Either the old log or the
+//! empty one must remain, and later appends must survive.
 
 use crate::memory_disk::{MemoryDisk, finish, run};
 use crate::recovery_tests::{TestLog, append, batch, check_records, config, open, point, sync};
@@ -17,10 +17,10 @@ fn written() -> (MemoryDisk, TestLog) {
     (disk, log)
 }
 
-/// The recovery points that may be checkpointed when a log of ten starts over at some offset.
+/// Pairs of a reset offset and a checkpointed recovery point, for a log of ten records.
 const CASES: [(i64, i64); 6] = [(14, 0), (14, 8), (10, 10), (9, 5), (6, 6), (0, 0)];
 
-/// The log is the old one whole, or the empty one.
+/// Checks that the log is either the complete old one or the empty one. Returns true for the empty one.
 fn check_either(log: &TestLog, at: i64) -> bool {
     let anew = log.start() == Offset(at) && log.end().0 == Offset(at);
     if !anew {

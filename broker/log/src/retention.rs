@@ -1,10 +1,10 @@
-//! Which segments are over (`retention.bytes`, `retention.ms`): the oldest ones, as long as the log has enough without
-//! them, or their latest record is too old. So does Kafka.
+//! Finds expired segments (`retention.bytes`, `retention.ms`). As in Kafka, the oldest segments expire while
+//! the log is large enough without them, or while their latest record is too old.
 //!
-//! An idle log is judged in memory. Of sealed segments the time index tells the latest timestamp, and is read for that
-//! outside the log's task. An index is a hint, and no record goes on the word of a damaged one: the batch that it names is
-//! looked at. A segment without any timestamp is as old as its file's last write. Before a segment is deleted for its
-//! age, `age` decides whether its batch headers can be trusted.
+//! An idle log is checked without I/O. The latest timestamp of a sealed segment comes from its time index,
+//! which is read outside the log's task. The indexed batch is verified, so that a corrupt index cannot delete
+//! records. A segment without timestamps uses its file's modification time. Before a segment is deleted for
+//! its age, `age` decides whether its batch headers can be trusted.
 
 use crate::Log;
 use crate::age::{latest_record, validated_from};
@@ -43,21 +43,21 @@ pub(crate) struct Oldest {
     latest: Timestamp,
 }
 
-/// A planned look for segments that are over. Holds no data.
+/// A planned search for expired segments. Holds no record data.
 pub struct Look<D: Disk> {
     view: View<D>,
     retention: Retention,
     now: Timestamp,
-    /// Nothing at or above it is over.
+    /// The high watermark. No record at or above it expires.
     committed: Offset,
     start: Offset,
     end: Offset,
-    /// Of the active segment.
+    /// The latest timestamp of the active segment.
     latest: Option<Timestamp>,
     opened_end: Offset,
 }
 
-/// What a look has found.
+/// The result of a retention check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Looked {
     from: Offset,
@@ -65,8 +65,8 @@ pub struct Looked {
 }
 
 impl<D: Disk> Log<D> {
-    /// Plans a look, without I/O, for segments below `committed` that are over. `None` when memory tells that there are
-    /// none.
+    /// Plans a search for expired segments below `committed`, without I/O. Returns `None` if the in-memory
+    /// state shows that there are none.
     pub fn look(&self, retention: Retention, now: Timestamp, committed: Offset) -> Option<Look<D>> {
         let latest = self.active.indexes.highest.map(|highest| highest.timestamp);
         let first = self.sealed.partition_point(|segment| segment.base <= self.start).saturating_sub(1);
@@ -95,8 +95,9 @@ impl<D: Disk> Log<D> {
         })
     }
 
-    /// Takes note of what a look has found, unless the log was cut since it was planned. Where the log is to begin: at its
-    /// start if nothing is over, at its end if everything is.
+    /// Applies the result of a retention check. Do not call it if the log was truncated after the check was
+    /// planned. Returns the new log start offset: the current one if nothing expired, and the log end if
+    /// everything did.
     pub fn looked(&mut self, looked: Looked) -> Offset {
         self.oldest = looked.oldest;
         looked.from
@@ -104,7 +105,7 @@ impl<D: Disk> Log<D> {
 }
 
 impl<D: Disk> Look<D> {
-    /// Looks. An error is a reader's, and says that nothing is to go.
+    /// Runs the check. After a read error the caller must delete nothing.
     pub async fn read(self) -> Result<Looked, ReadError> {
         let Look { ref view, retention, now, committed, start, end, latest, opened_end } = self;
         let kept: Vec<(Sealed, Offset)> = view.sealed_from(start).collect();

@@ -1,4 +1,5 @@
-//! What goes and what stays: by size, by time, without timestamps, with timestamps in the future, and with damaged indexes.
+//! Tests of retention by size and by time, including missing timestamps, future timestamps and corrupt
+//! indexes.
 
 use super::*;
 use crate::index::IndexEntry;
@@ -22,7 +23,7 @@ fn by_time(ms: i64) -> Retention {
     Retention { bytes: None, ms: Some(ms) }
 }
 
-/// Where the log is to begin, and whether that took more than memory.
+/// The log start offset after retention, and whether the check needed I/O.
 fn kept_from(log: &mut TestLog, retention: Retention, now: i64, committed: i64) -> (i64, bool) {
     match log.look(retention, Timestamp(now), Offset(committed)) {
         None => (log.start().0, false),
@@ -81,7 +82,7 @@ fn no_record_goes_on_the_word_of_a_damaged_index() {
     disk.put(index, &damaged);
     assert_eq!(kept_from(&mut log, by_time(100), 100, 11).0, 0);
     assert_eq!(kept_from(&mut log, by_time(100), 103, 11).0, 3, "the batches know");
-    // A segment that can't be read does not go either.
+    // An unreadable segment does not expire either.
     disk.put("t-0/00000000000000000000.log", &[7; 1713]);
     let look = log.look(by_time(100), Timestamp(103), Offset(11)).expect("something is over");
     assert!(matches!(finish(look.read()), Err(ReadError::Corrupt { .. })));

@@ -1,14 +1,15 @@
-//! The surgery of recovery: segment files replaced by new, synced ones.
+//! Replaces segment files with new, fsynced ones during recovery.
 //!
 //! ```text
 //! before   base.log  [ trusted | suffix | garbage ]
-//! after    base.log  [ trusted ]   suffix-base.log  [ suffix ]        something is trusted
-//!          base.log  [ suffix ]                                       nothing is
+//! after    base.log  [ trusted ]   suffix-base.log  [ suffix ]        if some batches are trusted
+//!          base.log  [ suffix ]                                       if none are
 //! ```
 //!
-//! A new file is written as `.cleaned`, synced, and renamed. Until the rename is durable the old file has all of
-//! the bytes; after it, the old file's copy of them is recognised by the next segment's name and cut off. Before
-//! it, the old segment loses its indexes, durably: a segment that has both indexes has nothing to be cut off.
+//! A new file is written as `.cleaned`, fsynced and renamed. Until the rename is durable, the old file has
+//! all of the bytes. Afterwards, the next segment's base offset identifies the old copy, which is truncated.
+//! The old segment's indexes are durably removed before the rename, so a segment that has both indexes needs
+//! no truncation.
 
 use crate::batch_scanner::{Flaw, Step, Walk};
 use crate::checkpoint::past_retrying;
@@ -29,13 +30,13 @@ pub(crate) struct Kept {
     pub(crate) size: u64,
     /// Its indexes, all in memory.
     pub(crate) indexes: Indexes,
-    /// Whether its file is the one that was found.
+    /// Whether it still uses the original file and not a copy.
     pub(crate) found: bool,
 }
 
-/// Copies the valid batches above the recovery point to a file of their own and makes it a segment: with the round
-/// if it takes the old file's place, at once and durably if it takes over a part of it. The copy is checked once
-/// more while it is made: what was read before need not be what is read now.
+/// Copies the valid batches above the recovery point to a new segment file. If the copy replaces the whole
+/// old file, it is staged in `staged`. If it takes over only a suffix, it is made durable at once. The
+/// batches are validated again during the copy, because a second read may return different bytes.
 pub(crate) async fn copy_suffix<D: Disk>(
     disk: &D,
     dir: &Path,
@@ -44,7 +45,7 @@ pub(crate) async fn copy_suffix<D: Disk>(
     suffix_base: Offset,
     round: &mut Round<'_, D>,
 ) -> Result<Kept, OpenError> {
-    // Nothing before it: the new file takes the segment's place, and its name.
+    // Without trusted batches, the new file replaces the segment under the same name.
     let base = if checked.trusted == 0 { checked.base } else { suffix_base };
     let source_path = segment_file(dir, checked.base, names::LOG);
     let source = disk.open(&source_path, OpenMode::Read).await?;
@@ -80,15 +81,16 @@ async fn remove_indexes<D: Disk>(disk: &D, dir: &Path, base: Offset) -> Result<(
     disk.sync_dir(dir).await
 }
 
-/// Cuts a segment behind its trusted batches, durably: neither garbage nor a moved suffix comes back.
+/// Durably truncates a segment after its trusted batches, so that neither invalid bytes nor a moved suffix
+/// can reappear.
 pub(crate) async fn trim<D: Disk>(disk: &D, dir: &Path, checked: &Checked) -> Result<(), DiskError> {
     let file = disk.open(&segment_file(dir, checked.base, names::LOG), OpenMode::Write).await?;
     file.set_len(checked.trusted).await?;
     file.sync().await.map_err(past_retrying)
 }
 
-/// Replaces the file of a segment without batches by a new one. Which of them the segment has after a crash makes no difference
-/// until the directory is synced.
+/// Replaces the file of an empty segment with a new one. Until the directory is fsynced, a crash may safely
+/// leave either file.
 pub(crate) async fn replace_by_empty<D: Disk>(
     disk: &D,
     dir: &Path,
@@ -101,7 +103,7 @@ pub(crate) async fn replace_by_empty<D: Disk>(
     Ok(file)
 }
 
-/// Replaces an index file, with the round.
+/// Stages a replacement for an index file.
 pub(crate) async fn replace_index<D: Disk>(
     disk: &D,
     dir: &Path,

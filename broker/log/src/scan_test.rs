@@ -15,7 +15,8 @@ pub(crate) fn with_payload(mut header: BatchHeader, payload: &[u8]) -> Bytes {
     [&header.to_bytes()[..], payload].concat().into()
 }
 
-/// A zstd batch for the end of `log`, with one record per timestamp and value length. Its header says `claimed`.
+/// A zstd batch for the end of `log`, with one record per timestamp and value length. Its header has the max
+/// timestamp `claimed`.
 pub(crate) fn zstd(log: &TestLog, records: &[(i64, usize)], claimed: i64) -> Bytes {
     let mut builder = BatchBuilder::new(log.end().0, LeaderEpoch(0)).compression(Compression::Zstd);
     for (timestamp, len) in records {

@@ -1,8 +1,9 @@
-//! Finding records by timestamp (ListOffsets), outside the log's task like every other read.
+//! Finds records by timestamp (ListOffsets). Like every read, a search runs outside the log's task.
 //!
-//! A search streams through the records of a batch, within the limits that a leader applies to produced batches. A log of
-//! an earlier release may hold a batch that cannot be read. Its first offset is then the result: a consumer
-//! that starts there misses nothing, whereas an error would fail every search for an earlier time too.
+//! A search streams through the records of a batch, within the limits that a leader applies to produced
+//! batches. A log of an earlier release may hold a batch that cannot be read. Its first offset is then the
+//! result: a consumer that starts there misses nothing, whereas an error would fail every search for an
+//! earlier time too.
 
 use crate::Log;
 use crate::batch_scanner::{Flaw, Step, Walk};
@@ -21,36 +22,36 @@ use std::ops::ControlFlow;
 /// A record found by its timestamp.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TimedOffset {
-    /// The record's timestamp, or the batch's highest if the record was not looked for.
+    /// The record's timestamp, or the batch's max timestamp if its records are unreadable.
     pub timestamp: Timestamp,
-    /// The record's offset, or one of the same batch before it if the record was not looked for.
+    /// The record's offset, or an earlier offset of the same batch if its records are unreadable.
     pub offset: Offset,
-    /// The epoch it was written in.
+    /// The leader epoch of the batch.
     pub epoch: LeaderEpoch,
 }
 
 /// A planned search. Holds no data.
 pub struct TimestampSearch<D: Disk> {
     view: View<D>,
-    /// `None`: the highest there is.
+    /// The timestamp to find. `None` means the max timestamp of the log.
     target: Option<Timestamp>,
     from: Offset,
     /// The highest timestamp of the active segment.
     active_highest: Option<TimeEntry>,
-    /// Where to start in the active segment, should it come to that.
+    /// The starting point if the search reaches the active segment.
     active_start: ActiveStart,
 }
 
-/// Where to start looking for a timestamp in the active segment.
+/// The starting point of a timestamp search in the active segment.
 #[derive(Clone, Copy)]
 enum ActiveStart {
-    /// At the batch of this offset, which the offset index finds so.
+    /// Start at the batch with this offset, from this offset index position.
     At(Offset, Start),
-    /// Where the files say: entries of the time index, entries of the offset index.
+    /// Search the index files, given the entry counts of the time index and the offset index.
     AskFiles(u32, u32),
 }
 
-/// What a search may still decompress.
+/// The remaining decompression budget of a search.
 struct Budget {
     limits: DecodeLimits,
     /// Whether the limit on decompressed bytes covers all batches together. Otherwise it applies to each.
@@ -59,14 +60,14 @@ struct Budget {
 }
 
 impl<D: Disk> Log<D> {
-    /// Plans a search, without I/O: the first record, from the log's start on, whose timestamp is `target` or
-    /// later.
+    /// Plans a search, without I/O, for the first record at or above the log start offset whose timestamp is
+    /// `target` or later.
     pub fn offset_for_timestamp(&self, target: Timestamp) -> TimestampSearch<D> {
         self.plan_search(Some(target))
     }
 
-    /// Plans a search, without I/O: the first record that has the highest timestamp of all (KIP-734). Nothing is
-    /// found, as in Kafka, when that record lies below the log's start, but in a segment that is still there.
+    /// Plans a search, without I/O, for the first record with the max timestamp (KIP-734). As in Kafka, it
+    /// finds nothing if that record is below the log start offset in a segment that still exists.
     pub fn max_timestamp(&self) -> TimestampSearch<D> {
         self.plan_search(None)
     }
@@ -85,7 +86,7 @@ impl<D: Disk> Log<D> {
 }
 
 impl<D: Disk> TimestampSearch<D> {
-    /// Searches. `None` when no record is that late, or none has a timestamp.
+    /// Runs the search. Returns `None` if no record has such a timestamp.
     pub async fn read(self) -> Result<Option<TimedOffset>, ReadError> {
         self.run().await
     }
@@ -149,7 +150,7 @@ impl<D: Disk> TimestampSearch<D> {
         Ok(highest)
     }
 
-    /// The position of a batch at or before the first one that is as late as `target`.
+    /// The position of a batch at or before the first one with a timestamp of `target` or later.
     async fn start_on_files(
         &self,
         base: Offset,
@@ -202,7 +203,7 @@ impl<D: Disk> TimestampSearch<D> {
         Ok(None)
     }
 
-    /// The first record of a batch that is as late as `target`.
+    /// The first record of a batch with a timestamp of `target` or later.
     async fn late(
         &self,
         header: &BatchHeader,
@@ -235,7 +236,7 @@ impl<D: Disk> TimestampSearch<D> {
         }
     }
 
-    /// What the header says about a batch whose records can't be looked at.
+    /// The result for a batch whose records are unreadable, taken from its header.
     fn by_header(&self, header: &BatchHeader) -> TimedOffset {
         let offset = header.base_offset.max(self.from);
         TimedOffset { timestamp: header.max_timestamp, offset, epoch: header.leader_epoch }

@@ -1,5 +1,5 @@
-//! Segments: the one that is appended to, with the heads of its indexes in memory, and the sealed ones before it,
-//! of which no more is kept than a reader needs to find its way.
+//! The active segment, which keeps its latest index entries in memory, and sealed segments, which keep only
+//! their size and entry counts.
 
 use crate::LogConfig;
 use crate::batch_scanner::{Order, Step, Walk};
@@ -12,29 +12,29 @@ use records::batch::{BatchHeader, HEADER_LEN};
 use runtime::{Disk, DiskError, DiskErrorKind, File, OpenMode};
 use std::path::Path;
 
-/// A segment that will not grow any more.
+/// A segment that is no longer appended to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Sealed {
-    /// Its first offset.
+    /// Its base offset.
     pub(crate) base: Offset,
-    /// Bytes of batches.
+    /// Its size in bytes.
     pub(crate) size: u64,
-    /// Entries of its offset index.
+    /// Number of offset index entries.
     pub(crate) offset_entries: u32,
-    /// Entries of its time index, the last of which tells its highest timestamp.
+    /// Number of time index entries. The last one holds the segment's max timestamp.
     pub(crate) time_entries: u32,
 }
 
-/// What is remembered of the batches of one segment while it is written, by a producer's append or by recovery.
+/// The indexing state of a segment that an append or recovery is writing.
 #[derive(Clone, Debug)]
 pub(crate) struct Indexes {
     pub(crate) offsets: Index<OffsetEntry>,
     pub(crate) times: Index<TimeEntry>,
     /// Bytes of batches since the last entry.
     since_entry: u64,
-    /// The highest timestamp, and the last offset of the first batch that had it.
+    /// The max timestamp, and the last offset of the first batch that had it.
     pub(crate) highest: Option<TimeEntry>,
-    /// The first batch's highest timestamp: the segment's age counts from there.
+    /// The first batch's max timestamp, from which the segment's age is measured.
     pub(crate) first_timestamp: Option<Timestamp>,
     /// The wall clock at this process's first append to the segment. Its age counts from here where batches have no
     /// timestamps.
@@ -42,7 +42,7 @@ pub(crate) struct Indexes {
 }
 
 impl Indexes {
-    /// Of an empty segment.
+    /// The indexes of an empty segment.
     pub(crate) fn new(base: Offset) -> Indexes {
         Indexes {
             offsets: Index::new(base),
@@ -54,8 +54,8 @@ impl Indexes {
         }
     }
 
-    /// Takes note of the batch at `position`, in Kafka's order: a batch is indexed when more than the interval
-    /// lies between it and the batch indexed last.
+    /// Indexes the batch at `position`. As in Kafka, it gets an entry if more than the index interval was
+    /// written since the last entry.
     pub(crate) fn note(&mut self, header: &BatchHeader, position: u64, config: &LogConfig) {
         self.first_timestamp.get_or_insert(header.max_timestamp);
         self.raise(header);
@@ -68,12 +68,12 @@ impl Indexes {
         self.since_entry += header.total_len() as u64;
     }
 
-    /// Ends the time index with the highest timestamp of all: what tells when a sealed segment expires.
+    /// Adds the max timestamp as the last time index entry. Retention uses it to expire the sealed segment.
     pub(crate) fn complete(&mut self) {
         self.note_time();
     }
 
-    /// Adds the highest timestamp to the time index, unless it is there.
+    /// Adds the max timestamp to the time index, unless it is already there.
     fn note_time(&mut self) {
         let Some(highest) = self.highest else { return };
         if self.times.last().is_none_or(|last| highest.timestamp > last.timestamp) {
@@ -89,13 +89,13 @@ impl Indexes {
         }
     }
 
-    /// Whether an index has no room for another entry. One slot of the time index is kept for the segment's end.
+    /// Whether an index is full. One time index slot is reserved for the final entry.
     pub(crate) fn full(&self, config: &LogConfig) -> bool {
         let room = config.segment_index_bytes;
         self.offsets.entries() >= room / 8 || self.times.entries() + 1 >= room / 12
     }
 
-    /// Completes the indexes for good and writes them out. Returns their files, to be synced.
+    /// Completes the indexes and writes them out. Returns their files, for an fsync.
     pub(crate) async fn seal<D: Disk>(&mut self, disk: &D, dir: &Path) -> Result<[D::File; 2], DiskError> {
         self.complete();
         let offsets = self.offsets.write_out(disk, dir, true).await?;
@@ -106,16 +106,16 @@ impl Indexes {
 
 /// The segment that is appended to.
 pub(crate) struct Active<D: Disk> {
-    /// Its first offset.
+    /// Its base offset.
     pub(crate) base: Offset,
-    /// Bytes of whole, valid batches. What the file has beyond is garbage.
+    /// Bytes of whole, valid batches. Any further bytes in the file are from a failed write.
     pub(crate) size: u64,
-    /// Whether a failed write may have left garbage beyond `size`.
+    /// Whether a failed write may have left bytes beyond `size`.
     pub(crate) torn: bool,
-    /// Whether garbage has been cut off: until a sync it may come back.
+    /// Whether such bytes were truncated. A crash can restore them until the file is fsynced.
     pub(crate) cut: bool,
-    /// Whether an earlier incarnation may have failed to sync the file: then no sync of it proves anything (the disk's
-    /// crash contract), and what is appended goes to another one.
+    /// Whether an earlier process may have failed to fsync the file. By the disk's crash contract, later
+    /// fsyncs of it then guarantee nothing, so appends go to a new file.
     pub(crate) worn: bool,
     /// Its file.
     pub(crate) file: D::File,
@@ -125,18 +125,18 @@ pub(crate) struct Active<D: Disk> {
 impl<D: Disk> Active<D> {
     /// Creates the file of a new segment, which is not durable before the file and the directory are synced.
     pub(crate) async fn create(disk: &D, dir: &Path, base: Offset) -> Result<Active<D>, DiskError> {
-        // Truncate: an earlier attempt may have failed half-way.
+        // Truncate, because an earlier attempt may have left a partial file.
         let file = disk.open(&segment_file(dir, base, names::LOG), OpenMode::Truncate).await?;
         Ok(Active { base, size: 0, torn: false, cut: false, worn: false, file, indexes: Indexes::new(base) })
     }
 
-    /// Describes it as it will be once sealed; its indexes must have been.
+    /// Describes the segment as sealed. Its indexes must already be sealed.
     pub(crate) fn sealed(&self) -> Sealed {
         assert!(self.indexes.offsets.tail().is_empty(), "sealed with entries in memory");
         self.on_file()
     }
 
-    /// Describes it by the entries that its index files have.
+    /// Describes the segment, counting only the index entries that are in the files.
     pub(crate) fn on_file(&self) -> Sealed {
         Sealed {
             base: self.base,
@@ -146,8 +146,8 @@ impl<D: Disk> Active<D> {
         }
     }
 
-    /// Opens a segment that can be believed up to `sealed.size`, reading its end only: from the last batch that
-    /// the index knows. `None` when what is there does not fit together. Also tells where the log goes on.
+    /// Opens a segment that is trusted up to `sealed.size`, and reads only from its last indexed batch on.
+    /// Returns the segment and its end offset, or `None` if the files are inconsistent.
     pub(crate) async fn load(
         disk: &D,
         dir: &Path,
@@ -187,7 +187,8 @@ impl<D: Disk> Active<D> {
                 return Ok(None);
             }
             match last_offset {
-                // Its batch, or several that were appended together: see `Read::read_segment`.
+                // The indexed batch, or one of several that were appended together. See
+                // `Slice::read_segment`.
                 Some(entry) if at.header.last_offset() <= entry.offset => {
                     indexes.raise(&at.header);
                     indexes.since_entry += at.header.total_len() as u64;
@@ -196,7 +197,7 @@ impl<D: Disk> Active<D> {
                 _ => indexes.note(&at.header, at.position, config),
             }
         }
-        // An entry may name a later batch than the one that it leads to, but none that is not there.
+        // An entry may hold the offset of a later batch than the one it points to, but that batch must exist.
         let beyond = last_offset.is_some_and(|entry| entry.offset >= order.expected);
         if walk.position() != size || beyond {
             return Ok(None);
@@ -206,12 +207,12 @@ impl<D: Disk> Active<D> {
     }
 }
 
-/// Removes the files of a segment, the batches first. Durable after a sync of the directory.
+/// Removes the files of a segment, the `.log` first. The removal is durable after an fsync of the directory.
 pub(crate) async fn remove_segment<D: Disk>(disk: &D, dir: &Path, base: Offset) -> Result<(), DiskError> {
     remove_files(disk, dir, base, &[names::LOG, names::OFFSET_INDEX, names::TIME_INDEX]).await
 }
 
-/// Removes those of a segment's files that are there.
+/// Removes a segment's files with these suffixes, if they exist.
 pub(crate) async fn remove_files<D: Disk>(
     disk: &D,
     dir: &Path,

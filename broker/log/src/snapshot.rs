@@ -1,14 +1,14 @@
-//! Snapshots of the metadata (KIP-630): files beside the log's, under Kafka's names.
+//! Metadata snapshot files (KIP-630), stored next to the log under Kafka's names.
 //!
 //! ```text
 //! __cluster_metadata-0/
-//!   00000000000000004711-0000000003.checkpoint        whole, durable, never changed: the records below 4711
+//!   00000000000000004711-0000000003.checkpoint        complete, durable, immutable: the state below 4711
 //!   00000000000000005000-0000000003.checkpoint.part   being written; removed at the next start
 //! ```
 //!
-//! A file gets its name when its bytes are durable and were seen to be a whole snapshot: what has the name can be
-//! loaded, or the disk has damaged it since. A snapshot may take the place of a log's beginning once
-//! [`Writer::finish`] has returned: then `Log::trim_to` or `Log::start_over`, then [`Snapshots::remove_before`].
+//! A file gets its final name only after it is validated and fsynced, so it can be loaded unless the disk
+//! corrupted it later. After [`Writer::finish`] returns, the snapshot may replace a prefix of the log: call
+//! `Log::advance_start` or `Log::reset_to`, then [`Snapshots::remove_before`].
 
 use crate::batch_scanner::{Flaw, Step, Walk};
 use crate::names::{DELETED, snapshot_id};
@@ -20,11 +20,11 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// A snapshot's file.
+/// The suffix of a complete snapshot.
 const WHOLE: &str = ".checkpoint";
-/// One that is being written.
+/// The suffix of a snapshot that is being written.
 const PART: &str = ".checkpoint.part";
-/// Most bytes that one read gives.
+/// Maximum number of bytes that one read returns.
 pub const PIECE_BYTES_MAX: usize = BATCH_BYTES_MAX;
 
 /// A snapshot could not be written or read.
@@ -32,20 +32,20 @@ pub const PIECE_BYTES_MAX: usize = BATCH_BYTES_MAX;
 pub enum SnapshotError {
     /// The disk failed, or is full.
     Disk(DiskError),
-    /// A piece begins elsewhere than where the last one ended.
+    /// A chunk does not start where the previous one ended.
     Position {
-        /// Where it begins, in bytes.
+        /// The chunk's byte position.
         found: u64,
-        /// Where it should.
+        /// The expected byte position.
         expected: u64,
     },
-    /// What is to be written can't be.
+    /// The records could not be encoded.
     Write(WriteError),
-    /// The bytes are not those of a whole snapshot.
+    /// The bytes are not a complete, valid snapshot.
     Corrupt {
-        /// Where the batch begins that is wrong, in bytes.
+        /// The byte position of the invalid batch.
         position: u64,
-        /// What is wrong.
+        /// The defect.
         why: ReadError,
     },
 }
@@ -71,24 +71,25 @@ impl fmt::Display for SnapshotError {
 
 impl std::error::Error for SnapshotError {}
 
-/// The snapshots in a partition's directory. Cheap to clone; holds nothing but the way there.
+/// The snapshots in a partition's directory. It holds only the disk and the path, and is cheap to clone.
 #[derive(Clone)]
 pub struct Snapshots<D: Disk> {
     disk: D,
-    /// Relative to the data directory.
+    /// The directory, relative to the data directory.
     dir: Arc<Path>,
 }
 
 impl<D: Disk> Snapshots<D> {
-    /// Looks for snapshots in `dir`, which must exist, and removes what was never finished. Returns the snapshots
-    /// found, oldest first; they are durable.
+    /// Lists the snapshots in `dir`, which must exist, and removes incomplete ones. The returned snapshots
+    /// are durable and sorted oldest first.
     pub async fn open(disk: D, dir: PathBuf) -> Result<(Snapshots<D>, Vec<SnapshotId>), DiskError> {
         for entry in disk.list(&dir).await? {
             if entry.name.ends_with(PART) || entry.name.ends_with(&format!("{WHOLE}{DELETED}")) {
                 disk.remove_file(&dir.join(entry.name)).await?;
             }
         }
-        // The names found may live in memory only, since before a kill; the bytes were synced before.
+        // After a kill, the directory entries may be only in the page cache. The content was fsynced before
+        // the rename.
         disk.sync_dir(&dir).await?;
         let snapshots = Snapshots { disk, dir: dir.into() };
         let found = snapshots.list().await?;
@@ -100,7 +101,7 @@ impl<D: Disk> Snapshots<D> {
         Snapshots { disk, dir: dir.into() }
     }
 
-    /// The whole snapshots there are, oldest first.
+    /// The complete snapshots, oldest first.
     pub async fn list(&self) -> Result<Vec<SnapshotId>, DiskError> {
         let entries = self.disk.list(&self.dir).await?;
         let mut ids: Vec<SnapshotId> =
@@ -109,7 +110,7 @@ impl<D: Disk> Snapshots<D> {
         Ok(ids)
     }
 
-    /// Opens a snapshot to be read; `None` when it is not there (any more).
+    /// Opens a snapshot for reading. Returns `None` if it does not exist.
     pub async fn read(&self, id: SnapshotId) -> Result<Option<Snapshot<D>>, DiskError> {
         let file = match self.disk.open(&self.path(id, WHOLE), OpenMode::Read).await {
             Ok(file) => file,
@@ -120,16 +121,17 @@ impl<D: Disk> Snapshots<D> {
         Ok(Some(Snapshot { file, len }))
     }
 
-    /// Begins a snapshot. Of one id, only one may be written at a time; what was begun before is lost.
+    /// Starts writing a snapshot, and discards any earlier attempt. Only one writer per ID may exist at a
+    /// time.
     pub async fn begin(&self, id: SnapshotId) -> Result<Writer<D>, DiskError> {
-        // Not the same file again: a sync of it may have failed.
+        // Use a new file, because an fsync of the old one may have failed.
         self.discard(id).await?;
         let file = self.disk.open(&self.path(id, PART), OpenMode::CreateNew).await?;
         Ok(Writer { snapshots: self.clone(), id, file, position: 0 })
     }
 
-    /// Writes a whole snapshot from its batches (see `records::snapshot::write`). Durable on return. On an error
-    /// nothing is left but what the next start, or the next attempt, removes.
+    /// Durably writes a snapshot from its batches (see `records::snapshot::write`). An error may leave a
+    /// partial file, which the next start or attempt removes.
     pub async fn write(
         &self,
         id: SnapshotId,
@@ -144,7 +146,7 @@ impl<D: Disk> Snapshots<D> {
         writer.finish().await
     }
 
-    /// Removes the snapshots older than `id`, which must be there. Readers that have one open read on.
+    /// Removes the snapshots older than `id`, which must exist. Open readers are not affected.
     pub async fn remove_before(&self, id: SnapshotId) -> Result<(), DiskError> {
         let ids = self.list().await?;
         assert!(ids.contains(&id), "snapshots removed before {id}, which is not there");
@@ -154,13 +156,14 @@ impl<D: Disk> Snapshots<D> {
         self.disk.sync_dir(&self.dir).await
     }
 
-    /// Removes a snapshot that is of no use: damaged, or overtaken before anybody knew of it. Durable on return.
+    /// Durably removes a snapshot that is corrupt, or was superseded before it was used.
     pub async fn remove(&self, id: SnapshotId) -> Result<(), DiskError> {
         self.remove_file(id, WHOLE).await?;
         self.disk.sync_dir(&self.dir).await
     }
 
-    /// Removes what was begun of a snapshot and will not be finished, if anything is there. The next start would, too.
+    /// Removes the partial file of an abandoned snapshot, if there is one. The next start would also remove
+    /// it.
     pub async fn discard(&self, id: SnapshotId) -> Result<(), DiskError> {
         self.remove_file(id, PART).await
     }
@@ -177,28 +180,28 @@ impl<D: Disk> Snapshots<D> {
     }
 }
 
-/// A snapshot that is being written, by the node itself or piece by piece as it comes from the leader.
+/// Writes a snapshot that this node generates, or fetches from the leader in chunks.
 pub struct Writer<D: Disk> {
     snapshots: Snapshots<D>,
     id: SnapshotId,
     file: D::File,
-    /// Bytes so far.
+    /// Bytes written so far.
     position: u64,
 }
 
 impl<D: Disk> Writer<D> {
-    /// Which snapshot it is.
+    /// The snapshot's ID.
     pub fn id(&self) -> SnapshotId {
         self.id
     }
 
-    /// Where the next piece goes: bytes so far.
+    /// The number of bytes written, which is the position of the next chunk.
     pub fn position(&self) -> u64 {
         self.position
     }
 
-    /// Writes the next piece, which may begin and end anywhere in a batch. After `Position` nothing has changed; after
-    /// a disk's error begin again.
+    /// Writes the next chunk, which need not be aligned with batches. After a `Position` error nothing has
+    /// changed. After a disk error, start the snapshot again.
     pub async fn write(&mut self, position: u64, piece: Bytes) -> Result<(), SnapshotError> {
         if position != self.position {
             return Err(SnapshotError::Position { found: position, expected: self.position });
@@ -211,7 +214,7 @@ impl<D: Disk> Writer<D> {
         Ok(())
     }
 
-    /// Makes it a snapshot, if it is whole, durably.
+    /// Validates the snapshot, fsyncs it, and durably gives it its final name.
     pub async fn finish(self) -> Result<(), SnapshotError> {
         let Writer { snapshots: Snapshots { disk, dir }, id, file, position } = self;
         let mut parts = Parts::of(file.clone(), position);
@@ -224,7 +227,7 @@ impl<D: Disk> Writer<D> {
     }
 }
 
-/// A snapshot, open. Stays readable when it is removed.
+/// An open snapshot. It stays readable after its file is removed.
 #[derive(Clone)]
 pub struct Snapshot<D: Disk> {
     file: D::File,
@@ -233,12 +236,12 @@ pub struct Snapshot<D: Disk> {
 
 #[allow(clippy::len_without_is_empty, reason = "no snapshot is empty")]
 impl<D: Disk> Snapshot<D> {
-    /// Bytes of the file.
+    /// The file's size in bytes.
     pub fn len(&self) -> u64 {
         self.len
     }
 
-    /// Bytes from `position` on: `max_bytes` of them or [`PIECE_BYTES_MAX`], fewer at the end, none beyond.
+    /// Reads up to `max_bytes` bytes from `position`, limited by [`PIECE_BYTES_MAX`] and the end of the file.
     pub async fn piece(&self, position: u64, max_bytes: usize) -> Result<Bytes, DiskError> {
         let room = self.len.saturating_sub(position).min(PIECE_BYTES_MAX as u64) as usize;
         match max_bytes.min(room) {
@@ -253,10 +256,10 @@ impl<D: Disk> Snapshot<D> {
     }
 }
 
-/// The batches of a snapshot, one after the other. Nothing read counts before the end has been seen.
+/// Reads the batches of a snapshot in order. The caller must not rely on them before it has reached the end.
 pub struct Parts<F> {
     walk: Walk<F>,
-    /// `None` when the end was seen.
+    /// `None` after the end was reached.
     reader: Option<Reader>,
 }
 
@@ -265,7 +268,7 @@ impl<F: File> Parts<F> {
         Parts { walk: Walk::new(file, 0, len), reader: Some(Reader::new()) }
     }
 
-    /// The next batch; `None` when there is none left and the snapshot was whole.
+    /// The next batch. Returns `None` at the end of a complete snapshot.
     pub async fn next(&mut self) -> Result<Option<Part>, SnapshotError> {
         let Some(reader) = &mut self.reader else { return Ok(None) };
         let position = self.walk.position();

@@ -1,5 +1,5 @@
-//! Snapshot files through crashes at each operation, kills, failed syncs and full disks: what has a snapshot's name is
-//! one, and what was said to be there stays.
+//! Tests of snapshot files under crashes, kills, failed fsyncs and full disks. Every listed snapshot must be
+//! complete and must stay durable.
 
 use super::*;
 use crate::memory_disk::{MemoryDisk, finish, run};
@@ -15,7 +15,7 @@ fn path(end: i64) -> String {
     format!("m-0/{end:020}-0000000003.checkpoint")
 }
 
-/// As many topics as the snapshot's end says, with names that fill some sectors.
+/// Returns `end` topic records, with names long enough to span several sectors.
 fn topics(end: i64) -> Vec<MetadataRecord> {
     let name = |index| format!("topic-{index}-of-{end}-{}", "x".repeat(200));
     (0..end).map(|index| TopicRecord { name: name(index), topic_id: Uuid([1; 16]) }.into()).collect()
@@ -50,7 +50,7 @@ fn read_records(snapshots: &Snapshots<MemoryDisk>, id: SnapshotId) -> Vec<Metada
     records
 }
 
-/// Every snapshot that is listed is whole.
+/// Checks that every listed snapshot is complete.
 fn check(snapshots: &Snapshots<MemoryDisk>, found: &[SnapshotId]) {
     for found in found {
         assert_eq!(read_records(snapshots, *found), topics(found.end.0), "snapshot {found}");

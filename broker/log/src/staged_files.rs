@@ -1,17 +1,18 @@
-//! A round of new files: written under other names, synced together, and only then put in the place of old ones.
+//! Stages new files: they are written under temporary names, fsynced together, and then renamed over the old
+//! ones.
 
 use crate::checkpoint::past_retrying;
 use runtime::{Disk, DiskError};
 use std::path::{Path, PathBuf};
 
-/// Files that one round has at the most: so many descriptors does an opening log take at a time. A disk that takes
-/// long for a sync takes hardly longer for a few.
+/// Maximum number of staged files, which bounds the file descriptors that opening a log uses. On a slow disk,
+/// fsyncing a few files takes little longer than fsyncing one.
 const FILES_MAX: usize = 8;
 
-/// Files that are written but neither durable nor in their places.
+/// Files that are written but not yet fsynced or renamed.
 ///
-/// Until `finish` returns, a crash may leave any of the places with its old file or the new one, whatever the order
-/// in which they came: only what is as good either way belongs in one round.
+/// Until `finish` returns, a crash may leave the old or the new version of each file, in any combination.
+/// Stage files together only if every combination is safe.
 pub(crate) struct Round<'a, D: Disk> {
     disk: &'a D,
     dir: &'a Path,
@@ -25,18 +26,18 @@ struct Written<F> {
 }
 
 impl<'a, D: Disk> Round<'a, D> {
-    /// Of files in `dir`.
+    /// An empty set for files in `dir`.
     pub(crate) fn new(disk: &'a D, dir: &'a Path) -> Round<'a, D> {
         Round { disk, dir, written: Vec::new() }
     }
 
-    /// Takes a file that is written whole as `from` and shall take the place `to`.
+    /// Stages a fully written file at `from`, to be renamed to `to`.
     pub(crate) async fn add(&mut self, file: D::File, from: PathBuf, to: PathBuf) -> Result<(), DiskError> {
         self.written.push(Written { file, from, to });
         if self.written.len() == FILES_MAX { self.finish().await } else { Ok(()) }
     }
 
-    /// Puts what was added in its places, durably.
+    /// Fsyncs and durably renames the staged files.
     pub(crate) async fn finish(&mut self) -> Result<(), DiskError> {
         let written = std::mem::take(&mut self.written);
         if written.is_empty() {

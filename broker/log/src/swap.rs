@@ -1,15 +1,16 @@
-//! Putting new segments in the place of old ones, all of them or none, whatever cuts it short (Kafka's `replaceSegments`).
+//! Atomically replaces old segments with new ones, even across a crash (Kafka's `replaceSegments`).
 //!
 //! ```text
-//! begin_swap         -> Swap       readers go to the new segments, by their open files
-//! run: .cleaned -> .swap           durable, the last segment first. With the first one's name they count
-//!      the old segments are removed, durably
-//!      .swap -> their own names    durable
+//! begin_swap         -> Swap       readers use the open files of the new segments
+//! run: .cleaned -> .swap           durable, last segment first; renaming the first one commits the swap
+//!      remove the old segments     durable
+//!      .swap -> final names        durable
 //! finish_swap
 //! ```
 //!
-//! A start undoes what does not count yet and completes what does. The log may be written to and read meanwhile, and nothing
-//! else. A read that was planned before may meet any of the files: it is told so when it ends, and planned again.
+//! Startup rolls back an uncommitted swap and completes a committed one. Only appends, syncs and reads may
+//! run meanwhile. A read that was planned earlier could open either version of a file, so it returns an error
+//! and the caller plans it again.
 
 use crate::Log;
 use crate::batch_scanner::{Step, Walk};
@@ -24,13 +25,14 @@ use runtime::{Disk, DiskError, DiskErrorKind, Entry, EntryKind, File, OpenMode};
 use std::path::Path;
 use std::sync::{Arc, Weak};
 
-/// Segments, and those that are to take their place.
+/// Old segments and the new segments that replace them.
 pub struct Replacement<D: Disk> {
-    /// Neighbours.
+    /// The old segments, which are adjacent.
     pub(crate) old: Vec<Sealed>,
-    /// Written and synced, and not durable by name. They begin where the old ones begin, and end where those end.
+    /// The new segments, which cover the same offset range. Their content is fsynced, but their directory
+    /// entries are not.
     pub(crate) new: Vec<Renewed<D::File>>,
-    /// Of the cleaning that has made them.
+    /// The token of the cleaning that wrote them.
     pub(crate) alive: Weak<()>,
 }
 
@@ -44,17 +46,17 @@ pub(crate) struct Renewed<F> {
 }
 
 impl<F: File> Renewed<F> {
-    /// One of its indexes.
+    /// The file of the index with entry type `E`.
     pub(crate) fn index<E: IndexEntry>(&self) -> &F {
         if E::SUFFIX == names::OFFSET_INDEX { &self.offsets } else { &self.times }
     }
 }
 
-/// Files on the way to their names.
+/// The pending file operations of a segment replacement.
 #[must_use = "the log waits for its swap to come back"]
 pub struct Swap<D: Disk> {
     disk: D,
-    /// Old segments and new ones, by their first offsets.
+    /// The base offsets of the old segments. `new` holds those of the new ones.
     old: Vec<Offset>,
     new: Vec<Offset>,
     done: Swapped,
@@ -65,18 +67,19 @@ pub struct Swap<D: Disk> {
 #[derive(Debug)]
 pub struct Swapped {
     dir: Arc<Path>,
-    /// Snapshots of producers that stood beside segments that are gone.
+    /// The producer snapshots at base offsets that no longer exist.
     snapshots: Vec<Offset>,
 }
 
 impl<D: Disk> Swap<D> {
-    /// Moves the files. After an error the log's directory must be fenced.
+    /// Renames and removes the files. After an error the caller must take the log directory offline.
     pub async fn run(self) -> Result<Swapped, DiskError> {
         let Swap { disk, old, new, done } = self;
-        // That a later one counts means that the first one is there.
+        // Make the `.cleaned` entries durable first. Otherwise a later `.swap` file could appear committed
+        // without the first one.
         disk.sync_dir(&done.dir).await?;
         for base in new.iter().rev() {
-            // The batches last: what has none is not a segment.
+            // Rename the `.log` last, because recovery ignores indexes without it.
             for suffix in [names::OFFSET_INDEX, names::TIME_INDEX, names::LOG] {
                 disk.rename(&unfinished(&done.dir, *base, suffix), &swap(&done.dir, *base, suffix)).await?;
             }
@@ -91,9 +94,9 @@ impl<D: Disk> Swap<D> {
 }
 
 impl<D: Disk> Log<D> {
-    /// Begins to put new segments in the place of old ones. `None` if the cleaning that has made them is over. From here on
-    /// readers are sent to the new ones. Appends, rolls and syncs may go on, nothing else, until the swap comes back through
-    /// [`Log::finish_swap`].
+    /// Starts to replace segments, and directs readers to the new ones. Returns `None` if the cleaning that
+    /// wrote them was cancelled. Until [`Log::finish_swap`], only appends, rolls and syncs may modify the
+    /// log.
     pub fn begin_swap(&mut self, replacement: Replacement<D>) -> Option<Swap<D>> {
         let Replacement { old, new, alive } = replacement;
         assert!(self.compaction.moving.is_none(), "two swaps at once");
@@ -116,7 +119,7 @@ impl<D: Disk> Log<D> {
         Some(Swap { disk: self.disk.clone(), old, new: bases, done })
     }
 
-    /// Takes back a swap that has run.
+    /// Completes a swap that has run.
     pub fn finish_swap(&mut self, swapped: Swapped) {
         assert_eq!(swapped.dir, self.dir, "the swap of another log");
         assert!(self.compaction.moving.take().is_some(), "a swap ended that was not begun");
@@ -126,9 +129,10 @@ impl<D: Disk> Log<D> {
     }
 }
 
-/// Completes or undoes a swap that a crash has cut short, of the files that a directory lists. Whether there was one.
+/// Completes or rolls back a swap that a crash interrupted, given the directory's entries. Returns whether
+/// there was one.
 pub(crate) async fn recover<D: Disk>(disk: &D, dir: &Path, entries: &[Entry]) -> Result<bool, OpenError> {
-    // The files that are called so, by their first offsets, and their names without that.
+    // The files with a suffix: their base offsets, names without the suffix, and entries.
     let named = |suffix| {
         let stems = entries.iter().filter_map(move |entry| Some((entry, entry.name.strip_suffix(suffix)?)));
         stems.filter_map(|(entry, stem)| Some((names::first_offset(stem)?, stem, entry)))
@@ -136,9 +140,10 @@ pub(crate) async fn recover<D: Disk>(disk: &D, dir: &Path, entries: &[Entry]) ->
     if named(names::SWAP).next().is_none() {
         return Ok(false);
     }
-    // They may live in memory only, since before a kill.
+    // After a kill, the entries may be only in the page cache.
     disk.sync_dir(dir).await?;
-    // While the first new segment has not got its name, none of them counts: it gets it last.
+    // The first new segment is renamed last. While it is still `.cleaned`, the later `.swap` files are
+    // uncommitted.
     let unfinished = named(names::UNFINISHED).map(|(base, ..)| base).min();
     let counts = |base: Offset| unfinished.is_none_or(|unfinished| base < unfinished);
     let mut new = Vec::new();
@@ -155,7 +160,7 @@ pub(crate) async fn recover<D: Disk>(disk: &D, dir: &Path, entries: &[Entry]) ->
             disk.remove_file(&dir.join(&entry.name)).await?;
         }
     }
-    // Before what tells that they don't count is removed as well.
+    // Make these removals durable before the `.cleaned` file that marks them as uncommitted is removed.
     disk.sync_dir(dir).await?;
     let logs = named(names::LOG).map(|(base, ..)| base);
     let old: Vec<Offset> =
@@ -165,7 +170,7 @@ pub(crate) async fn recover<D: Disk>(disk: &D, dir: &Path, entries: &[Entry]) ->
     Ok(true)
 }
 
-/// Where a segment ends that has not got its name yet. It was durable before it was called so.
+/// The end offset of a `.swap` segment. Its content was fsynced before it got that name.
 async fn end_of<D: Disk>(disk: &D, dir: &Path, base: Offset, size: u64) -> Result<Offset, OpenError> {
     let path = swap(dir, base, names::LOG);
     let mut walk = Walk::new(disk.open(&path, OpenMode::Read).await?, 0, size);
@@ -180,21 +185,21 @@ async fn end_of<D: Disk>(disk: &D, dir: &Path, base: Offset, size: u64) -> Resul
     }
 }
 
-/// Has new segments, which count already, take the place of old ones.
+/// Replaces the old segments with committed new ones.
 async fn complete<D: Disk>(disk: &D, dir: &Path, old: &[Offset], new: &[Offset]) -> Result<(), DiskError> {
     for base in old {
         match new.contains(base) {
-            // Its batches are there until the new ones are.
+            // The rename of the new `.log` replaces the old one.
             true => remove_files(disk, dir, *base, &[names::OFFSET_INDEX, names::TIME_INDEX]).await?,
             false => remove_segment(disk, dir, *base).await?,
         }
     }
-    // None of them may come back beside a new one.
+    // A crash must not restore an old file next to a new one.
     disk.sync_dir(dir).await?;
     for base in new {
         for suffix in [names::OFFSET_INDEX, names::TIME_INDEX, names::LOG] {
             match disk.rename(&swap(dir, *base, suffix), &segment_file(dir, *base, suffix)).await {
-                // Some may have been moved before a crash.
+                // Some files may have been renamed before a crash.
                 Err(error) if error.kind == DiskErrorKind::NotFound => {}
                 moved => moved?,
             }

@@ -1,4 +1,4 @@
-//! What a start makes of a swap that was cut short, Tidemark's own or Kafka's.
+//! Tests of recovery from a segment swap that Tidemark or Kafka did not finish.
 
 use crate::cleaner::scene::clean;
 use crate::memory_disk::{MemoryDisk, finish};
@@ -7,7 +7,7 @@ use model::{LeaderEpoch, Offset, Timestamp};
 use records::batch::{BatchBuilder, BatchHeader, records, split};
 use std::path::PathBuf;
 
-/// When logs are cleaned, and how long tombstones stay: far from their own timestamps.
+/// The time of each cleaning, and also the tombstone retention. It is far from the records' timestamps.
 const NOW: i64 = 1 << 41;
 const CONFIG: LogConfig = LogConfig {
     segment_bytes: 1000,
@@ -22,7 +22,7 @@ fn open(disk: &MemoryDisk) -> Log<MemoryDisk> {
     finish(Log::open(disk.clone(), PathBuf::from("t-0"), CONFIG, Recovery::default())).unwrap().0
 }
 
-/// Appends a segment of records of these keys, and rolls.
+/// Appends one record per key, then rolls.
 fn segment(log: &mut Log<MemoryDisk>, keys: &str, value: Option<&[u8]>) {
     for key in keys.bytes() {
         let mut builder = BatchBuilder::new(log.end().0, LeaderEpoch(0));
@@ -47,7 +47,7 @@ fn offsets(log: &Log<MemoryDisk>) -> Vec<i64> {
     offsets
 }
 
-/// Three segments of which one is left, and the files that a swap of them has before its last step.
+/// A disk with three old segments and the committed `.swap` files of the one segment that replaces them.
 fn half_way() -> MemoryDisk {
     let disk = MemoryDisk::default();
     let mut log = open(&disk);

@@ -1,15 +1,15 @@
-//! Making appended records durable, while appends go on.
+//! Makes appended records durable while appends continue.
 //!
 //! ```text
-//! begin_sync   what is dirty now   ->  SyncTicket    one at a time
-//! run          files, then names   ->  SyncDone      no lock on the log is needed
-//! finish_sync  SyncDone            ->  DurableEnd
-//! fail_sync    DiskError           ->  fenced: no retry, ever
+//! begin_sync   the current dirty state    ->  SyncTicket    one at a time
+//! run          files, then the directory  ->  SyncDone      needs no access to the log
+//! finish_sync  SyncDone                   ->  DurableEnd
+//! fail_sync    DiskError                  ->  the log has failed; an fsync is never retried
 //! ```
 //!
-//! A ticket covers the active segment, every sealed segment not yet synced, the directory's names when files were
-//! created, and the epochs when they changed; a disk without space for those loses the file that holds them. Only one ticket is out at a time: with two, a failure of the first
-//! might be papered over by the success of the second.
+//! A ticket covers the active segment, all unsynced sealed segments, the directory if files were created, and
+//! the epoch checkpoint if the epochs changed. On a full disk the epoch checkpoint is removed instead. Only
+//! one ticket is outstanding at a time, because the success of a second could hide the failure of the first.
 
 use crate::Log;
 use crate::checkpoint::past_retrying;
@@ -21,34 +21,36 @@ use runtime::{Disk, DiskError, File};
 use std::path::Path;
 use std::sync::Arc;
 
-/// Logs whose names and epochs are written side by side: each waits for the device a few times.
+/// Maximum number of logs whose directories and epoch checkpoints are synced concurrently. Each waits for the
+/// device several times.
 const AT_ONCE_MAX: usize = 16;
 
-/// What has been made durable of one log, and what has not.
+/// Tracks which parts of a log are durable.
 pub(crate) struct Durability<D: Disk> {
     end: DurableEnd,
     /// Sealed segments that no finished sync has covered, oldest first. Their indexes were synced when sealed.
     sealed: Vec<D::File>,
-    /// Counts files created; names are durable up to `names_synced`.
+    /// The number of files created. Their directory entries are durable up to `names_synced`.
     names: u64,
     names_synced: u64,
-    /// Counts changes of the epochs; the checkpoint holds `epochs_synced`.
+    /// The number of epoch changes. The checkpoint includes them up to `epochs_synced`.
     epochs: u64,
     epochs_synced: u64,
-    /// Whether there was no space for the checkpoint, and it is missing since. The next ticket tries again.
+    /// Whether the epoch checkpoint is missing because the disk was full. The next ticket retries it.
     epochs_missing: bool,
-    /// Counts truncations and fresh starts: a sync that was begun before one proves nothing about what was appended after it.
+    /// The number of truncations and resets. A sync that began before one does not cover records appended
+    /// after it.
     truncations: u64,
-    /// Bytes appended since the last ticket was drawn.
+    /// Bytes appended since the last ticket was issued.
     bytes: u64,
-    /// Whether a ticket is out.
+    /// Whether a ticket is outstanding.
     out: bool,
-    /// Why nothing may be written any more.
+    /// The error that failed the log. No write is allowed after it.
     fence: Option<DiskError>,
 }
 
 impl<D: Disk> Durability<D> {
-    /// Of a log that is durable up to `end`, names and epochs included.
+    /// The state of a log that is durable up to `end`, including its directory entries and epochs.
     pub(crate) fn new(end: DurableEnd) -> Durability<D> {
         Durability {
             end,
@@ -81,43 +83,43 @@ impl<D: Disk> Durability<D> {
         assert!(!self.out, "a sync is under way");
     }
 
-    /// Nothing may be written any more, because of this.
+    /// Marks the log as failed. The first error is kept.
     pub(crate) fn set_fence(&mut self, why: &DiskError) {
         self.fence.get_or_insert_with(|| why.clone());
     }
 
-    /// So many bytes were appended.
+    /// Records an append of `bytes` bytes.
     pub(crate) fn appended(&mut self, bytes: u64) {
         self.bytes += bytes;
     }
 
-    /// A segment was sealed: it stays dirty until a ticket that names it is done.
+    /// Records a sealed segment, which stays dirty until a ticket that covers it finishes.
     pub(crate) fn segment_sealed(&mut self, file: D::File) {
         self.sealed.push(file);
     }
 
-    /// A file was created.
+    /// Records that a file was created.
     pub(crate) fn file_created(&mut self) {
         self.names += 1;
     }
 
-    /// The epochs changed.
+    /// Records that the epochs changed.
     pub(crate) fn epochs_changed(&mut self) {
         self.epochs += 1;
     }
 
-    /// There is no checkpoint of the epochs: its content waits for space.
+    /// Records that the epoch checkpoint is missing because the disk is full.
     pub(crate) fn epochs_missing(&mut self) {
         self.epochs_missing = true;
     }
 
-    /// The log was cut to `end`, durably.
+    /// Records a durable truncation to `end`.
     pub(crate) fn truncated(&mut self, end: LogEnd) {
         self.truncations += 1;
         self.end = self.end.min(DurableEnd(end.0));
     }
 
-    /// The log was replaced by an empty one that ends at `end`, durably but for its epochs.
+    /// Records a reset to `end`, which is durable except for the epoch checkpoint.
     pub(crate) fn started_over(&mut self, end: LogEnd) {
         self.truncations += 1;
         self.end = DurableEnd(end.0);
@@ -125,7 +127,8 @@ impl<D: Disk> Durability<D> {
         self.epochs_changed();
     }
 
-    /// A missing checkpoint alone is no reason for a sync: on a disk that stays full there would be no end to them.
+    /// Whether a sync is needed. A missing epoch checkpoint alone does not count, because a disk that stays
+    /// full would cause endless syncs.
     fn is_dirty(&self, end: LogEnd) -> bool {
         self.end.0 < end.0
             || !self.sealed.is_empty()
@@ -166,14 +169,14 @@ impl<D: Disk> Durability<D> {
     fn finish(&mut self, done: SyncDone) -> DurableEnd {
         assert!(self.out, "a sync ended that was not begun");
         self.out = false;
-        // After a truncation the ticket speaks of bytes that are gone; the next one covers everything again.
+        // After a truncation the ticket covers removed bytes. The next ticket covers everything again.
         if done.truncations == self.truncations && !self.is_fenced() {
             self.end = DurableEnd(done.end.0);
             self.sealed.drain(..done.sealed);
             self.names_synced = done.names;
             self.epochs_synced = done.epochs;
         }
-        // Also of a ticket that proves nothing: the file is what it is.
+        // Even a stale ticket has written or removed the checkpoint file.
         if let Some(missing) = done.epochs_missing {
             self.epochs_missing = missing;
         }
@@ -181,11 +184,11 @@ impl<D: Disk> Durability<D> {
     }
 }
 
-/// Files to be synced so that a log is durable up to where it ended when the ticket was drawn.
+/// The work that makes a log durable up to its end offset at the time when the ticket was issued.
 #[must_use = "nothing becomes durable until the ticket has run and come back"]
 pub struct SyncTicket<D: Disk> {
     files: Vec<D::File>,
-    /// Whether names in the directory are dirty.
+    /// Whether the directory needs an fsync.
     names: bool,
     /// New content of the epoch checkpoint.
     epochs: Option<Bytes>,
@@ -202,36 +205,36 @@ pub struct SyncDone {
     sealed: usize,
     names: u64,
     epochs: u64,
-    /// Whether there is no checkpoint of the epochs, if it was written.
+    /// Whether the epoch checkpoint is missing. `None` if the ticket did not write it.
     epochs_missing: Option<bool>,
     truncations: u64,
     bytes: u64,
 }
 
 impl SyncDone {
-    /// How many bytes were appended between the ticket before and this one.
+    /// The number of bytes appended between the previous ticket and this one.
     pub fn bytes(&self) -> u64 {
         self.bytes
     }
 }
 
 impl<D: Disk> SyncTicket<D> {
-    /// The files, at least one.
+    /// The files to fsync, at least one.
     pub fn files(&self) -> &[D::File] {
         &self.files
     }
 
-    /// Where the log ended when the ticket was drawn.
+    /// The log end offset when the ticket was issued.
     pub fn end(&self) -> LogEnd {
         self.done.end
     }
 
-    /// Whether nothing is left when the files are synced.
+    /// Whether fsyncing the files completes the ticket.
     fn is_done(&self) -> bool {
         !self.names && self.epochs.is_none()
     }
 
-    /// What is left when the files are synced.
+    /// Fsyncs the directory and writes the epoch checkpoint, after the files are fsynced.
     async fn write_names(mut self, disk: &D) -> Result<SyncDone, DiskError> {
         if self.names {
             disk.sync_dir(&self.done.dir).await.map_err(past_retrying)?;
@@ -243,14 +246,15 @@ impl<D: Disk> SyncTicket<D> {
         Ok(self.done)
     }
 
-    /// Syncs. After an error the log must be told ([`Log::fail_sync`]) and its directory fenced.
+    /// Runs the sync. After an error the caller must call [`Log::fail_sync`] and take the log directory
+    /// offline.
     pub async fn run(self, disk: &D) -> Result<SyncDone, DiskError> {
         let mut done = sync_round(disk, vec![self]).await?;
         Ok(done.pop().expect("as many as tickets"))
     }
 }
 
-/// Runs the tickets of many logs as one round. An error means that every one of them failed.
+/// Runs the tickets of many logs as one group commit. An error means that all of them failed.
 pub async fn sync_round<D: Disk>(disk: &D, tickets: Vec<SyncTicket<D>>) -> Result<Vec<SyncDone>, DiskError> {
     let files: Vec<D::File> = tickets.iter().flat_map(|ticket| ticket.files.iter().cloned()).collect();
     match &files[..] {
@@ -261,7 +265,8 @@ pub async fn sync_round<D: Disk>(disk: &D, tickets: Vec<SyncTicket<D>>) -> Resul
     let mut round = Vec::with_capacity(tickets.len());
     let mut tickets = tickets.into_iter().peekable();
     while tickets.peek().is_some() {
-        // Few have more to do, unless a leader has gone: then all that others lead now begin an epoch.
+        // Few tickets need more work, except after a broker failure, when every partition with a new leader
+        // starts an epoch.
         let some: Vec<_> = tickets.by_ref().take(AT_ONCE_MAX).collect();
         if some.iter().all(SyncTicket::is_done) {
             round.extend(some.into_iter().map(|ticket| ticket.done));
@@ -275,7 +280,7 @@ pub async fn sync_round<D: Disk>(disk: &D, tickets: Vec<SyncTicket<D>>) -> Resul
 }
 
 impl<D: Disk> Log<D> {
-    /// Takes back a ticket that has run. Returns the new durable end.
+    /// Completes a ticket that has run. Returns the new durable end.
     pub fn finish_sync(&mut self, done: SyncDone) -> DurableEnd {
         assert_eq!(done.dir, self.dir, "the ticket of another log");
         let end = self.durability.finish(done);
@@ -283,8 +288,8 @@ impl<D: Disk> Log<D> {
         end
     }
 
-    /// A ticket of this log failed: nothing written since the last good one may be trusted, though it reads back
-    /// fine. The log is fenced; so must be its directory.
+    /// Marks the log as failed after a failed ticket. Data written since the last successful sync may be
+    /// lost, even if it is still readable. The caller must take the log directory offline.
     pub fn fail_sync(&mut self, error: &DiskError) {
         self.durability.set_fence(error);
     }

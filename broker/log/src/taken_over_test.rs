@@ -1,4 +1,4 @@
-//! What Apache Kafka leaves in a directory, and this software would not.
+//! Tests of on-disk states that Apache Kafka produces and Tidemark does not.
 
 use crate::memory_disk::{MemoryDisk, finish};
 use crate::recovery_tests::{append, config, open, point};
@@ -9,7 +9,7 @@ use std::path::PathBuf;
 const SEGMENT: &str = "t-0/00000000000000000000.log";
 const INDEX: &str = "t-0/00000000000000000000.index";
 
-/// Logs of one record a batch.
+/// A disk with a cleanly closed log that has one record per batch.
 fn left(config: &LogConfig, records: usize) -> MemoryDisk {
     let disk = MemoryDisk::default();
     let opened = Log::open(disk.clone(), PathBuf::from("t-0"), config.clone(), Recovery::default());
@@ -29,7 +29,8 @@ fn a_hole_that_a_cleaner_has_left_ends_no_log() {
     assert_eq!(open(&disk, point(0)).end(), LogEnd(Offset(2)), "what nobody has cleaned is missing");
 }
 
-/// Before Apache Kafka 4.0 followers indexed each append once: its last offset, and where its first batch is.
+/// Before Apache Kafka 4.0, a follower wrote one index entry per append, with its last offset and the
+/// position of its first batch.
 #[test]
 fn an_index_may_name_the_last_of_several_batches() {
     let config = LogConfig { index_interval_bytes: 0, ..LogConfig::default() };

@@ -1,4 +1,4 @@
-//! A segment that is being written under a name that counts for nothing: `.cleaned`, as Kafka calls it. A start removes it.
+//! Writes a segment under Kafka's temporary suffix `.cleaned`. Startup removes such files.
 
 use crate::LogConfig;
 use crate::checkpoint::past_retrying;
@@ -10,9 +10,9 @@ use records::batch::BatchHeader;
 use runtime::{Disk, DiskError, File, OpenMode};
 use std::path::{Path, PathBuf};
 
-/// Bytes of one write.
+/// Size of one write in bytes.
 const WRITE_LEN: usize = 1 << 20;
-/// Bytes that may wait for a sync. With more of them, other files' syncs would wait for these.
+/// Maximum number of unsynced bytes. More would delay the fsyncs of other files.
 const UNSYNCED_MAX: u64 = 32 << 20;
 
 /// A new segment's batches, and its indexes in memory.
@@ -24,12 +24,12 @@ pub(crate) struct Unfinished<D: Disk> {
     /// Bytes in the file.
     written: u64,
     synced: u64,
-    /// Batches that are not in the file yet.
+    /// Buffered batches that are not in the file yet.
     waiting: Vec<u8>,
 }
 
 impl<D: Disk> Unfinished<D> {
-    /// Begins one, in the place of whatever was left under its name.
+    /// Creates the file, and overwrites any leftover with the same name.
     pub(crate) async fn create(disk: &D, dir: &Path, base: Offset) -> Result<Unfinished<D>, DiskError> {
         let path = unfinished(dir, base, names::LOG);
         let file = disk.open(&path, OpenMode::Truncate).await?;
@@ -37,7 +37,7 @@ impl<D: Disk> Unfinished<D> {
         Ok(Unfinished { base, path, file, indexes, written: 0, synced: 0, waiting: Vec::new() })
     }
 
-    /// Bytes so far.
+    /// The size in bytes, including buffered batches.
     pub(crate) fn size(&self) -> u64 {
         self.written + self.waiting.len() as u64
     }
@@ -61,7 +61,7 @@ impl<D: Disk> Unfinished<D> {
         Ok(())
     }
 
-    /// Writes what waits. It is not durable after that.
+    /// Writes the buffered batches, without an fsync.
     pub(crate) async fn flush(&mut self) -> Result<(), DiskError> {
         if !self.waiting.is_empty() {
             let bytes = Bytes::from(std::mem::take(&mut self.waiting));
@@ -73,7 +73,7 @@ impl<D: Disk> Unfinished<D> {
     }
 }
 
-/// What a file of a segment is called while it is written.
+/// The temporary path of a segment file while it is written.
 pub(crate) fn unfinished(dir: &Path, base: Offset, suffix: &str) -> PathBuf {
     segment_file(dir, base, &format!("{suffix}{UNFINISHED}"))
 }

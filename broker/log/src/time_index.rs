@@ -1,5 +1,5 @@
-//! `.timeindex`: a timestamp, and the offset up to which no batch has a higher one. Twelve bytes, big-endian, as
-//! Kafka's `TimeIndex`: an entry is written only when the highest timestamp has grown.
+//! The `.timeindex` file. An entry is a timestamp and the offset up to which it is the maximum: twelve bytes,
+//! big-endian, as in Kafka's `TimeIndex`. An entry is written only when the max timestamp has grown.
 
 use crate::index::IndexEntry;
 use model::{Offset, Timestamp};

@@ -1,8 +1,8 @@
-//! Cutting a log at its end: a follower's records that its leader does not have (KIP-101).
+//! Truncates a log, to remove a follower's records that its leader does not have (KIP-101).
 //!
-//! Before a truncation below the recovery point the recovery-point checkpoint must have been lowered, durably, to where the
-//! log will end ([`Log::end_if_cut`]): records appended afterwards would otherwise be believed unchecked after a crash, and
-//! a log that ends below its recovery point is not opened.
+//! Before a truncation below the recovery point, the caller must durably lower the recovery point checkpoint
+//! to the new log end ([`Log::end_after_truncation`]). Otherwise recovery would trust later appends without
+//! validation, or would fail because the log ends below its recovery point.
 
 use crate::Log;
 use crate::batch_scanner::{Flaw, Step, Walk};
@@ -17,18 +17,18 @@ use std::fmt;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-/// The log could not be cut. It is fenced from now on, and its directory must be.
+/// A failed truncation. The log is now marked as failed, and the caller must take its log directory offline.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TruncateError {
     /// The disk failed, now or earlier.
     Disk(DiskError),
-    /// What is stored is not a log.
+    /// A segment is corrupt.
     Corrupt {
         /// The segment's file.
         path: PathBuf,
-        /// Where in it.
+        /// The byte position in the file.
         position: u64,
-        /// What is wrong.
+        /// The defect. `None` if the indexes do not match the segment.
         flaw: Option<Flaw>,
     },
 }
@@ -56,8 +56,9 @@ impl fmt::Display for TruncateError {
 impl std::error::Error for TruncateError {}
 
 impl<D: Disk> Log<D> {
-    /// Where the log ends once it is cut at `to`: below that where a batch contains `to`, or compaction has left a gap before
-    /// it. Never too high: where the files can't tell, it is where a segment begins.
+    /// The log end offset after a truncation to `to`. It is below `to` if a batch contains `to` or compaction
+    /// left a gap before it. The result is never too high: on a read error it falls back to a lower offset,
+    /// such as the segment's base.
     pub async fn end_if_cut(&self, to: Offset) -> Offset {
         let (view, below) = (self.view(), Offset(to.0 - 1));
         let (segment, start) = match view.sealed_from(to).next() {
@@ -76,10 +77,12 @@ impl<D: Disk> Log<D> {
         end
     }
 
-    /// Cuts the log so that it ends at `to`, or before the batch that contains `to`. Durable on return. A ticket
-    /// that is out proves nothing any more. Does nothing to a log that ends there or before, except that epochs
-    /// begun at `to` or above, in which nothing was written, are forgotten (KAFKA-10706). A start within the batch
-    /// that goes with `to` moves back to the batch's beginning, where the log, now empty, ends.
+    /// Durably truncates the log to `to`, or to the start of the batch that contains `to`. An outstanding
+    /// sync ticket no longer advances the durable end.
+    ///
+    /// If the log already ends at or below `to`, this only removes epochs without records that start at or
+    /// above `to` (KAFKA-10706). If the log start offset is inside a removed batch, it moves back to the end
+    /// of the now empty log.
     pub async fn truncate(&mut self, to: Offset) -> Result<LogEnd, TruncateError> {
         if let Some(failure) = self.durability.fence() {
             return Err(TruncateError::Disk(failure.clone()));
@@ -112,7 +115,7 @@ impl<D: Disk> Log<D> {
     async fn cut(&mut self, to: Offset) -> Result<Offset, TruncateError> {
         let keep = self.sealed.partition_point(|segment| segment.base <= to);
         if to < self.active.base {
-            // The last first: a crash must not leave a hole.
+            // Remove the last segment first, so that a crash leaves no gap.
             remove_segment(&self.disk, &self.dir, self.active.base).await?;
             for segment in self.sealed[keep..].iter().rev() {
                 remove_segment(&self.disk, &self.dir, segment.base).await?;
@@ -120,8 +123,8 @@ impl<D: Disk> Log<D> {
             self.disk.sync_dir(&self.dir).await?;
         } else {
             let Active { ref mut indexes, .. } = self.active;
-            // What is cut below must be on file, where entries are counted. Without space for them they are found again
-            // in the batches.
+            // The code below searches the index files, so write the entries out. On a full disk they are
+            // rebuilt from the batches.
             for outcome in [
                 indexes.offsets.write_out(&self.disk, &self.dir, false).await,
                 indexes.times.write_out(&self.disk, &self.dir, false).await,
@@ -130,7 +133,7 @@ impl<D: Disk> Log<D> {
             }
             self.durability.file_created();
         }
-        // Those that were sealed may be older than this incarnation.
+        // A sealed segment may have been written by an earlier process.
         let worn = self.active.worn || to < self.active.base;
         let segment = if to < self.active.base { self.sealed[keep - 1] } else { self.active.on_file() };
         let sealed = self.sealed[..self.sealed.len().min(keep)].iter().copied();
@@ -144,7 +147,7 @@ impl<D: Disk> Log<D> {
         let (time_entries, _) =
             index::partition(&self.disk, &self.dir, base, segment.time_entries, below).await?;
 
-        // A file without entries is not looked at, and what is in it must not be believed after a power cut.
+        // Remove an index that keeps no entries, so that its stale content is not trusted after a power loss.
         let kept = [(offset_entries, names::OFFSET_INDEX), (time_entries, names::TIME_INDEX)];
         for (_, suffix) in kept.into_iter().filter(|(entries, _)| *entries == 0) {
             remove_files(&self.disk, &self.dir, base, &[suffix]).await?;

@@ -1,4 +1,4 @@
-//! Where a cut ends a log.
+//! Tests of the log end offset after a truncation.
 
 use crate::memory_disk::{MemoryDisk, finish};
 use crate::{AppendBatch, Log, LogConfig, Recovery};
@@ -11,7 +11,7 @@ fn open(disk: &MemoryDisk, config: &LogConfig, recovery_point: Offset) -> Log<Me
     finish(Log::open(disk.clone(), PathBuf::from("t-0"), config.clone(), how)).expect("opens").0
 }
 
-/// Three records.
+/// A batch of three records.
 fn batch(base: i64) -> AppendBatch {
     let mut builder = BatchBuilder::new(Offset(base), LeaderEpoch(0));
     (0..3).for_each(|_| builder.push(Timestamp(0), None, Some(b"x")));
@@ -19,8 +19,8 @@ fn batch(base: i64) -> AppendBatch {
     AppendBatch::whole(BatchHeader::parse(&bytes).expect("just built"), bytes)
 }
 
-/// A batch goes as a whole, and a gap goes with what is behind it. What was noted before is what a crash right after the cut finds, or
-/// the log is never opened again.
+/// Truncation removes whole batches, and any gap before them. The predicted end must match the end after a
+/// crash, or the log cannot be reopened.
 #[test]
 fn where_a_cut_ends_the_log_is_known_before() {
     for segment_bytes in [100, 200, 1 << 30] {

@@ -1,5 +1,5 @@
-//! Batches written by Kafka 4.3 itself (`testdata/Golden.java`): we read what they hold, and where no compressor
-//! has a say we write the same bytes.
+//! Tests against batches written by Kafka 4.3 (`testdata/Golden.java`). Tidemark must read all of them, and
+//! write the same bytes for the uncompressed ones.
 
 use super::*;
 use crate::control::*;

@@ -1,4 +1,5 @@
-//! Any batch survives its bytes; any flipped bit under the CRC is noticed; no bytes make a reader panic.
+//! Property tests: batches round-trip, the CRC detects any flipped bit that it covers, and no input makes a
+//! reader panic.
 
 use super::*;
 use bytes::Bytes;
@@ -90,7 +91,7 @@ proptest! {
         );
         prop_assert_eq!(new.attributes.has_delete_horizon(), horizon.is_some());
         prop_assert_eq!(new.compression(), how);
-        // Compacted once more, it keeps its horizon.
+        // A second compaction keeps the delete horizon.
         let mut builder = BatchBuilder::in_place_of(&new);
         left.iter().for_each(|record| builder.push_record(record));
         prop_assert_eq!(builder.build(), compacted);
@@ -120,7 +121,7 @@ proptest! {
         let at = at.index(batch.len());
         let mut bytes = batch.to_vec();
         bytes[at] ^= 1 << bit;
-        // The base offset and the leader epoch are outside the CRC: they are the log's to check.
+        // The CRC does not cover the base offset and the leader epoch. The log validates those.
         let covered = (8..12).contains(&at) || at >= 16;
         prop_assert_eq!(check_crc(&bytes).is_err(), covered, "byte {} bit {}", at, bit);
     }

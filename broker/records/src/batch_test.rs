@@ -1,4 +1,5 @@
-//! Batches against bytes worked out by hand from the format's description, and every refusal of a produced batch.
+//! Tests of the batch layout against bytes derived from the format's specification, and of each produce
+//! validation error.
 
 use super::*;
 use bytes::{Bytes, BytesMut};
@@ -127,7 +128,7 @@ fn produced(count: usize) -> Bytes {
     builder.build()
 }
 
-/// A produced batch of two records with its header changed and the CRC right again.
+/// A produced batch of two records with a modified header and a recomputed CRC.
 fn changed(change: impl FnOnce(&mut BatchHeader)) -> Bytes {
     let batch = produced(2);
     let mut header = BatchHeader::parse(&batch).unwrap();

@@ -1,9 +1,9 @@
-//! Kafka's primitives, read within bounds and written without copying record data.
+//! Kafka's primitive types, with bounds-checked reads and writes that do not copy record data.
 //!
-//! Everything on the wire and in the metadata log is made of these: big-endian integers, variable-length
-//! integers, strings, bytes, arrays and tagged fields, in an old form (fixed-width lengths) and a *flexible*
-//! one (KIP-482: lengths are unsigned varints plus one). A [`Reader`] never reads past its frame and owns a
-//! budget for what decoding may allocate; a [`Writer`] takes record data as `Bytes` and never copies it.
+//! The wire protocol and the metadata log consist of big-endian integers, varints, strings, bytes, arrays and
+//! tagged fields. Lengths are fixed-width in old versions, and unsigned varints plus one in *flexible*
+//! versions (KIP-482). A [`Reader`] never reads past its frame and has an allocation budget. A [`Writer`]
+//! takes record data as `Bytes` and does not copy it.
 
 mod reader;
 mod writer;
@@ -14,32 +14,32 @@ pub use reader::{ALLOCATION_FACTOR, ALLOCATION_FREE, Reader};
 pub(crate) use writer::join;
 pub use writer::{COPY_MAX, Writer};
 
-/// Longest string that Kafka accepts, in bytes of UTF-8, also where the compact form could carry more.
+/// Maximum string length that Kafka accepts, in bytes of UTF-8. It also applies to compact strings.
 pub const STRING_BYTES_MAX: usize = i16::MAX as usize;
 
-/// Why bytes are not the value that they should be. Always the sender's fault; never a panic.
+/// A decoding error. Invalid input always yields an error and never a panic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DecodeError {
     /// The input ends before the value does.
     Truncated,
     /// A variable-length integer is wider than its type.
     VarintOverflow,
-    /// A length below zero where it does not mean null.
+    /// A negative length that does not mean null.
     NegativeLength,
-    /// An array claims more elements than the bytes that are left can hold.
+    /// An array declares more elements than the remaining bytes can hold.
     ArrayTooLong,
     /// A string is longer than [`STRING_BYTES_MAX`].
     StringTooLong,
     /// A string is not UTF-8.
     NotUtf8,
-    /// Null where this version has no null.
+    /// A field is null, but is not nullable in this version.
     UnexpectedNull,
-    /// The content of a tagged field is shorter than the size written before it.
+    /// The content of a tagged field is shorter than its declared size.
     TaggedFieldSize,
     /// The same tag occurs twice in one structure.
     DuplicateTag,
-    /// Decoding would allocate more than the input pays for: [`ALLOCATION_FREE`] bytes plus
-    /// [`ALLOCATION_FACTOR`] times its length, or another factor where the reader was given one.
+    /// Decoding would exceed the allocation budget: [`ALLOCATION_FREE`] bytes plus the input length times
+    /// [`ALLOCATION_FACTOR`] or the reader's own factor.
     AllocationTooLarge,
     /// The message has no such version.
     UnsupportedVersion,
@@ -65,37 +65,37 @@ impl fmt::Display for DecodeError {
 
 impl std::error::Error for DecodeError {}
 
-/// Why a value can't be written at a version. A mistake of the program that built the message, but one that
-/// depends on data (a long error text, a version negotiated with a peer): therefore a value, not a panic.
+/// An encoding error. It is a mistake of the code that built the message, but depends on data such as a long
+/// error text or a negotiated version, so it is not a panic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum EncodeError {
     /// The message has no such version.
     UnsupportedVersion {
         /// Name of the message in Kafka's schemas.
         message: &'static str,
-        /// The version asked for.
+        /// The requested version.
         version: i16,
     },
     /// The field does not exist at this version, is not ignorable, and has a value other than its default.
     FieldNotInVersion {
-        /// Name of the field in our declaration.
+        /// The field's name in the declaration.
         field: &'static str,
-        /// The version asked for.
+        /// The requested version.
         version: i16,
     },
-    /// The field is null, which it can't be at this version.
+    /// The field is null, but is not nullable in this version.
     UnexpectedNull {
-        /// Name of the field in our declaration.
+        /// The field's name in the declaration.
         field: &'static str,
-        /// The version asked for.
+        /// The requested version.
         version: i16,
     },
-    /// A string, array or byte field is longer than its length prefix can say.
+    /// A string, array or bytes field is too long for its length prefix.
     TooLong {
-        /// Name of the field in our declaration.
+        /// The field's name in the declaration.
         field: &'static str,
     },
-    /// The whole message is longer than a frame can be: 2 GiB less one byte.
+    /// The message exceeds the maximum frame size of 2 GiB minus one byte.
     FrameTooLong,
 }
 

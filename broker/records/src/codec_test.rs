@@ -1,4 +1,4 @@
-//! Primitives: round trips at their limits, and what a reader refuses.
+//! Tests of the primitive types: round trips at their limits, and invalid input.
 
 use bytes::Bytes;
 

@@ -47,14 +47,14 @@ pub enum Framing {
     NotJava,
 }
 
-/// Compressed data that can't be used.
+/// A decompression error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CompressionError {
-    /// Not what the compression's format allows.
+    /// The data violates the codec's format.
     Malformed(Compression),
-    /// More than `cap_bytes` when decompressed.
+    /// The decompressed data exceeds `cap_bytes`.
     TooLarge {
-        /// The cap that was given.
+        /// The limit in bytes.
         cap_bytes: usize,
     },
 }

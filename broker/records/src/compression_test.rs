@@ -1,4 +1,4 @@
-//! Each compression there and back, what other writers produce, and inputs that lie about their size.
+//! Tests of each codec: round trips, the output of other writers, and inputs that declare a false size.
 
 use super::*;
 use proptest::prelude::*;
@@ -71,7 +71,7 @@ fn snappy_is_read_with_and_without_framing() {
 
 #[test]
 fn a_snappy_block_can_not_claim_more_than_it_pays_for() {
-    // The block says four gigabytes; the memory for that must never be asked for.
+    // The block declares four gigabytes, which must never be allocated.
     let lie = Bytes::from_static(&[0xff, 0xff, 0xff, 0xff, 0x0f, 0x00]);
     let malformed = CompressionError::Malformed(Compression::Snappy);
     assert_eq!(decompress(Compression::Snappy, &lie, usize::MAX), Err(malformed));

@@ -1,4 +1,4 @@
-//! What is around the two messages: a version, and rules for versions that nobody here knows.
+//! Tests of the version prefix, including old and unknown versions.
 
 use super::*;
 

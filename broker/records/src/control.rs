@@ -1,8 +1,9 @@
-//! Control records: what the broker writes into logs for itself, and consumers skip.
+//! Control records, which the broker writes for its own use and consumers skip.
 //!
-//! A control record's key is two int16, version and type; the type says what the value is. Transaction markers
-//! (KIP-98) stand in data partitions, the others (KIP-595, 630, 853) in the metadata log and its snapshots. Types
-//! unknown to this program are kept apart, not refused: Kafka adds some, and readers must pass over them.
+//! A control record's key is two int16 values: the version, and the type that determines the value's schema.
+//! Transaction markers (KIP-98) are in data partitions. The other types (KIP-595, 630, 853) are in the
+//! metadata log and its snapshots. Unknown types are not an error, because Kafka adds new ones and readers
+//! must skip them.
 //!
 //! The schemas are Kafka's `clients/src/main/resources/common/message/*.json`.
 
@@ -14,7 +15,7 @@ use model::{LeaderEpoch, Offset, Timestamp};
 use std::fmt;
 
 crate::message! {
-    /// The first record of every epoch of the metadata quorum: who leads, and by whose votes.
+    /// The first record of every epoch of the metadata quorum, which names the leader and its voters.
     pub struct LeaderChangeMessage("0-1", flexible "0+") {
         /// Version of this message; Kafka writes 0.
         version: i16, "0+";
@@ -22,14 +23,14 @@ crate::message! {
         leader_id: i32, "0+";
         /// The voters of the epoch.
         voters: Vec<LeaderChangeVoter>, "0+";
-        /// Those who voted for the leader.
+        /// The voters that voted for the leader.
         granting_voters: Vec<LeaderChangeVoter>, "0+";
     }
     /// A voter named by a [`LeaderChangeMessage`].
     pub struct LeaderChangeVoter {
         /// Its node id.
         voter_id: i32, "0+";
-        /// Its metadata directory.
+        /// The ID of its metadata directory.
         voter_directory_id: model::Uuid, "1+";
     }
 
@@ -37,11 +38,11 @@ crate::message! {
     pub struct SnapshotHeaderRecord("0", flexible "0+") {
         /// Version of this record.
         version: i16, "0+";
-        /// Append time in milliseconds of the last record that the snapshot stands for.
+        /// The append time, in milliseconds, of the last record that the snapshot contains.
         last_contained_log_timestamp: i64, "0+";
     }
 
-    /// The last record of a snapshot: without it, the snapshot is not whole.
+    /// The last record of a snapshot. A snapshot without it is incomplete.
     pub struct SnapshotFooterRecord("0", flexible "0+") {
         /// Version of this record.
         version: i16, "0+";
@@ -51,7 +52,7 @@ crate::message! {
     pub struct KRaftVersionRecord("0", flexible "0+") {
         /// Version of this record.
         version: i16, "0+";
-        /// The level: 1 means that the voters stand in the log (KIP-853).
+        /// The level. At level 1 the voter set is stored in the log (KIP-853).
         k_raft_version: i16, "0+";
     }
 
@@ -59,18 +60,18 @@ crate::message! {
     pub struct VotersRecord("0", flexible "0+") {
         /// Version of this record.
         version: i16, "0+";
-        /// The whole set.
+        /// The complete voter set.
         voters: Vec<Voter>, "0+";
     }
     /// A voter of a [`VotersRecord`].
     pub struct Voter {
         /// Its node id.
         voter_id: i32, "0+";
-        /// Its metadata directory.
+        /// The ID of its metadata directory.
         voter_directory_id: model::Uuid, "0+";
-        /// Where it listens.
+        /// Its listeners.
         endpoints: Vec<VoterEndpoint>, "0+";
-        /// The levels of `kraft.version` that it can run.
+        /// The levels of `kraft.version` that it supports.
         k_raft_version_feature: KRaftVersionFeature, "0+";
     }
     /// One listener of a [`Voter`].
@@ -84,9 +85,9 @@ crate::message! {
     }
     /// A range of levels, both ends included.
     pub struct KRaftVersionFeature {
-        /// The lowest.
+        /// The lowest supported level.
         min_supported_version: i16, "0+";
-        /// The highest.
+        /// The highest supported level.
         max_supported_version: i16, "0+";
     }
 
@@ -114,14 +115,14 @@ pub enum ControlRecord {
     KRaftVersion(KRaftVersionRecord),
     /// Type 6.
     Voters(VotersRecord),
-    /// A type that this program does not know, to be passed over.
+    /// An unknown type, which readers skip.
     Unknown(i16),
 }
 
-/// The record in a control batch is not one.
+/// The reason why a record in a control batch is invalid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ControlError {
-    /// No key, or one shorter than version and type.
+    /// The key is missing, or too short for a version and a type.
     Key,
     /// A key or value version below zero.
     Version(i16),
@@ -131,12 +132,12 @@ pub enum ControlError {
     Value(DecodeError),
 }
 
-/// Version of the key schema, and of every value's.
+/// The version of the key schema and of every value schema.
 const VERSION: i16 = 0;
 
 impl ControlRecord {
-    /// Reads the record of a control batch. As Kafka does, versions above those known are read as the highest
-    /// known one: they may add fields but never take any away.
+    /// Decodes a record of a control batch. As in Kafka, a newer version is read as the highest known one,
+    /// because versions only add fields.
     pub fn decode(record: &Record) -> Result<ControlRecord, ControlError> {
         let key = record.key.as_deref().ok_or(ControlError::Key)?;
         let (version, rest) = key.split_first_chunk::<2>().ok_or(ControlError::Key)?;
@@ -160,7 +161,7 @@ impl ControlRecord {
         })
     }
 
-    /// The number of its type.
+    /// The type ID.
     pub fn kind(&self) -> i16 {
         match self {
             ControlRecord::Abort(_) => 0,
@@ -186,7 +187,7 @@ impl ControlRecord {
         let mut writer = Writer::new();
         match self {
             ControlRecord::Abort(marker) | ControlRecord::Commit(marker) => {
-                // Of all values only this one has its version before it.
+                // Only this value has a version prefix.
                 writer.i16(VERSION);
                 marker.encode(&mut writer, VERSION)?;
             }
@@ -200,7 +201,7 @@ impl ControlRecord {
         Ok(writer.into_bytes())
     }
 
-    /// A control batch of these records, as the metadata log and its snapshots hold them.
+    /// Builds a control batch of these records, for the metadata log and its snapshots.
     pub fn batch(
         records: &[ControlRecord],
         base_offset: Offset,

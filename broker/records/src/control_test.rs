@@ -1,4 +1,4 @@
-//! Control records against bytes worked out from Kafka's schemas, and there and back.
+//! Tests of control records: round trips, and bytes derived from Kafka's schemas.
 
 use super::*;
 use crate::batch::{BatchHeader, check_crc, records};

@@ -1,11 +1,11 @@
-//! The records of `__consumer_offsets`: what groups are, and what they have committed.
+//! The records of `__consumer_offsets`: group metadata and committed offsets.
 //!
-//! A record's key is an int16, the type, and the key's fields; its value an int16, the version, and the value's fields. A key
-//! without a value is a tombstone: what the key names is gone. Three types are the classic protocol's. Those that came with
-//! KIP-848, 932 and 1071 are kept apart as they are, not refused: a log that Kafka wrote may hold them.
+//! A key is an int16 type followed by its fields. A value is an int16 version followed by its fields. A
+//! record without a value is a tombstone. The three types of the classic protocol are decoded. The types of
+//! KIP-848, 932 and 1071 are kept as raw bytes, because a log that Kafka wrote may contain them.
 //!
-//! What is *written* is what Kafka 4.3 writes: version 3 of GroupMetadataValue, and of OffsetCommitValue version 4, but version 1
-//! where the offset has a time of its own at which it expires, because no other version can say so.
+//! Tidemark writes the same versions as Kafka 4.3: GroupMetadataValue 3 and OffsetCommitValue 4. An offset
+//! with its own expiry time uses version 1, the only one with that field.
 
 use std::fmt;
 
@@ -15,7 +15,7 @@ use crate::codec::{DecodeError, EncodeError, Reader, Writer};
 use crate::message::{Message, Schema};
 
 crate::message! {
-    /// An offset as it was committed before 0.9.
+    /// The key of an offset committed before Kafka 0.9.
     pub struct LegacyOffsetCommitKey("0") {
         /// The group.
         group: String, "0";
@@ -24,17 +24,17 @@ crate::message! {
         /// The partition.
         partition: i32, "0";
     }
-    /// Its value.
+    /// The value of an offset committed before Kafka 0.9.
     pub struct LegacyOffsetCommitValue("0") {
-        /// The next record to read.
+        /// The offset of the next record to read.
         offset: i64, "0";
-        /// What the client keeps beside.
+        /// The client's metadata string.
         metadata: String, "0";
-        /// When it was committed.
+        /// The commit time.
         commit_timestamp: i64, "0";
     }
 
-    /// An offset that a group has committed.
+    /// The key of a committed offset.
     pub struct OffsetCommitKey("0") {
         /// The group.
         group: String, "0";
@@ -43,59 +43,59 @@ crate::message! {
         /// The partition.
         partition: i32, "0";
     }
-    /// Its value.
+    /// The value of a committed offset.
     pub struct OffsetCommitValue("0-4", flexible "4+") {
-        /// The next record to read.
+        /// The offset of the next record to read.
         offset: i64, "0+";
-        /// The epoch of the last record that was read; -1 if it is not known.
+        /// The leader epoch of the last consumed record, or -1 if unknown.
         leader_epoch: i32, "3+", default(-1), ignorable;
-        /// What the client keeps beside.
+        /// The client's metadata string.
         metadata: String, "0+";
-        /// When it was committed.
+        /// The commit time.
         commit_timestamp: i64, "0+";
-        /// When it expires, if the client said so; else -1.
+        /// The expiry time if the client set one, or -1.
         expire_timestamp: i64, "1", default(-1), ignorable;
         /// The topic's id; zero if it is not known.
         topic_id: model::Uuid, "4+", tag(0, "4+"), ignorable;
     }
 
-    /// A group of the classic protocol.
+    /// The key of a classic group's metadata.
     pub struct GroupMetadataKey("0") {
-        /// Its id.
+        /// The group ID.
         group: String, "0";
     }
-    /// A generation of it.
+    /// The metadata of one generation of a classic group.
     pub struct GroupMetadataValue("0-4", flexible "4+") {
-        /// What kind of group: `consumer`, `connect`, …
+        /// The protocol type, such as `consumer` or `connect`.
         protocol_type: String, "0+";
         /// The generation.
         generation: i32, "0+";
-        /// The assignor; null without members.
+        /// The selected protocol (assignor). Null for an empty group.
         protocol: Option<String>, "0+", nullable("0+");
-        /// The member that assigns; null without members.
+        /// The member ID of the group leader. Null for an empty group.
         leader: Option<String>, "0+", nullable("0+");
-        /// Since when it is as it is; -1 if that is not known.
+        /// The time of the last state change, or -1 if unknown.
         current_state_timestamp: i64, "2+", default(-1), ignorable;
-        /// Everybody in it.
+        /// The members.
         members: Vec<MemberMetadata>, "0+";
     }
     /// A member of a [`GroupMetadataValue`].
     pub struct MemberMetadata {
         /// Its id.
         member_id: String, "0+";
-        /// Its instance id, of a static member.
+        /// The instance ID of a static member.
         group_instance_id: Option<String>, "3+", nullable("3+"), default_null, ignorable;
         /// Its `client.id`.
         client_id: String, "0+";
         /// Its address.
         client_host: String, "0+";
-        /// Milliseconds in which it joins again; -1 if that is not known.
+        /// The rebalance timeout in milliseconds, or -1 if unknown.
         rebalance_timeout: i32, "1+", default(-1), ignorable;
-        /// Milliseconds without a heartbeat after which it is dead.
+        /// The session timeout in milliseconds.
         session_timeout: i32, "0+";
-        /// What the assignor is to know of it.
+        /// The member's encoded subscription.
         subscription: Bytes, "0+";
-        /// What it gets.
+        /// The member's encoded assignment.
         assignment: Bytes, "0+";
     }
 }
@@ -103,59 +103,59 @@ crate::message! {
 /// A record of `__consumer_offsets`; without a value it is a tombstone.
 #[derive(Clone, Debug, PartialEq)]
 pub enum GroupRecord {
-    /// Type 0: as type 1, once.
+    /// Type 0: a committed offset in the legacy format.
     LegacyOffset(LegacyOffsetCommitKey, Option<LegacyOffsetCommitValue>),
-    /// Type 1: an offset.
+    /// Type 1: a committed offset.
     Offset(OffsetCommitKey, Option<OffsetCommitValue>),
-    /// Type 2: a group.
+    /// Type 2: group metadata.
     Group(GroupMetadataKey, Option<GroupMetadataValue>),
-    /// Any other type, as it is.
+    /// Any other type, as raw bytes.
     Other {
         /// The type.
         kind: i16,
-        /// What follows it in the key.
+        /// The rest of the key.
         key: Bytes,
         /// The whole value.
         value: Option<Bytes>,
     },
 }
 
-/// Why bytes are not a record of `__consumer_offsets`.
+/// The reason why a record of `__consumer_offsets` is invalid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum GroupRecordError {
     /// The key is too short for a type, or the value for a version.
     Prefix,
-    /// The fields are not what type and version say.
+    /// The fields do not match the type and version.
     Body {
         /// The message's name in Kafka's schemas.
         message: &'static str,
         /// Its version.
         version: i16,
-        /// The field whose reading began last; empty before any.
+        /// The field that was being decoded. Empty before the first field.
         field: &'static str,
-        /// What was wrong.
+        /// The decoding error.
         cause: DecodeError,
     },
-    /// Bytes follow the fields.
+    /// This many bytes follow the last field.
     Garbage(usize),
 }
 
-/// The version of every key: the number before its fields is the type.
+/// The version of every key. A key's prefix is its type and not a version.
 const KEY_VERSION: i16 = 0;
 
-/// Room that a key and a value start with.
+/// The initial buffer capacities for a key and a value.
 const KEY_BYTES: usize = 64;
 const VALUE_BYTES: usize = 128;
 
 impl GroupRecord {
-    /// The declarations of the types that are known, with their numbers: key and value.
+    /// The type ID, key schema and value schema of each known type.
     pub const SCHEMAS: &'static [(i16, &'static Schema, &'static Schema)] = &[
         (0, LegacyOffsetCommitKey::SCHEMA, LegacyOffsetCommitValue::SCHEMA),
         (1, OffsetCommitKey::SCHEMA, OffsetCommitValue::SCHEMA),
         (2, GroupMetadataKey::SCHEMA, GroupMetadataValue::SCHEMA),
     ];
 
-    /// The number of its type.
+    /// The type ID.
     pub fn kind(&self) -> i16 {
         match self {
             GroupRecord::LegacyOffset(..) => 0,
@@ -165,8 +165,8 @@ impl GroupRecord {
         }
     }
 
-    /// Reads key and value of a log record: all of them, or it is an error. What is read of a known type shares no memory with
-    /// them: groups are kept for long, and batches are large.
+    /// Decodes the key and value of a log record. Trailing bytes are an error. A record of a known type
+    /// shares no memory with the input, because groups are long-lived and batches are large.
     pub fn decode(key: Bytes, value: Option<Bytes>) -> Result<GroupRecord, GroupRecordError> {
         let mut key = Reader::new(key);
         let kind = key.i16().map_err(|_| GroupRecordError::Prefix)?;
@@ -181,7 +181,7 @@ impl GroupRecord {
         })
     }
 
-    /// Key and value of a log record. Fails only on a text beyond 32767 bytes.
+    /// Encodes the key and value of a log record. Fails only if a string exceeds 32767 bytes.
     pub fn encode(&self) -> Result<(Bytes, Option<Bytes>), EncodeError> {
         match self {
             GroupRecord::LegacyOffset(key, value) => encode(0, key, value.as_ref().map(|value| (0, value))),
@@ -197,13 +197,13 @@ impl GroupRecord {
 }
 
 impl OffsetCommitValue {
-    /// The version that is written. Only version 1 knows a time at which the offset expires.
+    /// The version to write. Only version 1 has an expiry time.
     fn version(&self) -> i16 {
         if self.expire_timestamp == -1 { 4 } else { 1 }
     }
 }
 
-/// A type and its key; a version and its value.
+/// Encodes a key with its type prefix and a value with its version prefix.
 fn encode<K: Message, V: Message>(
     kind: i16,
     key: &K,
@@ -220,7 +220,7 @@ fn encode<K: Message, V: Message>(
     Ok((key, Some(writer.into_bytes())))
 }
 
-/// A value behind its version.
+/// Decodes a value with its version prefix.
 fn versioned<M: Message>(value: Bytes) -> Result<M, GroupRecordError> {
     let mut reader = Reader::new(value);
     let version = reader.i16().map_err(|_| GroupRecordError::Prefix)?;

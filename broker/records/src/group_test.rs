@@ -1,4 +1,4 @@
-//! What is around a group's records, and the versions that Kafka 4.3 writes.
+//! Tests of the type and version prefixes of group records, and of the versions that Kafka 4.3 writes.
 
 use bytes::Bytes;
 use model::Uuid;
@@ -46,7 +46,7 @@ fn a_group_is_written_at_version_3_and_gone_without_a_value() {
     assert_eq!(GroupRecord::decode(bytes, None), Ok(GroupRecord::Group(key, None)));
 }
 
-/// ConsumerGroupMetadata of KIP-848 is type 3; what will be type 99 nobody knows.
+/// Type 3 is ConsumerGroupMetadata of KIP-848. Type 99 is unassigned.
 #[test]
 fn records_of_other_protocols_are_kept_as_they_are() {
     for kind in [3, 99] {

@@ -1,16 +1,16 @@
-//! Kafka's primitives, record batches, control records, metadata records and records of groups.
+//! Kafka's primitive types, record batches, control records, metadata records and group records.
 //!
-//! Pure: bytes in, values out and back. Nothing here knows a clock, a disk or a socket, and no decoder allocates
-//! more than the bytes at hand pay for.
+//! This crate only converts between bytes and values. It uses no clock, disk or socket, and each decoder's
+//! allocations are bounded by the size of its input or by an explicit limit.
 //!
-//! - [`codec`]: [`codec::Reader`] and [`codec::Writer`], Kafka's primitives within bounds and without copies.
-//! - [`message!`]: declares a message once; [`message::Message`] reads and writes it at any version.
-//! - [`batch`]: record batches (magic 2) and the records in them. [`varint`] is the integers they are made of.
-//! - [`control`]: control records, the broker's own notes in a log.
+//! - [`codec`]: [`codec::Reader`] and [`codec::Writer`], for Kafka's primitive types.
+//! - [`message!`]: declares a message. [`message::Message`] reads and writes it at any version.
+//! - [`batch`]: record batches (magic 2) and their records. [`varint`] encodes their integers.
+//! - [`control`]: control records.
 //! - [`metadata`]: the records of the metadata log.
 //! - [`group`]: the records of `__consumer_offsets`.
-//! - [`consumer_protocol`]: what the members of a group tell each other.
-//! - [`snapshot`]: what stands for a metadata log's beginning.
+//! - [`consumer_protocol`]: the subscriptions and assignments of group members.
+//! - [`snapshot`]: the content of metadata snapshots.
 
 pub mod batch;
 pub mod codec;

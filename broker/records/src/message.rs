@@ -1,4 +1,4 @@
-//! Declaring messages: one readable declaration, a plain struct, and no code of its own.
+//! Declares protocol messages. Each declaration yields a plain struct and a schema table.
 //!
 //! ```
 //! # use tidemark_records as records;
@@ -6,18 +6,19 @@
 //! use records::message::Message;
 //!
 //! records::message! {
-//!     /// Asks for a greeting. The strings are the version ranges of Kafka's JSON schemas.
+//!     /// Requests a greeting. The strings are the version ranges of Kafka's JSON schemas.
 //!     pub struct GreetingRequest("0-3", flexible "2+") {
-//!         /// Who is greeted; nobody in particular when null.
+//!         /// The name to greet, or null.
 //!         name: Option<String>, "0+", nullable("1+");
-//!         /// Where, from version 1 on; older peers need not know.
-//!         places: Vec<Place>, "1+", ignorable;
-//!         /// How often.
+//!         /// The cities, from version 1 on. Older versions omit them.
+//!         cities: Vec<City>, "1+", ignorable;
+//!         /// The number of greetings.
 //!         times: i32, "3+", default(-1), tag(0, "3+");
 //!     }
-//!     /// A part of the message: it has the versions of the message that holds it.
-//!     pub struct Place {
-//!         /// Its name.
+//!
+//!     /// A nested structure, which has the versions of the enclosing message.
+//!     pub struct City {
+//!         /// The city's name.
 //!         name: String, "0+";
 //!     }
 //! }
@@ -29,15 +30,16 @@
 //! assert_eq!(decoded, greeting);
 //! ```
 //!
-//! After a field's name, type and versions come, in any order: `nullable("1+")` (the type is then an
-//! `Option`), `default(-1)`, `default_true`, `default_null`, `ignorable`, `tag(0, "3+")`, `records`, `abridged`: the
-//! const methods of [`Field`]. A field left out of a version keeps its default; encoding another value there is an
-//! error unless the field is ignorable, as in Kafka. A nullable field without `default_null` defaults to the
-//! empty value, not to null: Kafka's rule too, so name such fields when you build a message.
+//! A field's name, type and versions may be followed by the const methods of [`Field`], in any order:
+//! `nullable("1+")` (the type is then an `Option`), `default(-1)`, `default_true`, `default_null`,
+//! `ignorable`, `tag(0, "3+")`, `records` and `abridged`.
 //!
-//! What the macro writes for a message is a table and a way to reach each field as [`Value`]; decoding,
-//! encoding and printing are single functions over tables (`coding.rs`), so that a hundred messages
-//! cost the compiler little.
+//! A field that a version lacks keeps its default. As in Kafka, encoding another value at that version is an
+//! error unless the field is ignorable. Also as in Kafka, a nullable field without `default_null` defaults to
+//! the empty value and not to null, so set such fields explicitly.
+//!
+//! The macro generates only a table and accessors that return each field as a [`Value`]. Decoding, encoding
+//! and printing are shared functions over these tables (`coding.rs`), which keeps compile times low.
 
 mod coding;
 mod record_bytes;
@@ -52,30 +54,32 @@ pub use value::{List, Place, Typed, Value};
 
 use crate::codec::{DecodeError, EncodeError, Reader, Writer};
 
-/// A structure whose fields can be reached by their place in its table. Implemented by [`message!`](crate::message!).
+/// A structure whose fields are accessible by their index in its schema. Implemented by
+/// [`message!`](crate::message!).
 pub trait Structure {
-    /// The table.
+    /// The schema.
     fn schema(&self) -> &'static Schema;
-    /// The field at `index` of the table.
+    /// The field at `index` of the schema.
     fn field(&self, index: usize) -> &dyn Value;
-    /// The field at `index` of the table, to be changed.
+    /// The field at `index` of the schema, mutably.
     fn field_mut(&mut self, index: usize) -> &mut dyn Value;
 }
 
-/// A message or a part of one, declared with [`message!`](crate::message!).
+/// A message or a nested structure, declared with [`message!`](crate::message!).
 pub trait Message: Structure + Default + Clone + PartialEq + fmt::Debug + Sized + 'static {
-    /// The table that the declaration became.
+    /// The schema generated from the declaration.
     const SCHEMA: &'static Schema;
 
-    /// Reads a message at `version`. Unknown tagged fields are passed over; bytes after the message stay in the
-    /// reader. On an error [`Reader::field`] names the field.
+    /// Decodes a message at `version`. Unknown tagged fields are skipped, and bytes after the message stay in
+    /// the reader. On an error [`Reader::field`] names the field.
     fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         let mut message = Self::default();
         coding::decode_message(&mut message, reader, version)?;
         Ok(message)
     }
 
-    /// Writes the message at `version`. On an error the writer holds a part of it and is of no more use.
+    /// Encodes the message at `version`. After an error the writer holds a partial message and must be
+    /// discarded.
     fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
         coding::encode_message(self, writer, version)
     }

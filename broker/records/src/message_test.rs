@@ -1,4 +1,4 @@
-//! The rules that every declared message follows, on a message with one field of each kind.
+//! Tests of the encoding rules for declared messages, using a message with one field of each kind.
 
 use bytes::Bytes;
 use model::Uuid;
@@ -10,9 +10,9 @@ crate::message! {
     pub struct Everything("1-5", flexible "3+") {
         /// A number with a default.
         number: i32, "1+", default(-1);
-        /// Gone from version 4 on.
+        /// Removed in version 4.
         removed: Option<String>, "1-3", nullable("2+"), default_null;
-        /// May be dropped.
+        /// An ignorable field.
         hint: i64, "2+", ignorable;
         /// On by default.
         on: bool, "1+", default_true;
@@ -24,7 +24,7 @@ crate::message! {
         records: RecordBytes, "1+", nullable("1+");
         /// An array of plain numbers.
         numbers: Vec<i32>, "1+";
-        /// The higher tag comes first.
+        /// Declared before the fields with lower tags.
         late: Vec<String>, "4+", tag(7, "4+");
         /// A tagged structure.
         part: Part, "3+", tag(2, "3+");
@@ -42,27 +42,27 @@ crate::message! {
         rank: i16, "3+", default(-1);
     }
 
-    /// Much memory for few bytes.
+    /// A message that takes much more memory than wire bytes.
     pub struct Greedy("0", flexible "0+") {
-        /// Each of one byte at least, and of 120 in memory.
+        /// Each element takes at least one byte on the wire and 120 bytes in memory.
         elements: Vec<GreedyElement>, "0+";
     }
 
-    /// All of it tagged.
+    /// An element with only tagged fields.
     pub struct GreedyElement {
-        /// A text.
+        /// The first string.
         a: String, "0+", tag(0, "0+");
-        /// Another.
+        /// The second string.
         b: String, "0+", tag(1, "0+");
-        /// Another.
+        /// The third string.
         c: String, "0+", tag(2, "0+");
-        /// Another.
+        /// The fourth string.
         d: String, "0+", tag(3, "0+");
-        /// Another.
+        /// The fifth string.
         e: String, "0+", tag(4, "0+");
     }
 
-    /// Nothing at all.
+    /// A message without fields.
     pub struct Nothing("0", flexible "0+") {}
 }
 
@@ -168,7 +168,7 @@ fn an_array_claims_no_more_than_its_bytes_can_hold() {
     assert_eq!(reader.field(), "parts");
 }
 
-/// Should a declaration ever let an honest count take more memory than its bytes pay for, the reader's allowance stops it.
+/// The reader's allocation budget stops a valid count whose elements would take too much memory.
 #[test]
 fn a_list_is_charged_before_it_is_allocated() {
     let elements = |count: usize| -> Bytes {

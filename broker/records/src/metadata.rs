@@ -1,11 +1,12 @@
-//! The records of the metadata log: what the cluster is, change by change (KIP-631).
+//! The records of the metadata log (KIP-631), each of which is one change to the cluster's metadata.
 //!
-//! A record is framed by three unsigned varints, frame version 1, type and version, then its fields. All types of
-//! Kafka's trunk of August 2026 are read, at every version. What is *written* is what a cluster at `metadata.version`
-//! 4.3-IV0 ([`METADATA_VERSION`]) writes: version 4 of RegisterBrokerRecord (cordoned directories), 2 of
-//! PartitionRecord and PartitionChangeRecord (eligible leader replicas), 0 of every other type; and of
-//! BrokerRegistrationChangeRecord the lowest version that carries what it says, as Kafka's controller does.
-//! UnregisterControllerRecord is read only: its feature level is 4.4-IV2.
+//! A record starts with three unsigned varints: frame version 1, its type and its version. Its fields follow.
+//! Tidemark reads every version of all types in Kafka's trunk of August 2026.
+//!
+//! It writes the versions of `metadata.version` 4.3-IV0 ([`METADATA_VERSION`]): RegisterBrokerRecord 4
+//! (cordoned directories), PartitionRecord and PartitionChangeRecord 2 (eligible leader replicas), and 0 for
+//! other types. Like Kafka's controller, it writes BrokerRegistrationChangeRecord at the lowest version that
+//! holds its content. UnregisterControllerRecord is only read, because it needs 4.4-IV2.
 
 mod brokers;
 mod cluster;
@@ -27,33 +28,33 @@ pub use topics::*;
 /// The feature level `metadata.version` that records are written for: 4.3-IV0.
 pub const METADATA_VERSION: i16 = 30;
 
-/// The version of the frame around every record. 0 was a preview's; there is no other.
+/// The frame version of every record. Version 0 was used only by a preview release.
 const FRAME_VERSION: u32 = 1;
 
-/// Room that a record starts with.
+/// The initial buffer capacity for a record.
 const RECORD_BYTES: usize = 128;
 
-/// Why bytes of the metadata log are not a record. Nothing after it may be applied.
+/// The reason why a metadata record is invalid. No later record may be applied.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RecordError {
-    /// The frame ends early or holds a number that is too wide.
+    /// The frame is truncated or holds an overlong varint.
     Frame(DecodeError),
     /// The frame has a version that is not known.
     FrameVersion(u32),
     /// A type that is not known: the log was written for a newer `metadata.version`.
     UnknownType(u32),
-    /// The fields are not what type and version say.
+    /// The fields do not match the type and version.
     Body {
         /// The record's name in Kafka's schemas.
         record: &'static str,
         /// Its version.
         version: i16,
-        /// The field whose reading began last; empty before any.
+        /// The field that was being decoded. Empty before the first field.
         field: &'static str,
-        /// What was wrong.
+        /// The decoding error.
         cause: DecodeError,
     },
-    /// Bytes follow the record.
+    /// This many bytes follow the record.
     Garbage(usize),
 }
 
@@ -91,14 +92,14 @@ macro_rules! metadata_records {
                 }
             }
 
-            /// The version of the type that a cluster at [`METADATA_VERSION`] knows.
+            /// The latest version of the type at [`METADATA_VERSION`].
             fn newest(&self) -> i16 {
                 match self {
                     $( MetadataRecord::$variant(_) => $written, )*
                 }
             }
 
-            /// The declarations of all types, with their numbers.
+            /// The type ID and schema of each type.
             pub const SCHEMAS: &'static [(i16, &'static crate::message::Schema)] = &[$(($ty, $record::SCHEMA)),*];
 
             fn encode_body(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
@@ -132,7 +133,7 @@ metadata_records! {
     UnregisterBroker(UnregisterBrokerRecord) = 1, written 0;
     /// A topic is created.
     Topic(TopicRecord) = 2, written 0;
-    /// A partition is created, or its whole state told by a snapshot.
+    /// A partition is created, or a snapshot holds its full state.
     Partition(PartitionRecord) = 3, written 2;
     /// A configuration is set or deleted.
     Config(ConfigRecord) = 4, written 0;
@@ -160,23 +161,23 @@ metadata_records! {
     AccessControlEntry(AccessControlEntryRecord) = 18, written 0;
     /// An access rule is deleted.
     RemoveAccessControlEntry(RemoveAccessControlEntryRecord) = 19, written 0;
-    /// Nothing, so that the log's end moves.
+    /// A no-op that advances the log end offset.
     NoOp(NoOpRecord) = 20, written 0;
-    /// Where the migration from ZooKeeper stands.
+    /// The state of the migration from ZooKeeper.
     ZkMigrationState(ZkMigrationStateRecord) = 21, written 0;
     /// A SCRAM credential is deleted.
     RemoveUserScramCredential(RemoveUserScramCredentialRecord) = 22, written 0;
-    /// A transaction of records begins.
+    /// A metadata transaction begins.
     BeginTransaction(BeginTransactionRecord) = 23, written 0;
-    /// It ends, and its records count.
+    /// A metadata transaction is committed.
     EndTransaction(EndTransactionRecord) = 24, written 0;
-    /// It ends, and its records don't count.
+    /// A metadata transaction is aborted.
     AbortTransaction(AbortTransactionRecord) = 25, written 0;
     /// A delegation token is deleted.
     RemoveDelegationToken(RemoveDelegationTokenRecord) = 26, written 0;
     /// A controller registers.
     RegisterController(RegisterControllerRecord) = 27, written 0;
-    /// Eligible leader replicas are forgotten.
+    /// Eligible leader replicas are cleared.
     ClearElr(ClearElrRecord) = 28, written 0;
     /// A controller's registration ends.
     UnregisterController(UnregisterControllerRecord) = 29, written 0;
@@ -191,12 +192,12 @@ impl MetadataRecord {
         }
     }
 
-    /// The record as the value of a log record. Fails only on a text beyond 32767 bytes.
+    /// Encodes the record as the value of a log record. Fails only if a string exceeds 32767 bytes.
     pub fn encode(&self) -> Result<Bytes, EncodeError> {
         self.encode_at(self.version())
     }
 
-    /// The record at another version: for a cluster whose `metadata.version` is lower.
+    /// Encodes the record at `version`, for a cluster with a lower `metadata.version`.
     pub fn encode_at(&self, version: i16) -> Result<Bytes, EncodeError> {
         let mut writer = Writer::with_capacity(RECORD_BYTES);
         writer.uvarint(FRAME_VERSION);
@@ -206,7 +207,7 @@ impl MetadataRecord {
         Ok(writer.into_bytes())
     }
 
-    /// Reads the value of a log record: all of it, or it is an error.
+    /// Decodes the value of a log record. Trailing bytes are an error.
     pub fn decode(value: Bytes) -> Result<MetadataRecord, RecordError> {
         let mut reader = Reader::new(value);
         let mut number = || reader.uvarint().map_err(RecordError::Frame);
@@ -215,7 +216,7 @@ impl MetadataRecord {
             return Err(RecordError::FrameVersion(frame_version));
         }
         let ty = number()?;
-        // A version beyond int16 is one that no record has.
+        // A version beyond int16 is reported as unsupported.
         let version = i16::try_from(number()?).unwrap_or(i16::MAX);
         let record = MetadataRecord::decode_body(ty, &mut reader, version)?;
         match reader.remaining() {

@@ -1,4 +1,4 @@
-//! The frame around metadata records, and the versions that a cluster at 4.3-IV0 writes.
+//! Tests of the metadata record frame, and of the versions that a cluster at 4.3-IV0 writes.
 
 use bytes::Bytes;
 use model::Uuid;
@@ -24,7 +24,8 @@ fn records_are_written_at_the_versions_of_4_3() {
     assert_eq!(version(TopicRecord::default().into()), (2, 0));
 }
 
-/// As Kafka's controller: fencing is said in version 0, so that followers of any release understand it.
+/// Like Kafka's controller, Tidemark writes fencing at version 0, so that followers of any release can read
+/// it.
 #[test]
 fn a_registration_change_is_written_at_the_lowest_version_that_carries_it() {
     let fenced = BrokerRegistrationChangeRecord { broker_id: 1, fenced: 1, ..Default::default() };

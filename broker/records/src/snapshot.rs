@@ -1,14 +1,14 @@
-//! What a snapshot of the metadata holds (KIP-630), batch by batch, as Kafka's `RecordsSnapshotWriter` writes it.
+//! The batches of a metadata snapshot (KIP-630), as Kafka's `RecordsSnapshotWriter` writes them.
 //!
 //! ```text
 //! control batch   SnapshotHeader, and from kraft.version 1 on KRaftVersion and Voters
 //! data batches    metadata records
-//! control batch   SnapshotFooter: without it the snapshot is not whole
+//! control batch   SnapshotFooter: without it the snapshot is incomplete
 //! ```
 //!
-//! The offsets are the snapshot's own: they count from 0 on and have nothing to do with the log's. The epoch of every
-//! batch is that of the last record that the snapshot stands for. Which records make up the metadata is not known
-//! here, nor where the bytes are kept: whoever writes draws one batch after the other, whoever reads hands them in.
+//! Offsets in a snapshot start at 0 and are unrelated to the log's. Every batch has the epoch of the last log
+//! record that the snapshot contains. The caller chooses the records and does the I/O: it takes batches from
+//! an iterator to write, and passes them to a reader to read.
 
 use crate::batch::{
     BatchBuilder, BatchError, BatchHeader, HEADER_LEN, check_crc, records as batch_records, records_capped,
@@ -20,41 +20,41 @@ use bytes::Bytes;
 use model::{LeaderEpoch, Offset, Timestamp};
 use std::fmt;
 
-/// A batch that is written takes no further record when it would grow beyond so many bytes.
+/// The size in bytes at which the writer starts a new batch.
 const WRITTEN_BATCH_BYTES: usize = 1 << 20;
 
-/// Most bytes of a batch, decompressed: `KafkaRaftClient.MAX_BATCH_SIZE_BYTES`, beyond which Kafka writes none and
-/// reads none.
+/// Maximum decompressed size of a batch: `KafkaRaftClient.MAX_BATCH_SIZE_BYTES`. Kafka neither writes nor
+/// reads a larger one.
 pub const BATCH_BYTES_MAX: usize = 8 << 20;
 
-/// Records could not be made a snapshot.
+/// An error while encoding a snapshot.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum WriteError {
-    /// A record has no bytes: a text in it is too long.
+    /// A record cannot be encoded, because a string is too long.
     Encode(EncodeError),
-    /// A record, of so many bytes, has no room in a batch.
+    /// A record of this many bytes does not fit in a batch.
     TooLarge(usize),
 }
 
-/// Bytes are not a snapshot, or not the next batch of one.
+/// The reason why a snapshot, or its next batch, is invalid.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ReadError {
     /// A batch can't be read, or its checksum is wrong.
     Batch(BatchError),
-    /// A batch of so many bytes: see [`BATCH_BYTES_MAX`].
+    /// A batch of this many bytes exceeds [`BATCH_BYTES_MAX`].
     TooLarge(usize),
-    /// A batch begins at another offset than the one before it ended.
+    /// A batch does not start where the previous one ended.
     Offset {
-        /// Where it begins.
+        /// The batch's base offset.
         found: Offset,
-        /// Where it should.
+        /// The expected base offset.
         expected: Offset,
     },
     /// The first record is not a snapshot's header, or there is another header.
     Header,
-    /// Something follows the footer, or stands before it in its batch that should not.
+    /// A record follows the footer.
     Footer,
-    /// There is no footer: the end is missing.
+    /// The footer is missing.
     NotWhole,
     /// A control record can't be read.
     Control(ControlError),
@@ -62,10 +62,8 @@ pub enum ReadError {
     Record(Offset, RecordError),
 }
 
-/// Draws the batches of a snapshot, which stands for a log up to a record of `epoch`, appended at
-/// `last_contained`. Batches are stamped `now`.
-///
-/// After an error nothing more comes.
+/// Returns the batches of a snapshot whose last log record has `epoch` and was appended at `last_contained`.
+/// The batches have the timestamp `now`. The iterator ends after an error.
 pub fn write<I>(
     records: I,
     epoch: LeaderEpoch,
@@ -87,7 +85,7 @@ pub struct Batches<I> {
     now: Timestamp,
     /// Offset of the next record.
     next: Offset,
-    /// A record that found no room in the last batch.
+    /// A record that did not fit in the previous batch.
     value: Option<Bytes>,
     stage: Stage,
 }
@@ -106,11 +104,11 @@ impl<I: Iterator<Item = MetadataRecord>> Batches<I> {
         ControlRecord::batch(&[record], base, self.epoch, self.now).map_err(WriteError::Encode)
     }
 
-    /// As many of the records that are left as one batch has room for; `None` when none is left.
+    /// The next data batch, with as many records as fit. `None` if no record is left.
     fn data(&mut self) -> Result<Option<Bytes>, WriteError> {
         let mut batch = BatchBuilder::new(self.next, self.epoch);
         while let Some(value) = self.draw()? {
-            // A record's own lengths and deltas take no more than that.
+            // An upper bound for a record's lengths and deltas.
             const AROUND_BYTES: usize = 32;
             let len = batch.uncompressed_len() + value.len() + AROUND_BYTES;
             if batch.is_empty() && len > BATCH_BYTES_MAX {
@@ -163,16 +161,17 @@ impl<I: Iterator<Item = MetadataRecord>> Iterator for Batches<I> {
     }
 }
 
-/// What a batch of a snapshot is.
+/// The content of one batch of a snapshot.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Part {
-    /// Notes of the quorum: the header first, the footer last, and what stands with them.
+    /// Control records: the header, the footer, and the quorum's records.
     Control(Vec<ControlRecord>),
     /// Metadata: see [`metadata`].
     Data(Bytes),
 }
 
-/// Checks a snapshot batch by batch. Nothing of it may count before [`Reader::finish`] has said that it is whole.
+/// Validates a snapshot batch by batch. The caller must not rely on its content before [`Reader::finish`]
+/// succeeds.
 #[derive(Clone, Debug, Default)]
 pub struct Reader {
     /// Offset of the next record.
@@ -181,12 +180,12 @@ pub struct Reader {
 }
 
 impl Reader {
-    /// At the beginning of a snapshot.
+    /// A reader for the start of a snapshot.
     pub fn new() -> Reader {
         Reader::default()
     }
 
-    /// Takes the next batch, which must be a whole one.
+    /// Validates the next batch, which must be complete.
     pub fn read(&mut self, batch: &Bytes) -> Result<Part, ReadError> {
         if self.footer {
             return Err(ReadError::Footer);
@@ -226,7 +225,7 @@ impl Reader {
         if notes.is_empty() && self.next == Offset::ZERO { Err(ReadError::Header) } else { Ok(notes) }
     }
 
-    /// No batch is left.
+    /// Checks that the snapshot has ended with a footer.
     pub fn finish(self) -> Result<(), ReadError> {
         if self.footer { Ok(()) } else { Err(ReadError::NotWhole) }
     }

@@ -1,4 +1,4 @@
-//! Snapshots there and back, and what is not one.
+//! Tests of snapshot round trips and of invalid snapshots.
 
 use super::*;
 use crate::batch::Compression;
@@ -143,7 +143,7 @@ proptest! {
     fn a_flipped_bit_is_noticed_or_harmless(topics in 0usize..4, at: prop::sample::Index, bit in 0..8u8) {
         let batches = written(sample(topics));
         let mut bytes = batches.concat();
-        // Outside the checksum are the offset, which is checked, and the epoch, which says nothing.
+        // The checksum omits the offset, which is validated, and the epoch, which is unused.
         let at = at.index(bytes.len());
         bytes[at] ^= 1 << bit;
         let mut from = 0;

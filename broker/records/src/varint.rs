@@ -1,14 +1,14 @@
-//! Variable-length integers, as Kafka and Protocol Buffers write them: seven bits a byte, lowest first.
+//! Variable-length integers, as in Kafka and Protocol Buffers: seven bits per byte, lowest first.
 //!
-//! The records of a batch and the frames of metadata records are made of these. Every reader takes a slice,
-//! advances it past what was read, and refuses what does not fit the type: no value has more bytes than its
-//! width allows (5 for 32 bits, 10 for 64), so a reader never runs away with its input.
+//! Records and metadata record frames use them. Each read function advances a slice past the value, and
+//! rejects a value that does not fit its type. So it never reads more than 5 bytes for 32 bits, or 10 bytes
+//! for 64 bits.
 
 use std::fmt;
 
-/// Most bytes that a 32-bit value takes.
+/// Maximum encoded size of a 32-bit value.
 pub const VARINT_BYTES_MAX: usize = 5;
-/// Most bytes that a 64-bit value takes.
+/// Maximum encoded size of a 64-bit value.
 pub const VARLONG_BYTES_MAX: usize = 10;
 
 /// The bytes are not a variable-length integer.
@@ -100,7 +100,8 @@ pub fn size_of_i64(value: i64) -> usize {
     size_of_u64(((value << 1) ^ (value >> 63)) as u64)
 }
 
-/// Numbers of one byte and of two without a loop: a record has six numbers at least, and hardly any is longer.
+/// Reads one- and two-byte values without a loop. A record has at least six varints, and nearly all are that
+/// short.
 #[inline]
 fn read(input: &mut &[u8], bytes_max: usize) -> Result<u64, VarintError> {
     let bytes = *input;
@@ -117,7 +118,7 @@ fn read(input: &mut &[u8], bytes_max: usize) -> Result<u64, VarintError> {
     }
 }
 
-/// The one loop: up to `bytes_max` bytes, the last of which must not carry bits beyond the sixty-fourth.
+/// The general case: reads up to `bytes_max` bytes, and rejects bits beyond the 64th.
 #[inline(never)]
 fn read_long(input: &mut &[u8], bytes_max: usize) -> Result<u64, VarintError> {
     let mut value = 0u64;

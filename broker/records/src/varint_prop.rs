@@ -1,4 +1,4 @@
-//! Any integer survives its bytes, sizes are told right, and no input makes a reader run away.
+//! Property tests: integers round-trip, their sizes are predicted correctly, and reads are bounded.
 
 use super::*;
 use proptest::prelude::*;

@@ -1,9 +1,9 @@
-//! A log that is compacted against a list of everything that was written to it, through truncations, kills, power cuts at every
-//! operation and full disks.
+//! Compares a compacted log with a list of all appended batches, under truncations, kills, power losses at
+//! every operation and full disks.
 //!
-//! What must hold: what is left is what was written, where it was written; whoever replays the log ends with the same values as
-//! before; a tombstone lives through its time; below the clean point a key has one record. A log that can only be told from
-//! its batches has the same producers and the same epochs.
+//! The properties: remaining records keep their content and offsets. Replaying the log gives the same final
+//! values. A tombstone stays until its delete horizon. Below the first dirty offset each key has one record.
+//! Producer state and epochs can be rebuilt from the batches alone.
 
 #[path = "cleaner_steps_prop.rs"]
 mod drawn;
@@ -30,18 +30,19 @@ struct Stored {
 struct World {
     disk: MemoryDisk,
     config: LogConfig,
-    /// Taken while restarting.
+    /// `None` during a restart.
     log: Option<Log<MemoryDisk>>,
-    /// Everything that was appended and not cut off, as it was appended.
+    /// All batches that were appended and not truncated, in their original form.
     stored: Vec<Stored>,
     durable: Offset,
     start: Offset,
     how: Recovery,
     epoch: LeaderEpoch,
     now: i64,
-    /// For each cleaning that was begun: up to where it might go, and when tombstones might go that it met first.
+    /// For each cleaning that was started: its upper offset bound, and the delete horizon that it assigns.
     cleanings: Vec<(Offset, i64)>,
-    /// Whether something was cut off that was committed, as after an unclean election: what it had replaced is gone too.
+    /// Whether committed records were truncated, as after an unclean election. The older values that they
+    /// replaced are then lost too.
     lossy: bool,
 }
 
@@ -137,7 +138,7 @@ impl World {
             let written = all_of(&original.bytes);
             for record in all_of(bytes) {
                 assert!(written.contains(&record), "never written: {record:?}");
-                // Below the start they only share a batch with what is not.
+                // Ignore records below the log start offset that share a batch with later ones.
                 kept.extend((record.offset >= self.start).then_some(record));
             }
         }
@@ -148,7 +149,7 @@ impl World {
         self.check_told(left.first().map(|first| &first.header));
     }
 
-    /// What is left of each key.
+    /// Checks the remaining records of each key.
     fn check_keys(&mut self, kept: &[Record]) {
         let clean_to = self.log().clean_to();
         let mut last = BTreeMap::new();
@@ -173,7 +174,7 @@ impl World {
         assert_eq!(lost, None, "a record without a key in what is clean");
     }
 
-    /// What is told from the batches. `left`: the first of them.
+    /// Checks the epochs and producer state. `left` is the first remaining batch.
     fn check_told(&mut self, left: Option<&BatchHeader>) {
         let first = self.stored.iter().find(|stored| stored.header.last_offset() >= self.start);
         let first = first.map_or(self.start, |first| first.header.base_offset);
@@ -190,7 +191,7 @@ impl World {
         let log = self.log.as_ref().expect("open");
         let found = log.epochs().iter().filter(|entry| entry.start < log.end().0);
         let mut found: Vec<_> = found.map(|entry| (entry.epoch, entry.start)).collect();
-        // How a log begins whose beginning was trimmed, the first batch tells that is left.
+        // After the log start has advanced, the first remaining batch determines the first epoch.
         let lost = epochs
             .iter()
             .take_while(|(epoch, _)| found.first().is_some_and(|first| first.0 > *epoch))
@@ -237,7 +238,7 @@ impl World {
         }
     }
 
-    /// Cleans as far as there is memory for keys. Whether there was anything to clean.
+    /// Cleans as far as the offset map allows. Returns `None` if nothing was dirty or the disk blocked.
     fn clean(
         &mut self,
         clean: Clean,
@@ -271,7 +272,7 @@ impl World {
         self.how.clean_to = Offset::ZERO;
         self.lossy |= self.cleanings.iter().any(|(cleaned, _)| to < *cleaned);
         let end = finish(self.log().truncate(to)).expect("truncates").0;
-        // A gap that compaction has left there goes too: the log ends with its last batch.
+        // Truncation also removes a gap that compaction left there, so the log ends with its last batch.
         assert!(end <= to);
         self.stored.retain(|stored| stored.header.next_offset() <= end);
         self.how.recovery_point = self.how.recovery_point.min(end);
@@ -364,7 +365,7 @@ fn all_of(batch: &Bytes) -> Vec<Record> {
     records(batch).map(|record| record.expect("a record")).collect()
 }
 
-/// Puts segments in their places, and lets the log be used meanwhile.
+/// A `Host` that swaps segments and uses the log concurrently.
 struct Hosted<'a, F> {
     world: &'a mut World,
     busy: bool,
@@ -379,7 +380,7 @@ impl<F: FnMut(&mut World) + Send> Host<MemoryDisk> for Hosted<'_, F> {
 
     async fn replace(&mut self, replacement: Replacement<MemoryDisk>) -> Result<(), Unclean> {
         let (start, end) = (self.world.start, self.world.log().end().0);
-        // Of both, only what is sealed may be gone.
+        // A swap can invalidate this slice only if it starts in a sealed segment.
         let planned = self.world.log().slice(start, end, 5000, true);
         let sealed = start < self.world.log().active_base();
         let Some(swap) = self.world.log().begin_swap(replacement) else { return Err(Unclean::Over) };

@@ -1,10 +1,10 @@
-//! What is done to a log that is compacted, and how it is configured.
+//! Generates the steps and configurations of the cleaner's property test.
 
 use crate::LogConfig;
 use proptest::prelude::*;
 use records::batch::Compression;
 
-/// A record: its key, its value or none for a tombstone.
+/// A record's key and value length. A missing value is a tombstone.
 pub(super) type Drawn = (Option<u8>, Option<u8>);
 
 /// One step.
@@ -22,13 +22,13 @@ pub(super) enum Step {
         ms: u8,
     },
     Clean(Clean),
-    /// A cleaning that is cut short: what it holds is lost, and perhaps the power.
+    /// A cleaning that a kill or a power loss interrupts.
     CrashInClean {
         clean: Clean,
         after: u16,
         cut: Option<u64>,
     },
-    /// With so many bytes left on the disk.
+    /// A cleaning with limited free space.
     CleanOnFullDisk {
         clean: Clean,
         room: u16,
@@ -36,7 +36,7 @@ pub(super) enum Step {
     Truncate {
         back: u8,
     },
-    /// While a cleaning is under way: the log is cut at its end, or at its beginning.
+    /// A truncation (`Ok`) or an advance of the log start offset (`Err`) during a cleaning.
     CutInClean {
         clean: Clean,
         by: Result<u8, u8>,
@@ -47,7 +47,7 @@ pub(super) enum Step {
     },
     Restart {
         cut: Option<u64>,
-        /// Whether the files are gone that batches tell as well.
+        /// Whether to delete the producer snapshots and the epoch checkpoint, which recovery can rebuild.
         told: bool,
     },
     CrashInRecovery {
@@ -56,13 +56,13 @@ pub(super) enum Step {
     },
 }
 
-/// A cleaning.
+/// The parameters of a cleaning.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Clean {
-    /// How much of the durable log is committed.
+    /// The committed share of the durable log, out of 255.
     pub(super) committed: u8,
     pub(super) delete_retention_ms: u8,
-    /// Keys that there is memory for.
+    /// The capacity of the offset map in keys.
     pub(super) keys: u8,
     /// Whether the log is written to while segments are replaced.
     pub(super) busy: bool,

@@ -1,14 +1,14 @@
-//! One cleaning of one log: the dirty part is read for the last offset of each key, then everything up to there is copied
-//! without what those replace, group by group.
+//! One compaction pass over a log. It reads the dirty range to find the last offset of each key, then copies
+//! the segments up to there, group by group, without the superseded records.
 //!
 //! ```text
 //! start            clean          from      dirty      mapped        up_to        active segment
 //!   |───────────────────────────────|────────────────────|─────────────|──────────────────────▶
-//!   |────────────── copied, group by group ───────────────|  the next round, if the map was full
+//!   |────────────── copied, group by group ──────────────|  the next pass, if the map was full
 //! ```
 //!
-//! The log goes on meanwhile, and so do those who read it. Whoever runs the cleaning paces it, and has the log put each group in its
-//! place. When the log is cut, or let go of, the cleaning is over; what it has read since counts for nothing.
+//! Appends and reads continue meanwhile. The [`Host`] throttles the I/O and swaps each group into the log.
+//! Truncating or closing the log cancels the cleaning, and anything that it read afterwards is discarded.
 
 use super::filter::{Filter, Lasts, Left, Skipped, emptied};
 use super::groups::{Source, groups};
@@ -27,60 +27,62 @@ use runtime::{Disk, DiskError, DiskErrorKind};
 use std::future::Future;
 use std::sync::Weak;
 
-/// What a cleaning asks of whoever runs it.
+/// The callbacks that a cleaning needs from its caller.
 pub trait Host<D: Disk>: Send {
-    /// So many bytes have been read or written. The answer may take as long as they should have taken; false ends the cleaning.
+    /// Reports that `bytes` bytes were read or written. The future may wait, to throttle the cleaning.
+    /// Returning false cancels it.
     fn moved(&mut self, bytes: u64) -> impl Future<Output = bool> + Send;
 
-    /// Has the log put new segments in the place of old ones: [`crate::Log::begin_swap`] and what follows. [`Unclean::Over`] when it
-    /// takes none any more, [`Unclean::Failed`] when it has begun to.
+    /// Swaps new segments into the log, starting with [`crate::Log::begin_swap`]. Returns
+    /// [`CleanerError::Over`] if the log rejects the swap, and [`CleanerError::Failed`] if the swap fails
+    /// after it has begun.
     fn replace(&mut self, replacement: Replacement<D>) -> impl Future<Output = Result<(), Unclean>> + Send;
 
     /// Reports the first batch that the cleaning could not compact, and after which it kept all tombstones.
     fn skipped(&mut self, _batch: Skipped) {}
 }
 
-/// How a log is cleaned.
+/// The parameters of a cleaning.
 #[derive(Clone, Copy, Debug)]
 pub struct How {
     /// The wall clock.
     pub now: Timestamp,
-    /// `delete.retention.ms`: how long a tombstone stays that is cleaned for the first time.
+    /// `delete.retention.ms`: how long a tombstone is kept after its first cleaning.
     pub delete_retention_ms: i64,
-    /// What the offsets of keys may take.
+    /// The memory limit of the offset map.
     pub memory: Memory,
-    /// Any number that nobody can guess.
+    /// An unpredictable seed for the offset map's hash.
     pub secret: u64,
 }
 
-/// What a cleaning has done.
+/// The result of a cleaning.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Cleaned {
-    /// Everything below is clean.
+    /// The offset below which the log is now clean.
     pub to: Offset,
-    /// Bytes of batches that were read to be copied, and those that were left.
+    /// Bytes of batches that were read for copying.
     pub read: u64,
-    /// See `read`.
+    /// Bytes of batches that were retained.
     pub written: u64,
 }
 
-/// A cleaning that has been planned, and what of the log it needs.
+/// A planned cleaning, with the log state that it needs.
 pub struct Cleaning<D: Disk> {
     pub(super) view: View<D>,
     pub(super) config: LogConfig,
-    /// The log's first offset.
+    /// The log start offset.
     pub(super) start: Offset,
-    /// Everything below is clean.
+    /// The first dirty offset.
     pub(super) from: Offset,
-    /// Where a segment ends that is the last one that may be cleaned.
+    /// The end offset of the last cleanable segment.
     pub(super) up_to: Offset,
     pub(super) lasts: Lasts,
-    /// Dead when the log is not what it was.
+    /// A token that expires when the log is truncated or closed.
     pub(super) alive: Weak<()>,
 }
 
 impl<D: Disk> Cleaning<D> {
-    /// Cleans. Whatever comes of it, the log must be told: [`crate::Log::end_cleaning`].
+    /// Runs the cleaning. The caller must then call [`crate::Log::end_cleaning`], whatever the result.
     pub async fn run(self, how: How, host: &mut impl Host<D>) -> Result<Cleaned, Unclean> {
         let mut lasts = self.lasts.clone();
         let (map, mapped) = self.map(&how, &mut lasts, host).await?;
@@ -98,7 +100,7 @@ impl<D: Disk> Cleaning<D> {
             (cleaned.read, cleaned.written) = (cleaned.read + target.read, cleaned.written + target.written);
             match done {
                 Ok(true) => {}
-                // What a failure has left is for the next start: part of it may count already.
+                // Leave the files for recovery at the next start, because the swap may already be committed.
                 Err(Unclean::Failed(_)) => {}
                 _ => target.discard().await.map_err(Unclean::Failed)?,
             }
@@ -110,7 +112,7 @@ impl<D: Disk> Cleaning<D> {
         Ok(cleaned)
     }
 
-    /// The last offset of each key of the dirty part, and how far there was room for all keys.
+    /// Builds the offset map of the dirty range. Also returns the offset up to which all keys fitted.
     async fn map(
         &self,
         how: &How,
@@ -128,7 +130,7 @@ impl<D: Disk> Cleaning<D> {
                     continue;
                 }
                 let all = records(&batch);
-                // What can't be read stays, see `filter`: it takes the place of nothing.
+                // An unreadable batch is kept (see `filter`) and supersedes no record.
                 if all.clone().any(|record| record.is_err()) {
                     continue;
                 }
@@ -145,7 +147,7 @@ impl<D: Disk> Cleaning<D> {
         Ok((map, self.up_to))
     }
 
-    /// Copies what is left of a group. Whether that is anything else than what was there.
+    /// Copies the retained records of a group. Returns whether the result differs from the original.
     async fn copy(
         &self,
         group: &[Source],
@@ -154,7 +156,7 @@ impl<D: Disk> Cleaning<D> {
         host: &mut impl Host<D>,
     ) -> Result<bool, Unclean> {
         let mut changed = group.len() > 1;
-        // The last batch, if it is gone.
+        // The latest batch, if it was removed.
         let mut gone: Option<BatchHeader> = None;
         for source in group {
             let mut batches = Batches::open(self, *source).await?;
@@ -174,7 +176,8 @@ impl<D: Disk> Cleaning<D> {
             }
         }
         if let Some(header) = gone {
-            // A segment ends where the next one begins, or recovery takes what lies between for lost.
+            // Keep an empty batch so that the segment ends at the next one's base offset. Recovery would
+            // treat a gap as lost data.
             changed |= header.record_count > 0;
             target.push_rebuilt(&emptied(&header)).await.map_err(unwritten)?;
         }
@@ -188,7 +191,7 @@ impl<D: Disk> Cleaning<D> {
         Ok(true)
     }
 
-    /// What was read of a log that is not what it was is no news of it.
+    /// Classifies a read error. After a truncation or close, it only means that the cleaning was cancelled.
     fn unreadable(&self, error: ReadError) -> Unclean {
         match error {
             _ if self.alive.strong_count() == 0 => Unclean::Over,
@@ -209,14 +212,14 @@ fn unwritten(error: DiskError) -> Unclean {
     }
 }
 
-/// The batches of a segment, each of them checked.
+/// Reads and validates the batches of a segment.
 struct Batches<'a, D: Disk> {
     cleaning: &'a Cleaning<D>,
     base: Offset,
     next_base: Offset,
     walk: Walk<D::File>,
     order: Order,
-    /// Of the batch that came last.
+    /// The position of the latest batch.
     position: u64,
 }
 
@@ -246,7 +249,7 @@ impl<'a, D: Disk> Batches<'a, D> {
         Ok(Some((at.header, batch)))
     }
 
-    /// The batch that came last is not what it should be.
+    /// The error for a corrupt latest batch.
     fn corrupt(&self, error: BatchError) -> Unclean {
         self.flawed(Flaw::Batch(error))
     }

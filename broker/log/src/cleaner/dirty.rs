@@ -1,8 +1,8 @@
-//! How much of a log is dirty, which of that may be cleaned, and whether it has to be: Kafka's `LogCleanerManager`.
+//! Determines which part of a log is dirty and cleanable, and whether a cleaning is due (Kafka's
+//! `LogCleanerManager`).
 //!
-//! Only whole segments are cleaned, none that is still written to, and nothing that is not committed. What is too young
-//! (`min.compaction.lag.ms`) or has waited for too long (`max.compaction.lag.ms`) is told by timestamps, which are read from disk;
-//! everything else is known in memory.
+//! Only whole, sealed and committed segments are cleaned. The checks of `min.compaction.lag.ms` and
+//! `max.compaction.lag.ms` read timestamps from disk. Everything else needs no I/O.
 
 use super::Cleaning;
 use super::filter::Lasts;
@@ -14,42 +14,43 @@ use records::batch::{BatchHeader, HEADER_LEN};
 use runtime::{Disk, File};
 use std::sync::{Arc, Weak};
 
-/// When a log is to be cleaned.
+/// The thresholds that determine when a log is cleaned.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct When {
-    /// `min.cleanable.dirty.ratio`: when more than this share of it is dirty.
+    /// `min.cleanable.dirty.ratio`: a cleaning is due when the dirty share exceeds this.
     pub ratio_min: f64,
-    /// `min.compaction.lag.ms`: but no record that is younger.
+    /// `min.compaction.lag.ms`: younger records are not cleaned.
     pub lag_ms_min: i64,
-    /// `max.compaction.lag.ms`: or when a record has waited for so long.
+    /// `max.compaction.lag.ms`: a cleaning is due when a dirty record is older than this.
     pub lag_ms_max: i64,
 }
 
-/// Whether a log's time has come.
+/// Whether a cleaning is due.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Due {
-    /// It is to be cleaned up to there.
+    /// Clean now, up to this offset.
     Now(Offset),
-    /// Not before then, unless there is more to clean.
+    /// No cleaning is due before this time, unless the dirty range grows.
     Later(Timestamp),
 }
 
 /// The segments of a log that may be cleaned. Holds no data.
 pub struct Dirty<D: Disk> {
     view: View<D>,
-    /// Bytes that are clean.
+    /// The size of the clean segments in bytes.
     clean: u64,
-    /// The others, and where each one's next begins.
+    /// The cleanable segments, each with the next segment's base offset.
     segments: Vec<(Sealed, Offset)>,
 }
 
 impl<D: Disk> Log<D> {
-    /// Up to where it is clean.
+    /// The first dirty offset. The log is compacted below it.
     pub fn clean_to(&self) -> Offset {
         self.compaction.clean_to.max(self.start)
     }
 
-    /// What may be cleaned now, without I/O, of a log that is committed below `committed`. `None` when there is nothing.
+    /// The segments below `committed` that can be cleaned now, determined without I/O. `None` if there are
+    /// none.
     pub fn dirty(&self, committed: Offset) -> Option<Dirty<D>> {
         let (from, below) = (self.clean_to(), committed.min(self.durable_end().0));
         if self.removing || self.is_being_cleaned() || self.active.base <= from || self.is_fenced() {
@@ -63,8 +64,9 @@ impl<D: Disk> Log<D> {
         (!segments.is_empty()).then_some(Dirty { view, clean, segments })
     }
 
-    /// Begins to clean up to `up_to`, as [`Dirty`] tells it. `None` if that can't be: the log has been cut since, or
-    /// segments are being removed. Whatever comes of it, [`Log::end_cleaning`] has to follow.
+    /// Starts a cleaning up to `up_to`, an offset from [`Dirty`]. Returns `None` if the log was truncated
+    /// since, or segments are being removed. The caller must call [`Log::end_cleaning`] afterwards, whatever
+    /// the result.
     pub fn begin_cleaning(&mut self, up_to: Offset) -> Option<Cleaning<D>> {
         let from = self.clean_to();
         let is_end = self.sealed.iter().any(|segment| segment.base == up_to) || up_to == self.active.base;
@@ -85,9 +87,9 @@ impl<D: Disk> Log<D> {
         Some(cleaning)
     }
 
-    /// A cleaning is over. `to`: everything below is clean; `None` if it did not get to its end.
+    /// Ends a cleaning. `to` is the new first dirty offset, or `None` if the cleaning did not finish.
     pub fn end_cleaning(&mut self, to: Option<Offset>) {
-        // None if the log was cut meanwhile.
+        // The token is `None` if the log was truncated meanwhile.
         if self.compaction.cleaning.take().is_some()
             && let Some(to) = to
         {
@@ -95,24 +97,24 @@ impl<D: Disk> Log<D> {
         }
     }
 
-    /// Whether a cleaning is under way: nothing is removed before [`Log::end_cleaning`].
+    /// Whether a cleaning is running. No segment is deleted before [`Log::end_cleaning`].
     pub fn is_being_cleaned(&self) -> bool {
         self.compaction.cleaning.is_some()
     }
 
-    /// Whether that is the cleaning that is under way.
+    /// Whether `alive` is the token of the running cleaning.
     pub(crate) fn is_cleaned_by(&self, alive: &Weak<()>) -> bool {
         self.compaction.cleaning.as_ref().is_some_and(|cleaning| Arc::as_ptr(cleaning) == alive.as_ptr())
     }
 }
 
 impl<D: Disk> Dirty<D> {
-    /// Where the last segment ends that may be cleaned.
+    /// The end offset of the last cleanable segment.
     pub fn up_to(&self) -> Offset {
         self.segments.last().expect("a segment at least").1
     }
 
-    /// How much of the log's bytes is dirty, from 0 to 1.
+    /// The dirty share of the log's bytes, from 0 to 1.
     pub fn ratio(&self) -> f64 {
         self.ratio_of(&self.segments)
     }
@@ -122,12 +124,12 @@ impl<D: Disk> Dirty<D> {
         dirty as f64 / (self.clean + dirty).max(1) as f64
     }
 
-    /// Whether it may have to be cleaned, as far as that is known in memory.
+    /// Whether a cleaning may be due, determined without I/O.
     pub fn may_be_due(&self, when: &When) -> bool {
         self.ratio() > when.ratio_min || when.lag_ms_max < i64::MAX
     }
 
-    /// Whether it has to be cleaned, and up to where.
+    /// Determines whether a cleaning is due, and up to which offset.
     pub async fn judge(self, when: When, now: Timestamp) -> Result<Due, ReadError> {
         let old = self.older_than(now.0.saturating_sub(when.lag_ms_min), when).await?;
         let Some((_, up_to)) = old.last() else { return Ok(Due::Later(now)) };
@@ -142,13 +144,13 @@ impl<D: Disk> Dirty<D> {
             }
         }
         if old.len() < self.segments.len() {
-            // The others grow old while nothing is written.
+            // The remaining segments can become cleanable without any append.
             due = due.min(now);
         }
         Ok(if due < now { Due::Now(*up_to) } else { Due::Later(due) })
     }
 
-    /// The segments before the first one that has a record as late as `time`, or later.
+    /// The segments before the first one that has a timestamp later than `time`.
     async fn older_than(&self, time: i64, when: When) -> Result<&[(Sealed, Offset)], ReadError> {
         for (index, (segment, _)) in self.segments.iter().enumerate().filter(|_| when.lag_ms_min > 0) {
             if self.view.latest_of(*segment).await?.0 > time {

@@ -1,4 +1,4 @@
-//! Which part of a log is cleaned, and when.
+//! Tests of which segments are cleaned, and when.
 
 use super::*;
 use crate::memory_disk::{MemoryDisk, finish};
@@ -98,7 +98,7 @@ fn what_is_too_young_yet_is_looked_at_again() {
     let mut log = log(&[100, 100, 300, 400]);
     assert!(log.begin_cleaning(Offset(10)).is_some());
     log.end_cleaning(Some(Offset(10)));
-    // The old one alone is half of the log, and the other grows old while nothing is written.
+    // The old dirty segment is only half of the log. The young one becomes cleanable without any append.
     let when = When { ratio_min: 0.5, lag_ms_min: 50, lag_ms_max: i64::MAX };
     assert_eq!(judge(&log, when, 200), Due::Later(Timestamp(200)));
     assert_eq!(judge(&log, when, 400), Due::Now(Offset(30)));

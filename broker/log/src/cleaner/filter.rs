@@ -1,25 +1,28 @@
-//! What is left of a batch: the rules of Kafka's `Cleaner`, of which no offset ever changes.
+//! Decides which records of a batch compaction retains, by the rules of Kafka's `Cleaner`. Offsets never
+//! change.
 //!
-//! | record | stays |
+//! | record | retained |
 //! |---|---|
-//! | beyond what the map knows | always, as its batch is |
+//! | beyond the range of the offset map | always |
 //! | without a key | never |
 //! | the last one of its key | always, if it has a value |
-//! | a tombstone, if that is the last one of its key | until the delete horizon of its batch (KIP-534) |
-//! | an abort marker | always: the transaction index lists it, and a consumer skips its producer's batches until it sees it |
-//! | a commit marker | until nothing of the transaction was left in the cleaning before, and its horizon has passed |
+//! | a tombstone that is the last one of its key | until the delete horizon of its batch (KIP-534) |
+//! | an abort marker | always: the transaction index lists it, and consumers rely on seeing it |
+//! | a commit marker | until its transaction has no records left and its horizon has passed |
 //!
-//! A batch gets its delete horizon when it is cleaned for the first time: what a tombstone replaces is gone then, and whoever
-//! reads the log has `delete.retention.ms` to get past the tombstone. A batch that has lost all records goes as well, unless
-//! more than records is known by it: the last sequence number of its producer (KAFKA-5490), or where a leader's epoch begins.
-//! Recovery may have to tell both from the batches, and what lies beyond the cleaned part may be lost then: so the last batch
-//! within it counts, whatever a producer has sent since. (Kafka looks at the last one of all.)
+//! A batch gets its delete horizon at its first cleaning, which also removes the values that its tombstones
+//! delete. A consumer then has `delete.retention.ms` to read past the tombstone.
 //!
-//! A log of an earlier release may hold a batch that cannot be read. It stays whole, and so does every tombstone after it:
-//! the batch may hold a value that one of them deletes.
+//! A batch without records is removed, unless it holds its producer's last sequence number (KAFKA-5490) or
+//! starts a leader epoch. Recovery may have to rebuild both from the batches, and batches beyond the cleaned
+//! range may be lost by then. So the producer's last batch within that range is kept, even if it has sent
+//! more since. (Kafka keeps only the very last one.)
 //!
-//! The cleaner does not tell aborted records from committed ones, so transactional records replace nothing, and their
-//! tombstones stay.
+//! A log of an earlier release may hold a batch that cannot be read. It is retained, and so is every
+//! tombstone after it, because the batch may hold a value that one of them deletes.
+//!
+//! The cleaner does not distinguish aborted from committed records. So transactional records supersede
+//! nothing, and their tombstones are retained.
 
 use super::offset_map::OffsetMap;
 use crate::producers::{Marker, Producers};
@@ -30,42 +33,42 @@ use records::compression::Framing;
 use records::control::ControlRecord;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What is left of a batch.
+/// The retained part of a batch.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Left {
-    /// All of it.
+    /// The batch is unchanged.
     Whole,
-    /// This, in its place.
+    /// The batch is replaced with these bytes.
     Part(Bytes),
-    /// Nothing.
+    /// The batch is removed.
     Nothing,
 }
 
-/// By what the log knows a producer.
+/// Identifies the batch that preserves a producer's state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Last {
-    /// Its last record.
+    /// The batch with this last offset.
     Record(Offset),
-    /// The end of a transaction in this epoch, in which it has written nothing else.
+    /// A transaction marker with this producer epoch, in which the producer wrote no records.
     Marker(i16),
-    /// Any of its batches may be the last one that counts.
+    /// Not yet known, so every batch of the producer qualifies.
     Any,
 }
 
-/// Judges the batches of a log from its first one on.
+/// Filters the batches of a log in order, from the first one on.
 pub(super) struct Filter {
-    /// The last offset of every key of the dirty part, as far as `mapped`.
+    /// The last offset of each key in the dirty range, up to `mapped`.
     map: OffsetMap,
     mapped: Offset,
     now: Timestamp,
-    /// The delete horizon of what is cleaned now for the first time.
+    /// The delete horizon for batches that get one in this cleaning.
     horizon: Timestamp,
     lasts: Lasts,
-    /// Producers of whose present transaction a batch has come.
+    /// Producers whose current transaction has a batch in the log.
     in_transaction: BTreeSet<ProducerId>,
-    /// Of the batch before.
+    /// The leader epoch of the previous batch.
     epoch: LeaderEpoch,
-    /// Where the dirty part begins.
+    /// The first dirty offset.
     dirty_from: Offset,
     /// The first batch that could not be compacted.
     skipped: Option<Skipped>,
@@ -81,7 +84,7 @@ pub struct Skipped {
 }
 
 impl Filter {
-    /// `map` knows the dirty part up to `mapped`, which is not beyond the log's last stable offset.
+    /// `map` covers the dirty range up to `mapped`, which must not exceed the last stable offset.
     pub(super) fn new(
         (map, mapped): (OffsetMap, Offset),
         lasts: Lasts,
@@ -101,7 +104,7 @@ impl Filter {
         }
     }
 
-    /// Sets the offset from which the map knows the keys.
+    /// Sets the offset from which the map covers the keys.
     pub(super) fn dirty_from(self, dirty_from: Offset) -> Filter {
         Filter { dirty_from, ..self }
     }
@@ -116,7 +119,7 @@ impl Filter {
         Left::Whole
     }
 
-    /// What is left of the next batch.
+    /// Filters the next batch.
     pub(super) fn pass(&mut self, header: &BatchHeader, batch: &Bytes) -> Result<Left, BatchError> {
         if header.base_offset >= self.mapped {
             return Ok(Left::Whole);
@@ -208,12 +211,12 @@ impl Filter {
     }
 }
 
-/// By what the part of a log that is to be cleaned knows its producers.
+/// For each producer, the batch in the cleaned range that preserves its state.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Lasts(BTreeMap<ProducerId, Last>);
 
 impl Lasts {
-    /// Of a part that ends at `end`, as far as the log's own table tells.
+    /// Initializes the entries for a range that ends at `end` from the log's producer table.
     pub(super) fn below(end: Offset, producers: &Producers) -> Lasts {
         let last = producers.iter().map(|(id, producer)| match producer.batches().last() {
             Some(last) if last.last_offset < end => (id, Last::Record(last.last_offset)),
@@ -223,7 +226,7 @@ impl Lasts {
         Lasts(last.collect())
     }
 
-    /// Takes note of the next batch of the dirty part.
+    /// Updates the entries with the next batch of the dirty range.
     pub(super) fn note(&mut self, header: &BatchHeader) {
         let this = header.last_offset();
         match self.0.get_mut(&header.producer_id) {
@@ -233,7 +236,7 @@ impl Lasts {
         }
     }
 
-    /// Whether a producer is known by this batch.
+    /// Whether this batch preserves its producer's state.
     fn has(&self, header: &BatchHeader) -> bool {
         match self.0.get(&header.producer_id) {
             Some(Last::Record(offset)) => header.last_offset() == *offset,
@@ -249,7 +252,7 @@ fn is_abort(batch: &Bytes) -> bool {
     first.is_some_and(|record| matches!(ControlRecord::decode(&record), Ok(ControlRecord::Abort(_))))
 }
 
-/// A batch that has lost its records.
+/// The batch's header without any records.
 pub(super) fn emptied(header: &BatchHeader) -> Bytes {
     Bytes::copy_from_slice(&header.emptied().to_bytes())
 }

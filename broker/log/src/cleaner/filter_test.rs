@@ -1,4 +1,4 @@
-//! Kafka's special cases, batch by batch.
+//! Tests of the compaction rules for single batches.
 
 use super::*;
 use crate::cleaner::Memory;
@@ -104,7 +104,7 @@ fn the_last_batch_of_a_producer_stays_for_its_sequence_numbers() {
     assert_eq!((left.record_count, left.last_sequence(), left.last_offset()), (0, 2, Offset(12)));
     let Left::Part(emptied) = emptied else { unreachable!() };
     assert_eq!(pass(&mut filter, &emptied), Left::Whole);
-    // It has produced again, or was forgotten.
+    // The producer has written a later batch, or has expired.
     assert_eq!(pass(&mut begun(0, &[("a", 20)], &Producers::default()), &emptied), Left::Nothing);
 }
 
@@ -148,7 +148,7 @@ fn a_commit_marker_outlives_its_transaction() {
     let Left::Part(due) = due else { unreachable!() };
     assert_eq!(pass(&mut begun(99, &[], &none), &due), Left::Whole);
     assert_eq!(pass(&mut begun(100, &[], &none), &due), Left::Nothing);
-    // A producer that nothing but the marker tells of is fenced by it.
+    // If only the marker holds the producer's epoch, its header is kept to fence older epochs.
     let mut producers = Producers::default();
     producers.apply(&BatchHeader::parse(&end).unwrap(), Marker::read(&end));
     assert_eq!(header(&pass(&mut begun(100, &[], &producers), &due)).producer_epoch, 2);
@@ -200,14 +200,14 @@ fn what_producers_have_sent_unseen_harms_nobody() {
         header.crc = header.computed_crc(&batch[HEADER_LEN..]);
         (header, batch)
     };
-    // Timestamps that mean nothing.
+    // Invalid timestamps.
     let (odd, batch) = compressed(-5);
     let odd = Bytes::from([&odd.to_bytes()[..], &batch[HEADER_LEN..]].concat());
     let mut filter = begun(0, &[("b", 20)], &Producers::default());
     let left = pass(&mut filter, &odd);
     let Left::Part(part) = &left else { panic!("{left:?}") };
     assert_eq!(records(part).next().unwrap().unwrap().timestamp, Timestamp::NONE);
-    // Nothing that could be decompressed.
+    // A payload that cannot be decompressed.
     let (mut header, _) = compressed(0);
     let garbage = [7; 9];
     header.length = (HEADER_LEN - 12 + garbage.len()) as i32;

@@ -1,5 +1,5 @@
-//! What Kafka 4.3's own log cleaner leaves of a log (`testdata/Golden.java`), and what ours does: the same bytes, and some batches without
-//! records that Kafka does without.
+//! Compares compaction with the output of Kafka 4.3's log cleaner (`testdata/Golden.java`). The bytes are
+//! identical, except for some empty batches that Kafka omits.
 
 use super::scene::clean;
 use crate::memory_disk::{MemoryDisk, finish};
@@ -9,7 +9,7 @@ use model::{LeaderEpoch, Offset};
 use records::batch::{BatchHeader, split};
 use std::path::PathBuf;
 
-/// When it was cleaned first, and again a day later.
+/// The time of the first cleaning. The second is a day later.
 const NOW: i64 = 1_800_000_000_000;
 const DAY: i64 = 86_400_000;
 
@@ -21,7 +21,7 @@ fn batches(file: &'static [u8]) -> Vec<(BatchHeader, Bytes)> {
     split(Bytes::from_static(file)).map(batch).collect()
 }
 
-/// Appends what is not in the log yet, a segment for each epoch.
+/// Appends the batches that are not in the log yet, with one segment per epoch.
 fn append(log: &mut Log<MemoryDisk>, file: &'static [u8]) {
     let end = log.end().0;
     for (header, batch) in batches(file).into_iter().filter(|(header, _)| header.base_offset >= end) {
@@ -33,7 +33,7 @@ fn append(log: &mut Log<MemoryDisk>, file: &'static [u8]) {
     finish(log.roll()).unwrap();
 }
 
-/// Compares what is left, but for batches that are kept for their epochs alone, or for where the log's segment ends.
+/// Compares the log with `file`, ignoring empty batches that only start an epoch or end a segment.
 fn is_left(log: &Log<MemoryDisk>, file: &'static [u8]) {
     let kafkas = batches(file);
     let left = finish(log.slice(log.start(), log.end().0, 1 << 20, true).read()).unwrap();

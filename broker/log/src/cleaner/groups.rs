@@ -1,5 +1,5 @@
-//! Which segments become one: neighbours that fit into one segment, as they were before the cleaning. So segments don't get
-//! smaller for ever, and a group never outgrows what its indexes can address.
+//! Groups adjacent segments whose sizes before the cleaning fit into one segment. This keeps segments from
+//! shrinking indefinitely, and keeps each group within the limits of its indexes.
 
 use crate::LogConfig;
 use crate::index::IndexEntry;
@@ -8,10 +8,10 @@ use crate::segment::Sealed;
 use crate::time_index::TimeEntry;
 use model::Offset;
 
-/// A segment, and where the next one begins.
+/// A segment and the next segment's base offset.
 pub(super) type Source = (Sealed, Offset);
 
-/// Splits what is to be cleaned into groups, in order.
+/// Splits the segments into groups, in order.
 pub(super) fn groups<'a>(mut sources: &'a [Source], config: &LogConfig) -> Vec<&'a [Source]> {
     let mut groups = Vec::new();
     while !sources.is_empty() {
@@ -22,7 +22,7 @@ pub(super) fn groups<'a>(mut sources: &'a [Source], config: &LogConfig) -> Vec<&
     groups
 }
 
-/// How many of the first segments become one.
+/// The number of leading segments that form one group.
 fn one(sources: &[Source], config: &LogConfig) -> usize {
     let base = sources[0].0.base;
     let (mut bytes, mut offset_entries, mut time_entries) = (0, 0, 0);
@@ -35,7 +35,7 @@ fn one(sources: &[Source], config: &LogConfig) -> usize {
             && time_entries * TimeEntry::LEN <= config.segment_index_bytes as usize
             && next_base.0 - 1 - base.0 <= i64::from(i32::MAX)
     };
-    // One that is too large by itself is still a group.
+    // An oversized segment forms a group of its own.
     sources.iter().take_while(fits).count().max(1)
 }
 

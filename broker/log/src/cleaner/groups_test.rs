@@ -2,7 +2,7 @@
 
 use super::*;
 
-/// Segments by their sizes, 100 offsets each.
+/// Segments with these sizes and 100 offsets each.
 fn sources(sizes: &[u64]) -> Vec<Source> {
     let segment = |(index, size): (usize, &u64)| {
         let base = Offset(index as i64 * 100);

@@ -1,39 +1,40 @@
-//! The last offset of every key in a part of a log, in bounded memory (Kafka's `OffsetMap`).
+//! Maps each key in a range of a log to its last offset, in bounded memory (Kafka's `OffsetMap`).
 //!
-//! A key is known by 128 bits of a hash and nothing else. They depend on a secret that is drawn for each cleaning, because
-//! two keys that met would cost one of them its last record: whoever chooses keys can't choose such a pair.
+//! Only a 128-bit hash of each key is stored, so a collision would lose the last record of one key. The hash
+//! uses a new random secret for each cleaning, which prevents a producer from choosing colliding keys.
 
 use super::Memory;
 use model::Offset;
 use std::hash::{DefaultHasher, Hasher};
 
-/// Bytes that a key takes, however long it is.
+/// Bytes per key, regardless of the key's length.
 const KEY_BYTES: usize = size_of::<Slot>();
 
-/// The two halves of a key's hash, and its last offset plus one: 0 in a slot that is free.
+/// The two halves of a key's hash, and its last offset plus one. The last word is 0 in a free slot.
 type Slot = [u64; 3];
 
-/// A hash table whose collisions go to the next free slot. Nothing is ever taken out.
+/// A hash table with linear probing. Entries are never removed.
 pub(crate) struct OffsetMap {
     slots: Vec<Slot>,
     keys: usize,
-    /// Less than there are slots: a search ends at a free one.
+    /// The maximum number of keys. It is less than the number of slots, so every probe ends at a free slot.
     keys_max: usize,
     secret: u64,
 }
 
 impl OffsetMap {
-    /// A map with room for the keys of so many records, or for as many as fit into `memory`.
+    /// A map for the keys of `records` records, or for as many as fit into `memory`.
     pub(crate) fn new(memory: Memory, records: u64, secret: u64) -> OffsetMap {
         let load = memory.load.clamp(0.01, 0.99);
         let wanted = (records as f64 / load) as usize + 2;
         let slots = wanted.min(memory.bytes as usize / KEY_BYTES).max(2);
         let keys_max = ((slots as f64 * load) as usize).clamp(1, slots - 1);
-        // Zeros, of which the system hands out no more than are written to.
+        // The OS allocates zeroed pages only when they are first written.
         OffsetMap { slots: vec![[0; 3]; slots], keys: 0, keys_max, secret }
     }
 
-    /// Notes the last offset of a key. False when there is no room for another key: then nothing has changed.
+    /// Sets the last offset of a key. Returns false, and changes nothing, if the key is new and the map is
+    /// full.
     pub(crate) fn put(&mut self, key: &[u8], offset: Offset) -> bool {
         let hash = self.hash(key);
         let at = self.find(hash);
@@ -47,13 +48,13 @@ impl OffsetMap {
         true
     }
 
-    /// The last offset of a key that was noted.
+    /// The last offset of a key.
     pub(crate) fn get(&self, key: &[u8]) -> Option<Offset> {
         let next = self.slots[self.find(self.hash(key))][2];
         next.checked_sub(1).map(|offset| Offset(offset as i64))
     }
 
-    /// The slot that has this hash, or the free one that it would go to.
+    /// The slot that holds this hash, or the free slot where it belongs.
     fn find(&self, hash: [u64; 2]) -> usize {
         let slots = self.slots.len();
         let mut at = ((u128::from(hash[0]) * slots as u128) >> 64) as usize;

@@ -1,4 +1,4 @@
-//! The map against a tree, when there is room and when there is none.
+//! Compares the offset map with a `BTreeMap`, before and after it is full.
 
 use super::*;
 use proptest::prelude::*;

@@ -1,11 +1,11 @@
-//! Cleaning a log in memory from one end to the other, for tests of what comes of it.
+//! A test fixture that runs a complete cleaning of an in-memory log.
 
 use super::{Cleaned, Host, How, Memory, Unclean};
 use crate::memory_disk::{MemoryDisk, finish};
 use crate::{Log, Replacement};
 use model::Timestamp;
 
-/// Puts segments in their places at once.
+/// A `Host` that swaps segments immediately.
 struct Swaps<'a>(&'a mut Log<MemoryDisk>);
 
 impl Host<MemoryDisk> for Swaps<'_> {
@@ -21,7 +21,7 @@ impl Host<MemoryDisk> for Swaps<'_> {
     }
 }
 
-/// Syncs the log and cleans what can be cleaned, with room for all keys.
+/// Syncs the log and cleans all cleanable segments, with an offset map that holds all keys.
 pub(crate) fn clean(
     log: &mut Log<MemoryDisk>,
     now: i64,

@@ -1,5 +1,5 @@
-//! The segments that take the place of a group. One of them, as a rule: but records that get a delete horizon grow by some bytes, and
-//! what is compressed again may be longer than it was.
+//! Writes the segments that replace a group. There is usually one, but a delete horizon or recompression can
+//! make batches grow.
 
 use super::groups::Source;
 use crate::LogConfig;
@@ -15,17 +15,17 @@ use model::Offset;
 use records::batch::BatchHeader;
 use runtime::{Disk, DiskError, File, OpenMode};
 
-/// What is being written in the place of a group.
+/// The new segments for one group.
 pub(super) struct Target<'a, D: Disk> {
     view: &'a View<D>,
     config: &'a LogConfig,
     pub(super) group: &'a [Source],
-    /// Bytes that one segment may have.
+    /// The maximum size of one segment in bytes.
     bytes_max: u64,
     segments: Vec<Unfinished<D>>,
-    /// One past the last batch.
+    /// The offset after the last batch.
     end: Offset,
-    /// Bytes of batches that were looked at, and those of them that are left.
+    /// Bytes of batches that were read. `written` counts the retained bytes.
     pub(super) read: u64,
     pub(super) written: u64,
 }
@@ -38,7 +38,7 @@ impl<'a, D: Disk> Target<'a, D> {
         Target { view, config, group, bytes_max, segments, end, read: 0, written: 0 }
     }
 
-    /// Adds a batch. Where it doesn't fit, another segment begins where the last batch ended.
+    /// Adds a batch. If it does not fit, starts a new segment at the end offset of the previous batch.
     pub(super) async fn push(&mut self, header: &BatchHeader, batch: &Bytes) -> Result<(), DiskError> {
         let len = batch.len() as u64;
         if self.segments.last().is_none_or(|last| last.size() > 0 && last.size() + len > self.bytes_max) {
@@ -54,13 +54,13 @@ impl<'a, D: Disk> Target<'a, D> {
         Ok(())
     }
 
-    /// Adds a batch that was built anew.
+    /// Adds a batch that the filter rebuilt.
     pub(super) async fn push_rebuilt(&mut self, batch: &Bytes) -> Result<(), DiskError> {
         let header = BatchHeader::parse(batch).expect("just built");
         self.push(&header, batch).await
     }
 
-    /// Completes the segments with their indexes, and syncs them. Their names are not durable.
+    /// Completes and fsyncs the segments and their indexes. Their directory entries are not yet durable.
     pub(super) async fn finish(&mut self) -> Result<Vec<Renewed<D::File>>, DiskError> {
         let mut renewed = Vec::with_capacity(self.segments.len());
         for segment in &mut self.segments {
@@ -79,7 +79,7 @@ impl<'a, D: Disk> Target<'a, D> {
         Ok(renewed)
     }
 
-    /// Removes what was written: nobody wants it.
+    /// Removes the files that were written.
     pub(super) async fn discard(self) -> Result<(), DiskError> {
         let suffixes = [names::LOG, names::OFFSET_INDEX, names::TIME_INDEX];
         let suffixes = suffixes.map(|suffix| format!("{suffix}{}", names::UNFINISHED));

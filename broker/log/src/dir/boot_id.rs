@@ -1,18 +1,21 @@
-//! `.tidemark-boot`: in which run of the kernel a broker was started last, and what it was about to register as.
+//! The `.tidemark-boot` file: the kernel boot ID at the broker's last start, and the incarnation that it was
+//! about to register.
 //!
-//! What a process has written survives the process, in the page cache, for as long as the kernel runs: a process that was
-//! killed leaves every replica as it was. A start that finds the file of its own kernel's run may say so (KIP-966 asks it of
-//! brokers that were stopped in order only), and its replicas stay eligible. After a power cut, or on another machine, the
-//! file says nothing. So it needs no sync.
+//! Written data survives a killed process in the page cache for as long as the kernel runs, so a kill leaves
+//! every replica intact. A broker that finds the current boot ID in this file may report that to the
+//! controller, and its replicas stay eligible. (KIP-966 allows this only after a clean shutdown.) After a
+//! power loss, or on another machine, the boot ID differs and the file is ignored. So it needs no fsync.
 //!
-//! It is written before the process registers, whose epoch is not known then. Should it be killed, the next one asks the
-//! controllers under which epoch that incarnation is registered, if it is.
+//! The file is written before the broker registers, when its broker epoch is still unknown. After a kill, the
+//! next process queries the controllers for the epoch under which that incarnation is registered, if any.
 //!
-//! It also tells the next start what may be wrong with the logs: after a kill next to nothing (`damage`). But a process that follows a power
-//! cut may be killed before it has opened them all, and what the cut has torn is still there. So it says whether that is over.
+//! The file also determines which defects recovery tolerates: after a kill, almost none (see `corruption`). A
+//! process that starts after a power loss may be killed before it has recovered all logs, and torn writes
+//! then remain. So the file records whether all logs have been recovered.
 //!
-//! A sync that fails may take what was written out of the cache: then the file goes. A file system that is taken from under a
-//! process and mounted again while the kernel runs may have lost as much, and the file can't tell: see docs/internals/storage.md.
+//! A failed fsync may drop written data from the page cache, so the broker then removes the file. Remounting
+//! the file system without a reboot may also lose data, which this file cannot detect. See
+//! docs/internals/storage.md.
 
 use crate::checkpoint::{CheckpointError, read_whole};
 use bytes::Bytes;
@@ -23,25 +26,27 @@ use std::path::Path;
 /// The file's name in the data directory.
 const FILE: &str = ".tidemark-boot";
 
-/// What the file says of the process that wrote it.
+/// The content of the file, which describes the process that wrote it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Boot {
-    /// The kernel's run, in the kernel's own words.
+    /// The kernel's boot ID.
     pub(crate) boot: String,
-    /// What it was about to register as.
+    /// The incarnation ID that the process was about to register.
     pub(crate) incarnation: Uuid,
-    /// The broker's epoch under which the replicas had been left as it found them; none if they may have lacked records.
+    /// The broker epoch under which the replicas were left intact before this process started. `None` if they
+    /// may have lost records.
     pub(crate) found: Option<BrokerEpoch>,
-    /// Whether every log here has been opened since the kernel started, or was closed before: what is in them has not been torn.
+    /// Whether every log was opened since the kernel booted or closed cleanly before, so that none has torn
+    /// writes.
     pub(crate) recovered: bool,
 }
 
-/// What the file says; `None` when there is none, or nothing to be made of it.
+/// Reads the file. Returns `None` if it is missing or malformed.
 pub(crate) async fn read<D: Disk>(disk: &D) -> Result<Option<Boot>, CheckpointError> {
     Ok(read_whole(disk, Path::new(FILE)).await?.and_then(|content| decode(&content)))
 }
 
-/// Replaces the file. After an error the old one is there.
+/// Replaces the file. On an error the old file remains.
 pub(crate) async fn write<D: Disk>(disk: &D, boot: &Boot) -> Result<(), DiskError> {
     let Boot { boot, incarnation, found, recovered } = boot;
     let found = found.unwrap_or(BrokerEpoch(-1));
@@ -56,13 +61,13 @@ pub(crate) async fn write<D: Disk>(disk: &D, boot: &Boot) -> Result<(), DiskErro
     };
     let written = written.await;
     if written.is_err() {
-        // What there is of it takes space that others need.
+        // Free the space of the partial file.
         let _ = disk.remove_file(Path::new(&temporary)).await;
     }
     written
 }
 
-/// Removes it, if it is there.
+/// Removes the file if it exists.
 pub(crate) async fn remove<D: Disk>(disk: &D) -> Result<(), DiskError> {
     match disk.remove_file(Path::new(FILE)).await {
         Err(error) if error.kind != DiskErrorKind::NotFound => Err(error),

@@ -1,4 +1,4 @@
-//! What the file says, and what says nothing.
+//! Tests of reading and writing `.tidemark-boot`.
 
 use super::*;
 use crate::memory_disk::{MemoryDisk, finish};

@@ -1,7 +1,9 @@
-//! `.kafka_cleanshutdown`: the last incarnation stopped in order, with everything synced.
+//! The `.kafka_cleanshutdown` file, which records that the previous process shut down cleanly with all data
+//! fsynced.
 //!
-//! The file vouches once. It is removed, durably, before anything else in the data directory is touched: a crash
-//! while logs are being opened must not find it again and take a half-opened directory for a clean one.
+//! The file is valid for one start only. It is durably removed before anything else in the data directory
+//! changes. Otherwise a crash while logs are being opened would leave a half-opened directory marked as
+//! clean.
 
 use crate::checkpoint::{CheckpointError, read_whole, replace};
 use bytes::Bytes;
@@ -12,26 +14,26 @@ use std::path::Path;
 /// The file's name in the data directory.
 const FILE: &str = ".kafka_cleanshutdown";
 
-/// The last incarnation stopped in order.
+/// A clean shutdown of the previous process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CleanShutdown {
-    /// The broker epoch it ran under (KIP-966); `None` when the file does not tell (Kafka before 4.0).
+    /// The broker epoch of that process (KIP-966). `None` if the file has none (Kafka before 4.0).
     pub broker_epoch: Option<BrokerEpoch>,
 }
 
-/// What the file says, if it is there.
+/// Reads the file if it exists.
 pub(crate) async fn read<D: Disk>(disk: &D) -> Result<Option<CleanShutdown>, CheckpointError> {
     let found = read_whole(disk, Path::new(FILE)).await?;
     Ok(found.map(|content| CleanShutdown { broker_epoch: decode(&content) }))
 }
 
-/// Removes the file, if it is there. When this returns, no crash brings it back.
+/// Durably removes the file if it exists.
 pub(crate) async fn remove<D: Disk>(disk: &D) -> Result<(), DiskError> {
     match disk.remove_file(Path::new(FILE)).await {
         Err(error) if error.kind != DiskErrorKind::NotFound => return Err(error),
         _ => {}
     }
-    // Also when nothing was found: an earlier incarnation may have removed the name and been killed before this.
+    // Also if the file was missing: an earlier process may have removed it and been killed before this fsync.
     disk.sync_dir(Path::new("")).await
 }
 
@@ -41,8 +43,8 @@ pub(crate) async fn write<D: Disk>(disk: &D, epoch: BrokerEpoch) -> Result<(), D
     replace(disk, Path::new(""), FILE, Bytes::from(content)).await
 }
 
-/// The number behind `"brokerEpoch":` in one flat JSON object. Anything else is "unknown", as in Kafka: only the
-/// file's presence matters for recovery.
+/// Parses the number after `"brokerEpoch":` in a flat JSON object. Any other content means an unknown epoch,
+/// as in Kafka. Only the file's presence matters for recovery.
 fn decode(content: &[u8]) -> Option<BrokerEpoch> {
     let text = std::str::from_utf8(content).ok()?;
     let object = text.trim().strip_prefix('{')?.strip_suffix('}')?;

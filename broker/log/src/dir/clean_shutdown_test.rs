@@ -1,4 +1,4 @@
-//! The clean-shutdown file vouches once.
+//! Tests that the clean shutdown file is valid for exactly one start.
 
 use super::*;
 use crate::memory_disk::{MemoryDisk, finish, run};

@@ -1,4 +1,5 @@
-//! `.tidemark-clock`: what time it was when somebody last ran here, for a start at which the wall clock is wrong (`model::Calendar`).
+//! The `.tidemark-clock` file: the last time that a broker recorded here. It is used if the wall clock is
+//! wrong at startup (`model::Calendar`).
 
 use crate::checkpoint::{CheckpointError, read_text, replace};
 use bytes::Bytes;
@@ -9,7 +10,7 @@ use std::path::Path;
 /// The file's name in the data directory.
 const FILE: &str = ".tidemark-clock";
 
-/// What the file says; `None` when there is none, or nothing to be made of it.
+/// Reads the file. Returns `None` if it is missing or malformed.
 pub(crate) async fn read<D: Disk>(disk: &D) -> Result<Option<Timestamp>, DiskError> {
     match read_text(disk, Path::new(FILE)).await {
         Ok(text) => Ok(text.and_then(|text| decode(&text))),

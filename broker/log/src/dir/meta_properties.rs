@@ -1,4 +1,4 @@
-//! `meta.properties`, version 1: whose data directory this is.
+//! The `meta.properties` file, version 1, which identifies the cluster and node that own a data directory.
 
 use super::properties;
 use crate::checkpoint::{CheckpointError, malformed, read_text, replace};

@@ -1,4 +1,4 @@
-//! The data directory as a whole: its lock, its identity, its checkpoints, and how the last incarnation ended.
+//! The data directory: its lock, its identity, its checkpoints, and how the previous process stopped.
 
 pub(crate) mod boot_id;
 pub(crate) mod clean_shutdown;
@@ -20,23 +20,23 @@ use std::path::Path;
 
 /// Held by the process that owns the directory. Kafka locks the same file.
 const LOCK: &str = ".lock";
-/// Everything below these offsets has been synced.
+/// The checkpoint of recovery points. Everything below them has been fsynced.
 const RECOVERY_POINTS: &str = "recovery-point-offset-checkpoint";
-/// Records below these offsets are gone.
+/// The checkpoint of log start offsets.
 const LOG_STARTS: &str = "log-start-offset-checkpoint";
-/// Compaction has been here below these offsets.
+/// The checkpoint of the offsets below which logs are compacted.
 const CLEANED: &str = "cleaner-offset-checkpoint";
-/// Records below these offsets are committed.
+/// The checkpoint of high watermarks.
 const HIGH_WATERMARKS: &str = "replication-offset-checkpoint";
 
 /// The data directory could not be opened.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum DirectoryError {
-    /// Another process has it open.
+    /// Another process holds the lock.
     InUse,
-    /// The disk refused.
+    /// The disk returned an error.
     Disk(DiskError),
-    /// A file in it is not what it should be.
+    /// A file in the directory is malformed.
     Malformed(CheckpointError),
 }
 
@@ -70,42 +70,43 @@ impl fmt::Display for DirectoryError {
 
 impl std::error::Error for DirectoryError {}
 
-/// The incarnation of a broker before this one, which left every replica as it was.
+/// How the previous broker process stopped, if it left every replica intact.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Predecessor {
-    /// It stopped in order, registered under this epoch.
+    /// It shut down cleanly while registered with this epoch.
     Stopped(BrokerEpoch),
-    /// Its process was killed in this run of the kernel, which has kept what it wrote.
+    /// It was killed since the kernel booted, so the page cache has kept its writes.
     Killed {
-        /// What it had registered as, or was about to.
+        /// The incarnation ID that it had registered, or was about to register.
         incarnation: Uuid,
-        /// The epoch whose replicas it had found as they had been left, if it had.
+        /// The broker epoch under which the replicas were left intact before it started, if they were.
         found: Option<BrokerEpoch>,
     },
 }
 
-/// An open data directory. Nobody else has it while this lives.
+/// An open data directory. It holds the lock until it is dropped.
 pub struct Directory<D: Disk> {
     disk: D,
-    /// Kept for its drop.
+    /// The lock, which is released on drop.
     _lock: D::Lock,
     meta: Option<MetaProperties>,
     clean: Option<CleanShutdown>,
     boot: Option<Boot>,
     last_time: Option<Timestamp>,
-    /// Whether what the last incarnation vouched for has been taken over: [`Directory::begin`].
+    /// Whether [`Directory::begin`] has consumed the clean shutdown file.
     begun: bool,
-    /// Whether everything was made durable then, where nobody vouched for it.
+    /// Whether `begin` made all files durable after an unclean shutdown.
     settled: bool,
-    /// Whether the last incarnation was killed, and had opened every log here: they are as it has left them.
+    /// Whether the previous process was killed after it had recovered every log, so the logs are exactly as
+    /// it wrote them.
     killed: bool,
-    /// Logs that were here at the start, that a power cut may have torn, and that nobody has opened since.
+    /// Logs that may have torn writes from a power loss and have not been opened since the start.
     unrecovered: BTreeSet<PartitionName>,
-    /// What is written down of this incarnation, while there are any of those.
+    /// The boot file of this process, kept for a rewrite when `unrecovered` becomes empty.
     noted: Option<Boot>,
-    /// Logs that have been asked about since, and may have been changed.
+    /// Logs for which `recovery` was called, and which may have changed since.
     touched: BTreeSet<PartitionName>,
-    /// As found at the start; later ones are the caller's to know.
+    /// The checkpoint as read at startup. The caller tracks later values.
     recovery_points: OffsetCheckpoint,
     log_starts: OffsetCheckpoint,
     cleaned: OffsetCheckpoint,
@@ -114,7 +115,7 @@ pub struct Directory<D: Disk> {
 }
 
 impl<D: Disk> Directory<D> {
-    /// Locks the directory and reads how it was left. Only the lock file may be created.
+    /// Locks the directory and reads its state. Creates no file except the lock file.
     pub async fn open(disk: D) -> Result<Directory<D>, DirectoryError> {
         let lock = disk.lock(Path::new(LOCK)).await?;
         let meta = MetaProperties::read(&disk).await?;
@@ -147,22 +148,24 @@ impl<D: Disk> Directory<D> {
         })
     }
 
-    /// Checkpoints that were found damaged and taken for empty ones, for the log of the start. Without recovery
-    /// points all of every log is checked; without start offsets, records once deleted may be back; without the cleaner's
-    /// offsets all is cleaned again; without high watermarks less is known to be committed until other replicas are heard of.
+    /// The errors of corrupt checkpoints, which were treated as empty. The caller logs them.
+    ///
+    /// Without recovery points, every log is validated in full. Without log start offsets, deleted records
+    /// may reappear. Without cleaner offsets, logs are compacted again. Without high watermarks, fewer
+    /// records are known to be committed until other replicas report.
     pub fn damage(&self) -> &[CheckpointError] {
         &self.damage
     }
 
-    /// Whose directory it is; `None` when it is new.
+    /// The directory's identity. `None` if it is not formatted.
     pub fn meta(&self) -> Option<&MetaProperties> {
         self.meta.as_ref()
     }
 
-    /// Makes a new directory somebody's, durably. Panics when it is somebody else's already.
+    /// Durably writes the identity of a new directory. Panics if it is already formatted.
     pub async fn format(&mut self, meta: MetaProperties) -> Result<(), DiskError> {
         assert!(self.meta.is_none(), "the directory is formatted");
-        // What somebody has emptied may have kept the files whose names begin with a dot, which vouch for what was there.
+        // An operator who emptied the directory may have missed the dotfiles, which describe the old content.
         if self.clean.take().is_some() {
             clean_shutdown::remove(&self.disk).await?;
         }
@@ -174,17 +177,17 @@ impl<D: Disk> Directory<D> {
         Ok(())
     }
 
-    /// How the last incarnation ended: `None` unless in order.
+    /// The clean shutdown of the previous process. `None` after an unclean shutdown.
     pub fn clean_shutdown(&self) -> Option<CleanShutdown> {
         self.clean
     }
 
-    /// Takes over what the last incarnation vouched for, before anything else is touched: when this returns, no crash brings
-    /// the clean-shutdown file back. A process that is killed from now on, in this run of the kernel (`boot`), leaves what it
-    /// has found to the next one.
+    /// Durably removes the clean shutdown file. Call it before changing anything else. If this process is
+    /// later killed during the same kernel boot (`boot`), the next process inherits the state that this one
+    /// found.
     ///
-    /// A process that was killed may have left anything in memory alone. That is made durable here, if the disk can do it at once:
-    /// thousands of logs that were at rest would take some syncs each.
+    /// A killed process may have left data only in the page cache. If the disk supports it, this method
+    /// fsyncs everything at once, which saves several fsyncs for each of thousands of idle logs.
     pub async fn begin(&mut self, boot: Option<&str>, incarnation: Uuid) -> Result<(), DiskError> {
         if self.clean.is_none() {
             self.killed =
@@ -195,8 +198,8 @@ impl<D: Disk> Directory<D> {
         }
         if let (Some(boot), Some(Predecessor::Stopped(epoch))) = (boot, self.predecessor(boot)) {
             match self.write_boot(boot, incarnation, Some(epoch)).await {
-                // Then an older file may say as much. Without one, a kill before the broker is registered costs its replicas
-                // their eligibility.
+                // On a full disk an older boot file may still serve. Without one, a kill before registration
+                // makes the replicas ineligible.
                 Err(error) if error.kind != DiskErrorKind::NoSpace => return Err(error),
                 _ => {}
             }
@@ -210,7 +213,7 @@ impl<D: Disk> Directory<D> {
         Ok(())
     }
 
-    /// The last incarnation, if all replicas are as it left them.
+    /// The previous process, if it left all replicas intact.
     pub fn predecessor(&self, boot: Option<&str>) -> Option<Predecessor> {
         let stopped = self.clean.and_then(|clean| clean.broker_epoch).filter(|epoch| epoch.0 >= 0);
         let same = self.boot.as_ref().filter(|last| boot == Some(last.boot.as_str()));
@@ -218,8 +221,8 @@ impl<D: Disk> Directory<D> {
         stopped.map(Predecessor::Stopped).or(same.map(killed))
     }
 
-    /// Notes that the broker is about to register as `incarnation`, in this run of the kernel, with the replicas that were
-    /// left under the epoch `found`, if they were left whole.
+    /// Records that the broker is about to register as `incarnation` during this kernel boot. `found` is the
+    /// epoch under which the replicas were left intact, if they were.
     pub async fn write_boot(
         &mut self,
         boot: &str,
@@ -233,8 +236,9 @@ impl<D: Disk> Directory<D> {
         Ok(())
     }
 
-    /// The log of `partition` is open, or gone. With the last one that a power cut may have torn it is noted that from now on a kill
-    /// explains no more than the end of a write. After an error that is tried again when this is said once more, of any log.
+    /// Reports that the log of `partition` is open or deleted. After the last log that may have had torn
+    /// writes, updates the boot file, so that recovery after a kill tolerates only a partial last write.
+    /// After an error, the next call for any partition retries the update.
     pub async fn recovered(&mut self, partition: &PartitionName) -> Result<(), DiskError> {
         self.unrecovered.remove(partition);
         if self.unrecovered.is_empty()
@@ -246,19 +250,20 @@ impl<D: Disk> Directory<D> {
         Ok(())
     }
 
-    /// What was written can't be trusted any more, whether the kernel runs on or not.
+    /// Removes the boot file, because written data may be lost even without a reboot.
     pub async fn forget_boot(&self) -> Result<(), DiskError> {
         boot_id::remove(&self.disk).await
     }
 
-    /// The partitions that have a directory here, by name.
+    /// The partitions that have a directory here, sorted by name.
     pub async fn partitions(&self) -> Result<Vec<PartitionName>, DiskError> {
         let entries = self.disk.list(Path::new("")).await?;
         let dirs = entries.into_iter().filter(|entry| entry.kind == EntryKind::Dir);
         Ok(dirs.filter_map(|entry| PartitionName::from_dir(&entry.name)).collect())
     }
 
-    /// What to open a partition's log with. Who asks twice has been at it: then it counts as settled no more.
+    /// The recovery state with which to open a partition's log. Only the first call reports it as settled,
+    /// because the caller may change the log.
     pub fn recovery(&mut self, partition: &PartitionName) -> Recovery {
         assert!(self.begun, "a log is opened while the last incarnation still vouches for it");
         let settled = self.settled && self.touched.insert(partition.clone());
@@ -273,7 +278,8 @@ impl<D: Disk> Directory<D> {
         }
     }
 
-    /// What was found of `partition` is another's: it is not recovered by that.
+    /// Discards the checkpointed offsets of `partition`, because they belong to an earlier log with the same
+    /// name.
     pub fn forget(&mut self, partition: &PartitionName) {
         self.recovery_points.remove(partition);
         self.log_starts.remove(partition);
@@ -281,49 +287,48 @@ impl<D: Disk> Directory<D> {
         self.high_watermarks.remove(partition);
     }
 
-    /// The recovery points as found at the start, of partitions that nobody has opened yet too.
+    /// The recovery points as read at startup, including those of partitions that are not open yet.
     pub fn recovery_points(&self) -> &OffsetCheckpoint {
         &self.recovery_points
     }
 
-    /// The log start offsets as found at the start.
+    /// The log start offsets as read at startup.
     pub fn log_starts(&self) -> &OffsetCheckpoint {
         &self.log_starts
     }
 
-    /// Up to where logs were clean, as found at the start.
+    /// The cleaner offsets as read at startup.
     pub fn cleaned(&self) -> &OffsetCheckpoint {
         &self.cleaned
     }
 
-    /// How far partitions were known to be committed, as found at the start: a log may end before that.
+    /// The high watermarks as read at startup. A log may end below its high watermark.
     pub fn high_watermarks(&self) -> &OffsetCheckpoint {
         &self.high_watermarks
     }
 
-    /// Replaces the recovery points of all partitions, durably: take them from `Log::recovery_point`.
+    /// Durably replaces the recovery points of all partitions. Take them from `Log::recovery_point`.
     pub async fn write_recovery_points(&self, offsets: &OffsetCheckpoint) -> Result<(), DiskError> {
         write_offsets(&self.disk, RECOVERY_POINTS, offsets).await
     }
 
-    /// Replaces the log start offsets of all partitions, durably. Kafka leaves out those that are the base offset
-    /// of the first segment; both ways are read.
+    /// Durably replaces the log start offsets of all partitions. Kafka omits those that equal the base offset
+    /// of the first segment. Both forms can be read.
     pub async fn write_log_starts(&self, offsets: &OffsetCheckpoint) -> Result<(), DiskError> {
         write_offsets(&self.disk, LOG_STARTS, offsets).await
     }
 
-    /// Replaces the offsets up to which logs are clean, durably: take them from `Log::clean_to`. Logs that are not compacted
-    /// need none.
+    /// Durably replaces the cleaner offsets. Take them from `Log::clean_to`. Only compacted logs need one.
     pub async fn write_cleaned(&self, offsets: &OffsetCheckpoint) -> Result<(), DiskError> {
         write_offsets(&self.disk, CLEANED, offsets).await
     }
 
-    /// What time it was when somebody last ran here, as found at the start; `None` if nobody has written that down.
+    /// The last time that a previous process recorded here, as read at startup. `None` if there is no record.
     pub fn last_time(&self) -> Option<Timestamp> {
         self.last_time
     }
 
-    /// Writes down what time it is, durably: not what the wall clock says while that is in doubt.
+    /// Durably records the current time. Do not pass a wall clock reading that is suspected to be wrong.
     pub async fn write_time(&self, now: Timestamp) -> Result<(), DiskError> {
         clock_file::write(&self.disk, now).await
     }
@@ -333,9 +338,9 @@ impl<D: Disk> Directory<D> {
         write_offsets(&self.disk, HIGH_WATERMARKS, offsets).await
     }
 
-    /// Vouches for the directory, as a broker that was registered under `epoch`; -1 if it never was: then it has changed no
-    /// replica, and what it found still holds. Every log must have been closed and every checkpoint written without an error;
-    /// otherwise drop the directory instead.
+    /// Writes the clean shutdown file for a broker that was registered with `epoch`. Pass -1 if it never
+    /// registered: it then changed no replica, and the previous epoch is kept. Every log must be closed and
+    /// every checkpoint written without an error. Otherwise drop the directory instead.
     pub async fn close(self, epoch: BrokerEpoch) -> Result<(), DiskError> {
         let found = self.clean.and_then(|clean| clean.broker_epoch);
         let epoch = found.filter(|_| epoch.0 < 0).unwrap_or(epoch);

@@ -1,11 +1,11 @@
-//! The data directory: locked, remembered, and clean only once.
+//! Tests of the data directory's lock, checkpoints and shutdown state.
 
 use super::*;
 use crate::memory_disk::{MemoryDisk, finish};
 use model::{BrokerId, ClusterId, PartitionIndex};
 use runtime::OpenMode;
 
-/// As the process of `incarnation` opens it in a run of the kernel.
+/// Opens the directory as process `incarnation` during kernel boot `boot`.
 fn begin(disk: &MemoryDisk, boot: &str, incarnation: u8) -> Directory<MemoryDisk> {
     let mut directory = finish(Directory::open(disk.clone())).expect("opens");
     finish(directory.begin(Some(boot), Uuid([incarnation; 16]))).expect("begins");

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-/// Writes one `key=value` line each, in the order given, with what Java's loader would misread escaped.
+/// Writes one `key=value` line per entry, in the given order, with the escapes that Java's loader needs.
 pub(crate) fn encode(entries: &[(&str, String)]) -> String {
     let mut text = String::new();
     for (key, value) in entries {
@@ -28,8 +28,8 @@ fn escape(text: &str, key: bool, out: &mut String) {
     }
 }
 
-/// Reads `key=value`, `key:value` and `key value` lines, comments (`#`, `!`), escapes and continued lines. Of a
-/// key given twice the last one counts, as in Java. There is no such thing as a malformed file.
+/// Reads `key=value`, `key:value` and `key value` lines, comments (`#`, `!`), escapes and continued lines. As
+/// in Java, the last value of a repeated key wins. Every input is valid.
 pub(crate) fn decode(text: &str) -> BTreeMap<String, String> {
     let mut entries = BTreeMap::new();
     let mut lines = text.lines();

@@ -1,4 +1,4 @@
-//! What Java would write is read, and what we write Java would read.
+//! Tests of compatibility with Java's `Properties` format.
 
 use super::*;
 use proptest::prelude::*;

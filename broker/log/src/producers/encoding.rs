@@ -1,4 +1,4 @@
-//! A table of producers as bytes: Kafka's `ProducerSnapshot`, version 1.
+//! Encodes the producer table in Kafka's `ProducerSnapshot` format, version 1.
 //!
 //! ```text
 //! 0 version i16 (1) | 2 CRC-32C u32 of all from 6 on | 6 count i32 | entries of 46 bytes
@@ -6,9 +6,9 @@
 //!        | coordinator epoch i32 | first offset of the open transaction i64, or -1
 //! ```
 //!
-//! Kafka stores the last batch of each producer and forgets the others with each restart, so that a batch that is sent
-//! again afterwards may be appended a second time. Here the earlier ones stand before the last one, as entries of their own
-//! of the same producer: of those Kafka's reader keeps the last.
+//! Kafka stores only the last batch of each producer, so after a restart it may not recognize a retry of an
+//! earlier batch. Tidemark writes the earlier batches as additional entries of the same producer, before the
+//! last one. Kafka's reader keeps the last entry.
 
 use super::{BATCHES_MAX, Kept, Producer, Producers};
 use bytes::Bytes;
@@ -22,7 +22,7 @@ const COUNT_AT: usize = 6;
 const ENTRIES_AT: usize = 10;
 const ENTRY_LEN: usize = 46;
 
-/// The file of a table.
+/// Encodes a table as a snapshot file.
 pub(super) fn encode(table: &Producers) -> Bytes {
     let mut bytes = vec![0; ENTRIES_AT];
     let mut count = 0i32;
@@ -57,7 +57,7 @@ fn put(bytes: &mut Vec<u8>, id: ProducerId, producer: &Producer, kept: Option<Ke
     bytes.extend_from_slice(&producer.transaction.map_or(-1, |first| first.0).to_be_bytes());
 }
 
-/// Reads the file of a table of a log that ended at `end`; `None` when it is none, or not whole.
+/// Decodes a snapshot that was taken at offset `end`. Returns `None` if it is invalid or incomplete.
 pub(super) fn decode(bytes: &[u8], end: Offset) -> Option<Producers> {
     let entries = bytes.get(ENTRIES_AT..)?;
     let count = usize::try_from(i32::from_be_bytes(field(bytes, COUNT_AT))).ok()?;

@@ -1,4 +1,4 @@
-//! The file's bytes, Kafka's own among them; what is damaged is not read.
+//! Tests of the producer snapshot format, including Kafka's own bytes and corrupt files.
 
 use super::*;
 use proptest::prelude::*;
@@ -16,7 +16,7 @@ fn listed(table: &Producers) -> Vec<(ProducerId, Producer)> {
     table.iter().map(|(id, producer)| (id, producer.clone())).collect()
 }
 
-/// A producer of these batches.
+/// A producer with these batches.
 fn of(epoch: i16, batches: &[Kept]) -> Producer {
     let timestamp = batches.last().map_or(Timestamp::NONE, |last| last.timestamp);
     let mut producer = Producer { epoch, timestamp, ..Producer::default() };
@@ -24,7 +24,7 @@ fn of(epoch: i16, batches: &[Kept]) -> Producer {
     producer
 }
 
-/// Three producers: one of a batch, one in a transaction, one of whom only a marker is known.
+/// Three producers: one with a batch, one in a transaction, and one with only a marker.
 fn golden() -> Producers {
     let simple = Producer {
         epoch: 3,
@@ -47,7 +47,7 @@ fn golden() -> Producers {
 
 #[test]
 fn the_file_is_kafkas() {
-    // What `ProducerStateManager.writeSnapshot` of Apache Kafka 4.1.0 writes for these producers.
+    // The output of Apache Kafka 4.1.0's `ProducerStateManager.writeSnapshot` for these producers.
     let golden_file = include_str!("golden.hex").trim();
     let bytes: String = encode(&golden()).iter().map(|byte| format!("{byte:02x}")).collect();
     assert_eq!(bytes, golden_file);
@@ -60,7 +60,7 @@ fn earlier_batches_stand_before_the_last_one() {
     let bytes = encode(&before);
     assert_eq!(bytes.len(), ENTRIES_AT + 4 * ENTRY_LEN);
     assert_eq!(listed(&decode(&bytes, Offset(21)).expect("whole")), listed(&before));
-    // Of the entries of one producer the last has the last batch: the one that Kafka's reader keeps.
+    // A producer's last entry holds its last batch, because Kafka's reader keeps that entry.
     let last = read(&bytes[bytes.len() - ENTRY_LEN..]);
     assert_eq!((last.0, last.1.last_sequence()), (ProducerId(7), 4));
 }
@@ -100,7 +100,7 @@ fn what_is_damaged_is_not_read() {
         assert!(decode(&spoilt, Offset(0)).is_none(), "at {at}");
     }
     assert!(decode(&vec![0; bytes.len()], Offset(0)).is_none(), "a length without its data");
-    // A count that the entries don't bear out, under a right checksum.
+    // A count that exceeds the entries, with a valid checksum.
     let mut spoilt = bytes;
     spoilt[COUNT_AT..ENTRIES_AT].copy_from_slice(&4i32.to_be_bytes());
     let crc = crc32c(&spoilt[COUNT_AT..]);
@@ -124,7 +124,7 @@ proptest! {
         let read = decode(&bytes, Offset(0));
         prop_assert_eq!(read.is_some(), right && bytes.len() >= ENTRIES_AT);
         if let Some(table) = read {
-            // Whatever it is, it can be written and read again.
+            // Any decoded table must round-trip.
             let again = decode(&encode(&table), Offset(0)).expect("just written");
             prop_assert_eq!(encode(&again), encode(&table));
         }

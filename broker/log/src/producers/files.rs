@@ -1,19 +1,19 @@
-//! The table of producers on disk: snapshots beside a log's segments, under Kafka's names.
+//! Producer snapshot files, stored next to a log's segments under Kafka's names.
 //!
 //! ```text
 //! topic-0/
 //!   00000000000000000000.log
-//!   00000000000000004711.log  00000000000000004711.snapshot      the producers of all batches below 4711
-//!   00000000000000005000.snapshot                                written when the log was closed, where it ended
+//!   00000000000000004711.log  00000000000000004711.snapshot      the producer state below offset 4711
+//!   00000000000000005000.snapshot                                written at the log end on close
 //! ```
 //!
-//! One is written where each segment begins, and where the log ends when it is closed. It gets its name when its bytes are
-//! durable: what has the name is whole, or the disk has damaged it since; then it is removed and the one before it serves.
-//! Opening a log, and cutting it, load the latest one that lies within it and replay the batches behind that.
+//! A snapshot is written at each roll and when the log is closed. It gets its final name only after an fsync.
+//! If the disk corrupts it later, it is removed and the previous one is used. Opening or truncating a log
+//! loads the latest snapshot within the log and replays the batches after it.
 //!
-//! A snapshot beyond the log's end is of records that a crash has lost, or that have been cut off. It is gone, durably,
-//! before anything is appended in their place. One that the log's beginning has overtaken goes when a later one is there
-//! that still lies at or below the first segment, so that the table can always be told from files.
+//! A snapshot beyond the log end describes lost or truncated records, and is durably removed before the next
+//! append. A snapshot below the log start is removed once a later one exists at or below the first segment's
+//! base offset, so the table can always be rebuilt from files.
 
 use super::encoding::{decode, encode};
 use super::{Marker, Producers};
@@ -27,17 +27,17 @@ use runtime::{Disk, DiskError, DiskErrorKind, File, OpenMode};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-/// A log's account of its producers: the table, and which snapshots of it are in the directory.
+/// A log's producer table, its snapshot files and its aborted transactions.
 #[derive(Default)]
 pub(crate) struct Account {
     pub(crate) table: Producers,
-    /// Where the log ended when they were written.
+    /// The offsets of the snapshots in the directory.
     pub(crate) snapshots: BTreeSet<Offset>,
     pub(crate) transactions: TransactionIndex,
 }
 
 impl Account {
-    /// Takes note of a batch that is in the log now, all of whose bytes `bytes` gives.
+    /// Applies a batch that is in the log. `bytes` returns the whole batch, and is called only for a marker.
     pub(crate) fn apply(&mut self, header: &BatchHeader, bytes: impl FnOnce() -> bytes::Bytes) {
         let control = Marker::is_in(header).then(bytes);
         if let Some(control) = &control {
@@ -46,8 +46,8 @@ impl Account {
         self.table.apply(header, control.as_ref().and_then(Marker::read));
     }
 
-    /// Writes a snapshot of the table under another name, to be synced and then put in its place. None if it is there, or if
-    /// there is no space for it: it only spares the next start some reading.
+    /// Writes a snapshot under a temporary name, for the caller to fsync and publish. Returns `None` if it
+    /// already exists or the disk is full. A snapshot only shortens the replay at the next start.
     pub(crate) async fn write<D: Disk>(
         &self,
         disk: &D,
@@ -65,7 +65,7 @@ impl Account {
         };
         match written.await {
             Err(DiskError { kind: DiskErrorKind::NoSpace, .. }) => {
-                // What there is of it takes space that others need. The next start would remove it, too.
+                // Free the space of the partial file. The next start would also remove it.
                 let _ = disk.remove_file(&path).await;
                 Ok(None)
             }
@@ -73,14 +73,15 @@ impl Account {
         }
     }
 
-    /// Puts a snapshot that was written and synced in its place. Its name is durable after a sync of the directory.
+    /// Renames an fsynced snapshot to its final name, which is durable after an fsync of the directory.
     pub(crate) async fn place<D: Disk>(&mut self, disk: &D, dir: &Path, at: Offset) -> Result<(), DiskError> {
         disk.rename(&unfinished(dir, at), &segment_file(dir, at, names::PRODUCERS)).await?;
         self.snapshots.insert(at);
         Ok(())
     }
 
-    /// Removes those of a longer log. Whether there were any; durable after a sync of the directory.
+    /// Removes the snapshots beyond `end`, and returns whether there were any. The removal is durable after
+    /// an fsync of the directory.
     pub(crate) async fn remove_beyond<D: Disk>(
         &mut self,
         disk: &D,
@@ -90,7 +91,7 @@ impl Account {
         self.retain(disk, dir, |at| at <= end).await
     }
 
-    /// Those that a log does not need whose first segment begins at `first`.
+    /// The snapshots that are obsolete once the first segment starts at `first`.
     pub(crate) fn needless_from(&self, first: Offset) -> Vec<Offset> {
         let Some(kept) = self.snapshots.range(..=first).next_back() else { return Vec::new() };
         self.snapshots.range(..kept).copied().collect()
@@ -103,7 +104,7 @@ impl Account {
         keep: impl Fn(Offset) -> bool,
     ) -> Result<bool, DiskError> {
         let gone: Vec<Offset> = self.snapshots.iter().copied().filter(|at| !keep(*at)).collect();
-        // The last first: of a crash's leavings, the latest within the log is the one to go by.
+        // Remove the latest first, because recovery after a crash uses the latest snapshot within the log.
         for at in gone.iter().rev() {
             remove(disk, dir, *at).await?;
             self.snapshots.remove(at);
@@ -111,7 +112,7 @@ impl Account {
         Ok(!gone.is_empty())
     }
 
-    /// Loads the latest snapshot that is whole, of those there are, and removes what is damaged. Where it ends.
+    /// Loads the latest valid snapshot, and removes later corrupt ones. Returns its offset.
     async fn load<D: Disk>(&mut self, disk: &D, dir: &Path) -> Result<Option<Offset>, DiskError> {
         self.table = Producers::default();
         while let Some(at) = self.snapshots.last().copied() {
@@ -127,7 +128,7 @@ impl Account {
 }
 
 impl<D: Disk> Log<D> {
-    /// Tells the producers of a log that has just been opened, from the snapshots that were `found` in its directory.
+    /// Rebuilds the producer state of a newly opened log. `found` holds the snapshots in its directory.
     pub(crate) async fn load_producers(
         &mut self,
         found: BTreeSet<Offset>,
@@ -151,7 +152,7 @@ impl<D: Disk> Log<D> {
         self.replay_producers(from).await
     }
 
-    /// Tells the producers of a log that has been cut, if what was cut off had any.
+    /// Rebuilds the producer state after a truncation, if the removed batches affected it.
     pub(crate) async fn reload_producers(&mut self) -> Result<(), DiskError> {
         if self.account.remove_beyond(&self.disk, &self.dir, self.end.0).await? {
             self.disk.sync_dir(&self.dir).await?;
@@ -164,7 +165,7 @@ impl<D: Disk> Log<D> {
         self.replay_producers(from).await
     }
 
-    /// Replays the batches from a snapshot on; all there are, if there is none.
+    /// Replays the batches from a snapshot's offset on, or all batches if there is no snapshot.
     async fn replay_producers(&mut self, from: Option<Offset>) -> Result<(), DiskError> {
         let from = from.unwrap_or(Offset::ZERO);
         let sealed = self.sealed.iter().map(|segment| (segment.base, segment.size));
@@ -176,7 +177,8 @@ impl<D: Disk> Log<D> {
         Ok(())
     }
 
-    /// Replays a segment's batches between two offsets. What is damaged tells nothing: whoever reads it is told so.
+    /// Replays a segment's batches between two offsets. Corrupt data is skipped here, and reported when a
+    /// reader reaches it.
     async fn replay_segment(
         &mut self,
         base: Offset,
@@ -210,7 +212,7 @@ impl<D: Disk> Log<D> {
     }
 }
 
-/// Removes a snapshot, if it is there.
+/// Removes a snapshot if it exists.
 pub(crate) async fn remove<D: Disk>(disk: &D, dir: &Path, at: Offset) -> Result<(), DiskError> {
     match disk.remove_file(&segment_file(dir, at, names::PRODUCERS)).await {
         Err(error) if error.kind != DiskErrorKind::NotFound => Err(error),
@@ -218,7 +220,7 @@ pub(crate) async fn remove<D: Disk>(disk: &D, dir: &Path, at: Offset) -> Result<
     }
 }
 
-/// Reads one; `None` when it is damaged, unreadable, or gone.
+/// Reads a snapshot. Returns `None` if it is corrupt, unreadable or missing.
 async fn read<D: Disk>(disk: &D, dir: &Path, at: Offset) -> Result<Option<Producers>, DiskError> {
     let path = segment_file(dir, at, names::PRODUCERS);
     match crate::checkpoint::read_whole(disk, &path).await {

@@ -1,5 +1,5 @@
-//! Snapshots of producers on a disk that loses what it may: rolls, cuts and closings interrupted at each of their
-//! operations, by kills and power cuts.
+//! Tests of producer snapshots, with kills and power losses at each disk operation of a roll, truncation or
+//! close.
 
 use crate::Recovery;
 use crate::memory_disk::{MemoryDisk, finish, run};
@@ -25,7 +25,7 @@ fn path(at: i64) -> String {
     format!("t-0/{at:020}.snapshot")
 }
 
-/// A log of that many batches, all synced.
+/// A log of `batches` batches, all synced.
 fn written(batches: usize) -> (MemoryDisk, TestLog) {
     let disk = MemoryDisk::default();
     let mut log = open(&disk, point(0));
@@ -52,7 +52,7 @@ fn one_stands_where_a_segment_begins_and_one_where_the_log_was_closed() {
     let log = open(&disk, clean(10));
     assert_eq!(snapshots(&disk), [3, 6, 9, 10], "none of an earlier closing");
     check_records(&log);
-    // Nothing has come: there is nothing to write.
+    // Nothing was appended, so no snapshot is written.
     finish(log.close()).expect("closes");
     assert_eq!(snapshots(&disk), [3, 6, 9, 10]);
 }
@@ -74,7 +74,7 @@ fn a_log_that_has_no_producers_is_not_read_for_them() {
     assert!(disk.bytes_read() - read < 2000);
     assert!(log.producers().is_empty());
     drop(log);
-    // One that has some is read from its beginning, once.
+    // With producer state enabled, the whole log is replayed once.
     let log = opened(&crate::recovery_tests::config());
     check_records(&log);
     finish(log.close()).expect("closes");
@@ -111,7 +111,7 @@ fn a_crash_at_any_operation_of_a_roll_loses_no_producer() {
     }
 }
 
-/// Like `batch`, but of a leader of a later epoch, who has let another producer in.
+/// As `batch`, but with a later leader epoch and another producer.
 fn other(base: i64) -> AppendBatch {
     let builder = BatchBuilder::new(Offset(base), LeaderEpoch(90));
     let mut builder = builder.producer(ProducerId(77), 0, base as i32);
@@ -141,7 +141,8 @@ fn a_crash_at_any_operation_of_a_cut_leaves_the_producers_of_one_log_or_the_othe
                 }
                 let mut log = open(&disk, point(0));
                 check_producers(&log);
-                // Others take the place of what was cut off. Nobody is known any more whose batches those were.
+                // Overwrite the truncated offsets with another producer's batches. The truncated batches must
+                // leave the table.
                 finish(log.truncate(Offset(to))).expect("truncates");
                 for base in to..to + 7 {
                     finish(log.append(&[other(base)])).expect("appends");
@@ -170,7 +171,7 @@ fn check_replaced(log: &TestLog, to: i64) {
 
 #[test]
 fn producers_of_records_that_the_power_took_are_not_known() {
-    // Rolls make snapshots durable before the records below them are.
+    // A roll makes a snapshot durable before the records below it.
     for seed in 0..200 {
         let (disk, mut log) = written(2);
         append(&mut log, 8);
@@ -199,7 +200,7 @@ fn a_snapshot_beyond_the_end_does_not_come_back_when_the_log_has_grown_past_it()
         disk.power_loss(seed);
         let mut log = open(&disk, point(2));
         let end = log.end().0.0;
-        // Into the segment and the epoch that there are: no name changes that would take the others along.
+        // Append to the current segment and epoch, so that no directory fsync hides a missing one.
         let builder = BatchBuilder::new(Offset(end), log.latest_epoch().expect("two batches"));
         let mut builder = builder.producer(ProducerId(77), 0, 0);
         (0..12).for_each(|_| builder.push(Timestamp(0), None, None));
@@ -269,7 +270,7 @@ fn a_damaged_one_is_removed_and_the_one_before_it_serves() {
     }
 }
 
-/// Like `batch`, of an epoch after that of `other`.
+/// As `batch`, with a later leader epoch than `other`.
 fn late(base: i64) -> AppendBatch {
     let AppendBatch { mut header, head, .. } = batch(base);
     header.leader_epoch = LeaderEpoch(91);
@@ -281,7 +282,7 @@ fn late(base: i64) -> AppendBatch {
 fn those_below_the_log_go_with_its_segments_and_what_they_told_stays_known() {
     let (disk, mut log) = written(11);
     assert_eq!(snapshots(&disk), [3, 6, 9]);
-    // A producer whose only batch is about to go.
+    // A producer whose only batch is about to be deleted.
     let (disk2, mut log2) = written(1);
     finish(log2.append(&[other(1)])).expect("appends");
     for base in 2..11 {
@@ -313,7 +314,7 @@ fn a_log_that_starts_over_knows_nobody() {
     let how = Recovery { log_start: Offset(6), ..point(0) };
     assert!(open(&disk, how).producers().is_empty());
 
-    // All of whose records have been deleted.
+    // The same applies to a log whose records are all below the log start offset.
     let (disk, log) = written(8);
     drop(log);
     let how = Recovery { log_start: Offset(20), ..point(0) };
@@ -337,7 +338,7 @@ fn snapshots_without_segments_are_of_no_log() {
 
 #[test]
 fn a_full_disk_costs_a_snapshot_and_nothing_else() {
-    // Enough for the indexes of a segment that ends.
+    // Enough space for the indexes of the sealed segment.
     let little = Some(100);
     let (disk, mut log) = written(3);
     disk.set_space(little);
@@ -350,7 +351,7 @@ fn a_full_disk_costs_a_snapshot_and_nothing_else() {
     sync(&disk, &mut log);
     disk.set_space(little);
     assert_eq!(finish(log.close()), Ok(Offset(5)));
-    // That of the segment which could begin only when there was space.
+    // Only the snapshot of the roll that succeeded once there was space exists.
     assert_eq!(snapshots(&disk), [3]);
     disk.power_loss(0);
     check_records(&open(&disk, clean(5)));

@@ -1,27 +1,27 @@
-//! The end of a producer's transaction, as a control batch in the log tells it.
+//! Reads the transaction marker from a control batch.
 
 use bytes::Bytes;
 use model::Timestamp;
 use records::batch::{BatchHeader, records};
 use records::control::ControlRecord;
 
-/// What the table needs of a marker.
+/// The fields of a transaction marker that the producer table needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Marker {
     /// Epoch of the coordinator that wrote it.
     pub(crate) coordinator_epoch: i32,
-    /// When.
+    /// The marker's timestamp.
     pub(crate) timestamp: Timestamp,
 }
 
 impl Marker {
-    /// Whether a batch's bytes are needed to tell what it means to its producer.
+    /// Whether the batch may hold a marker, so that its records must be read.
     pub(crate) fn is_in(header: &BatchHeader) -> bool {
         header.is_control() && header.has_producer_id()
     }
 
-    /// The marker that a control batch holds; none when there is no other than of a kind unknown, or when the cleaner has
-    /// taken it out.
+    /// Reads the marker of a control batch. Returns `None` for another control type, or if the cleaner
+    /// removed the record.
     pub(crate) fn read(batch: &Bytes) -> Option<Marker> {
         let record = records(batch).next()?.ok()?;
         match ControlRecord::decode(&record).ok()? {

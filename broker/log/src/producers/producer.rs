@@ -1,87 +1,92 @@
-//! One producer, as one partition knows it: its epoch, its last batches, and what becomes of the next one.
+//! The state of one producer in one partition: its epoch, its last batches, and the validation of its next
+//! batch.
 //!
-//! The rules are Kafka's `ProducerStateEntry` and `ProducerAppendInfo`: KIP-98, and KIP-360 for producers that are unknown,
-//! because their records are gone or they were silent for long. One is added: a batch that lies before those that are
-//! remembered, but is certainly in the log, is not called out of order. Kafka's own client sends such a batch again and
-//! again until its time is over; it gets there when it goes on at a new leader while the old one owes it an answer.
+//! The rules are those of Kafka's `ProducerStateEntry` and `ProducerAppendInfo`: KIP-98, and KIP-360 for
+//! producers that are unknown because their records were deleted or they expired. Tidemark adds one rule: a
+//! batch that precedes the cached batches but is certainly in the log is not rejected as out of order. The
+//! Java client would retry such a batch until its delivery timeout. This happens when it continues on a new
+//! leader while a request to the old leader is still in flight.
 
 use super::Marker;
 use model::{Offset, Timestamp};
 use records::batch::BatchHeader;
 use std::fmt;
 
-/// Batches that are remembered of each producer: as many as a client may have on their way at a time.
+/// Number of batches cached per producer. It equals the maximum number of in-flight requests of an idempotent
+/// client.
 pub const BATCHES_MAX: usize = 5;
 
-/// So many records in a row are told from each other by their sequence numbers: these wrap at 2^31, and half of them lie ahead.
+/// Maximum length of a run of records that sequence numbers can identify. They wrap at 2^31, and half of the
+/// range counts as the future.
 const RUN_MAX: u32 = 1 << 30;
 
-/// What is known of one producer.
+/// The state of one producer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Producer {
     /// Its epoch; -1 before its first batch.
     pub(super) epoch: i16,
-    /// Its last batches in this epoch, oldest first, [`BATCHES_MAX`] at the most. None after a marker of a new epoch.
+    /// Its last batches in this epoch, oldest first, at most [`BATCHES_MAX`]. Empty after a marker with a new
+    /// epoch.
     pub(super) batches: Vec<Kept>,
-    /// Of its records in this epoch, how many in a row are known to be in the log, up to the last one; [`RUN_MAX`] at the
-    /// most.
+    /// The number of consecutive records in this epoch, up to the last one, that are known to be in the log.
+    /// At most [`RUN_MAX`].
     pub(super) run: u32,
     /// Epoch of the coordinator that ended its last transaction; -1 before that.
     pub(super) coordinator_epoch: i32,
-    /// The highest timestamp of its last batch, or that of a marker.
+    /// The max timestamp of its last batch or marker.
     pub(super) timestamp: Timestamp,
-    /// The first offset of its transaction that is open.
+    /// The first offset of its open transaction.
     pub(super) transaction: Option<Offset>,
 }
 
-/// A batch that is remembered.
+/// The cached metadata of a producer's batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Kept {
     /// Sequence number of its last record.
     pub last_sequence: i32,
     /// Offset of its last record.
     pub last_offset: Offset,
-    /// Its last offset less its first: as many sequence numbers lie between its first and its last record, too.
+    /// Its last offset minus its first. Its sequence numbers differ by the same amount.
     pub offset_delta: i32,
-    /// Its highest timestamp, or the time of the append.
+    /// Its max timestamp, or the log append time.
     pub timestamp: Timestamp,
 }
 
-/// What is to be done with a batch.
+/// The outcome for a batch that passes producer validation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verdict {
-    /// It comes next.
+    /// The batch is next in sequence and must be appended.
     Append,
-    /// It is in the log: there.
+    /// The batch is a duplicate of this cached batch.
     Duplicate(Kept),
-    /// It is in the log, and nobody remembers where.
+    /// The batch is a duplicate, but its offset is no longer cached.
     Written {
-        /// Somewhere below this.
+        /// An exclusive upper bound of its offsets.
         below: Offset,
     },
 }
 
-/// Why a batch is not appended.
+/// The reason why producer validation rejects a batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Refusal {
-    /// Its producer has been here in a later epoch.
+    /// The producer has already written with a later epoch.
     StaleEpoch {
         /// The batch's epoch.
         found: i16,
-        /// The producer's.
+        /// The producer's current epoch.
         known: i16,
     },
-    /// Batches before it are missing, or it is too old to be remembered and not known to be in the log; in a new epoch, it is
-    /// not the first one.
+    /// Earlier batches are missing, or the batch is too old to be recognized as a duplicate, or a new epoch
+    /// does not start at sequence 0.
     OutOfOrder {
         /// Sequence number of its first record.
         found: i32,
-        /// That of the last record in the log; -1 if there is none in its epoch.
+        /// The last sequence number in the log, or -1 if the batch's epoch has none.
         last: i32,
     },
-    /// It is part of a transaction that nobody has begun.
+    /// The batch is transactional, but the producer has no open transaction.
     NoTransaction,
-    /// It is part of no transaction, while its producer has one open.
+    /// The batch is not transactional, but the producer has an open transaction.
     InTransaction,
 }
 
@@ -113,7 +118,7 @@ impl Kept {
         Offset(self.last_offset.0.saturating_sub(self.offset_delta.into()))
     }
 
-    /// How many sequence numbers it has.
+    /// The number of sequence numbers that it spans.
     fn records(&self) -> u32 {
         u32::try_from(self.offset_delta).map_or(1, |delta| delta + 1)
     }
@@ -125,7 +130,7 @@ impl Kept {
 }
 
 impl Default for Producer {
-    /// One that nothing is known of.
+    /// An unknown producer.
     fn default() -> Producer {
         Producer {
             epoch: -1,
@@ -149,12 +154,12 @@ impl Producer {
         &self.batches
     }
 
-    /// The first offset of its transaction that is open.
+    /// The first offset of its open transaction.
     pub fn transaction(&self) -> Option<Offset> {
         self.transaction
     }
 
-    /// The highest timestamp of its last batch, or that of the marker behind it.
+    /// The max timestamp of its last batch or marker.
     pub fn timestamp(&self) -> Timestamp {
         self.timestamp
     }
@@ -164,18 +169,17 @@ impl Producer {
         self.coordinator_epoch
     }
 
-    /// Offset of its last record; -1 when none is remembered.
+    /// The offset of its last record, or -1 if no batch is cached.
     pub fn last_offset(&self) -> Offset {
         self.batches.last().map_or(Offset(-1), |last| last.last_offset)
     }
 
-    /// Sequence number of its last record; -1 when none is remembered.
+    /// The sequence number of its last record, or -1 if no batch is cached.
     pub fn last_sequence(&self) -> i32 {
         self.batches.last().map_or(-1, |last| last.last_sequence)
     }
 
-    /// What becomes of a client's batch, in Kafka's order: whether it is here, whether its epoch is over, whether it has a
-    /// transaction, whether it comes next.
+    /// Validates a client's batch. The checks run in Kafka's order: duplicate, epoch, transaction, sequence.
     pub(super) fn judge(&self, header: &BatchHeader) -> Result<Verdict, Refusal> {
         if let Some(kept) = self.find(header) {
             return Ok(Verdict::Duplicate(kept));
@@ -192,7 +196,7 @@ impl Producer {
             return Err(Refusal::NoTransaction);
         }
         let next = match (self.epoch, self.last_sequence()) {
-            // Its records may be gone: whatever comes is taken for the next.
+            // An unknown producer's records may have been deleted, so any sequence is accepted.
             (-1, _) => true,
             (known, _) if known != epoch => first == 0,
             (_, i32::MAX) => first == 0,
@@ -208,7 +212,7 @@ impl Producer {
         Ok(Verdict::Append)
     }
 
-    /// The same batch as one that is remembered.
+    /// The cached batch with the same epoch and sequence numbers.
     fn find(&self, header: &BatchHeader) -> Option<Kept> {
         if header.producer_epoch != self.epoch {
             return None;
@@ -218,10 +222,11 @@ impl Producer {
         self.batches.iter().find(same).copied()
     }
 
-    /// Where the remembered batches begin, if this one lies before them and all of its records are known to be in the log.
+    /// The first offset of the cached batches, if this batch precedes them and all of its records are known
+    /// to be in the log.
     fn written_below(&self, header: &BatchHeader) -> Option<Offset> {
         let oldest = self.batches.first().filter(|_| header.producer_epoch == self.epoch)?;
-        // How many records ago a sequence number was.
+        // The distance from a sequence number to the last one.
         let ago = |sequence: i32| (self.last_sequence().wrapping_sub(sequence) & i32::MAX) as u32;
         let (first, last) = (ago(header.base_sequence), ago(header.last_sequence()));
         let remembered = self.batches.iter().fold(0u32, |sum, kept| sum.saturating_add(kept.records()));
@@ -229,7 +234,7 @@ impl Producer {
         (before && header.base_sequence >= 0).then(|| oldest.first_offset())
     }
 
-    /// Takes note of a batch of records in the log.
+    /// Applies a data batch that is in the log.
     pub(super) fn append(&mut self, header: &BatchHeader) {
         self.enter(header.producer_epoch);
         self.remember(Kept::of(header));
@@ -239,7 +244,7 @@ impl Producer {
         }
     }
 
-    /// Takes note of a transaction's end in the log.
+    /// Applies a transaction marker that is in the log.
     pub(super) fn end(&mut self, epoch: i16, marker: Marker) {
         self.enter(epoch);
         self.coordinator_epoch = marker.coordinator_epoch;

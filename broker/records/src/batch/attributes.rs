@@ -1,12 +1,12 @@
-//! The attribute bits of a batch: compression, whose clock, transactional, control, delete horizon.
+//! The attribute bits of a batch: compression, timestamp type, transactional, control and delete horizon.
 
 use super::BatchError;
 use model::config::TimestampType;
 
-/// How the records of a batch are compressed. The number is the wire's.
+/// The compression codec of a batch. The discriminant is its ID on the wire.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub enum Compression {
-    /// Not at all.
+    /// No compression.
     #[default]
     None = 0,
     /// RFC 1952.
@@ -37,7 +37,7 @@ const CONTROL: i16 = 0x20;
 const DELETE_HORIZON: i16 = 0x40;
 
 impl Compression {
-    /// The compression with this number, if there is one.
+    /// The codec with this ID, if there is one.
     pub fn from_id(id: u8) -> Option<Compression> {
         [Compression::None, Compression::Gzip, Compression::Snappy, Compression::Lz4, Compression::Zstd]
             .get(usize::from(id))
@@ -57,7 +57,7 @@ impl Compression {
 }
 
 impl Attributes {
-    /// From the bits on the wire; refuses a compression that nobody has defined.
+    /// Parses the bits on the wire. Rejects an unknown codec.
     pub fn from_bits(bits: i16) -> Result<Attributes, BatchError> {
         let id = (bits & COMPRESSION) as u8;
         if Compression::from_id(id).is_none() {
@@ -76,7 +76,7 @@ impl Attributes {
         Compression::from_id((self.bits & COMPRESSION) as u8).expect("checked when the bits were read")
     }
 
-    /// Whose clock the timestamps are from.
+    /// The timestamp type.
     pub fn timestamp_type(self) -> TimestampType {
         match self.bits & LOG_APPEND_TIME {
             0 => TimestampType::CreateTime,
@@ -94,32 +94,32 @@ impl Attributes {
         self.bits & CONTROL != 0
     }
 
-    /// Whether the base timestamp says when tombstones may go (KIP-534) instead of when the first record was made.
+    /// Whether the base timestamp holds the delete horizon (KIP-534) instead of the first record's timestamp.
     pub fn has_delete_horizon(self) -> bool {
         self.bits & DELETE_HORIZON != 0
     }
 
-    /// The same with another compression.
+    /// A copy with another codec.
     pub fn with_compression(self, compression: Compression) -> Attributes {
         Attributes { bits: self.bits & !COMPRESSION | compression as i16 }
     }
 
-    /// The same with another clock.
+    /// A copy with another timestamp type.
     pub fn with_timestamp_type(self, timestamp_type: TimestampType) -> Attributes {
         self.with(LOG_APPEND_TIME, timestamp_type == TimestampType::LogAppendTime)
     }
 
-    /// The same, within a transaction or not.
+    /// A copy with the transactional flag set to `on`.
     pub fn with_transactional(self, on: bool) -> Attributes {
         self.with(TRANSACTIONAL, on)
     }
 
-    /// The same, holding control records or not.
+    /// A copy with the control flag set to `on`.
     pub fn with_control(self, on: bool) -> Attributes {
         self.with(CONTROL, on)
     }
 
-    /// The same, with the delete horizon in the base timestamp or not.
+    /// A copy with the delete horizon flag set to `on`.
     pub fn with_delete_horizon(self, on: bool) -> Attributes {
         self.with(DELETE_HORIZON, on)
     }

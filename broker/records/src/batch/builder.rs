@@ -1,5 +1,4 @@
-//! Builds a batch: for the metadata log, the simulator's clients, the load generator and tests. What a client
-//! sends is never rebuilt, until compaction takes records out of it.
+//! Builds a batch, for the metadata log, compaction, the simulator's clients, the load generator and tests.
 
 use super::{Attributes, BatchHeader, Compression, HEADER_LEN, LENGTH_PREFIX_LEN, Record, TimestampType};
 use crate::compression;
@@ -16,20 +15,20 @@ pub struct BatchBuilder {
     producer_id: ProducerId,
     producer_epoch: i16,
     base_sequence: i32,
-    /// When the broker appends, if that is what the records' timestamps are.
+    /// The broker's append time, if the timestamp type is LogAppendTime.
     log_append_time: Option<Timestamp>,
-    /// Of the first record, unless it is a delete horizon; meaningless without either.
+    /// The first record's timestamp, or the delete horizon. Unset if there is neither.
     base_timestamp: Timestamp,
     max_timestamp: Timestamp,
     record_count: i32,
     last_offset_delta: i32,
-    /// What the batch's last offset delta is at the least: there were records once.
+    /// The minimum last offset delta, which preserves the offset range of a compacted batch.
     last_offset_delta_min: i32,
-    /// The records as they are before compression.
+    /// The encoded records, before compression.
     body: Vec<u8>,
 }
 
-/// A header to be written: key and value.
+/// The key and value of a record header to write.
 pub type HeaderRef<'a> = (&'a str, Option<&'a [u8]>);
 
 impl BatchBuilder {
@@ -53,8 +52,8 @@ impl BatchBuilder {
         }
     }
 
-    /// In the place of another batch, for some of its records: with its offsets, compression and sequence numbers, as its
-    /// producer is known by them.
+    /// A builder for a subset of another batch's records. It keeps that batch's offset range, codec and
+    /// sequence numbers, on which the producer state depends.
     pub fn in_place_of(header: &BatchHeader) -> BatchBuilder {
         let stamped = header.timestamp_type() == TimestampType::LogAppendTime;
         BatchBuilder {
@@ -69,7 +68,7 @@ impl BatchBuilder {
         }
     }
 
-    /// As a producer sends it: base offset 0, no leader epoch.
+    /// A builder for a producer's batch: base offset 0 and no leader epoch.
     pub fn produced() -> BatchBuilder {
         BatchBuilder::new(Offset::ZERO, LeaderEpoch::UNKNOWN)
     }
@@ -80,7 +79,7 @@ impl BatchBuilder {
         self
     }
 
-    /// Makes the batch one of control records.
+    /// Makes it a control batch.
     pub fn control(mut self) -> BatchBuilder {
         self.attributes = self.attributes.with_control(true);
         self
@@ -92,7 +91,7 @@ impl BatchBuilder {
         self
     }
 
-    /// Signs the batch as an idempotent producer's.
+    /// Sets the ID, epoch and base sequence of an idempotent producer.
     pub fn producer(mut self, id: ProducerId, epoch: i16, base_sequence: i32) -> BatchBuilder {
         self.producer_id = id;
         self.producer_epoch = epoch;
@@ -100,14 +99,15 @@ impl BatchBuilder {
         self
     }
 
-    /// Makes every record's timestamp the broker's at the append.
+    /// Sets the timestamp type to LogAppendTime, with `now` for every record.
     pub fn log_append_time(mut self, now: Timestamp) -> BatchBuilder {
         self.attributes = self.attributes.with_timestamp_type(TimestampType::LogAppendTime);
         self.log_append_time = Some(now);
         self
     }
 
-    /// Has the tombstones, or the markers, in it go at `horizon` (KIP-534). Before the first record.
+    /// Sets the time from which compaction may remove the batch's tombstones or markers (KIP-534). Call it
+    /// before adding records.
     pub fn delete_horizon(mut self, horizon: Timestamp) -> BatchBuilder {
         assert!(self.is_empty(), "records are counted from the delete horizon");
         self.attributes = self.attributes.with_delete_horizon(true);
@@ -120,7 +120,7 @@ impl BatchBuilder {
         self.push_with_headers(timestamp, key, value, &[]);
     }
 
-    /// Adds a record behind the last one.
+    /// Adds a record at the next offset.
     pub fn push_with_headers(
         &mut self,
         timestamp: Timestamp,
@@ -132,8 +132,8 @@ impl BatchBuilder {
         self.push_at(self.last_offset_delta + 1, timestamp, key, value, headers);
     }
 
-    /// Adds a record at its own offset, which may leave gaps but not go back: what compaction keeps. Nobody looks into
-    /// compressed batches when they come, so a timestamp may be one that means nothing: it becomes one that does.
+    /// Adds a record at its own offset, for compaction. Offsets must increase but may have gaps. A stored
+    /// timestamp may be out of range, so it is clamped.
     pub fn push_record(&mut self, record: &Record) {
         let timestamp = Timestamp(record.timestamp.0.clamp(Timestamp::NONE.0, i64::MAX - 1));
         let delta = i32::try_from(record.offset.0 - self.base_offset.0).expect("offset within the batch");
@@ -141,7 +141,7 @@ impl BatchBuilder {
         self.push_at(delta, timestamp, record.key.as_deref(), record.value.as_deref(), headers);
     }
 
-    /// Records so far.
+    /// The number of records so far.
     pub fn len(&self) -> usize {
         self.record_count as usize
     }

@@ -1,7 +1,7 @@
-//! Batches copied from another replica's log, checked before they get anywhere near a log.
+//! Validates batches that were fetched from another replica, before they are appended.
 //!
-//! Another node can't be made to tell the truth without authentication, and a disk or a network that damages bytes is no
-//! node's fault: a CRC is checked on every batch, and each must go on where the one before ended.
+//! A disk or a network can corrupt bytes, and an unauthenticated peer can send anything. So every batch must
+//! have a valid CRC and continue where the previous one ended.
 
 use super::{BatchError, BatchHeader, check_crc, frame};
 use bytes::Bytes;
@@ -9,39 +9,39 @@ use model::{LeaderEpoch, Offset};
 use std::fmt;
 use std::ops::RangeInclusive;
 
-/// Where copied batches belong.
+/// The offsets and epochs that replicated batches must have.
 #[derive(Clone, Debug)]
 pub struct Place {
     /// The first offset.
     pub from: Offset,
-    /// The epochs that they may be of: from that of the record before to that which the leader is in.
+    /// The valid epochs: from that of the previous record to the leader's current epoch.
     pub epochs: RangeInclusive<LeaderEpoch>,
-    /// Whether offsets may be missing: compaction takes records out, of the middle of a batch too.
+    /// Whether offsets may be missing. Compaction removes records, even from within a batch.
     pub holes: bool,
 }
 
-/// Bytes that are not what comes next.
+/// The reason why replicated batches are invalid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Unfit {
-    /// A batch is damaged.
+    /// A batch is corrupt.
     Damaged(BatchError),
-    /// The first batch is cut short: a leader sends at least that one whole.
+    /// The first batch is incomplete. A leader always sends at least one whole batch.
     NoWholeBatch,
     /// A batch does not begin where the one before ended.
     Gap {
-        /// Where it should begin.
+        /// The expected base offset.
         expected: Offset,
-        /// Where it begins.
+        /// The batch's base offset.
         found: Offset,
     },
-    /// A batch holds fewer records than offsets. Nothing is ever taken out of this log.
+    /// The batch at this offset has fewer records than offsets, although the log is not compacted.
     Holes(Offset),
-    /// A batch's epoch is before that of the record before it, or after the leader's.
+    /// A batch's epoch is below that of the previous record, or above the leader's.
     Epoch(LeaderEpoch),
 }
 
-/// Splits `bytes` into batches that fit `place`, each with its header. What follows the last whole one is left out: a leader
-/// that fills its answer up to the byte cuts a batch. None when there are no bytes at all.
+/// Splits `bytes` into validated batches with their headers. A partial batch at the end is ignored, because a
+/// leader may cut its response at the byte limit. Empty input yields no batches.
 pub fn check_copied(bytes: &Bytes, place: Place) -> Result<Vec<(BatchHeader, Bytes)>, Unfit> {
     let Place { from, epochs, holes } = place;
     let mut batches = Vec::new();

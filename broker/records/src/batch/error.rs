@@ -1,48 +1,48 @@
-//! What can be wrong with the bytes of a batch.
+//! The errors of parsing and decoding a batch.
 
 use crate::compression::CompressionError;
 use std::fmt;
 
-/// The bytes are not a batch that Tidemark can store or read. Nothing here is a bug of the broker: bytes come
-/// from clients, peers and disks.
+/// The reason why bytes are not a valid batch. The bytes come from clients, peers and disks, so none of these
+/// indicates a bug in the broker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum BatchError {
-    /// Fewer bytes than the batch says it has, or than any batch has.
+    /// The input is shorter than the batch's declared length, or than a header.
     Truncated {
         /// Bytes needed, as far as known.
         needed: usize,
-        /// Bytes at hand.
+        /// Bytes available.
         have: usize,
     },
-    /// More bytes than the batch says it has.
+    /// The input is longer than the batch's declared length.
     TrailingBytes {
-        /// How many more.
+        /// The number of extra bytes.
         extra: usize,
     },
-    /// Another format version than 2. Versions 0 and 1 are what producers sent before Kafka 0.11.
+    /// A format version other than 2. Producers sent versions 0 and 1 before Kafka 0.11.
     UnsupportedMagic(i8),
-    /// The length field counts less than a header.
+    /// The length field is too small for a header.
     LengthTooSmall(i32),
     /// A base offset below zero.
     NegativeBaseOffset(i64),
-    /// The last offset is not an int64.
+    /// The offset after the last record overflows an int64.
     OffsetOverflow,
     /// A last offset delta below zero.
     NegativeLastOffsetDelta(i32),
-    /// A record count below zero, or of more records than the batch has offsets.
+    /// The record count is negative, or exceeds the batch's number of offsets.
     CountOutOfRange {
-        /// Records claimed.
+        /// The declared record count.
         count: i32,
         /// Highest offset within the batch, counted from its base.
         last_offset_delta: i32,
     },
-    /// A number for the compression that nobody has defined.
+    /// An unknown compression codec ID.
     UnknownCompression(u8),
-    /// The checksum does not match: bits changed on the way or on the disk.
+    /// The checksum does not match, so the batch was corrupted in transit or on disk.
     CrcMismatch {
-        /// In the header.
+        /// The checksum in the header.
         stored: u32,
-        /// Of the bytes.
+        /// The checksum computed from the bytes.
         computed: u32,
     },
     /// The compressed records can't be decompressed.
@@ -51,17 +51,17 @@ pub enum BatchError {
     Record {
         /// Its index within the batch.
         index: u32,
-        /// What is wrong with it.
+        /// The defect.
         problem: RecordProblem,
     },
     /// Bytes are left after the last record.
     BytesAfterRecords {
-        /// How many.
+        /// The number of extra bytes.
         extra: usize,
     },
 }
 
-/// What is wrong with one record of a batch.
+/// The defect of one record in a batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RecordProblem {
     /// The batch ends within it.
@@ -70,11 +70,11 @@ pub enum RecordProblem {
     Varint,
     /// Its length is negative, or a field runs past it, or it ends before its length.
     Length,
-    /// A header has no key, or there are more headers (or fewer than none) than bytes for them.
+    /// A header has no key, or the header count is negative or too large.
     Headers,
-    /// Its timestamp is not an int64.
+    /// Its timestamp overflows an int64.
     Timestamp,
-    /// Its offset lies outside the batch, or not behind the record before it.
+    /// Its offset is outside the batch, or not above that of the previous record.
     Offset,
 }
 

@@ -1,13 +1,14 @@
-//! Where one batch ends and the next begins, told from lengths alone.
+//! Finds batch boundaries from the length fields alone.
 
 use super::{BatchError, HEADER_LEN, LENGTH_PREFIX_LEN, MAGIC};
 use bytes::Bytes;
 
-/// The whole length in bytes of the batch that `bytes` begins with, which is never more than `bytes.len()`.
+/// The total length in bytes of the first batch in `bytes`. It never exceeds `bytes.len()`.
 ///
-/// Looks at the format version and the length only; [`super::BatchHeader::parse`] looks at the rest.
+/// This checks only the format version and the length. [`super::BatchHeader::parse`] checks the rest.
 pub fn frame(bytes: &[u8]) -> Result<usize, BatchError> {
-    // The version first: older formats are shorter, and "too old" says more than "too short".
+    // Check the version first. Older formats are shorter, and an unsupported version is the more useful
+    // error.
     match bytes.get(16) {
         Some(&magic) if magic as i8 != MAGIC => return Err(BatchError::UnsupportedMagic(magic as i8)),
         Some(_) => {}
@@ -24,9 +25,9 @@ pub fn frame(bytes: &[u8]) -> Result<usize, BatchError> {
     Ok(total)
 }
 
-/// Splits `bytes` into whole batches without copying: each item keeps `bytes` alive.
+/// Splits `bytes` into whole batches without copying. Each item keeps `bytes` alive.
 ///
-/// The first error ends the iteration; for the answer to a fetch, [`BatchError::Truncated`] at the end is normal.
+/// The first error ends the iteration. [`BatchError::Truncated`] is normal at the end of a fetch response.
 pub fn split(bytes: Bytes) -> Batches {
     Batches { rest: bytes }
 }
@@ -34,7 +35,7 @@ pub fn split(bytes: Bytes) -> Batches {
 /// The batches of a byte string, see [`split`].
 #[derive(Clone, Debug)]
 pub struct Batches {
-    /// What has not been handed out. Empty after an error.
+    /// The remaining bytes. Empty after an error.
     rest: Bytes,
 }
 

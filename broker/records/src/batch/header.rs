@@ -1,4 +1,4 @@
-//! The 61 bytes before the records: all that the broker's hot path looks at.
+//! The 61-byte header of a record batch.
 
 use super::{
     Attributes, BatchError, CRC_COVERS_FROM, Compression, HEADER_LEN, LENGTH_PREFIX_LEN, MAGIC,
@@ -13,26 +13,26 @@ use model::{LeaderEpoch, Offset, ProducerId, Timestamp};
 /// `last_offset_delta >= 0`, `0 <= record_count <= last_offset_delta + 1`, and no offset overflows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BatchHeader {
-    /// Offset of the first record (of those the producer sent: compaction may have removed it).
+    /// The offset of the first record that the producer sent. Compaction may have removed that record.
     pub base_offset: Offset,
     /// Bytes after the length field.
     pub length: i32,
-    /// Epoch of the leader that appended the batch; -1 on the way from a producer. Outside the CRC, like the
-    /// two fields above.
+    /// The epoch of the leader that appended the batch, or -1 in a produce request. Like the two fields
+    /// above, it is not covered by the CRC.
     pub leader_epoch: LeaderEpoch,
     /// CRC-32C of everything from the attributes on.
     pub crc: u32,
-    /// Compression, clock, transactional, control.
+    /// The codec, timestamp type and flags.
     pub attributes: Attributes,
     /// Offset of the last record, counted from the base offset.
     pub last_offset_delta: i32,
-    /// What the timestamps of the records are counted from; -1 for a batch without records.
+    /// The base for the records' timestamp deltas, or -1 for a batch without records.
     pub base_timestamp: Timestamp,
     /// Highest timestamp of the records, or the time of the append.
     pub max_timestamp: Timestamp,
-    /// Who produced it; -1 if not idempotent.
+    /// The producer ID, or -1 if not idempotent.
     pub producer_id: ProducerId,
-    /// The producer's incarnation; -1 if not idempotent.
+    /// The producer epoch, or -1 if not idempotent.
     pub producer_epoch: i16,
     /// Sequence number of the first record; -1 if not idempotent.
     pub base_sequence: i32,
@@ -41,12 +41,12 @@ pub struct BatchHeader {
 }
 
 impl BatchHeader {
-    /// Reads the header that `bytes` begins with. The records need not be at hand, and the CRC is not checked:
-    /// see [`check_crc`].
+    /// Parses the header at the start of `bytes`. The records need not be present, and the CRC is not
+    /// verified. See [`check_crc`].
     pub fn parse(bytes: &[u8]) -> Result<BatchHeader, BatchError> {
         match frame(bytes) {
             Ok(_) => {}
-            // A header without all of its records is what this function is for.
+            // Missing records are allowed here.
             Err(BatchError::Truncated { .. }) if bytes.len() >= HEADER_LEN => {}
             Err(error) => return Err(error),
         }
@@ -68,7 +68,7 @@ impl BatchHeader {
         Ok(header)
     }
 
-    /// Writes the header, the CRC as the field says.
+    /// Writes the header, without recomputing the CRC.
     pub fn write(&self, out: &mut [u8; HEADER_LEN]) {
         out[0..8].copy_from_slice(&self.base_offset.0.to_be_bytes());
         out[8..12].copy_from_slice(&self.length.to_be_bytes());
@@ -92,7 +92,7 @@ impl BatchHeader {
         out
     }
 
-    /// Bytes of the whole batch.
+    /// The size of the whole batch in bytes.
     pub fn total_len(&self) -> usize {
         LENGTH_PREFIX_LEN + self.length as usize
     }
@@ -102,7 +102,7 @@ impl BatchHeader {
         self.base_offset.plus(i64::from(self.last_offset_delta))
     }
 
-    /// Where the next batch goes.
+    /// The offset after the last record.
     pub fn next_offset(&self) -> Offset {
         self.last_offset().plus(1)
     }
@@ -130,7 +130,8 @@ impl BatchHeader {
         self.attributes.is_transactional()
     }
 
-    /// From when on compaction may remove its tombstones, or its markers (KIP-534); none before it was cleaned with any.
+    /// The time from which compaction may remove the batch's tombstones or markers (KIP-534). `None` until a
+    /// cleaning sets it.
     pub fn delete_horizon(&self) -> Option<Timestamp> {
         self.attributes.has_delete_horizon().then_some(self.base_timestamp)
     }
@@ -140,12 +141,12 @@ impl BatchHeader {
         self.attributes.compression()
     }
 
-    /// Whose clock the timestamps are from.
+    /// The timestamp type.
     pub fn timestamp_type(&self) -> TimestampType {
         self.attributes.timestamp_type()
     }
 
-    /// Places the batch in a log: neither field is covered by the CRC, so the records need not be read.
+    /// Sets the base offset and the leader epoch. The CRC covers neither, so the records need not be read.
     pub fn place(&mut self, base_offset: Offset, leader_epoch: LeaderEpoch) {
         assert!(base_offset >= Offset::ZERO, "a batch is placed at offset {base_offset}");
         self.base_offset = base_offset;
@@ -160,8 +161,8 @@ impl BatchHeader {
         self.crc = self.computed_crc(records);
     }
 
-    /// The header of the same batch without any record: what compaction keeps of one that is remembered for its offsets,
-    /// its epoch or its producer.
+    /// The header of the same batch without records. Compaction keeps it to preserve offsets, a leader epoch
+    /// or producer state.
     pub fn emptied(&self) -> BatchHeader {
         let attributes = self.attributes.with_compression(Compression::None).with_delete_horizon(false);
         let mut emptied = BatchHeader {
@@ -194,7 +195,7 @@ impl BatchHeader {
         if last_offset_delta < 0 {
             return Err(BatchError::NegativeLastOffsetDelta(last_offset_delta));
         }
-        // One further than the last offset must exist too: it is where the next batch goes.
+        // The offset after the last record must also be representable.
         if self.base_offset.0.checked_add(i64::from(last_offset_delta) + 1).is_none() {
             return Err(BatchError::OffsetOverflow);
         }
@@ -219,7 +220,7 @@ pub fn check_crc(batch: &[u8]) -> Result<(), BatchError> {
     Ok(())
 }
 
-/// `N` bytes at `at`, which the caller has made sure of.
+/// The `N` bytes at `at`. The caller has checked the bounds.
 fn field<const N: usize>(bytes: &[u8], at: usize) -> [u8; N] {
     bytes[at..at + N].try_into().expect("slice of the array's length")
 }

@@ -11,18 +11,18 @@ use std::fmt;
 /// Position of the attribute byte that holds the codec.
 const ATTRIBUTES_LOW_BYTE: usize = 22;
 
-/// Records that one produced batch may claim: what 100 MB of the shortest records hold uncompressed. A claim
-/// costs offsets, of which a log's segment has 2^31.
+/// Maximum record count of a produced batch: about what 100 MB of the shortest records hold. Each record
+/// takes one of a segment's 2^31 offsets.
 pub const RECORDS_MAX: i32 = 1 << 24;
 
-/// What a topic and a request's version demand of a produced batch.
+/// The constraints that the topic's configs and the request's version put on a produced batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ProduceRules {
-    /// The wall clock, against which timestamps are judged.
+    /// The wall clock, against which timestamps are validated.
     pub now: Timestamp,
     /// `max.message.bytes`: the size of a whole batch.
     pub batch_bytes_max: usize,
-    /// `message.timestamp.type`: with the broker's clock, the producer's timestamps don't matter.
+    /// `message.timestamp.type`. With LogAppendTime, the producer's timestamps are ignored.
     pub timestamp_type: TimestampType,
     /// `message.timestamp.before.max.ms`.
     pub before_max_ms: i64,
@@ -37,14 +37,14 @@ pub struct ProduceRules {
 /// A batch that a leader may append.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Produced {
-    /// Its header: what to write in place of the first 61 bytes of `batch`. It differs from them where the
-    /// client told a wrong max timestamp, which Kafka corrects as well.
+    /// The header to store in place of the first 61 bytes of `batch`. It differs from them if the client sent
+    /// a wrong max timestamp, which Kafka also corrects.
     pub header: BatchHeader,
     /// All of its bytes: the producer's, unless the batch had to be rewritten.
     pub batch: Bytes,
 }
 
-/// Why a produced batch is not appended.
+/// The reason why a produced batch is rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ProduceRefusal {
     /// No batch at all.
@@ -62,7 +62,7 @@ pub enum ProduceRefusal {
         /// Bytes allowed.
         max: usize,
     },
-    /// A compression that nobody has defined.
+    /// An unknown compression codec ID.
     UnknownCompression(u8),
     /// zstd in a request too old for it.
     ZstdTooEarly,
@@ -70,21 +70,21 @@ pub enum ProduceRefusal {
     BaseOffset(i64),
     /// No records.
     NoRecords,
-    /// More records than a batch may claim.
+    /// The record count exceeds the limit for one batch.
     TooManyRecords {
-        /// Records claimed.
+        /// The declared record count.
         count: i32,
     },
-    /// Another number of records than of offsets.
+    /// The record count does not match the offset range.
     CountMismatch {
-        /// Records claimed.
+        /// The declared record count.
         count: i32,
         /// Highest offset within the batch, counted from its base.
         last_offset_delta: i32,
     },
-    /// Control records are the broker's.
+    /// A control batch, which only a broker may write.
     ControlBatch,
-    /// The time of the append is the broker's to set.
+    /// The LogAppendTime flag is set, which only a broker may do.
     LogAppendTime,
     /// Never returned: validation clears a delete horizon that a client has set.
     DeleteHorizon,
@@ -95,7 +95,7 @@ pub enum ProduceRefusal {
         /// Sequence number of the first record.
         base_sequence: i32,
     },
-    /// A transaction without a producer to own it.
+    /// A transactional batch without a producer ID.
     TransactionWithoutProducer,
     /// A timestamp that is too far from the broker's clock.
     Timestamp {
@@ -161,7 +161,8 @@ fn check_header(header: &BatchHeader) -> Result<(), ProduceRefusal> {
     check_producer(header)
 }
 
-/// A producer id comes with an epoch and a sequence number, and a transaction with a producer id.
+/// Checks that a producer ID has an epoch and a sequence number, and that a transactional batch has a
+/// producer ID.
 fn check_producer(header: &BatchHeader) -> Result<(), ProduceRefusal> {
     let (epoch, base_sequence) = (header.producer_epoch, header.base_sequence);
     if !header.has_producer_id() {

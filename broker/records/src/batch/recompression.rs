@@ -12,7 +12,7 @@ use crate::compression::{DecodeLimits, Decoder, Encoder};
 use crate::varint;
 use bytes::Bytes;
 
-/// How to rewrite a batch.
+/// The options for rewriting a batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Rewrite {
     /// The new codec.

@@ -1,4 +1,4 @@
-//! The same records, whatever they were compressed with and are now.
+//! Tests that recompression between any two codecs preserves the records.
 
 use super::super::{BatchBuilder, Record, check_crc, records};
 use super::*;
@@ -17,7 +17,7 @@ fn batch(how: Compression, lens: &[usize]) -> Bytes {
     builder.build()
 }
 
-/// Taken over so many bytes at a time.
+/// Recompresses the batch in steps of `step_bytes`.
 fn recompressed(batch: &Bytes, to: Compression, at_once: usize) -> Result<Bytes, BatchError> {
     let mut anew = Recompression::new(BatchHeader::parse(batch)?, batch, to)?;
     while !anew.take_over(at_once)? {}

@@ -36,7 +36,7 @@ pub struct Record {
 /// One header of a record.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Header {
-    /// Its key: UTF-8 by contract, but nobody on the way checks, so these are bytes.
+    /// Its key. The protocol specifies UTF-8, but brokers do not validate it, so it is kept as bytes.
     pub key: Bytes,
     /// Its value.
     pub value: Option<Bytes>,
@@ -77,7 +77,7 @@ impl Records {
 #[derive(Clone, Debug)]
 enum State {
     Reading(Reading),
-    /// The error is still to be told.
+    /// An error that the iterator has not returned yet.
     Failed(BatchError),
     Done,
 }
@@ -123,7 +123,7 @@ fn open(batch: &Bytes, cap_bytes: usize) -> Result<(BatchHeader, Bytes, Framing)
         return Err(BatchError::TrailingBytes { extra: have - needed });
     }
     if header.record_count == 0 && have == HEADER_LEN {
-        // Compaction leaves such headers behind, with the compression of the records that are gone.
+        // Compaction leaves such headers, which keep the codec of the removed records.
         return Ok((header, Bytes::new(), Framing::Standard));
     }
     let (body, framing) =
@@ -173,7 +173,7 @@ impl Reading {
         if raw.header_count > HEADERS_MAX {
             return Err(RecordProblem::Headers);
         }
-        // The count was checked against the bytes there are: two at least for each.
+        // The count was checked against the available bytes, at least two per header.
         let mut headers = Vec::with_capacity(raw.header_count);
         let mut rest = raw.headers;
         for _ in 0..raw.header_count {
@@ -195,7 +195,7 @@ pub(super) struct RawRecord<'a> {
     pub(super) offset_delta: i32,
     pub(super) key: Option<&'a [u8]>,
     pub(super) value: Option<&'a [u8]>,
-    /// At most half as many as `headers` has bytes.
+    /// The number of headers, at most half the length of `headers`.
     pub(super) header_count: usize,
     pub(super) headers: &'a [u8],
 }
@@ -242,7 +242,7 @@ impl<'a> RawRecord<'a> {
         }
     }
 
-    /// Walks over the headers without keeping them.
+    /// Validates the headers without storing them.
     #[inline]
     pub(super) fn check_headers(&self) -> Result<(), RecordProblem> {
         if self.header_count > HEADERS_MAX {

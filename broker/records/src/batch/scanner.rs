@@ -10,7 +10,7 @@ use crate::varint::{self, VARINT_BYTES_MAX, VARLONG_BYTES_MAX, VarintError};
 use model::Timestamp;
 use std::ops::ControlFlow;
 
-/// What a [`Scanner`] reports of one record.
+/// The summary that a [`Scanner`] reports for one record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RecordSummary {
     /// Its position in the batch, from 0.
@@ -23,7 +23,7 @@ pub struct RecordSummary {
     pub has_key: bool,
 }
 
-/// Why [`Scanner::scan`] returned.
+/// The reason why [`Scanner::scan`] returned.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Progress {
     /// It read the requested number of bytes. Call it again.

@@ -12,25 +12,25 @@ use model::{Offset, Timestamp};
 /// Decoder memory for a snappy block or a zstd window: enough for zstd's levels up to 19.
 const MEMORY_BYTES_MAX: usize = 9 << 20;
 
-/// What is seen of a record in passing.
+/// The offset, timestamp and key presence of one record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Glimpse {
-    /// Its place in the log.
+    /// Its offset.
     pub offset: Offset,
-    /// When it is from.
+    /// Its timestamp.
     pub timestamp: Timestamp,
-    /// Whether it has a key, be it an empty one.
+    /// Whether its key is not null.
     pub has_key: bool,
 }
 
-/// A glimpse of each record of a batch, in order. The first error ends it; checksum, keys' bytes, values and headers are not
-/// looked at.
+/// Iterates over the [`RecordInfo`] of each record in a batch. The first error ends the iteration. The
+/// checksum, keys, values and headers are not validated.
 pub struct Timeline<'a> {
     header: BatchHeader,
     source: Result<Decoder<'a>, CompressionError>,
     /// Bytes that may be decompressed.
     limit: u64,
-    /// Bytes of the record before that have not been passed over.
+    /// Bytes of the previous record that have not been skipped yet.
     behind: usize,
     /// Records that have been read.
     index: u32,
@@ -40,7 +40,7 @@ pub struct Timeline<'a> {
 }
 
 impl<'a> Timeline<'a> {
-    /// Of a whole batch. When it is compressed, no more than `limit_bytes` of its records are decompressed.
+    /// Iterates over a whole batch, and decompresses at most `limit_bytes` of its records.
     pub fn new(batch: &'a [u8], limit_bytes: u64) -> Result<Timeline<'a>, BatchError> {
         let header = BatchHeader::parse(batch)?;
         let (needed, have) = (header.total_len(), batch.len());
@@ -87,7 +87,7 @@ impl<'a> Timeline<'a> {
         BatchError::Record { index: self.index, problem }
     }
 
-    /// What is in the buffer, filled when it is empty: never nothing.
+    /// The buffered bytes, refilled if necessary. Never empty.
     fn buffered(&mut self) -> Result<&[u8], BatchError> {
         let left = usize::try_from(self.limit - self.read_bytes()).unwrap_or(usize::MAX);
         let (truncated, cap_bytes) = (self.malformed(RecordProblem::Truncated), self.limit as usize);
@@ -110,8 +110,8 @@ impl<'a> Timeline<'a> {
         Ok(byte)
     }
 
-    /// Decompresses at most `bytes_max` of the record that was seen last, for whoever does something else in between. Whether
-    /// that was the rest of it.
+    /// Skips at most `bytes_max` bytes of the last returned record, so that the caller can yield in between.
+    /// Returns whether the end of the record was reached.
     pub fn pass_over(&mut self, mut bytes_max: usize) -> Result<bool, BatchError> {
         while self.behind > 0 && bytes_max > 0 {
             let here = self.buffered()?.len().min(self.behind).min(bytes_max);
@@ -122,7 +122,7 @@ impl<'a> Timeline<'a> {
         Ok(self.behind == 0)
     }
 
-    /// A number of at most `bytes_max` bytes, which `read` makes of them.
+    /// Reads a varint of at most `bytes_max` bytes and parses it with `read`.
     fn number<T>(
         &mut self,
         bytes_max: usize,

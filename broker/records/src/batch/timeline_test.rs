@@ -1,4 +1,4 @@
-//! The same as reading the records, without their memory.
+//! Tests that `Timeline` agrees with full record decoding.
 
 use super::super::{BatchBuilder, Record, records};
 use super::*;
@@ -9,7 +9,7 @@ use proptest::prelude::*;
 const ALL: [Compression; 5] =
     [Compression::None, Compression::Gzip, Compression::Snappy, Compression::Lz4, Compression::Zstd];
 
-/// Values of these lengths; a key for whatever is from an even millisecond.
+/// A batch with these timestamps and value lengths. Records with an even timestamp have a key.
 fn batch(how: Compression, records: &[(i64, usize)]) -> Bytes {
     let mut builder = BatchBuilder::new(Offset(100), LeaderEpoch(3)).compression(how);
     for (timestamp, len) in records {

@@ -18,7 +18,7 @@ use bytes::Bytes;
 use model::Timestamp;
 use std::ops::ControlFlow;
 
-/// Why a batch failed validation.
+/// The reason why a batch failed validation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Rejection {
     /// The reason that decides the error code. An invalid timestamp outranks a missing key, as in Kafka.
@@ -47,7 +47,7 @@ pub struct Validation<'a> {
     findings: Findings,
 }
 
-/// What the records scanned so far have shown.
+/// The validation state after the records scanned so far.
 struct Findings {
     /// Whether each record needs a key.
     keys: bool,
@@ -165,8 +165,8 @@ impl Findings {
 }
 
 impl Validated {
-    /// How the batch has to be rewritten for a topic that stores the codec `to`, or `None` if the producer's payload
-    /// can be stored. `level` is the topic's level for that codec.
+    /// The rewrite that the batch needs for a topic that stores the codec `to`, or `None` if the producer's
+    /// payload can be stored. `level` is the topic's level for that codec.
     pub fn rewrite(&self, to: Compression, level: Option<i32>) -> Result<Option<Rewrite>, Rejection> {
         let keeps_codec = to == self.header.compression();
         match self.misnumbered {

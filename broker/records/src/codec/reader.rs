@@ -1,8 +1,8 @@
-//! Reading primitives from a frame that a stranger wrote.
+//! Reads primitive types from an untrusted frame.
 //!
-//! The reader owns its frame as `Bytes`, so that record data leaves it as a slice of the same memory, and an
-//! allocation budget: every string and array is charged *before* it is allocated. Whatever a message's
-//! declaration looks like, decoding `n` bytes allocates at most `ALLOCATION_FREE + ALLOCATION_FACTOR * n`.
+//! The reader owns its frame as `Bytes`, so it returns record data as slices without copying. It charges
+//! every string and array to an allocation budget *before* allocating it. For any message, decoding `n` bytes
+//! allocates at most `ALLOCATION_FREE + ALLOCATION_FACTOR * n`.
 
 use bytes::Bytes;
 use model::Uuid;
@@ -10,13 +10,13 @@ use model::Uuid;
 use super::{DecodeError, STRING_BYTES_MAX};
 use crate::varint::{self, VarintError};
 
-/// Bytes that decoding may allocate however short the input is.
+/// Bytes that decoding may allocate regardless of the input's size.
 pub const ALLOCATION_FREE: usize = 64 * 1024;
-/// Bytes that decoding may allocate for each byte of input: the densest honest message (an array of empty
-/// strings, 24 bytes of `String` for one byte on the wire) stays below.
+/// Bytes that decoding may allocate per input byte. The densest valid message needs 24: an array of empty
+/// strings, each of which is one byte on the wire.
 pub const ALLOCATION_FACTOR: usize = 32;
 
-/// A position in a frame, and what may still be read and allocated.
+/// A cursor in a frame, with a read limit and an allocation budget.
 #[derive(Clone, Debug)]
 pub struct Reader {
     frame: Bytes,
@@ -26,7 +26,7 @@ pub struct Reader {
     end: usize,
     /// Bytes that may still be allocated.
     allowance: usize,
-    /// The field begun last, for error messages.
+    /// The field that is being decoded, for error messages.
     field: &'static str,
 }
 
@@ -64,7 +64,8 @@ impl Reader {
         self.frame.slice(self.at..self.end)
     }
 
-    /// Name of the field whose decoding began last: where it went wrong, after an error. Empty before any.
+    /// The name of the field that was decoded last. After an error, this is the invalid field. Empty before
+    /// the first field.
     pub fn field(&self) -> &'static str {
         self.field
     }
@@ -94,7 +95,7 @@ impl Reader {
         Ok(self.frame.slice(from..self.at))
     }
 
-    /// Passes over the next `count` bytes.
+    /// Skips the next `count` bytes.
     pub fn skip(&mut self, count: usize) -> Result<(), DecodeError> {
         self.raw(count).map(|_| ())
     }
@@ -219,13 +220,13 @@ impl Reader {
         }
     }
 
-    /// Takes `bytes` from the allowance, before they are allocated.
+    /// Charges `bytes` to the allocation budget. Call it before allocating.
     pub fn charge(&mut self, bytes: usize) -> Result<(), DecodeError> {
         self.allowance = self.allowance.checked_sub(bytes).ok_or(DecodeError::AllocationTooLarge)?;
         Ok(())
     }
 
-    /// Passes over a whole section of tagged fields: for structures that declare none.
+    /// Skips a whole section of tagged fields, for structures that declare none.
     pub fn skip_tagged_fields(&mut self) -> Result<(), DecodeError> {
         for _ in 0..self.uvarint()? {
             self.uvarint()?;
@@ -235,7 +236,7 @@ impl Reader {
         Ok(())
     }
 
-    /// Narrows the reader to the next `size` bytes; the answer is for [`Reader::widen`].
+    /// Limits the reader to the next `size` bytes. Returns the previous limit, for [`Reader::widen`].
     pub(crate) fn narrow(&mut self, size: usize) -> Result<usize, DecodeError> {
         if size > self.remaining() {
             return Err(DecodeError::Truncated);

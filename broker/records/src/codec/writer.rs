@@ -1,7 +1,8 @@
-//! Writing primitives, with record data passed through as it is.
+//! Writes primitive types, and passes record data through without copying.
 //!
-//! Small values are gathered in one buffer. A large `Bytes` is not copied into it but noted with its place;
-//! at the end the buffer is cut there, and the answer is a list of `Bytes` for one vectored write.
+//! Small values are copied into one buffer. For a large `Bytes`, only a reference and its position are
+//! stored. At the end the buffer is split at those positions, which yields a list of `Bytes` for one vectored
+//! write.
 
 use bytes::{BufMut, Bytes, BytesMut};
 use model::Uuid;
@@ -15,10 +16,10 @@ pub const COPY_MAX: usize = 512;
 #[derive(Debug, Default)]
 pub struct Writer {
     gathered: BytesMut,
-    /// Shared bytes, each with the length that `gathered` had when they were put. Places ascend.
+    /// Shared bytes, each with its insertion position in `gathered`, in ascending order.
     shared: Vec<(usize, Bytes)>,
     shared_len: usize,
-    /// The first four bytes are a place for the frame's length.
+    /// Whether the first four bytes are reserved for the frame's length.
     framed: bool,
 }
 
@@ -43,7 +44,7 @@ impl Writer {
         Writer { gathered, framed: true, ..Writer::default() }
     }
 
-    /// Bytes written so far, shared ones included, a frame's prefix not.
+    /// Bytes written so far, including shared bytes and excluding a frame's length prefix.
     pub fn len(&self) -> usize {
         self.gathered.len() + self.shared_len - if self.framed { PREFIX } else { 0 }
     }
@@ -53,7 +54,7 @@ impl Writer {
         self.len() == 0
     }
 
-    /// The segments in order, none of them empty: what was written, for one vectored write.
+    /// The written bytes as non-empty segments, for one vectored write.
     pub fn finish(self) -> Vec<Bytes> {
         assert!(!self.framed, "a frame is finished with its length");
         self.cut()
@@ -84,7 +85,7 @@ impl Writer {
         segments
     }
 
-    /// What was written as one `Bytes`; copies when there are several segments.
+    /// The written bytes as one `Bytes`. Copies if there are several segments.
     pub fn into_bytes(self) -> Bytes {
         join(self.finish())
     }
@@ -152,7 +153,7 @@ impl Writer {
     /// Unsigned varint.
     pub fn uvarint(&mut self, value: u32) {
         if value < 0x80 {
-            // As most are: lengths, and how many tagged fields a structure has.
+            // Fast path: most lengths and tagged field counts fit in one byte.
             return self.gathered.put_u8(value as u8);
         }
         let (bytes, length) = uvarint_bytes(u64::from(value));
@@ -204,12 +205,13 @@ impl Writer {
         }
     }
 
-    /// Starts a part whose size will be written before it: [`Writer::end_sized`] takes the answer.
+    /// Starts a section with a size prefix. Pass the result to [`Writer::end_sized`].
     pub(crate) fn begin_sized(&self) -> (usize, usize) {
         (self.gathered.len(), self.shared.len())
     }
 
-    /// Writes the size of everything since `begin` before it, as an unsigned varint. False when it does not fit.
+    /// Inserts the size of everything since `begin` before it, as an unsigned varint. Returns false if the
+    /// size is too large.
     #[must_use]
     pub(crate) fn end_sized(&mut self, begin: (usize, usize)) -> bool {
         let (place, shared) = begin;
@@ -225,7 +227,7 @@ impl Writer {
         true
     }
 
-    /// Moves what was gathered from `place` on by `length` bytes.
+    /// Shifts the buffered bytes from `position` on by `length` bytes.
     fn open_gap(&mut self, place: usize, length: usize) {
         let end = self.gathered.len();
         self.gathered.put_bytes(0, length);

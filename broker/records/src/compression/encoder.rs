@@ -42,7 +42,7 @@ impl Encoder {
         written.expect(INFALLIBLE);
     }
 
-    /// Bytes of the output so far. Some more may be on their way.
+    /// Bytes of output so far. The encoder may still buffer more.
     pub(crate) fn output_len(&self) -> usize {
         let output = match self {
             Encoder::None(output) => output,

@@ -10,7 +10,7 @@ use flate2::{Compression, Crc, Decompress, FlushDecompress, Status};
 use std::cell::Cell;
 use std::io::{self, Write};
 
-/// Deflated, at no known time, by no known system.
+/// A gzip header: deflate, no modification time, unknown operating system.
 const HEADER: [u8; 10] = [0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 255];
 
 const WINDOW_LOG: u8 = 15;
@@ -19,7 +19,8 @@ const WINDOW_LOG: u8 = 15;
 const MEMBERS_MAX: usize = 4096;
 
 thread_local! {
-    /// What the last compression on this thread worked with. Nothing of it shows in what is written next.
+    /// The deflate state of this thread's last compression. It is reset, so it does not affect the next
+    /// output.
     static SPARE: Cell<Option<DeflateEncoder<Vec<u8>>>> = const { Cell::new(None) };
 }
 
@@ -79,7 +80,7 @@ impl<'a> Reader<'a> {
     }
 }
 
-/// Compresses bytes as they come.
+/// A streaming gzip compressor.
 pub(crate) struct Writer {
     deflate: DeflateEncoder<Vec<u8>>,
     crc: Crc,
@@ -100,7 +101,7 @@ impl Writer {
         Writer { deflate, crc: Crc::new(), is_default }
     }
 
-    /// What has been written.
+    /// The output so far.
     pub(super) fn get_ref(&self) -> &Vec<u8> {
         self.deflate.get_ref()
     }

@@ -12,12 +12,12 @@ use std::io::{self, Write};
 const MAGIC: [u8; 8] = [0x82, b'S', b'N', b'A', b'P', b'P', b'Y', 0];
 /// Magic and the two versions.
 const PREAMBLE_LEN: usize = 16;
-/// Bytes compressed at a time: what snappy-java does.
+/// Uncompressed bytes per block, as in snappy-java.
 const BLOCK_LEN: usize = 32 * 1024;
-/// Snappy's best case is a copy of 64 bytes in 3: an output more than 22 times its input is a lie, refused
-/// before memory is taken for it.
+/// Snappy's best case encodes 64 bytes in 3. A block that declares more than 22 times its size is rejected
+/// before allocation.
 const RATIO_MAX: usize = 22;
-/// Slack of that rule for the shortest inputs.
+/// Extra bytes that this limit allows, for very short inputs.
 const RATIO_SLACK: usize = 64;
 
 /// Decompresses one block at a time.
@@ -101,16 +101,16 @@ fn decompressed_len(block: &[u8]) -> Result<usize, Malformed> {
     if length > block.len() * RATIO_MAX + RATIO_SLACK { Err(Malformed) } else { Ok(length) }
 }
 
-/// Compresses one block after the other, as their bytes come.
+/// A streaming snappy compressor with xerial framing.
 pub(crate) struct Writer {
     output: Vec<u8>,
-    /// What has come of the next block.
+    /// The buffered input of the next block.
     block: Vec<u8>,
     encoder: snap::raw::Encoder,
 }
 
 impl Writer {
-    /// Writes behind what is in `output`.
+    /// Appends to `output`.
     pub(super) fn new(mut output: Vec<u8>) -> Writer {
         output.extend_from_slice(&MAGIC);
         output.extend_from_slice(&1i32.to_be_bytes());
@@ -118,7 +118,7 @@ impl Writer {
         Writer { output, block: Vec::new(), encoder: snap::raw::Encoder::new() }
     }
 
-    /// What has been written.
+    /// The output so far.
     pub(super) fn get_ref(&self) -> &Vec<u8> {
         &self.output
     }

@@ -17,7 +17,7 @@ const SKIPPABLE: u64 = 0x0184_d2a5;
 const WINDOW_MAX: u64 = 1 << 27;
 /// The most that one block decompresses to.
 const BLOCK_MAX: u64 = 128 << 10;
-/// What libzstd holds besides the window: its tables and three blocks.
+/// Memory that libzstd needs besides the window: its tables and three blocks.
 const CONTEXT_BYTES: usize = 640 << 10;
 
 /// A payload up to this size is decompressed in one call, which saves libzstd a copy through its window.

@@ -1,4 +1,4 @@
-//! The coding of structures, once for all messages: loops over tables, not generated code.
+//! Encodes and decodes all messages by interpreting their schema tables, without generated code.
 
 use std::fmt;
 
@@ -48,7 +48,7 @@ pub(super) fn decode_structure(
     if flexible { decode_tagged(structure, schema, reader, version) } else { Ok(()) }
 }
 
-/// Reads the tagged fields of a structure. Those that the table does not know are passed over.
+/// Reads the tagged fields of a structure, and skips unknown tags.
 fn decode_tagged(
     structure: &mut dyn Structure,
     schema: &'static Schema,
@@ -142,7 +142,7 @@ pub(super) fn is_default(structure: &dyn Structure) -> bool {
     fields.iter().enumerate().all(|(index, field)| structure.field(index).is_default(field.default))
 }
 
-/// Reads `count` elements into an empty list, having checked and charged for them.
+/// Reads `count` elements into an empty list, after checking the count and charging the allocation budget.
 pub(super) fn decode_list(
     list: &mut dyn List,
     count: usize,
@@ -150,7 +150,7 @@ pub(super) fn decode_list(
     place: Place,
 ) -> Result<(), DecodeError> {
     if count == 0 {
-        // As most lists are of most messages.
+        // Fast path: most lists are empty.
         return Ok(());
     }
     let Type::Array(element) = place.field.ty else { unreachable!("a list is declared as an array") };

@@ -1,4 +1,4 @@
-//! Record batches in an answer: one stretch of bytes or several, never null and never copied.
+//! The record batches of a response, held in one or more buffers without copying.
 
 use std::fmt;
 
@@ -6,16 +6,17 @@ use bytes::Bytes;
 
 use crate::codec;
 
-/// The records of a Fetch answer: whole batches in one `Bytes` or in several (slices of the tail cache and of
-/// segments), written one after the other without a copy.
+/// The records of a Fetch response: whole batches in one or more `Bytes` (slices of the tail cache and of
+/// segments), which are written without a copy.
 ///
-/// Kafka's schema allows null here; a null broke a real client, so null decodes as empty and empty is what is
-/// written. Two values are equal when their bytes are, however they are cut.
+/// Kafka's schema allows null here, but null breaks at least one real client. So null decodes as empty, and
+/// is never written. Equality compares the bytes, regardless of how they are split.
 #[derive(Clone, Default)]
 pub struct RecordBytes {
-    /// Empty only when there are no records at all: the one stretch that decoding gives costs no allocation.
+    /// The first segment, stored inline so that decoding allocates nothing. Empty only if there are no
+    /// records.
     first: Bytes,
-    /// None of them empty.
+    /// The remaining segments, all non-empty.
     others: Vec<Bytes>,
 }
 

@@ -1,7 +1,8 @@
-//! What a message declares about itself: the table that decoding, encoding and the schema tests read.
+//! The schema table of a message, which decoding, encoding and the schema tests use.
 //!
-//! The names follow Kafka's JSON schemas: a field exists at some *versions*, may be null at some, has a
-//! default, and may be *tagged* (KIP-482: written only when it differs from its default, found by number).
+//! The names follow Kafka's JSON schemas. A field exists at some *versions*, may be nullable at some, has a
+//! default, and may be *tagged* (KIP-482: identified by number, and written only if it differs from its
+//! default).
 
 use std::fmt;
 
@@ -81,7 +82,7 @@ impl fmt::Debug for Versions {
     }
 }
 
-/// What a field holds, in the schemas' terms.
+/// A field's type, as in Kafka's schemas.
 #[derive(Clone, Copy, Debug)]
 pub enum Type {
     /// One byte, zero or not.
@@ -115,8 +116,8 @@ pub enum Type {
 }
 
 impl Type {
-    /// Fewest bytes that a value that is not null takes on the wire. Never zero, so that a count of elements
-    /// is bounded by the bytes that are left.
+    /// The minimum wire size of a non-null value. It is never zero, so the remaining bytes bound an array's
+    /// element count.
     pub fn min_size(&self, version: i16, flexible: bool) -> usize {
         match self {
             Type::Bool | Type::Int8 => 1,
@@ -148,9 +149,9 @@ pub enum Fallback {
 /// One field of a structure.
 #[derive(Clone, Copy, Debug)]
 pub struct Field {
-    /// Its name in our declaration: the schema's, in snake case.
+    /// Its name: the name in Kafka's schema, in snake case.
     pub name: &'static str,
-    /// What it holds.
+    /// Its type.
     pub ty: Type,
     /// The versions that have it.
     pub versions: Versions,
@@ -164,9 +165,9 @@ pub struct Field {
     pub tag: u32,
     /// The versions at which it is a tagged field.
     pub tagged: Versions,
-    /// True when the Rust type has a place for null.
+    /// True if the Rust type can represent null.
     pub optional: bool,
-    /// True when a text that is too long for the wire loses its end, where another one can't be encoded. Ours, not the schemas'.
+    /// True if an overlong string is truncated instead of failing to encode. This is a Tidemark extension.
     pub abridged: bool,
 }
 
@@ -218,8 +219,8 @@ impl Field {
         self
     }
 
-    /// Is cut to what a string can hold. For error messages: they quote what a client has sent, which may be as long as a string can be,
-    /// and the rest of the answer matters more than their end.
+    /// Truncates the string to the maximum length when encoding. Error messages use this: they may quote a
+    /// client's string of maximum length, and must not fail the whole response.
     pub const fn abridged(mut self) -> Field {
         assert!(matches!(self.ty, Type::String) && self.optional, "only a nullable string is abridged");
         self.abridged = true;
@@ -241,21 +242,22 @@ impl Field {
     }
 }
 
-/// A structure: a message, or a part of one.
+/// The schema of a message or a nested structure.
 #[derive(Clone, Copy, Debug)]
 pub struct Schema {
-    /// Its name in our declaration, which is the schema's.
+    /// Its name, as in Kafka's schema.
     pub name: &'static str,
-    /// The versions that are valid. For a part: every version, its message's count.
+    /// The valid versions. A nested structure has all versions, and those of its message apply.
     pub versions: Versions,
-    /// The versions with compact lengths and tagged fields. For a part: none, its message's count.
+    /// The versions with compact lengths and tagged fields. A nested structure has none, and those of its
+    /// message apply.
     pub flexible: Versions,
-    /// The fields in the order of the wire.
+    /// The fields in wire order.
     pub fields: &'static [Field],
 }
 
 impl Schema {
-    /// Fewest bytes that the structure takes at `version`.
+    /// The minimum wire size of the structure at `version`.
     pub fn min_size(&self, version: i16, flexible: bool) -> usize {
         let mut size = usize::from(flexible);
         for field in self.fields {

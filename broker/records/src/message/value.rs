@@ -1,7 +1,7 @@
-//! What a field can hold, and how each kind is read and written in place.
+//! The Rust types that a field can have, and how each is decoded and encoded in place.
 //!
-//! The trait is object-safe on purpose: coding reaches every field through `dyn Value`, so that a message costs
-//! the compiler a table and two lookups, not a copy of the codec.
+//! [`Value`] is object-safe, and the codec accesses every field through `dyn Value`. So each message compiles
+//! to a table and two accessors, and not to a copy of the codec.
 
 use std::fmt;
 
@@ -11,16 +11,16 @@ use model::Uuid;
 use super::{Fallback, Field, Message, RecordBytes, Type, coding};
 use crate::codec::{DecodeError, EncodeError, Reader, STRING_BYTES_MAX, Writer};
 
-/// Where a value stands: its field and the version that is being read or written.
+/// The context of a value: its field, and the version that is being decoded or encoded.
 #[derive(Clone, Copy, Debug)]
 pub struct Place {
     /// The field, also for the elements of an array.
     pub field: &'static Field,
     /// The version of the message.
     pub version: i16,
-    /// Compact lengths and tagged fields.
+    /// Whether the version uses compact lengths and tagged fields.
     pub flexible: bool,
-    /// The value may be null here.
+    /// Whether the value may be null.
     pub nullable: bool,
 }
 
@@ -29,17 +29,17 @@ impl Place {
         Place { field, version, flexible, nullable: field.nullable.contains(version) }
     }
 
-    /// The place of an array's elements, which are never null.
+    /// The context of an array's elements, which are never null.
     pub(super) fn element(self) -> Place {
         Place { nullable: false, ..self }
     }
 
-    /// Null, where it is allowed.
+    /// The decoded null, or an error if the value is not nullable.
     fn null<T>(self) -> Result<Option<T>, DecodeError> {
         if self.nullable { Ok(None) } else { Err(DecodeError::UnexpectedNull) }
     }
 
-    /// Refuses to write null where it is not allowed.
+    /// Checks that null may be encoded.
     fn check_null(self) -> Result<(), EncodeError> {
         if self.nullable {
             return Ok(());
@@ -54,11 +54,11 @@ impl Place {
 
 /// A value of a field, read and written in place.
 pub trait Value {
-    /// Reads over the value, which holds its default.
+    /// Decodes into the value, which holds its default.
     fn decode_value(&mut self, reader: &mut Reader, place: Place) -> Result<(), DecodeError>;
     /// Writes the value.
     fn encode_value(&self, writer: &mut Writer, place: Place) -> Result<(), EncodeError>;
-    /// True when the value is what an absent field would have.
+    /// True if the value equals the field's default.
     fn is_default(&self, default: Fallback) -> bool;
     /// Prints the value; bytes and records by length only.
     fn print(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result;
@@ -68,23 +68,23 @@ pub trait Value {
 pub trait Typed: Sized {
     /// The type in the schemas' terms.
     const TYPE: Type;
-    /// True when the type has a place for null.
+    /// True if the type can represent null.
     const OPTIONAL: bool = false;
     /// The value of a field that is absent or was not set.
     fn initial(default: Fallback) -> Self;
 }
 
-/// The elements of an array, reached one by one. What coding sees of a `Vec`.
+/// The codec's type-erased view of a `Vec`.
 pub trait List {
-    /// How many elements there are.
+    /// The number of elements.
     fn count(&self) -> usize;
-    /// One of them.
+    /// The element at `index`.
     fn element(&self, index: usize) -> &dyn Value;
-    /// Bytes of memory that one takes.
+    /// The in-memory size of one element in bytes.
     fn element_size(&self) -> usize;
-    /// Makes room for exactly so many more.
+    /// Reserves capacity for exactly `count` more elements.
     fn reserve(&mut self, count: usize);
-    /// Appends a default element, to be read over.
+    /// Appends a default element and returns it for decoding.
     fn push_default(&mut self) -> &mut dyn Value;
 }
 
@@ -491,7 +491,7 @@ impl<T: Typed> Typed for Option<Vec<T>> {
     }
 }
 
-/// The default of what may be null: null, or the empty value. Kafka's rule, also for fields never set.
+/// The default of a nullable field: null if declared so, and otherwise the empty value, as in Kafka.
 fn initial_option<T: Typed>(default: Fallback) -> Option<T> {
     if default == Fallback::Null { None } else { Some(T::initial(Fallback::Empty)) }
 }

@@ -1,4 +1,4 @@
-//! Records of nodes: brokers and controllers.
+//! The metadata records of brokers and controllers.
 
 use model::Uuid;
 
@@ -8,25 +8,25 @@ crate::message! {
     pub struct RegisterBrokerRecord("0-4", flexible "0+") {
         /// Its id.
         broker_id: i32, "0+";
-        /// It migrates from ZooKeeper.
+        /// Whether it is migrating from ZooKeeper.
         is_migrating_zk_broker: bool, "2+";
-        /// Its process.
+        /// The incarnation ID of its process.
         incarnation_id: Uuid, "0+";
         /// Its epoch: the offset of this record.
         broker_epoch: i64, "0+";
-        /// Where it listens.
+        /// Its listeners.
         end_points: Vec<BrokerEndpoint>, "0+";
-        /// The features that it knows.
+        /// Its supported features.
         features: Vec<BrokerFeature>, "0+";
-        /// Its rack, null when it has none. Not null by default: name it.
+        /// Its rack, or null. The default is the empty string, so set it explicitly.
         rack: Option<String>, "0+", nullable("0+");
-        /// It may not lead.
+        /// Whether it is fenced.
         fenced: bool, "0+", default_true;
-        /// It is on its way down.
+        /// Whether it is in controlled shutdown.
         in_controlled_shutdown: bool, "1+";
-        /// Its log directories that work.
+        /// Its online log directories.
         log_dirs: Vec<Uuid>, "3+", tag(0, "3+");
-        /// Those that take no new partitions; null before the broker has said so.
+        /// The log directories that accept no new partitions. Null until the broker reports them.
         cordoned_log_dirs: Option<Vec<Uuid>>, "4+", nullable("4+"), default_null, tag(1, "4+");
     }
 
@@ -42,7 +42,7 @@ crate::message! {
         security_protocol: i16, "0+";
     }
 
-    /// A feature that a broker knows.
+    /// A feature that a broker supports.
     pub struct BrokerFeature {
         /// Its name.
         name: String, "0+";
@@ -66,13 +66,13 @@ crate::message! {
         broker_id: i32, "0+";
         /// Its epoch.
         broker_epoch: i64, "0+";
-        /// 1 it is fenced, -1 it is no longer, 0 as before.
+        /// 1 if it becomes fenced, -1 if it becomes unfenced, 0 if unchanged.
         fenced: i8, "0+", tag(0, "0+");
-        /// 1 it is on its way down, 0 as before.
+        /// 1 if it enters controlled shutdown, 0 if unchanged.
         in_controlled_shutdown: i8, "1+", tag(1, "1+");
-        /// Its log directories that work; empty when as before.
+        /// Its online log directories. Empty if unchanged.
         log_dirs: Vec<Uuid>, "2+", tag(2, "2+");
-        /// Those that take no new partitions; null when as before.
+        /// The log directories that accept no new partitions. Null if unchanged.
         cordoned_log_dirs: Option<Vec<Uuid>>, "3+", nullable("3+"), default_null, tag(3, "3+");
     }
 
@@ -96,13 +96,13 @@ crate::message! {
     pub struct RegisterControllerRecord("0", flexible "0+") {
         /// Its id.
         controller_id: i32, "0+";
-        /// Its process.
+        /// The incarnation ID of its process.
         incarnation_id: Uuid, "0+";
-        /// It is ready for the migration from ZooKeeper.
+        /// Whether it is ready for the migration from ZooKeeper.
         zk_migration_ready: bool, "0+";
-        /// Where it listens.
+        /// Its listeners.
         end_points: Vec<ControllerEndpoint>, "0+";
-        /// The features that it knows.
+        /// Its supported features.
         features: Vec<ControllerFeature>, "0+";
     }
 
@@ -118,7 +118,7 @@ crate::message! {
         security_protocol: i16, "0+";
     }
 
-    /// A feature that a controller knows.
+    /// A feature that a controller supports.
     pub struct ControllerFeature {
         /// Its name.
         name: String, "0+";
@@ -136,7 +136,7 @@ crate::message! {
 }
 
 impl BrokerRegistrationChangeRecord {
-    /// The lowest version that carries what the record says, as Kafka's controller writes it.
+    /// The lowest version that holds the record's content, which is the one that Kafka's controller writes.
     pub fn version(&self) -> i16 {
         if self.cordoned_log_dirs.is_some() {
             3

@@ -1,15 +1,15 @@
-//! Records of the cluster as a whole: configurations, features, quotas, producer ids, transactions of records.
+//! The metadata records of configs, features, quotas, producer IDs and metadata transactions.
 
 crate::message! {
     /// A configuration is set, or deleted.
     pub struct ConfigRecord("0", flexible "0+") {
-        /// What is configured, as a number of `ConfigResource.Type`: 2 a topic, 4 a broker.
+        /// The `ConfigResource.Type` ID: 2 for a topic, 4 for a broker.
         resource_type: i8, "0+";
         /// Its name; empty for the default of all brokers.
         resource_name: String, "0+";
         /// The configuration's name.
         name: String, "0+";
-        /// Its value; null when it is deleted. Not null by default: name it.
+        /// Its value, or null to delete it. The default is the empty string, so set it explicitly.
         value: Option<String>, "0+", nullable("0+");
     }
 
@@ -23,17 +23,17 @@ crate::message! {
 
     /// A quota is set, or removed.
     pub struct ClientQuotaRecord("0", flexible "0+") {
-        /// Whom it binds.
+        /// The entity that the quota applies to.
         entity: Vec<EntityData>, "0+";
-        /// Which quota.
+        /// The quota's name.
         key: String, "0+";
-        /// How much, unless it is removed.
+        /// The quota's value, unless it is removed.
         value: f64, "0+";
-        /// It is removed.
+        /// Whether the quota is removed.
         remove: bool, "0+";
     }
 
-    /// A part of the name of whom a quota binds.
+    /// One component of a quota entity.
     pub struct EntityData {
         /// `user`, `client-id` or `ip`.
         entity_type: String, "0+";
@@ -41,7 +41,7 @@ crate::message! {
         entity_name: Option<String>, "0+", nullable("0+");
     }
 
-    /// A block of producer ids is given out.
+    /// A block of producer IDs is allocated.
     pub struct ProducerIdsRecord("0", flexible "0+") {
         /// The broker that got it.
         broker_id: i32, "0+";
@@ -51,27 +51,27 @@ crate::message! {
         next_producer_id: i64, "0+";
     }
 
-    /// Nothing: an idle controller writes it so that the log's end moves.
+    /// A no-op, which an idle controller writes to advance the log end offset.
     pub struct NoOpRecord("0", flexible "0+") {}
 
-    /// Records that count only together begin (KIP-868).
+    /// Begins a metadata transaction, whose records apply atomically (KIP-868).
     pub struct BeginTransactionRecord("0", flexible "0+") {
-        /// What for, in words.
+        /// A description of the transaction.
         name: Option<String>, "0+", nullable("0+"), default_null, tag(0, "0+");
     }
 
-    /// They count.
+    /// Commits the current metadata transaction.
     pub struct EndTransactionRecord("0", flexible "0+") {}
 
-    /// They don't.
+    /// Aborts the current metadata transaction.
     pub struct AbortTransactionRecord("0", flexible "0+") {
-        /// Why, in words.
+        /// The reason for the abort.
         reason: Option<String>, "0+", nullable("0+"), default_null, tag(0, "0+");
     }
 
-    /// Where the migration from ZooKeeper stands. Read from logs that began before Kafka 4.0.
+    /// The state of the migration from ZooKeeper. It occurs in logs that began before Kafka 4.0.
     pub struct ZkMigrationStateRecord("0", flexible "0+") {
-        /// 0 none, 1 migration, 2 before it, 3 after it.
+        /// 0 for none, 1 for migration, 2 for pre-migration, 3 for post-migration.
         zk_migration_state: i8, "0+";
     }
 }

@@ -1,30 +1,30 @@
-//! Records of access rules and credentials.
+//! The metadata records of ACLs and credentials.
 
 use bytes::Bytes;
 use model::Uuid;
 
 crate::message! {
-    /// An access rule.
+    /// An ACL entry.
     pub struct AccessControlEntryRecord("0", flexible "0+") {
         /// Its id.
         id: Uuid, "0+";
-        /// What it guards, as a number of `ResourceType`.
+        /// The `ResourceType` ID.
         resource_type: i8, "0+";
-        /// The guarded thing's name.
+        /// The resource name.
         resource_name: String, "0+";
-        /// How names are matched, as a number of `PatternType`.
+        /// The `PatternType` ID, which determines how the name is matched.
         pattern_type: i8, "0+";
-        /// Who.
+        /// The principal.
         principal: String, "0+";
-        /// From where.
+        /// The client host.
         host: String, "0+";
-        /// What is done, as a number of `AclOperation`.
+        /// The `AclOperation` ID.
         operation: i8, "0+";
-        /// Allowed or denied, as a number of `AclPermissionType`.
+        /// The `AclPermissionType` ID: allow or deny.
         permission_type: i8, "0+";
     }
 
-    /// An access rule is deleted.
+    /// An ACL entry is deleted.
     pub struct RemoveAccessControlEntryRecord("0", flexible "0+") {
         /// Its id.
         id: Uuid, "0+";
@@ -34,15 +34,15 @@ crate::message! {
     pub struct UserScramCredentialRecord("0", flexible "0+") {
         /// The user.
         name: String, "0+";
-        /// The mechanism, as a number of `ScramMechanism`.
+        /// The `ScramMechanism` ID.
         mechanism: i8, "0+";
-        /// The salt that the client drew.
+        /// The salt that the client generated.
         salt: Bytes, "0+";
-        /// The key by which the server knows the client.
+        /// The key with which the server verifies the client.
         stored_key: Bytes, "0+";
-        /// The key by which the client knows the server.
+        /// The key with which the server proves its identity to the client.
         server_key: Bytes, "0+";
-        /// Rounds of hashing.
+        /// The number of hash iterations.
         iterations: i32, "0+";
     }
 
@@ -56,17 +56,17 @@ crate::message! {
 
     /// A delegation token.
     pub struct DelegationTokenRecord("0", flexible "0+") {
-        /// Whose it is.
+        /// The token's owner.
         owner: String, "0+";
-        /// Who asked for it.
+        /// The principal that requested it.
         requester: String, "0+";
-        /// Who may renew it.
+        /// The principals that may renew it.
         renewers: Vec<String>, "0+";
-        /// When it was issued, in milliseconds like those that follow.
+        /// The issue time. All timestamps are in milliseconds.
         issue_timestamp: i64, "0+";
-        /// When it can't be renewed any more.
+        /// The time after which it cannot be renewed.
         max_timestamp: i64, "0+";
-        /// When it has to be renewed.
+        /// The time at which it expires unless it is renewed.
         expiration_timestamp: i64, "0+";
         /// Its id.
         token_id: String, "0+";
