@@ -1,7 +1,8 @@
-//! What administrators ask: topics, listed, described, created and deleted.
+//! The admin client: lists, describes, creates and deletes topics.
 //!
-//! Any broker answers; what only the active controller decides, it passes on. A broker that can't tell whether a change was
-//! made says NOT_CONTROLLER, and is asked again: then that a topic is there already, or no more, is what was wanted.
+//! Any broker accepts these requests and forwards changes to the active controller. A broker that does not
+//! know whether a change was made returns NOT_CONTROLLER, and the client retries. On a retry, "topic already
+//! exists" (create) and "unknown topic" (delete) count as success.
 
 use crate::cluster::ClusterConfig;
 use crate::endpoint::Endpoint;
@@ -19,89 +20,89 @@ use protocol::{ErrorCode, Request};
 use runtime::Runtime;
 use std::fmt;
 
-/// What Kafka calls a topic among things that are configured.
+/// Kafka's config resource type for a topic.
 pub(crate) const TOPIC_RESOURCE: i8 = 2;
-/// What Kafka calls a configuration that was given for a topic.
+/// Kafka's config source for a per-topic override (DYNAMIC_TOPIC_CONFIG).
 const TOPIC_CONFIG: i8 = 1;
 
-/// A connection to any broker of a cluster.
+/// An admin client, connected to one broker of a cluster.
 pub struct Admin<R: Runtime> {
     runtime: R,
     link: Link<R>,
     config: ClusterConfig,
 }
 
-/// A topic as it is.
+/// The current state of a topic.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TopicDescription {
-    /// Its name.
+    /// The topic name.
     pub name: String,
-    /// Its id; zero where an old broker told.
+    /// The topic ID, or zero if the broker is too old to report it.
     pub id: TopicId,
-    /// Whether it is one of the cluster's own.
+    /// Whether the topic is internal, such as `__consumer_offsets`.
     pub internal: bool,
-    /// Its partitions, ascending.
+    /// The partitions, in ascending order.
     pub partitions: Vec<PartitionDescription>,
 }
 
-/// A partition as it is.
+/// The current state of a partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PartitionDescription {
-    /// Its number.
+    /// The partition index.
     pub index: i32,
-    /// Who leads, if anybody does.
+    /// The leader's broker ID, if there is a leader.
     pub leader: Option<i32>,
-    /// In which epoch.
+    /// The leader epoch.
     pub leader_epoch: i32,
-    /// Who holds it, the preferred leader first.
+    /// The replicas, with the preferred leader first.
     pub replicas: Vec<i32>,
-    /// Who is in sync.
+    /// The ISR.
     pub in_sync: Vec<i32>,
 }
 
 impl PartitionDescription {
-    /// The replicas that are not in sync.
+    /// The replicas that are not in the ISR.
     pub fn missing(&self) -> impl Iterator<Item = i32> + '_ {
         self.replicas.iter().copied().filter(|id| !self.in_sync.contains(id))
     }
 
-    /// Whether nobody leads it, or not all of its replicas are in sync.
+    /// Whether the partition has no leader or is under-replicated.
     pub fn lacks_something(&self) -> bool {
         self.leader.is_none() || self.missing().next().is_some()
     }
 }
 
-/// A topic to be.
+/// A topic to create.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct NewTopic {
-    /// Its name.
+    /// The topic name.
     pub name: String,
-    /// How many partitions; as many as the cluster gives where none is said.
+    /// The number of partitions, or `None` for the cluster's default.
     pub partitions: Option<i32>,
-    /// How many replicas of each; as many as the cluster gives where none is said.
+    /// The replication factor, or `None` for the cluster's default.
     pub replication_factor: Option<i16>,
-    /// Its configuration, where it differs from the cluster's.
+    /// The configs that override the cluster's defaults.
     pub configs: Vec<(String, String)>,
 }
 
-/// Why there is no answer, or none that one would like.
+/// The reason an admin request failed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum AdminError {
-    /// No broker could be connected to: which was tried last, and what happened.
+    /// The client could not connect to any broker. Holds the last endpoint tried and its error.
     Unreachable(String),
-    /// The broker refuses.
+    /// The broker rejected the request.
     Refused {
-        /// Its error code.
+        /// The error code in the response.
         code: ErrorCode,
-        /// What else it said.
+        /// The error message in the response, if any.
         words: Option<String>,
     },
-    /// The connection failed, or the answer did not come.
+    /// The connection failed or the request timed out.
     Failed(CallError),
 }
 
 impl<R: Runtime> Admin<R> {
-    /// Connects to the first of the brokers to begin with that can be connected to.
+    /// Connects to the first reachable bootstrap server.
     pub async fn connect(runtime: R, config: ClusterConfig) -> Result<Admin<R>, AdminError> {
         let mut trouble = String::new();
         for endpoint in &config.bootstrap {
@@ -114,12 +115,12 @@ impl<R: Runtime> Admin<R> {
         Err(AdminError::Unreachable(trouble))
     }
 
-    /// All topics, by name.
+    /// Describes all topics, sorted by name.
     pub async fn topics(&mut self) -> Result<Vec<TopicDescription>, AdminError> {
         self.described(None, false).await
     }
 
-    /// One topic.
+    /// Describes one topic.
     pub async fn topic(&mut self, name: &str) -> Result<TopicDescription, AdminError> {
         self.topic_by(name, false).await
     }
@@ -130,7 +131,8 @@ impl<R: Runtime> Admin<R> {
         topics.into_iter().next().ok_or(AdminError::refused(ErrorCode::UnknownTopicOrPartition))
     }
 
-    /// As [`Admin::topic`], where the cluster creates topics that are asked for, for so long as that may take.
+    /// Like [`Admin::topic`], but allows auto-creation and waits up to `within` for a partition to get a
+    /// leader.
     pub async fn topic_or_created(
         &mut self,
         name: &str,
@@ -171,7 +173,7 @@ impl<R: Runtime> Admin<R> {
         Ok(topics)
     }
 
-    /// What was configured for a topic, and for no other.
+    /// Returns the configs that are set on the topic itself, without inherited defaults.
     pub async fn topic_configs(&mut self, name: &str) -> Result<Vec<(String, String)>, AdminError> {
         let configs = self.describe_topic_configs(name).await?;
         let own = configs.into_iter().filter(|config| config.config_source == TOPIC_CONFIG);
@@ -200,7 +202,7 @@ impl<R: Runtime> Admin<R> {
         Ok(told.configs)
     }
 
-    /// Creates a topic. Returns when it is there.
+    /// Creates a topic and returns once it exists.
     pub async fn create_topic(&mut self, topic: &NewTopic) -> Result<(), AdminError> {
         let configs = topic.configs.iter();
         let configs = configs
@@ -234,7 +236,7 @@ impl<R: Runtime> Admin<R> {
             timeout_ms: self.timeout_ms(),
             ..DeleteTopicsRequest::default()
         };
-        // Names moved within the request with version 6.
+        // Version 6 moved the topic names to a different field.
         let by_name = DeleteTopicsRequest {
             topics: Vec::new(),
             topic_names: vec![name.to_string()],
@@ -254,13 +256,13 @@ impl<R: Runtime> Admin<R> {
         }
     }
 
-    /// A connection of its own to one broker.
+    /// Opens a separate connection to one specific broker.
     pub(crate) async fn connect_to(&self, endpoint: Endpoint) -> Result<Admin<R>, AdminError> {
         let config = ClusterConfig { bootstrap: vec![endpoint], ..self.config.clone() };
         Admin::connect(self.runtime.clone(), config).await
     }
 
-    /// Another connection to the cluster, on which no answer is waited for longer than `patience`.
+    /// Opens another connection to the cluster, with `timeout` as its request timeout.
     pub(crate) async fn another(&self, patience: Duration) -> Result<Admin<R>, AdminError> {
         let config = ClusterConfig { request_timeout: patience, ..self.config.clone() };
         Admin::connect(self.runtime.clone(), config).await
@@ -281,7 +283,7 @@ impl<R: Runtime> Admin<R> {
     }
 }
 
-/// How often something was tried, and until when it will be.
+/// The number of retries so far, and the deadline for further ones.
 struct Tries {
     made: u32,
     pause: Duration,
@@ -289,7 +291,7 @@ struct Tries {
 }
 
 impl Tries {
-    /// Waits before another one; false when the time is over.
+    /// Waits before the next retry. Returns false if the retry would start after the deadline.
     async fn again(&mut self, runtime: &impl Runtime) -> bool {
         self.made += 1;
         let next = runtime.now() + self.pause;
@@ -301,7 +303,7 @@ impl Tries {
 }
 
 fn description(told: MetadataResponseTopic) -> Result<TopicDescription, AdminError> {
-    // A topic some of whose partitions have no leader is described all the same.
+    // A topic with leaderless partitions is still described.
     if ErrorCode::from_code(told.error_code) != ErrorCode::LeaderNotAvailable {
         check(told.error_code, None)?;
     }
@@ -330,12 +332,12 @@ fn check(code: i16, words: Option<String>) -> Result<(), AdminError> {
 }
 
 impl AdminError {
-    /// Whether there is no such topic.
+    /// Whether the error means that the topic does not exist.
     pub fn is_unknown_topic(&self) -> bool {
         matches!(self, AdminError::Refused { code: ErrorCode::UnknownTopicOrPartition, .. })
     }
 
-    /// Whether there is such a topic already.
+    /// Whether the error means that the topic already exists.
     pub fn is_existing_topic(&self) -> bool {
         matches!(self, AdminError::Refused { code: ErrorCode::TopicAlreadyExists, .. })
     }

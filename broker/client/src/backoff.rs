@@ -1,24 +1,24 @@
-//! How long to wait before something is tried again: longer each time, and not for all clients alike (KIP-580).
+//! Exponential retry backoff with jitter (KIP-580).
 //!
-//! A broker that comes back is met by everybody who missed it. Waits that grow keep them from keeping it down, and a
-//! draw of 20 % keeps them from coming at once.
+//! When a broker restarts, all of its clients reconnect. Growing delays keep them from overloading it, and
+//! 20% jitter keeps them from retrying at the same time.
 
 use model::time::Duration;
 
-/// Of a wait, how much more or less it may be, in parts of a thousand.
+/// The maximum jitter in either direction, in thousandths of the delay.
 const SPREAD_PERMILLE: u64 = 200;
 
-/// Waits between tries.
+/// The delays between retries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Backoff {
-    /// The first wait (`retry.backoff.ms`).
+    /// The initial delay (`retry.backoff.ms`).
     pub first: Duration,
-    /// No wait is longer (`retry.backoff.max.ms`), but for the draw.
+    /// The maximum delay before jitter is applied (`retry.backoff.max.ms`).
     pub most: Duration,
 }
 
 impl Backoff {
-    /// How long to wait after so many failures in a row, 1 or more; `draw` is random.
+    /// Returns the delay after `failures` consecutive failures (1 or more). `random` selects the jitter.
     pub fn after(&self, failures: u32, draw: u64) -> Duration {
         let doublings = failures.saturating_sub(1).min(20);
         let wait = self.first.saturating_mul(1 << doublings).min(self.most);

@@ -1,4 +1,4 @@
-//! Waits double up to their most, give or take a fifth, and no number of failures overflows.
+//! Tests that the backoff doubles up to its maximum, has 20% jitter and never overflows.
 
 use super::*;
 

@@ -1,27 +1,28 @@
-//! Whom to ask what any broker can answer: everybody who can be reached once before anybody twice.
+//! Rotates requests that any broker can serve, so that every reachable broker is tried before any is tried
+//! twice.
 //!
-//! An open connection says little. Behind it there may be a process that is stopped, or a broker that is cut off from the
-//! controller and can't give what only that has. So a question that is put again is put to somebody else.
+//! An open connection does not prove that a broker is healthy. Its process may be suspended, or it may be
+//! partitioned from the controller. A retry therefore goes to a different broker.
 
 use crate::cluster::Peer;
 use std::collections::BTreeSet;
 
-/// Who has been asked in this round.
+/// The brokers that have been tried in the current rotation.
 #[derive(Debug, Default)]
 pub struct Round(BTreeSet<Peer>);
 
 impl Round {
-    /// Whether it is somebody else's turn.
+    /// Whether `peer` has been tried in this rotation.
     pub(crate) fn has(&self, peer: &Peer) -> bool {
         self.0.contains(peer)
     }
 
-    /// These have been asked: a broker, by all of its names.
+    /// Marks a broker as tried, under all of its aliases.
     pub(crate) fn asked(&mut self, names: impl IntoIterator<Item = Peer>) {
         self.0.extend(names);
     }
 
-    /// Begins anew when none of those is left who can be reached, or might be.
+    /// Starts a new rotation once every broker that may be reachable has been tried.
     pub(crate) fn go_on(&mut self, mut hopeful: impl Iterator<Item = Peer>) {
         if hopeful.all(|peer| self.has(&peer)) {
             self.0.clear();

@@ -1,4 +1,4 @@
-//! Everybody in turn, whoever can't be reached left out.
+//! Tests that the rotation tries every broker and skips unreachable ones.
 
 use super::*;
 
@@ -7,7 +7,7 @@ const PEERS: [Peer; 3] = [Peer::Seed(0), Peer::Node(1), Peer::Node(2)];
 #[test]
 fn everybody_is_asked_once_before_anybody_twice() {
     let mut round = Round::default();
-    // A place to begin with is one of the brokers.
+    // The bootstrap server is an alias of one of the brokers.
     for names in [&PEERS[..2], &PEERS[2..]] {
         round.go_on(PEERS.into_iter());
         assert!(names.iter().all(|peer| !round.has(peer)));
@@ -18,7 +18,7 @@ fn everybody_is_asked_once_before_anybody_twice() {
     assert!(PEERS.iter().all(|peer| !round.has(peer)));
 }
 
-/// Or one that is dead would keep everybody else from being asked again.
+/// Otherwise a dead broker would prevent retries to all other brokers.
 #[test]
 fn nobody_waits_for_who_can_not_be_reached() {
     let mut round = Round::default();

@@ -1,17 +1,17 @@
-//! A client's hold on a cluster: metadata that is kept fresh, and a connection to each broker that is needed.
+//! A client's view of a cluster: up-to-date metadata and a connection to each broker in use.
 //!
-//! It belongs to one task, which waits for [`Cluster::event`] among other things, gives each event to
-//! [`Cluster::handle`] and then calls [`Cluster::turn`]. What is asked is sent at once, in order, and the answer comes as
-//! an event: nothing here waits for a broker.
+//! One task owns a [`Cluster`]. It waits for [`Cluster::event`] among its other inputs, passes each event to
+//! [`Cluster::handle`] and then calls [`Cluster::refresh_metadata`]. Requests are sent immediately and in
+//! order, and each response arrives as an event, so no method blocks on a broker.
 //!
 //! ```text
-//! down ──ready()──▶ opening ──▶ open ──ended, or an answer is overdue──▶ down
-//!   ▲                  │ failed: not again before a backoff
-//!   └──────────────────┘
+//! down ──ready()──▶ opening ──▶ open ──closed, or a request timed out──▶ down
+//!  ▲                  │ failed: retry after a backoff
+//!  └──────────────────┘
 //! ```
 //!
-//! A connection on which an answer is overdue is closed, as Kafka's clients do: answers come in order, so nothing behind it
-//! would come sooner, and what was sent again elsewhere must not be overtaken by it.
+//! A request timeout closes the connection, as in Kafka's clients. Responses arrive in order, so later ones
+//! would be delayed too, and the old request must not overtake a retry that was sent elsewhere.
 
 use crate::backoff::Backoff;
 use crate::broker_rotation::Round;
@@ -26,32 +26,33 @@ use runtime::Runtime;
 use std::collections::{BTreeMap, BTreeSet};
 use tokio::sync::mpsc;
 
-/// Events that have happened and are not handled yet; tasks that have more to tell wait.
+/// Maximum number of unhandled events. Tasks that produce events wait while the queue is full.
 const EVENTS_MAX: usize = 256;
-/// When a connection takes so long to open, another broker is tried as well.
+/// If a connection takes this long to open, the client also tries another broker.
 const OPENING_PATIENCE: Duration = Duration::from_millis(300);
 
-/// How a client deals with a cluster.
+/// Connection and metadata settings common to all clients.
 #[derive(Clone, Debug)]
 pub struct ClusterConfig {
-    /// Where to begin; also when no broker that is known can be reached (KIP-899).
+    /// The bootstrap servers. They are also used when no known broker is reachable (KIP-899).
     pub bootstrap: Vec<Endpoint>,
-    /// What the client calls itself.
+    /// The client ID sent in every request header.
     pub client_id: String,
-    /// How long a connection may take to be opened, its first question included (`socket.connection.setup.timeout.ms`).
+    /// The timeout for opening a connection, including the ApiVersions request
+    /// (`socket.connection.setup.timeout.ms`).
     pub setup_timeout: Duration,
-    /// How long an answer may take (`request.timeout.ms`).
+    /// The timeout for a response (`request.timeout.ms`).
     pub request_timeout: Duration,
-    /// Between tries, of connections and of questions alike.
+    /// The backoff between retries, for both connections and requests.
     pub backoff: Backoff,
-    /// Metadata is never older (`metadata.max.age.ms`).
+    /// The maximum age of cached metadata (`metadata.max.age.ms`).
     pub metadata_age_max: Duration,
-    /// Topics that do not exist may be created by asking for them (`allow.auto.create.topics`).
+    /// Whether Metadata requests may create missing topics (`allow.auto.create.topics`).
     pub create_topics: bool,
 }
 
 impl ClusterConfig {
-    /// With Kafka's defaults, but for waits between tries, which begin at a half of its 100 ms.
+    /// Returns Kafka's defaults, except that the initial retry backoff is 50 ms instead of 100 ms.
     pub fn new(bootstrap: Vec<Endpoint>, client_id: &str) -> ClusterConfig {
         ClusterConfig {
             bootstrap,
@@ -70,16 +71,16 @@ impl ClusterConfig {
     }
 }
 
-/// A broker: by its place among those to begin with, or by its id.
+/// Identifies a broker by its index in the bootstrap list or by its node ID.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Peer {
-    /// One of [`ClusterConfig::bootstrap`].
+    /// An index into [`ClusterConfig::bootstrap`].
     Seed(usize),
-    /// One that metadata tell of.
+    /// A node ID from the metadata.
     Node(i32),
 }
 
-/// Something has happened; for [`Cluster::handle`].
+/// An opaque event to pass to [`Cluster::handle`].
 pub struct Event<R: Runtime, T>(Happened<R, T>);
 
 enum Happened<R: Runtime, T> {
@@ -88,9 +89,9 @@ enum Happened<R: Runtime, T> {
     Answered { peer: Peer, opening: u64, broken: bool, answer: T },
 }
 
-/// A line to a broker.
+/// The state of the connection to one broker.
 enum Line<R: Runtime> {
-    /// Not before then; so many failures in a row.
+    /// Disconnected after `failures` consecutive failures, with no reconnect before `until`.
     Down {
         until: Instant,
         failures: u32,
@@ -108,24 +109,24 @@ enum Line<R: Runtime> {
     },
 }
 
-/// The hold. `T` is what answers to the owner's own questions become.
+/// A client's metadata and connections. `T` is the type into which the owner converts its responses.
 pub struct Cluster<R: Runtime, T> {
     runtime: R,
     config: ClusterConfig,
     metadata: Metadata,
     lines: BTreeMap<Peer, Line<R>>,
-    /// Tells connections of one broker apart.
+    /// The next connection ID. IDs distinguish successive connections to the same broker.
     next_opening: u64,
-    /// Who has been asked for metadata since they came last, or is not worth asking.
+    /// The brokers to skip for Metadata requests: already tried since the last response, or unresponsive.
     asked: BTreeSet<Peer>,
-    /// Why the last connection failed, for people.
+    /// The most recent connection failure, for error messages.
     trouble: Option<(Endpoint, LinkError)>,
     sender: mpsc::Sender<Event<R, T>>,
     events: mpsc::Receiver<Event<R, T>>,
 }
 
 impl<R: Runtime, T: Send + 'static> Cluster<R, T> {
-    /// Connects to nobody yet.
+    /// Creates a cluster view without connecting to any broker.
     pub fn new(runtime: R, config: ClusterConfig) -> Cluster<R, T> {
         assert!(!config.bootstrap.is_empty(), "a cluster to begin with");
         let (sender, events) = mpsc::channel(EVENTS_MAX);
@@ -142,32 +143,32 @@ impl<R: Runtime, T: Send + 'static> Cluster<R, T> {
         }
     }
 
-    /// What is known.
+    /// The cached metadata.
     pub fn metadata(&self) -> &Metadata {
         &self.metadata
     }
 
-    /// What is known, to want topics, take hints and call it stale.
+    /// The cached metadata, for tracking topics, applying leader hints and marking it stale.
     pub fn metadata_mut(&mut self) -> &mut Metadata {
         &mut self.metadata
     }
 
-    /// How it deals with the cluster.
+    /// The cluster configuration.
     pub fn config(&self) -> &ClusterConfig {
         &self.config
     }
 
-    /// Why the last connection failed that did, in words; for whoever gives up.
+    /// Describes the most recent connection failure, for the caller's timeout error.
     pub fn trouble(&self) -> Option<String> {
         self.trouble.as_ref().map(|(endpoint, why)| format!("{endpoint}: {why}"))
     }
 
-    /// The next thing that happens. Nothing is lost when the wait for it is given up.
+    /// Waits for the next event. This method is cancel-safe.
     pub async fn event(&mut self) -> Event<R, T> {
         self.events.recv().await.expect("this side has a sender too")
     }
 
-    /// Takes an event in. An answer to a question of the owner is handed on.
+    /// Processes an event. Returns the converted response if the event completes one of the owner's requests.
     pub fn handle(&mut self, event: Event<R, T>) -> Option<T> {
         let now = self.runtime.now();
         match event.0 {
@@ -198,7 +199,8 @@ impl<R: Runtime, T: Send + 'static> Cluster<R, T> {
         }
     }
 
-    /// Keeps metadata fresh. Called whenever something has happened, or [`Cluster::wake`] is over.
+    /// Sends a Metadata request if one is due. Call it after every event and when [`Cluster::wake`] has
+    /// passed.
     pub fn turn(&mut self) {
         let now = self.runtime.now();
         if self.metadata.due() > now {
@@ -220,7 +222,7 @@ impl<R: Runtime, T: Send + 'static> Cluster<R, T> {
         }
     }
 
-    /// These brokers have been silent for long: others are asked who leads.
+    /// Marks brokers as unresponsive and refreshes the metadata from other brokers.
     pub fn suspect(&mut self, silent: impl IntoIterator<Item = i32>) {
         for node in silent {
             self.asked.extend(self.names(Peer::Node(node)));
@@ -228,7 +230,7 @@ impl<R: Runtime, T: Send + 'static> Cluster<R, T> {
         self.metadata.stale();
     }
 
-    /// When [`Cluster::turn`] has something to do.
+    /// The time at which [`Cluster::refresh_metadata`] next has work to do.
     pub fn wake(&self) -> Instant {
         let due = self.metadata.due();
         if due > self.runtime.now() {
@@ -237,8 +239,8 @@ impl<R: Runtime, T: Send + 'static> Cluster<R, T> {
         self.retry_any_at()
     }
 
-    /// When a connection is worth another try, though nothing happens, for whoever waits for any of them: that one opens is
-    /// an event; that one takes long, or may be tried again, is not.
+    /// The time at which a caller that waits for any connection should try again. A completed connection
+    /// produces an event, but a slow connection or an expired backoff does not.
     pub fn retry_any_at(&self) -> Instant {
         let next = self.lines.values().filter_map(|line| match line {
             Line::Down { until, .. } => Some(*until),
@@ -249,13 +251,13 @@ impl<R: Runtime, T: Send + 'static> Cluster<R, T> {
         next.filter(|at| *at > now).min().unwrap_or(now + OPENING_PATIENCE)
     }
 
-    /// Whether a broker can be asked now. If not, a connection is being opened, or it will be when this is called after
-    /// a backoff.
+    /// Whether a request can be sent to the broker now. If not, a connection is being opened, or a call after
+    /// the backoff will open one.
     pub fn ready(&mut self, node: i32) -> bool {
         self.ready_peer(Peer::Node(node))
     }
 
-    /// When a broker that is not ready is worth another [`Cluster::ready`], though nothing happens.
+    /// The time at which to call [`Cluster::ready`] again for a broker in backoff. No event signals it.
     pub fn retry_at(&self, node: i32) -> Option<Instant> {
         match self.lines.get(&Peer::Node(node)) {
             Some(Line::Down { until, .. }) => Some(*until),
@@ -263,8 +265,8 @@ impl<R: Runtime, T: Send + 'static> Cluster<R, T> {
         }
     }
 
-    /// A broker that can be asked now and has not been in this round; it has from now on. If there is none, a connection is
-    /// being opened to one.
+    /// Returns a connected broker that has not been tried in this rotation, and marks it as tried. If there
+    /// is none, a connection to one is being opened.
     pub fn ready_in(&mut self, round: &mut Round) -> Option<Peer> {
         let now = self.runtime.now();
         let hopeful = |peer: &Peer| match self.lines.get(peer) {
@@ -278,8 +280,8 @@ impl<R: Runtime, T: Send + 'static> Cluster<R, T> {
         Some(peer)
     }
 
-    /// Asks a broker that is ready, at the newest version that both speak, up to `newest`. What `become_event` makes of the
-    /// answer comes as an event. An error: nothing was sent, and no event comes.
+    /// Sends a request to a ready broker at the highest common version up to `newest`. The response,
+    /// converted by `into_event`, arrives as an event. On error, nothing was sent and no event follows.
     pub fn ask<Q: Request>(
         &mut self,
         peer: Peer,
@@ -290,7 +292,7 @@ impl<R: Runtime, T: Send + 'static> Cluster<R, T> {
         self.ask_within(self.config.request_timeout, peer, newest, question, become_event)
     }
 
-    /// As [`Cluster::ask`], of a question that a broker may think about for so long.
+    /// Like [`Cluster::send`], with an explicit timeout for requests that the broker may delay.
     pub fn ask_within<Q: Request>(
         &mut self,
         timeout: Duration,
@@ -307,13 +309,13 @@ impl<R: Runtime, T: Send + 'static> Cluster<R, T> {
         })
     }
 
-    /// Tells a broker that is ready something that is never answered.
+    /// Sends a request that has no response (a produce with acks=0) to a ready broker.
     pub fn tell<Q: Request>(&mut self, peer: Peer, newest: i16, words: &Q) -> Result<(), CallError> {
         let (_, link, version) = self.line::<Q>(peer, newest)?;
         link.post_unanswered(version, words)
     }
 
-    /// Closes the connection to a broker: what was asked there is not waited for.
+    /// Closes the connection to a broker and abandons its in-flight requests.
     pub fn hang_up(&mut self, node: i32) {
         let peer = Peer::Node(node);
         if matches!(self.lines.get(&peer), Some(Line::Open { .. })) {
@@ -335,13 +337,14 @@ impl<R: Runtime, T: Send + 'static> Cluster<R, T> {
         let sender = self.sender.clone();
         self.runtime.spawn_detached("client-answer", async move {
             let result = pending.answer(deadline).await;
-            // Gone with its cluster.
+            // The send fails only if the cluster was dropped.
             let _ = sender.send(Event(happened(peer, opening, result))).await;
         });
         Ok(())
     }
 
-    /// Everything that a broker is called here: where one begins is one of those that metadata tell of, too.
+    /// All [`Peer`] values with the same endpoint as `peer`. A bootstrap server usually appears in the
+    /// metadata too.
     fn names(&self, peer: Peer) -> Vec<Peer> {
         let nodes = self.metadata.nodes();
         let endpoint = match peer {
@@ -355,13 +358,13 @@ impl<R: Runtime, T: Send + 'static> Cluster<R, T> {
         seeds.chain(nodes).chain([peer]).collect()
     }
 
-    /// Everybody that could be asked.
+    /// All known brokers and bootstrap servers.
     fn peers(&self) -> impl Iterator<Item = Peer> {
         let nodes = self.metadata.nodes().keys().map(|node| Peer::Node(*node));
         nodes.chain((0..self.config.bootstrap.len()).map(Peer::Seed))
     }
 
-    /// An open line, and the version that is spoken there.
+    /// Returns the open connection to `peer`, its ID and the request version to use.
     fn line<Q: Request>(&mut self, peer: Peer, newest: i16) -> Result<(u64, &mut Link<R>, i16), CallError> {
         match self.lines.get_mut(&peer) {
             Some(Line::Open { opening, link, .. }) => {
@@ -372,7 +375,7 @@ impl<R: Runtime, T: Send + 'static> Cluster<R, T> {
         }
     }
 
-    /// An open line to one that `fits`; if there is none, one is being opened.
+    /// Returns a connected peer that satisfies `eligible`. If there is none, starts connecting to one.
     fn ready_among(&mut self, fits: impl Fn(&Peer) -> bool) -> Option<Peer> {
         let now = self.runtime.now();
         let open = |line: &Line<R>| matches!(line, Line::Open { link, .. } if link.is_open());
@@ -397,7 +400,7 @@ impl<R: Runtime, T: Send + 'static> Cluster<R, T> {
             Some(Line::Opening { .. }) => false,
         };
         let mut closed: Vec<Peer> = self.peers().filter(|peer| closed(peer) && fits(peer)).collect();
-        // Where to begin is for the beginning, and for when nobody else is left.
+        // Bootstrap servers are used only at startup and when no known broker is left to try.
         if closed.iter().any(|peer| matches!(peer, Peer::Node(_))) {
             closed.retain(|peer| matches!(peer, Peer::Node(_)));
         }
@@ -412,7 +415,7 @@ impl<R: Runtime, T: Send + 'static> Cluster<R, T> {
         let now = self.runtime.now();
         let failures = match self.lines.get(&peer) {
             Some(Line::Open { link, .. }) if link.is_open() => return true,
-            // Ended by the broker while nothing was asked: as good as new.
+            // The broker closed an idle connection, which does not count as a failure.
             Some(Line::Open { .. }) | None => 0,
             Some(Line::Opening { .. }) => return false,
             Some(Line::Down { until, .. }) if *until > now => return false,
@@ -452,7 +455,7 @@ impl<R: Runtime, T: Send + 'static> Cluster<R, T> {
             Err(why) => {
                 self.trouble = Some((endpoint, why));
                 let failures = failures.saturating_add(1);
-                // Whoever does not answer may lead no more.
+                // An unreachable broker may have lost its leaderships.
                 self.metadata.stale();
                 Line::Down { until: now + self.config.backoff.after(failures, self.runtime.draw()), failures }
             }
@@ -460,7 +463,7 @@ impl<R: Runtime, T: Send + 'static> Cluster<R, T> {
         self.lines.insert(peer, line);
     }
 
-    /// Closes a connection, unless there is another one by now.
+    /// Closes a connection, unless it has already been replaced.
     fn close(&mut self, peer: Peer, closed: u64, now: Instant) {
         if matches!(self.lines.get(&peer), Some(Line::Open { opening, .. }) if *opening == closed) {
             let until = now + self.config.backoff.after(1, self.runtime.draw());
@@ -469,7 +472,7 @@ impl<R: Runtime, T: Send + 'static> Cluster<R, T> {
         }
     }
 
-    /// Lets go of lines to where brokers no longer are.
+    /// Drops the connections to brokers that were removed or changed their endpoint.
     fn forget_moved(&mut self) {
         let nodes = self.metadata.nodes();
         self.lines.retain(|peer, line| match (peer, line) {

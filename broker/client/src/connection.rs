@@ -1,9 +1,8 @@
-//! One connection to a broker, and calls over it, any number of them under way.
+//! A single connection to a broker, with pipelined requests.
 //!
-//! Two tasks serve it: one writes frames in the order in which they were given, the other reads answers and hands
-//! each to the call that it belongs to. Kafka answers a connection's requests in order; an answer out of turn ends
-//! the connection, as it does in Kafka's own clients. What a call means to send is sent whether or not somebody
-//! still waits for its answer.
+//! Two tasks serve it: one writes frames in submission order, and the other reads responses and delivers each
+//! to its caller. Kafka responds in request order, so an out-of-order response closes the connection, as in
+//! Kafka's own clients. A queued request is sent even if its caller no longer waits for the response.
 
 use crate::error::{CallError, ConnectError, Ending};
 use bytes::{Buf, BufMut, Bytes};
@@ -18,29 +17,29 @@ use std::net::SocketAddr;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::sync::{mpsc, oneshot};
 
-/// The longest answer that is read, in bytes.
+/// Maximum response size, in bytes.
 const ANSWER_BYTES_MAX: i32 = 256 << 20;
-/// Memory given to an answer before any of it has come.
+/// Minimum number of bytes preallocated for a response before its body arrives.
 const CREDIT_MIN: usize = 64 << 10;
-/// Most memory that earlier answers earn the next one in advance: what a follower gets of one partition, and what stands around it.
-/// What is longer doubles from there.
+/// Maximum number of bytes preallocated because earlier responses were large. It covers a follower's fetch of
+/// one partition plus headers. The buffer for a larger response doubles from this size.
 const CREDIT_MAX: usize = (1 << 20) + CREDIT_MIN;
-/// Requests waiting to be written and answered. `send` waits when there are more.
+/// Maximum number of requests waiting to be written or awaiting a response. `send` waits at the limit.
 const UNDER_WAY_MAX: usize = 256;
 
-/// A connection. Dropping it closes it; calls that wait end with [`Ending::Here`].
+/// A connection to a broker. Dropping it closes the socket and fails pending calls with [`Ending::Here`].
 pub struct Connection<R: Runtime> {
     runtime: R,
     client_id: String,
     next_correlation_id: i32,
     outbox: mpsc::Sender<Outgoing>,
-    /// The reader's, who closes it when the connection ends.
+    /// The queue of expected responses. The reader closes it when the connection ends.
     expect: mpsc::Sender<Expected>,
     writer: R::Task<()>,
     reader: R::Task<()>,
 }
 
-/// A frame to write and who waits for its answer.
+/// A frame to write and the caller that waits for its response.
 struct Outgoing {
     frame: Vec<Bytes>,
     expected: Option<Expected>,
@@ -51,7 +50,7 @@ struct Expected {
     answer: oneshot::Sender<Result<Bytes, Ending>>,
 }
 
-/// A call under way. Dropping it leaves the request as it is.
+/// An in-flight request. Dropping it does not cancel the request.
 #[must_use = "an answer that nobody waits for"]
 pub struct Pending<R: Runtime, Q: Request> {
     runtime: R,
@@ -61,7 +60,7 @@ pub struct Pending<R: Runtime, Q: Request> {
 }
 
 impl<R: Runtime> Connection<R> {
-    /// Connects, or gives up at `deadline`. `client_id` goes into every request's header.
+    /// Connects, or times out at `deadline`. `client_id` is sent in every request header.
     pub async fn open(
         runtime: &R,
         addr: SocketAddr,
@@ -87,19 +86,19 @@ impl<R: Runtime> Connection<R> {
         })
     }
 
-    /// Whether the other end is not known to have ended it.
+    /// Whether the connection is still open, as far as this side knows.
     pub fn is_open(&self) -> bool {
         !self.expect.is_closed()
     }
 
-    /// Sends a request. Returns when it is in line to be written; the answer is waited for with [`Pending::answer`].
+    /// Queues a request for writing. Use [`Pending::response`] to wait for the response.
     pub async fn send<Q: Request>(&mut self, version: i16, request: &Q) -> Result<Pending<R, Q>, CallError> {
         let (sender, answer) = oneshot::channel();
         self.put(version, request, Some(sender)).await?;
         Ok(Pending { runtime: self.runtime.clone(), version, answer, request: PhantomData })
     }
 
-    /// As [`Connection::send`], and never waits: when as many requests are under way as a connection takes, none is sent.
+    /// Like [`Connection::send`], but fails instead of waiting when too many requests are in flight.
     pub fn post<Q: Request>(&mut self, version: i16, request: &Q) -> Result<Pending<R, Q>, CallError> {
         let (sender, answer) = oneshot::channel();
         let outgoing = self.outgoing(version, request, Some(sender))?;
@@ -107,18 +106,18 @@ impl<R: Runtime> Connection<R> {
         Ok(Pending { runtime: self.runtime.clone(), version, answer, request: PhantomData })
     }
 
-    /// As [`Connection::send_unanswered`], and never waits.
+    /// Like [`Connection::send_unanswered`], but never waits.
     pub fn post_unanswered<Q: Request>(&mut self, version: i16, request: &Q) -> Result<(), CallError> {
         let outgoing = self.outgoing(version, request, None)?;
         self.line_up_now(outgoing)
     }
 
-    /// Sends a request that is never answered: a produce with acks=0.
+    /// Sends a request that has no response: a produce with acks=0.
     pub async fn send_unanswered<Q: Request>(&mut self, version: i16, request: &Q) -> Result<(), CallError> {
         self.put(version, request, None).await
     }
 
-    /// Sends a request and waits for its answer.
+    /// Sends a request and waits for its response.
     pub async fn call<Q: Request>(
         &mut self,
         version: i16,
@@ -172,11 +171,12 @@ impl<R: Runtime> Drop for Connection<R> {
 }
 
 impl<R: Runtime, Q: Request> Pending<R, Q> {
-    /// Waits for the answer until `deadline`.
+    /// Waits for the response until `deadline`.
     pub async fn answer(self, deadline: Instant) -> Result<Q::Response, CallError> {
         let frame = tokio::select! {
             biased;
-            // A sender that is gone: the connection was dropped, or its writer failed before this request's turn.
+            // A dropped sender means that the connection was dropped or the writer failed before this
+            // request.
             answer = self.answer => answer.unwrap_or(Err(Ending::Here)).map_err(CallError::Closed)?,
             () = self.runtime.sleep_until(deadline) => return Err(CallError::TimedOut),
         };
@@ -185,7 +185,8 @@ impl<R: Runtime, Q: Request> Pending<R, Q> {
     }
 }
 
-/// Writes frames in order. Whoever waits for an answer is announced to the reader before the request leaves.
+/// Writes frames in order. Each expected response is registered with the reader before its request is
+/// written.
 async fn write(
     mut to: impl AsyncWrite + Send + Unpin,
     mut outgoing: mpsc::Receiver<Outgoing>,
@@ -225,7 +226,7 @@ async fn write_frame(to: &mut (impl AsyncWrite + Send + Unpin), frame: Vec<Bytes
     to.flush().await
 }
 
-/// Reads answers until the connection ends, and tells everybody who still waits how it ended.
+/// Reads responses until the connection ends, then fails all pending calls with the reason.
 async fn read(mut from: impl AsyncRead + Send + Unpin, mut expected: mpsc::Receiver<Expected>) {
     let mut credit = CREDIT_MIN;
     let ending = loop {
@@ -235,10 +236,11 @@ async fn read(mut from: impl AsyncRead + Send + Unpin, mut expected: mpsc::Recei
         };
         credit = credit.max(frame.len().min(CREDIT_MAX));
         let came = Frame::correlation_id(&frame).unwrap_or(-1);
-        // Announced before its request left, so it is here, or the broker answers what nobody asked.
+        // Expected responses are registered before the write, so an empty queue means an unsolicited
+        // response.
         match expected.try_recv() {
             Ok(next) if next.correlation_id == came => {
-                // Whoever gave up waiting has dropped the other end.
+                // The send fails if the caller has stopped waiting.
                 let _ = next.answer.send(Ok(frame));
             }
             Ok(next) => {
@@ -255,7 +257,7 @@ async fn read(mut from: impl AsyncRead + Send + Unpin, mut expected: mpsc::Recei
     }
 }
 
-/// The next answer. `credit`: bytes that it is given before any of them has come.
+/// Reads the next response frame. At most `prealloc` bytes are allocated before the body arrives.
 async fn read_frame(from: &mut (impl AsyncRead + Send + Unpin), credit: usize) -> Result<Bytes, Ending> {
     let mut prefix = [0; 4];
     fill(from.read_exact(&mut prefix)).await?;
@@ -280,7 +282,8 @@ async fn read_frame(from: &mut (impl AsyncRead + Send + Unpin), credit: usize) -
     Ok(frame.into())
 }
 
-/// Until when the first of so many addresses may be tried, so that the others have as long as it has.
+/// Returns the deadline for the first of `addresses` connection attempts, dividing the remaining time
+/// equally.
 pub fn share(now: Instant, deadline: Instant, addresses: usize) -> Instant {
     assert!(addresses > 0, "one to try");
     now + (deadline - now) / u32::try_from(addresses).unwrap_or(u32::MAX)

@@ -1,4 +1,4 @@
-//! Frames in order, answers to whom they belong, and how a connection ends, over an in-memory pipe.
+//! Tests frame order, response matching and connection shutdown over an in-memory pipe.
 
 use super::*;
 use tokio::io::{DuplexStream, duplex};
@@ -9,7 +9,8 @@ fn run<T>(future: impl Future<Output = T>) -> T {
 
 type Waiting = oneshot::Receiver<Result<Bytes, Ending>>;
 
-/// A reader at one end of a pipe that expects answers with these correlation ids; the other end; who waits.
+/// Returns a reader that expects these correlation IDs, the other end of its pipe, and the callers'
+/// receivers.
 fn expecting(ids: &[i32]) -> (impl Future<Output = ()>, DuplexStream, Vec<Waiting>) {
     let (here, there) = duplex(16);
     let (expect, expected) = mpsc::channel(16);
@@ -30,12 +31,12 @@ fn answer(correlation_id: i32, body: &[u8]) -> Vec<u8> {
     frame
 }
 
-/// What each of the waiting got after these bytes had come and the connection had been closed.
+/// Returns each caller's result after `bytes` arrive and the connection closes.
 fn outcomes(ids: &[i32], bytes: Vec<u8>) -> Vec<Result<Bytes, Ending>> {
     let (reading, mut there, waiting) = expecting(ids);
     run(async move {
         let writing = async move {
-            // The reader may have given up before everything is written.
+            // The reader may stop before everything is written.
             let _ = there.write_all(&bytes).await;
         };
         tokio::join!(reading, writing);

@@ -1,26 +1,26 @@
-//! Where a broker listens, as people and brokers write it: `host:port`.
+//! A broker's listener address in `host:port` form.
 
 use std::fmt;
 use std::str::FromStr;
 
-/// Kafka's port, where none is given.
+/// Kafka's default port.
 const PORT_DEFAULT: u16 = 9092;
 
-/// A host, by name or address, and a port.
+/// A host name or IP address, and a port.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Endpoint {
-    /// Its name or its address, an address of IPv6 without brackets.
+    /// The host name or IP address. An IPv6 address has no brackets.
     pub host: String,
     /// The port.
     pub port: u16,
 }
 
-/// The text is no endpoint.
+/// The text is not a valid endpoint.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EndpointError(String);
 
 impl Endpoint {
-    /// Reads several, separated by commas (`bootstrap.servers`). None of them is an error, too.
+    /// Parses a comma-separated list (`bootstrap.servers`). An empty list is an error.
     pub fn parse_list(text: &str) -> Result<Vec<Endpoint>, EndpointError> {
         let endpoints: Result<Vec<Endpoint>, EndpointError> =
             text.split(',').map(str::trim).filter(|one| !one.is_empty()).map(str::parse).collect();
@@ -30,7 +30,7 @@ impl Endpoint {
         }
     }
 
-    /// From what a broker tells; none when it is a port that does not exist.
+    /// Builds an endpoint from a response's fields. Returns `None` for an empty host or an invalid port.
     pub(crate) fn told(host: &str, port: i32) -> Option<Endpoint> {
         let port = u16::try_from(port).ok().filter(|port| *port > 0)?;
         (!host.is_empty()).then(|| Endpoint { host: host.to_string(), port })

@@ -1,4 +1,4 @@
-//! What is an endpoint and what is none.
+//! Tests for parsing and validating endpoints.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! Why a call gave no answer.
+//! Errors for connections and calls.
 
 use protocol::{BodyError, EncodeError};
 use std::fmt;
@@ -7,45 +7,46 @@ use std::io;
 /// A connection could not be opened.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ConnectError {
-    /// Refused, reset, unreachable: the platform's own kind.
+    /// An OS error, such as connection refused, reset or unreachable.
     Failed(io::ErrorKind),
-    /// Nothing had happened by the deadline.
+    /// The connection was not established before the deadline.
     TimedOut,
 }
 
-/// A call gave no answer. Only `Encode`, `Unspoken` and `Busy` say for sure that the broker did not act on it.
+/// A call returned no response. Only `Encode`, `Unspoken` and `Busy` guarantee that the broker did not
+/// process the request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CallError {
-    /// The request can't be written at that version. Nothing was sent.
+    /// The request cannot be encoded at that version. Nothing was sent.
     Encode(EncodeError),
-    /// There is no version of the request that both ends speak. Nothing was sent.
+    /// The client and the broker support no common version of the request. Nothing was sent.
     Unspoken,
-    /// As many requests are under way as the connection takes. Nothing was sent.
+    /// The connection has the maximum number of requests in flight. Nothing was sent.
     Busy,
-    /// The connection ended, by whosoever's doing.
+    /// Either side closed the connection, or it failed.
     Closed(Ending),
-    /// No answer had come by the deadline. It may still come: the connection goes on.
+    /// No response arrived before the deadline. The connection stays open, so the response may still arrive.
     TimedOut,
-    /// The answer is not what its version says.
+    /// The response cannot be decoded at the request's version.
     Answer(BodyError),
 }
 
-/// How a connection ended, as far as this side knows.
+/// The reason a connection ended, as seen by the client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Ending {
-    /// This side closed it.
+    /// The client closed the connection.
     Here,
-    /// The broker closed it in order.
+    /// The broker closed the connection without an I/O error.
     There,
-    /// The platform reported this.
+    /// An I/O error occurred.
     Failed(io::ErrorKind),
-    /// The broker sent a frame of a length that no answer has.
+    /// The broker sent a frame with an invalid length.
     Length(i32),
-    /// The broker answered another request than the next one: answers leave in order.
+    /// The broker sent a response out of request order.
     Order {
-        /// The correlation id that was due.
+        /// The expected correlation ID.
         due: i32,
-        /// The one that came.
+        /// The received correlation ID.
         came: i32,
     },
 }

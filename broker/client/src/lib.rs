@@ -1,19 +1,19 @@
-//! A Kafka client, generic over Runtime: for peers, the simulator's workloads, the command line.
+//! A Kafka client that is generic over `Runtime`. Brokers, simulator workloads and the command line use it.
 //!
-//! On its lowest floor a [`Connection`] carries typed calls, and tells apart how they end: brokers among themselves use
-//! nothing else. Above it:
+//! The lowest layer is [`Connection`], which sends typed requests and reports how each one ended.
+//! Inter-broker traffic uses only this layer. The layers above it are:
 //!
 //! ```text
-//! Producer      batches, sequences, retries      producer/core is pure: what to send, what an answer means
+//! Producer      batches, sequences, retries      producer/core is pure: builds requests, handles responses
 //! Consumer      positions, validation, resets    consumer/position is pure
-//! Member        a consumer that shares topics    group/membership is pure: when to join, what to let go of
+//! Member        a consumer in a group            group/membership is pure: joins and revokes partitions
 //! admin         topics: list, describe, create, delete
-//! status        how brokers, partitions and groups are
-//!   └─ Cluster  connections by broker, answers as events
-//!        └─ Metadata   pure: who leads what, and when to ask again
+//! status        the state of brokers, partitions and groups
+//!  └─ Cluster  one connection per broker, responses as events
+//!       └─ Metadata   pure: partition leaders and the refresh schedule
 //! ```
 //!
-//! Apache Kafka's own clients are the model of behaviour, their configurations' names are in the documentation of ours.
+//! The behaviour follows Apache Kafka's Java clients. Each config field names its Kafka equivalent.
 
 pub mod admin;
 mod backoff;

@@ -1,4 +1,4 @@
-//! A connection with what both of its ends speak: the first question on it is which versions the broker offers.
+//! A connection with negotiated API versions. Its first request is ApiVersions.
 
 use crate::connection::{Connection, Pending, share};
 use crate::endpoint::Endpoint;
@@ -12,31 +12,31 @@ use std::fmt;
 use std::io;
 use std::net::SocketAddr;
 
-/// What clients of this library say that they are (KIP-511).
+/// The client software name sent in ApiVersions (KIP-511).
 const SOFTWARE: &str = "tidemark";
 
-/// An open connection.
+/// An open connection and the API versions that the broker supports.
 pub struct Link<R: Runtime> {
     connection: Connection<R>,
-    /// What the broker offers, by API key.
+    /// The broker's minimum and maximum version, by API key.
     offered: BTreeMap<i16, (i16, i16)>,
 }
 
-/// Why there is none.
+/// The reason a [`Link`] could not be opened.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum LinkError {
-    /// The host's name has no address.
+    /// The host name could not be resolved.
     Name(io::ErrorKind),
-    /// It can't be connected to.
+    /// The TCP connection failed.
     Connect(ConnectError),
-    /// It does not say what it offers.
+    /// The ApiVersions request got no valid response.
     Hello(CallError),
-    /// It does not speak Kafka's protocol as far as this library does: the error code of its answer.
+    /// The broker rejected the ApiVersions request with this error code.
     Refused(ErrorCode),
 }
 
 impl<R: Runtime> Link<R> {
-    /// Connects and learns what is spoken there, until `deadline`.
+    /// Connects and negotiates API versions, or times out at `deadline`.
     pub async fn open(
         runtime: &R,
         endpoint: &Endpoint,
@@ -51,7 +51,7 @@ impl<R: Runtime> Link<R> {
             () = runtime.sleep_until(deadline) => return Err(LinkError::Connect(ConnectError::TimedOut)),
         };
         let mut failed = LinkError::Name(io::ErrorKind::NotFound);
-        // A broker need not listen at every address of its name, and what listens there instead may be silent.
+        // The broker may listen on only some addresses of its name, and another address may never respond.
         for (tried, address) in addresses.iter().enumerate() {
             let share = share(runtime.now(), deadline, addresses.len() - tried);
             match Link::open_at(runtime, *address, client_id, share).await {
@@ -73,7 +73,8 @@ impl<R: Runtime> Link<R> {
     }
 
     async fn greet(mut connection: Connection<R>, deadline: Instant) -> Result<Link<R>, LinkError> {
-        // An older broker answers a version that it does not know in version 0, which the newer one does not read as.
+        // An older broker rejects an unknown version with a version 0 response, which the newer version
+        // cannot decode.
         let newest = ApiVersionsRequest::SCHEMA.versions.max;
         for version in [newest, 0] {
             match connection.call(version, &hello(), deadline).await {
@@ -92,29 +93,30 @@ impl<R: Runtime> Link<R> {
         unreachable!("version 0 ends it")
     }
 
-    /// Whether the other end is not known to have ended it.
+    /// Whether the connection is still open, as far as this side knows.
     pub fn is_open(&self) -> bool {
         self.connection.is_open()
     }
 
-    /// The newest version of a request that both ends speak, up to `newest`.
+    /// The highest version of a request that both sides support, up to `newest`.
     pub fn version<Q: Request>(&self, newest: i16) -> Option<i16> {
         let (min, max) = self.offered.get(&(Q::KEY as i16)).copied()?;
         let version = max.min(Q::SCHEMA.versions.max).min(newest);
         (version >= min.max(Q::SCHEMA.versions.min)).then_some(version)
     }
 
-    /// Sends a request at a version that [`Link::version`] gave.
+    /// Sends a request at a version returned by [`Link::version`].
     pub fn post<Q: Request>(&mut self, version: i16, request: &Q) -> Result<Pending<R, Q>, CallError> {
         self.connection.post(version, request)
     }
 
-    /// Sends a request that is never answered.
+    /// Sends a request that has no response.
     pub fn post_unanswered<Q: Request>(&mut self, version: i16, request: &Q) -> Result<(), CallError> {
         self.connection.post_unanswered(version, request)
     }
 
-    /// Sends a request at the newest version that both ends speak, and waits for its answer. `None`: there is no such version.
+    /// Sends a request at the highest common version and waits for the response. Returns `None` if there is
+    /// no common version.
     pub async fn call<Q: Request>(
         &mut self,
         runtime: &R,
@@ -143,7 +145,7 @@ impl fmt::Display for LinkError {
         match self {
             LinkError::Name(why) => write!(f, "the name has no address: {why}"),
             LinkError::Connect(why) => why.fmt(f),
-            // A broker that has no place in its cluster yet has clients wait.
+            // A broker that has not yet joined its cluster accepts connections but delays its responses.
             LinkError::Hello(CallError::TimedOut) => {
                 f.write_str("connected, but no answer in time: if it still starts, its page /ready says why")
             }

@@ -1,4 +1,4 @@
-//! Names with several addresses.
+//! Tests for connecting to a host name that has several addresses.
 
 use super::*;
 use crate::stage::{self, Answering, Stage};
@@ -7,7 +7,7 @@ use protocol::ApiKey;
 const ADDRESSES: [&str; 3] = ["10.0.0.1:9092", "10.0.0.2:9092", "10.0.0.3:9092"];
 const DEADLINE: Duration = Duration::from_secs(9);
 
-/// Opens a link to a name of three addresses, at which these hosts are.
+/// Opens a link to a name that resolves to three addresses, served by `hosts`.
 fn open(hosts: [Option<Answering>; 3]) -> (Result<(), LinkError>, Vec<String>, Duration) {
     let hosts = ADDRESSES.into_iter().zip(hosts).filter_map(|(at, host)| Some((at, host?)));
     stage::run(&[("b", &["10.0.0.1", "10.0.0.2", "10.0.0.3"])], hosts.collect(), async |stage: Stage| {

@@ -1,16 +1,16 @@
-//! What a client knows of the cluster: where brokers are, and who leads which partition in which epoch.
+//! The client's metadata cache: broker endpoints, and the leader and leader epoch of each partition.
 //!
-//! Brokers tell it in answers to Metadata, and beside an answer that they do not lead (KIP-951). Some of them are behind,
-//! so what they tell is not simply the latest: *within one topic id an older leader epoch never replaces a newer one*, or
-//! a client would go back to a leader that it has just been sent away from (KIP-320).
+//! Updates come from Metadata responses and from leader hints in error responses (KIP-951). A broker may have
+//! stale metadata, so *within one topic ID an older leader epoch never replaces a newer one*. Otherwise the
+//! client could return to a former leader (KIP-320).
 //!
 //! ```text
-//! fresh ──stale(), or older than its age──▶ due ──asked──▶ under way ──learn──▶ fresh
-//!                                            ▲                │ failed: after a backoff
-//!                                            └────────────────┘
+//! fresh ──stale(), or max age reached──▶ due ──sent──▶ in flight ──update──▶ fresh
+//!                                        ▲                │ failed: retry after a backoff
+//!                                        └────────────────┘
 //! ```
 //!
-//! A question that is under way for long is asked again, of another broker: the first may hang.
+//! A slow Metadata request is also sent to another broker, because the first one may be hung.
 
 use crate::backoff::Backoff;
 use crate::endpoint::Endpoint;
@@ -22,68 +22,68 @@ use protocol::messages::metadata::{
 };
 use std::collections::BTreeMap;
 
-/// Topics that one client follows.
+/// Maximum number of topics that one client tracks.
 pub const TOPICS_MAX: usize = 10_000;
 
-/// When metadata is asked for.
+/// The settings that control when metadata is refreshed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Freshness {
-    /// It is asked for anew when it is as old as this (`metadata.max.age.ms`).
+    /// The age at which metadata is refreshed (`metadata.max.age.ms`).
     pub age_max: Duration,
-    /// A question that is not answered by then is put to another broker, too.
+    /// The time to wait for a Metadata response before also sending the request to another broker.
     pub patience: Duration,
-    /// Between questions.
+    /// The backoff between Metadata requests.
     pub backoff: Backoff,
 }
 
-/// Who leads a partition.
+/// The leader of a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Leader {
-    /// The broker, if anybody leads.
+    /// The leader's broker ID, if there is a leader.
     pub node: Option<i32>,
-    /// In which epoch; unknown when an old broker told.
+    /// The leader epoch. It is unknown if the broker is too old to report it.
     pub epoch: LeaderEpoch,
 }
 
-/// A topic that is known.
+/// The cached metadata of a topic.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Topic {
-    /// Its id; zero when an old broker told.
+    /// The topic ID, or zero if the broker is too old to report it.
     pub id: TopicId,
-    /// Its partitions. Numbers have no gaps unless some of a topic's partitions have not been told.
+    /// The leaders by partition index. Indexes are contiguous unless a response omitted partitions.
     pub partitions: BTreeMap<i32, Leader>,
 }
 
-/// A topic that somebody wants.
+/// A topic that the client tracks.
 #[derive(Clone, Debug, Default)]
 struct Wanted {
-    /// None before it has been told for the first time.
+    /// The topic's metadata, or `None` before the first successful response.
     topic: Option<Topic>,
-    /// What the last answer said instead of it.
+    /// The topic-level error in the last response.
     error: Option<ErrorCode>,
-    /// When the first and the last came of the answers in a row that know no such topic.
+    /// The times of the first and last of the consecutive responses that reported the topic as unknown.
     unknown: Option<(Instant, Instant)>,
 }
 
-/// The cache.
+/// The metadata cache and its refresh schedule.
 #[derive(Clone, Debug)]
 pub struct Metadata {
     freshness: Freshness,
     nodes: BTreeMap<i32, Endpoint>,
     topics: BTreeMap<String, Wanted>,
     stale: bool,
-    /// When the last answer came.
+    /// The time of the last successful response.
     learned: Option<Instant>,
-    /// When the question was put that is under way.
+    /// The time at which the in-flight request was sent.
     under_way: Option<Instant>,
-    /// No question before.
+    /// The earliest time for the next request.
     not_before: Instant,
-    /// In a row.
+    /// The number of consecutive failures.
     failures: u32,
 }
 
 impl Metadata {
-    /// One that knows nothing and wants to.
+    /// Creates an empty cache that is due for a refresh.
     pub fn new(freshness: Freshness) -> Metadata {
         Metadata {
             freshness,
@@ -97,7 +97,7 @@ impl Metadata {
         }
     }
 
-    /// Follows a topic from now on. False when there are `TOPICS_MAX` already.
+    /// Starts tracking a topic. Returns false if `TOPICS_MAX` topics are already tracked.
     pub fn want(&mut self, topic: &str) -> bool {
         if self.topics.contains_key(topic) {
             return true;
@@ -110,44 +110,46 @@ impl Metadata {
         true
     }
 
-    /// A topic, as far as it is known.
+    /// The cached metadata of a topic.
     pub fn topic(&self, name: &str) -> Option<&Topic> {
         self.topics.get(name)?.topic.as_ref()
     }
 
-    /// What the last answer said about a topic instead of telling of it.
+    /// The topic-level error in the last response, if any.
     pub fn error(&self, name: &str) -> Option<ErrorCode> {
         self.topics.get(name)?.error
     }
 
-    /// For how long every answer has said that there is no such topic. A broker that is behind may say so once.
+    /// The duration for which every response has reported the topic as unknown. A single such response may
+    /// come from a broker with stale metadata.
     pub fn unknown_for(&self, name: &str) -> Option<Duration> {
         let (first, last) = self.topics.get(name)?.unknown?;
         Some(last - first)
     }
 
-    /// Who leads a partition, as far as it is known.
+    /// The cached leader of a partition.
     pub fn leader(&self, topic: &str, partition: i32) -> Option<Leader> {
         self.topic(topic)?.partitions.get(&partition).copied()
     }
 
-    /// The name of a followed topic with this id.
+    /// The name of the tracked topic with this ID.
     pub fn name(&self, id: TopicId) -> Option<&str> {
         let known = |wanted: &Wanted| wanted.topic.as_ref().is_some_and(|topic| topic.id == id);
         self.topics.iter().find(|(_, wanted)| known(wanted)).map(|(name, _)| name.as_str())
     }
 
-    /// The brokers.
+    /// The broker endpoints, by node ID.
     pub fn nodes(&self) -> &BTreeMap<i32, Endpoint> {
         &self.nodes
     }
 
-    /// Whether any broker has told anything yet.
+    /// Whether any Metadata response has been applied yet.
     pub fn is_known(&self) -> bool {
         self.learned.is_some()
     }
 
-    /// The question: all topics that are wanted. `create`: those that do not exist may be created, where the cluster does so.
+    /// Builds the Metadata request for all tracked topics. `create` allows the cluster to auto-create missing
+    /// ones.
     pub fn question(&self, create: bool) -> MetadataRequest {
         let topic = |name: &String| MetadataRequestTopic { topic_id: Uuid::ZERO, name: Some(name.clone()) };
         MetadataRequest {
@@ -157,12 +159,12 @@ impl Metadata {
         }
     }
 
-    /// It has turned out to be wrong, or may have.
+    /// Marks the metadata as possibly out of date, so that it is refreshed.
     pub fn stale(&mut self) {
         self.stale = true;
     }
 
-    /// When the question is to be put next.
+    /// The time at which the next Metadata request is due.
     pub fn due(&self) -> Instant {
         let wanted = match (self.under_way, self.stale, self.learned) {
             (Some(asked), ..) => asked + self.freshness.patience,
@@ -172,12 +174,12 @@ impl Metadata {
         wanted.max(self.not_before)
     }
 
-    /// The question has been put.
+    /// Records that a Metadata request was sent.
     pub fn asked(&mut self, now: Instant) {
         self.under_way = Some(now);
     }
 
-    /// It was not answered, or could not be put; `draw` is random.
+    /// Records that the request failed or could not be sent. `random` selects the backoff jitter.
     pub fn failed(&mut self, now: Instant, draw: u64) {
         self.under_way = None;
         self.stale = true;
@@ -185,9 +187,9 @@ impl Metadata {
         self.not_before = now + self.freshness.backoff.after(self.failures, draw);
     }
 
-    /// Takes over what an answer tells.
+    /// Applies a Metadata response.
     pub fn learn(&mut self, answer: &MetadataResponse, now: Instant, draw: u64) {
-        // A broker that has just started may know nobody yet.
+        // A broker that has just started may return an empty broker list.
         if answer.error_code != ErrorCode::None as i16 || answer.brokers.is_empty() {
             return self.failed(now, draw);
         }
@@ -204,7 +206,8 @@ impl Metadata {
             }
         }
         self.stale = self.topics.values().any(Wanted::is_incomplete);
-        // Who leads in an epoch that the answer does not know of yet may be a broker that it does not know of, either.
+        // A cached leader with a newer epoch than the response may be missing from its broker list. Keep that
+        // endpoint.
         let partitions =
             self.topics.values().filter_map(|wanted| wanted.topic.as_ref()).flat_map(|t| &t.partitions);
         for node in partitions.filter_map(|(_, leader)| leader.node) {
@@ -214,11 +217,12 @@ impl Metadata {
         }
     }
 
-    /// Takes over who leads a partition from whoever does not (KIP-951). Whether that is news: of a newer epoch than is known.
+    /// Applies a leader hint from a broker that is not the leader (KIP-951). Returns true if the hint was
+    /// applied, which requires a newer epoch than the cached one.
     pub fn hint(&mut self, topic: &str, partition: i32, node: i32, epoch: LeaderEpoch) -> bool {
         let topic = self.topics.get_mut(topic).and_then(|wanted| wanted.topic.as_mut());
         let Some(known) = topic.and_then(|topic| topic.partitions.get_mut(&partition)) else { return false };
-        // Where a broker lives is told along with the hint; one that nobody knows can't be asked.
+        // The leader's endpoint comes with the hint. A leader with no known endpoint is unusable.
         if node < 0 || epoch <= known.epoch || !self.nodes.contains_key(&node) {
             return false;
         }
@@ -226,7 +230,7 @@ impl Metadata {
         true
     }
 
-    /// Takes over where a broker lives, told along with a hint.
+    /// Records a broker endpoint that came with a leader hint.
     pub fn hint_node(&mut self, node: i32, host: &str, port: i32) {
         if let Some(endpoint) = Endpoint::told(host, port) {
             self.nodes.insert(node, endpoint);
@@ -240,7 +244,8 @@ impl Wanted {
         self.unknown = (error == ErrorCode::UnknownTopicOrPartition)
             .then(|| (self.unknown.map_or(now, |(first, _)| first), now));
         if error != ErrorCode::None {
-            // Deleted, or not created yet where the answer came from. What is known stays: who leads it will say.
+            // The topic was deleted, or this broker has not seen it yet. Keep the cached leaders: they will
+            // report a deletion.
             self.error = Some(error);
             return;
         }
@@ -260,7 +265,7 @@ impl Wanted {
         self.topic = Some(known);
     }
 
-    /// Whether another answer is likely to tell more.
+    /// Whether another refresh is likely to return more information.
     fn is_incomplete(&self) -> bool {
         match (&self.topic, self.error) {
             (_, Some(error)) => error.is_retriable(),

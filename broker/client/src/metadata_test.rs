@@ -1,4 +1,4 @@
-//! Older epochs lose against newer ones, hints count when they are news, and questions are put in time and not too often.
+//! Tests leader epoch ordering, leader hints and the refresh schedule of the metadata cache.
 
 use super::*;
 use protocol::messages::metadata::{MetadataResponseBroker, MetadataResponsePartition};
@@ -14,14 +14,14 @@ fn at(ms: u64) -> Instant {
     Instant(ms * 1_000_000)
 }
 
-/// A cache that wants `t`.
+/// A cache that tracks topic `t`.
 fn wanting() -> Metadata {
     let mut metadata = Metadata::new(freshness());
     assert!(metadata.want("t"));
     metadata
 }
 
-/// An answer about `t`: for each partition leader and epoch.
+/// A response for topic `t` with the given (leader, epoch) for each partition.
 fn answer(id: u8, partitions: &[(i32, i32)]) -> MetadataResponse {
     let broker = |node_id| MetadataResponseBroker {
         node_id,
@@ -61,10 +61,10 @@ fn an_older_epoch_never_replaces_a_newer_one() {
     metadata.learn(&answer(1, &[(1, 5), (2, 3)]), at(0), 0);
     metadata.learn(&answer(1, &[(3, 4), (3, 4)]), at(1), 0);
     assert_eq!((leader(&metadata, 0), leader(&metadata, 1)), ((1, 5), (3, 4)));
-    // The same epoch tells the latest: its leader may have gone.
+    // With an equal epoch the latest response wins, because the leader may have gone offline.
     metadata.learn(&answer(1, &[(-1, 5), (3, 4)]), at(2), 0);
     assert_eq!(leader(&metadata, 0), (-1, 5));
-    // A broker that is behind does not know a partition yet.
+    // A broker with stale metadata omits a new partition.
     metadata.learn(&answer(1, &[(2, 6)]), at(3), 0);
     assert_eq!((leader(&metadata, 0), leader(&metadata, 1)), ((2, 6), (3, 4)));
 }
@@ -93,7 +93,7 @@ fn a_hint_counts_when_it_is_news() {
     metadata.hint_node(9, "b9", 9092);
     assert!(metadata.hint("t", 0, 9, LeaderEpoch(7)));
     assert_eq!(leader(&metadata, 0), (9, 7));
-    // And no answer of a broker that is behind takes it back.
+    // A response from a broker with stale metadata does not undo the hint.
     metadata.learn(&answer(1, &[(1, 5)]), at(1), 0);
     assert_eq!(leader(&metadata, 0), (9, 7));
 }
@@ -117,7 +117,7 @@ fn questions_follow_each_other_at_a_distance() {
     let mut metadata = wanting();
     assert_eq!(metadata.due(), at(0));
     metadata.asked(at(10));
-    // Nobody answers: another broker is asked.
+    // With no response, the request is sent to another broker.
     assert_eq!(metadata.due(), at(510));
     metadata.asked(at(510));
     metadata.failed(at(600), 200);
@@ -129,7 +129,7 @@ fn questions_follow_each_other_at_a_distance() {
     metadata.stale();
     assert_eq!(metadata.due(), at(1_100));
     assert!(!metadata.nodes().is_empty() && metadata.is_known());
-    // An answer that is an error as a whole is none.
+    // A response with a top-level error counts as a failure.
     metadata.learn(
         &MetadataResponse { error_code: ErrorCode::RebootstrapRequired as i16, ..Default::default() },
         at(2_000),

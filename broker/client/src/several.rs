@@ -1,7 +1,7 @@
-//! Requests about several partitions at once, as producers and consumers of many partitions send them.
+//! Builds Produce and Fetch requests for several partitions, and finds a partition in their responses.
 //!
-//! Partitions of one topic that stand next to each other share its entry. Answers are looked up by place: a broker
-//! may answer in any order.
+//! Adjacent partitions of the same topic share one topic entry. Results are looked up by topic and partition,
+//! because a broker may return them in any order.
 
 use crate::single::{FetchLimits, Topic};
 use bytes::Bytes;
@@ -16,11 +16,11 @@ use protocol::messages::produce::{
 pub struct Place {
     /// The topic.
     pub topic: Topic,
-    /// The partition's number.
+    /// The partition index.
     pub partition: PartitionIndex,
 }
 
-/// Appends one batch to each of the places.
+/// Builds a Produce request with one batch for each partition.
 pub fn produce(batches: &[(Place, Bytes)], acks: i16, timeout_ms: i32) -> ProduceRequest {
     let mut topic_data: Vec<TopicProduceData> = Vec::new();
     for (Place { topic, partition }, batch) in batches {
@@ -37,12 +37,12 @@ pub fn produce(batches: &[(Place, Bytes)], acks: i16, timeout_ms: i32) -> Produc
     ProduceRequest { transactional_id: None, acks, timeout_ms, topic_data }
 }
 
-/// What became of one of them.
+/// Finds the result for one partition in a Produce response.
 pub fn produced<'a>(response: &'a ProduceResponse, place: &Place) -> Option<&'a PartitionProduceResponse> {
     response
         .responses
         .iter()
-        // Old versions carry the name and no id, new ones the id and no name.
+        // Old versions carry only the topic name, and new versions only the topic ID.
         .filter(|told| {
             told.name == place.topic.name || (told.name.is_empty() && told.topic_id == place.topic.id.0)
         })
@@ -50,8 +50,8 @@ pub fn produced<'a>(response: &'a ProduceResponse, place: &Place) -> Option<&'a 
         .find(|told| told.index == place.partition.0)
 }
 
-/// Reads several partitions, each from its own offset on, outside of a fetch session. The limit by bytes holds for
-/// each of them, too.
+/// Builds a sessionless Fetch request with an offset for each partition. `limits.max_bytes` is also the limit
+/// per partition.
 pub fn fetch(wanted: &[(Place, Offset)], limits: FetchLimits) -> FetchRequest {
     let mut topics: Vec<FetchTopic> = Vec::new();
     for (Place { topic, partition }, from) in wanted {
@@ -81,7 +81,7 @@ pub fn fetch(wanted: &[(Place, Offset)], limits: FetchLimits) -> FetchRequest {
     }
 }
 
-/// What was read from one of them.
+/// Finds the data for one partition in a Fetch response.
 pub fn fetched<'a>(response: &'a FetchResponse, place: &Place) -> Option<&'a PartitionData> {
     response
         .responses

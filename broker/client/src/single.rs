@@ -1,7 +1,8 @@
-//! Requests about a single partition or topic, and what their answers say about it.
+//! Builds requests for a single partition or topic, and extracts the result from their responses.
 //!
-//! Most of what tests, peers and tools ask concerns one partition; the protocol wraps that into lists of lists. An
-//! answer that does not speak of what was asked gives `None`: the broker's mistake, for the caller to judge.
+//! Most requests from tests, peers and tools concern one partition, which the protocol wraps in nested lists.
+//! The extractors return `None` if the response omits the partition. That is a broker bug, which the caller
+//! must handle.
 
 use crate::several::{self, Place};
 use bytes::Bytes;
@@ -17,27 +18,27 @@ use protocol::messages::list_offsets::{
 use protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic};
 use protocol::messages::produce::{PartitionProduceResponse, ProduceRequest, ProduceResponse};
 
-/// A topic by both of its names: which one goes over the wire depends on a request's version.
+/// A topic's name and ID. The request version determines which one is sent.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Topic {
-    /// Its name.
+    /// The topic name.
     pub name: String,
-    /// Its id; zero when it is not known, which old versions do without.
+    /// The topic ID, or zero if it is unknown. Old request versions do not need it.
     pub id: TopicId,
 }
 
-/// What a fetch asks for beside the place.
+/// The wait and size limits of a Fetch request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FetchLimits {
-    /// How long the broker may wait for `min_bytes`, in milliseconds.
+    /// The maximum time the broker waits for `min_bytes`, in milliseconds.
     pub max_wait_ms: i32,
-    /// What it waits for.
+    /// The number of bytes that the broker waits for.
     pub min_bytes: i32,
-    /// What it may send, but for a first batch that is larger.
+    /// The maximum number of bytes to return. The first batch is returned even if it is larger.
     pub max_bytes: i32,
 }
 
-/// Appends one batch.
+/// Builds a Produce request with one batch.
 pub fn produce(
     topic: &Topic,
     partition: PartitionIndex,
@@ -48,34 +49,34 @@ pub fn produce(
     several::produce(&[(Place { topic: topic.clone(), partition }, batch)], acks, timeout_ms)
 }
 
-/// What became of it.
+/// Returns the partition's result from a Produce response.
 pub fn produced(response: &ProduceResponse) -> Option<&PartitionProduceResponse> {
     response.responses.first()?.partition_responses.first()
 }
 
-/// Reads one partition from `from` on, outside of a fetch session.
+/// Builds a sessionless Fetch request for one partition, starting at `from`.
 pub fn fetch(topic: &Topic, partition: PartitionIndex, from: Offset, limits: FetchLimits) -> FetchRequest {
     several::fetch(&[(Place { topic: topic.clone(), partition }, from)], limits)
 }
 
-/// What was read. `None` also when the answer as a whole is an error: see its `error_code`.
+/// Returns the partition's data. Also returns `None` if the response has a top-level `error_code`.
 pub fn fetched(response: &FetchResponse) -> Option<&PartitionData> {
     response.responses.first()?.partitions.first()
 }
 
-/// Asks for the offset of a timestamp, or of one of Kafka's names below zero (-1 the end, -2 the beginning).
+/// Builds a ListOffsets request for a timestamp, or for a special value (-1 for latest, -2 for earliest).
 pub fn list_offsets(topic: &Topic, partition: PartitionIndex, timestamp: i64) -> ListOffsetsRequest {
     let wanted = ListOffsetsPartition { partition_index: partition.0, timestamp, ..Default::default() };
     let topic = ListOffsetsTopic { name: topic.name.clone(), partitions: vec![wanted] };
     ListOffsetsRequest { replica_id: -1, topics: vec![topic], ..Default::default() }
 }
 
-/// The offset.
+/// Returns the partition's result from a ListOffsets response.
 pub fn listed(response: &ListOffsetsResponse) -> Option<&ListOffsetsPartitionResponse> {
     response.topics.first()?.partitions.first()
 }
 
-/// Creates a topic with one replica a partition.
+/// Builds a CreateTopics request for one topic with replication factor 1.
 pub fn create_topic(
     name: &str,
     partitions: i32,
@@ -96,18 +97,19 @@ pub fn create_topic(
     CreateTopicsRequest { topics: vec![topic], timeout_ms, validate_only: false }
 }
 
-/// What became of it.
+/// Returns the topic's result from a CreateTopics response.
 pub fn created(response: &CreateTopicsResponse) -> Option<&CreatableTopicResult> {
     response.topics.first()
 }
 
-/// Asks for all topics (null from version 1 on; an empty list said so in version 0).
+/// Builds a Metadata request for all topics: a null list from version 1 on, an empty list in version 0.
 pub fn all_topics(version: i16) -> MetadataRequest {
     let topics = (version == 0).then(Vec::new);
     MetadataRequest { topics, allow_auto_topic_creation: false, ..Default::default() }
 }
 
-/// Asks for one topic without creating it. Version 4 or later: the older ones would create it.
+/// Builds a Metadata request for one topic without auto-creation. Use version 4 or later, because older
+/// versions would create the topic.
 pub fn one_topic(name: &str) -> MetadataRequest {
     let topic = MetadataRequestTopic { topic_id: Uuid::ZERO, name: Some(name.to_string()) };
     MetadataRequest { topics: Some(vec![topic]), allow_auto_topic_creation: false, ..Default::default() }

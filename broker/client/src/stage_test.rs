@@ -1,5 +1,5 @@
-//! A stage for tests of what needs connections: hosts in memory, each of them a function from requests to answers, and time
-//! that passes when everybody waits.
+//! A mock runtime for tests that need connections. Each in-memory host is a function from requests to
+//! responses, and time advances only when all tasks are idle.
 
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
 
@@ -20,10 +20,10 @@ use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, ReadHalf, WriteHalf};
 
-/// What a host answers; nothing where it is silent.
+/// A mock host: maps a request header to the response frame, or to `None` to send no response.
 pub(crate) type Answering = Box<dyn Fn(&RequestHeader) -> Option<Vec<Bytes>> + Send + Sync>;
 
-/// The world of one test.
+/// The runtime of one test.
 #[derive(Clone)]
 pub(crate) struct Stage(Arc<Inner>);
 
@@ -35,7 +35,7 @@ struct Inner {
     draws: Mutex<u64>,
 }
 
-/// Runs a test on a stage with these hosts; connections to others are refused.
+/// Runs a test with these DNS names and hosts. Connections to other addresses are refused.
 pub(crate) fn run<T>(
     names: &[(&str, &[&str])],
     hosts: Vec<(&str, Answering)>,
@@ -52,12 +52,12 @@ pub(crate) fn run<T>(
     })
 }
 
-/// An answer to a request.
+/// Encodes the response to a request.
 pub(crate) fn answer<R: Response>(to: &RequestHeader, response: &R) -> Option<Vec<Bytes>> {
     Some(Frame::response(to.correlation_id, to.api_version, response).expect("it can be written"))
 }
 
-/// The answer of whoever speaks these, each at one version.
+/// Encodes an ApiVersions response that lists exactly one version of each of `apis`.
 pub(crate) fn hello(to: &RequestHeader, apis: &[(ApiKey, i16)]) -> Option<Vec<Bytes>> {
     let speaks = |(api, version): &(ApiKey, i16)| ApiVersion {
         api_key: *api as i16,
@@ -68,7 +68,7 @@ pub(crate) fn hello(to: &RequestHeader, apis: &[(ApiKey, i16)]) -> Option<Vec<By
 }
 
 impl Stage {
-    /// Who has been connected to, or tried to be, in order.
+    /// The addresses of all connection attempts, in order.
     pub(crate) fn tried(&self) -> Vec<SocketAddr> {
         self.0.tried.lock().expect("nobody panicked").clone()
     }
@@ -102,7 +102,7 @@ impl Runtime for Stage {
     }
 
     async fn sleep_until(&self, deadline: Instant) {
-        // As good as never.
+        // One day is effectively forever in these tests.
         let most = Duration::from_secs(86_400);
         tokio::time::sleep_until(self.0.began + (deadline - Instant(0)).min(most)).await;
     }
@@ -164,7 +164,7 @@ impl Runtime for Stage {
     }
 }
 
-/// A connection.
+/// An in-memory connection.
 pub(crate) struct Pipe(DuplexStream, SocketAddr);
 
 impl Stream for Pipe {
@@ -204,7 +204,7 @@ impl tokio::io::AsyncWrite for Pipe {
     }
 }
 
-/// A task.
+/// A handle to a spawned task.
 pub(crate) struct Spawned<T>(tokio::task::JoinHandle<T>);
 
 impl<T: Send + 'static> Task<T> for Spawned<T> {
@@ -221,7 +221,7 @@ impl<T> Future for Spawned<T> {
     }
 }
 
-/// What clients have no use for: there is none.
+/// An uninhabited type for the runtime features that clients do not use.
 #[derive(Clone)]
 pub(crate) enum Nothing {}
 

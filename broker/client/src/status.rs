@@ -1,6 +1,8 @@
-//! How a cluster is, as Kafka's own requests tell it: who is there, what partitions lack, how far groups have read.
+//! Collects cluster status with standard Kafka requests: live brokers, under-replicated partitions and
+//! consumer lag.
 //!
-//! Each broker is asked for what only it knows. One that does not answer is told of as such, and the others all the same.
+//! Each broker is queried for its own log sizes and groups. An unresponsive broker is reported as such and
+//! does not prevent the others from being reported.
 
 use crate::admin::{Admin, AdminError, PartitionDescription, TOPIC_RESOURCE, TopicDescription};
 use crate::endpoint::Endpoint;
@@ -22,60 +24,63 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The topic whose leader is the active controller.
 const METADATA_TOPIC: &str = "__cluster_metadata";
-/// How many replicas have to be in sync where all of them are waited for.
+/// The topic config for the minimum ISR size that `acks=all` requires.
 const MIN_IN_SYNC: &str = "min.insync.replicas";
-/// So long the active controller may take to answer. Longer than it takes to elect one.
+/// The timeout for DescribeQuorum. It is longer than a controller election takes.
 const CONTROLLER_MAX: Duration = Duration::from_secs(3);
-/// A controller that had all that the active one has so many milliseconds ago may have it still: it asks for more twice a second.
+/// A voter counts as caught up if it was caught up within this many milliseconds. Voters fetch twice a
+/// second.
 const CAUGHT_UP_MS: i64 = 5_000;
-/// Asks ListOffsets for a partition's end.
+/// The ListOffsets timestamp for the latest offset.
 const END: i64 = -1;
 
-/// A cluster as it is.
+/// The current state of a cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ClusterStatus {
-    /// Its id, if it has told one.
+    /// The cluster ID, if the broker reported one.
     pub cluster_id: Option<String>,
-    /// The active controller, if there is one. Without it all that is told here is as the last one has left it.
+    /// The active controller, if any. Without one, the other fields show the metadata that the last
+    /// controller committed.
     pub controller: Option<i32>,
-    /// The controllers that lack some of what the active one has, or are away.
+    /// The controllers that lag behind the active controller or are offline.
     pub behind: Vec<i32>,
-    /// Who is there, and who should be: brokers that have replicas.
+    /// The live brokers, plus the offline brokers that have replicas.
     pub brokers: Vec<BrokerStatus>,
-    /// All topics, by name.
+    /// All topics, sorted by name.
     pub topics: Vec<TopicDescription>,
-    /// `min.insync.replicas` of topics of which something is lacking, as far as it was told.
+    /// The `min.insync.replicas` of topics with offline or under-replicated partitions, where the broker
+    /// reported it.
     pub min_in_sync: BTreeMap<String, usize>,
-    /// All groups, by name.
+    /// All groups, sorted by name.
     pub groups: Vec<GroupStatus>,
 }
 
-/// A broker as it is.
+/// The current state of a broker.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BrokerStatus {
-    /// Its id.
+    /// The broker ID.
     pub id: i32,
-    /// Where it listens; none of one that is away.
+    /// The broker's endpoint, or `None` if it is offline.
     pub endpoint: Option<Endpoint>,
-    /// Bytes of its logs; none if it did not say.
+    /// The total size of its logs in bytes, or `None` if it did not respond.
     pub bytes: Option<u64>,
 }
 
-/// A group as it is.
+/// The current state of a consumer group.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GroupStatus {
-    /// Its name.
+    /// The group ID.
     pub name: String,
-    /// Kafka's word for what it is doing.
+    /// The group state as Kafka names it, such as `Stable`.
     pub state: String,
-    /// How many members it has.
+    /// The number of members.
     pub members: usize,
-    /// Records that it has yet to read, of all partitions for which it has committed offsets.
+    /// The total lag in records, over all partitions with a committed offset.
     pub lag: u64,
 }
 
 impl ClusterStatus {
-    /// Whether nothing is lacking that should be there: controllers, brokers and replicas. How far groups are behind says nothing of the cluster.
+    /// Whether all controllers, brokers and replicas are online and in sync. Consumer lag is ignored.
     pub fn is_well(&self) -> bool {
         let mut partitions = self.topics.iter().flat_map(|topic| &topic.partitions);
         self.controller.is_some()
@@ -84,25 +89,25 @@ impl ClusterStatus {
             && !partitions.any(PartitionDescription::lacks_something)
     }
 
-    /// Whether so few of a partition's replicas are in sync that its leader refuses `acks=all`. Asking for more than there are means all
-    /// of them, as in Kafka.
+    /// Whether a partition's ISR is so small that its leader rejects `acks=all`. As in Kafka,
+    /// `min.insync.replicas` is capped at the replication factor.
     pub fn is_short(&self, topic: &str, at: &PartitionDescription) -> bool {
         self.min_in_sync.get(topic).is_some_and(|min| at.in_sync.len() < at.replicas.len().min(*min))
     }
 }
 
-/// The quorum of the controllers, as far as anything is known of it.
+/// The state of the controller quorum. It is empty if unknown.
 #[derive(Default)]
 struct Quorum {
     leader: Option<i32>,
     behind: Vec<i32>,
 }
 
-/// What a group has committed, by topic and partition.
+/// Offsets by topic and partition.
 type Committed = BTreeMap<(String, i32), i64>;
 
 impl<R: Runtime> Admin<R> {
-    /// Asks all that is to be known, of as many brokers as there are.
+    /// Collects the cluster's status, querying every broker.
     pub async fn status(&mut self) -> Result<ClusterStatus, AdminError> {
         let topics = self.topics().await?;
         let request = MetadataRequest { topics: Some(Vec::new()), ..MetadataRequest::default() };
@@ -134,7 +139,7 @@ impl<R: Runtime> Admin<R> {
         Ok(ClusterStatus { cluster_id, controller, behind, brokers, topics, min_in_sync, groups })
     }
 
-    /// Asks how many replicas have to be in sync, where some are not.
+    /// Fetches `min.insync.replicas` for topics with offline or under-replicated partitions.
     async fn min_in_sync(&mut self, topics: &[TopicDescription]) -> BTreeMap<String, usize> {
         let lacks =
             |topic: &&TopicDescription| topic.partitions.iter().any(PartitionDescription::lacks_something);
@@ -156,7 +161,7 @@ impl<R: Runtime> Admin<R> {
         told.collect()
     }
 
-    /// A connection to each broker; none to those that don't answer.
+    /// Connects to each broker. The connection is `None` for an unreachable one.
     async fn peers(&self, told: &MetadataResponse) -> Vec<(i32, Endpoint, Option<Admin<R>>)> {
         let mut peers = Vec::new();
         for broker in &told.brokers {
@@ -166,8 +171,8 @@ impl<R: Runtime> Admin<R> {
         peers
     }
 
-    /// Asks for the controllers. While none of them is active a broker waits for one before it answers, and so does all that is asked
-    /// behind that: it is asked on a connection of its own, and not for long.
+    /// Describes the quorum. With no active controller, the broker delays this response and all later ones on
+    /// the same connection, so the request uses a separate connection and a short timeout.
     async fn quorum(&self, told: &MetadataResponse) -> Quorum {
         let Ok(mut admin) = self.another(CONTROLLER_MAX).await else { return Quorum::default() };
         let partitions = vec![RequestedPartitionData { partition_index: 0 }];
@@ -177,7 +182,7 @@ impl<R: Runtime> Admin<R> {
                 let partition = answer.topics.first().and_then(|topic| topic.partitions.first());
                 partition.map(Quorum::of).unwrap_or_default()
             }
-            // An older Kafka, which tells of the controller with the brokers.
+            // An older Kafka has no DescribeQuorum and reports the controller in Metadata.
             Err(AdminError::Failed(CallError::Unspoken)) => {
                 Quorum { leader: Some(told.controller_id).filter(|id| *id >= 0), behind: Vec::new() }
             }
@@ -192,7 +197,7 @@ impl<R: Runtime> Admin<R> {
         Some(logs.map(|log| log.partition_size.max(0).unsigned_abs()).sum())
     }
 
-    /// The groups that this broker coordinates, as far as it tells.
+    /// The groups that this broker coordinates. Returns none if a request fails.
     async fn groups_here(&mut self, topics: &[TopicDescription]) -> Vec<Found> {
         let Ok(listed) = self.call(&ListGroupsRequest::default()).await else { return Vec::new() };
         let names: Vec<String> = listed.groups.into_iter().map(|group| group.group_id).collect();
@@ -214,7 +219,7 @@ impl<R: Runtime> Admin<R> {
         let answer = self.call(&request).await.ok()?;
         let mut committed = Committed::new();
         for topic in answer.groups.into_iter().flat_map(|group| group.topics) {
-            // By its id from version 10 on.
+            // From version 10 on, the response identifies the topic by ID.
             let named = topics.iter().find(|known| known.name == topic.name || known.id.0 == topic.topic_id);
             let Some(named) = named else { continue };
             for partition in topic.partitions.iter().filter(|partition| partition.committed_offset >= 0) {
@@ -224,7 +229,7 @@ impl<R: Runtime> Admin<R> {
         Some(committed)
     }
 
-    /// Where partitions end that this broker leads.
+    /// The latest offsets of partitions that this broker leads.
     async fn ends_here(&mut self, partitions: &[(String, i32)]) -> Committed {
         let topics = partitions.iter().map(|(name, index)| ListOffsetsTopic {
             name: name.clone(),
@@ -251,7 +256,7 @@ impl<R: Runtime> Admin<R> {
 impl Quorum {
     fn of(told: &AnsweredPartitionData) -> Quorum {
         let caught_up = |voter: &ReplicaState| voter.last_caught_up_timestamp;
-        // The active one has just caught up with itself: that is now, by its clock.
+        // The leader is always caught up, so the highest timestamp is the current time on its clock.
         let now = told.current_voters.iter().map(caught_up).max().unwrap_or_default();
         let is_behind = |voter: &&ReplicaState| caught_up(voter) < now - CAUGHT_UP_MS;
         Quorum {
@@ -261,7 +266,7 @@ impl Quorum {
     }
 }
 
-/// A group, before it is known what there is to read.
+/// A group and its committed offsets, before its lag is computed.
 struct Found {
     name: String,
     state: String,
@@ -277,7 +282,7 @@ impl Found {
     }
 }
 
-/// Where the partitions end that groups read, asked of their leaders.
+/// Queries the leaders for the latest offsets of the partitions that `groups` read.
 async fn ends<R: Runtime>(
     peers: &mut [(i32, Endpoint, Option<Admin<R>>)],
     topics: &[TopicDescription],

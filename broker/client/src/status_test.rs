@@ -1,4 +1,4 @@
-//! What a cluster tells of its controllers, and that nobody waits for long where there is none.
+//! Tests the reported quorum and ISR state, and the short timeout when there is no active controller.
 
 use super::*;
 use crate::cluster::ClusterConfig;
@@ -13,7 +13,8 @@ use protocol::messages::metadata::{MetadataResponsePartition, MetadataResponseTo
 
 const HOST: &str = "10.0.0.1:9092";
 
-/// What is told of the controllers where a broker answers like this when it is asked for the quorum, and how long that takes.
+/// Returns the controller, the lagging controllers and the elapsed time when the broker responds to
+/// DescribeQuorum with `quorum`.
 fn told(
     apis: &'static [(ApiKey, i16)],
     quorum: Option<DescribeQuorumResponse>,

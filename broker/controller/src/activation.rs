@@ -1,10 +1,12 @@
-//! What a new leader of the metadata quorum writes before anything else.
+//! The records that a new leader of the metadata quorum writes first.
 //!
-//! Into an empty log: the bootstrap records, as one metadata transaction (KIP-868). Into one whose last leader
-//! stopped inside a transaction: its abort, and the bootstrap records again when it was theirs. Otherwise nothing.
+//! An empty log gets the bootstrap records, as one metadata transaction (KIP-868). If the previous leader
+//! stopped inside a transaction, the new one aborts it, and writes the bootstrap records again if they were
+//! the aborted ones. Otherwise it writes nothing.
 //!
-//! The bootstrap records are the features of a new cluster, and `min.insync.replicas` for all brokers, as the first
-//! leader's file has it: which replicas are eligible leaders depends on it, so that brokers must not differ (KIP-966).
+//! The bootstrap records are a new cluster's feature levels and the cluster-wide `min.insync.replicas` from
+//! the first leader's config file. Eligible leader replicas depend on that value, so it must be the same on
+//! all brokers (KIP-966).
 
 use crate::alter_configs::MIN_INSYNC_REPLICAS;
 use crate::decision::Decision;
@@ -19,7 +21,7 @@ use records::metadata::{
     MetadataRecord,
 };
 
-/// The records that make `image` one that decisions can be made on.
+/// Returns the records that must be replayed into `image` before the controller handles requests.
 pub(crate) fn activate(image: &ClusterImage, settings: &Settings) -> Decision<()> {
     let mut records = Vec::new();
     if image.transaction().is_some() {
@@ -39,9 +41,10 @@ pub(crate) fn activate(image: &ClusterImage, settings: &Settings) -> Decision<()
     Decision::whole(records, ())
 }
 
-/// `min.insync.replicas` for all brokers, where it has not been set: as this controller's file has it.
+/// The record that sets the cluster-wide `min.insync.replicas`. If it is unset, the value comes from this
+/// controller's config file.
 pub(crate) fn min_insync_replicas(image: &ClusterImage, settings: &Settings) -> MetadataRecord {
-    // What may be set on this broker alone is not for the others.
+    // A dynamic config for this broker alone must not apply to the others.
     let layers = image.layers_below(BrokerId::NONE, &settings.fixed);
     MetadataRecord::Config(ConfigRecord {
         resource_type: ResourceKind::Broker.code(),

@@ -1,13 +1,14 @@
-//! IncrementalAlterConfigs (key 44) and AlterConfigs (key 33): configs change while brokers run (KIP-226, KIP-339).
+//! IncrementalAlterConfigs (key 44) and AlterConfigs (key 33): dynamic config changes (KIP-226, KIP-339).
 //!
-//! Each topic, broker, group or subscription is decided by itself, as a whole. Records are written for what becomes
-//! different. All that the image says of brokers is checked here, whichever broker was asked: Kafka leaves that to the one
-//! that is meant, which must be asked itself.
+//! Each topic, broker, group or subscription is validated and applied atomically, and only changed values
+//! produce records. The controller validates broker configs, whichever broker received the request. Kafka
+//! leaves that to the target broker, which must receive the request itself.
 //!
-//! **Leaders depend on two of them** (KIP-966). Where `min.insync.replicas` is lowered a leader may commit from then on
-//! without replicas that were eligible because it did not: they are eligible no more, and are told so *before* the config.
-//! Where `unclean.leader.election.enable` is set partitions without a leader elect one, after it. So every prefix is safe.
-//! `min.insync.replicas` is the same on all brokers, or the controller could not tell who is eligible.
+//! **Two configs affect leader election** (KIP-966). After `min.insync.replicas` is lowered, a leader may
+//! commit without the replicas in the ELR, so they are removed from it *before* the config record. When
+//! `unclean.leader.election.enable` is set, leaderless partitions elect a leader after the config record.
+//! Every prefix of the records is therefore safe. `min.insync.replicas` must be the same on all brokers, or
+//! the controller could not compute the ELR.
 
 use crate::decision::{Decision, RECORDS_MAX, Reason, Refusal};
 use crate::features;
@@ -28,48 +29,48 @@ use std::sync::Arc;
 pub(crate) const MIN_INSYNC_REPLICAS: &str = "min.insync.replicas";
 const UNCLEAN_ELECTION: &str = "unclean.leader.election.enable";
 
-/// What a request asks for.
+/// An AlterConfigs or IncrementalAlterConfigs request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AlterConfigs {
-    /// What is configured, in the request's order.
+    /// The resources to alter, in request order.
     pub resources: Vec<AlteredResource>,
-    /// Whether configs that are not named are taken away, as by AlterConfigs, and do not stay.
+    /// Whether configs that the request omits are deleted, as in AlterConfigs.
     pub replaces: bool,
-    /// Only say what would happen.
+    /// Whether to validate the request without applying it.
     pub validate_only: bool,
 }
 
-/// One thing that is configured.
+/// The changes to one config resource.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AlteredResource {
-    /// Its kind, as [`ResourceKind::code`] numbers them.
+    /// The resource type, as [`ResourceKind::code`] numbers it.
     pub kind: i8,
-    /// Its name.
+    /// The resource name.
     pub name: String,
-    /// What is to become of its configs.
+    /// The changes to its configs.
     pub configs: Vec<AlteredConfig>,
 }
 
-/// What is to become of one config.
+/// The change to one config.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AlteredConfig {
-    /// Its name.
+    /// The config name.
     pub name: String,
-    /// 0 sets the value, 1 takes it away, 2 appends to a list, 3 takes out of a list.
+    /// The operation: 0 is SET, 1 is DELETE, 2 is APPEND and 3 is SUBTRACT.
     pub operation: i8,
-    /// The value, or members of a list.
+    /// The value, or the list items to append or subtract.
     pub value: Option<String>,
 }
 
 impl AlteredConfig {
-    /// [`AlteredConfig::operation`]: it has this value.
+    /// The [`AlteredConfig::operation`] that sets the value.
     pub const SET: i8 = 0;
     const DELETE: i8 = 1;
     const APPEND: i8 = 2;
     const SUBTRACT: i8 = 3;
 }
 
-/// Decides a request. The outcomes are in its order.
+/// Handles a request. The results are in request order.
 pub(crate) fn alter_configs(
     image: &ClusterImage,
     request: &AlterConfigs,
@@ -98,7 +99,7 @@ pub(crate) fn alter_configs(
     }
 }
 
-/// The records that make one thing what is asked for.
+/// Validates the changes to one resource and returns their records.
 fn alter(
     image: &ClusterImage,
     wanted: &AlteredResource,
@@ -149,7 +150,7 @@ fn alter(
             return invalid("Subscription name can't be empty");
         }
         ResourceKind::ClientMetrics => {
-            // As Kafka has it: of an unknown name, or a number out of its range, the request is to blame.
+            // As in Kafka, an unknown name or an out-of-range number is INVALID_REQUEST.
             let is_of_request = |error: &ConfigError| match error {
                 ConfigError::Unknown { .. } => true,
                 ConfigError::Invalid { value, .. } => value.parse::<i32>().is_ok(),
@@ -164,7 +165,7 @@ fn alter(
     Ok(differences(&resource, before, &after))
 }
 
-/// Does to `configs` what is asked of one of them.
+/// Applies one operation to `configs`.
 fn apply(config: &AlteredConfig, scope: Scope, configs: &mut Overrides) -> Result<(), Refusal> {
     let AlteredConfig { name, operation, value } = config;
     let value = value.as_deref().unwrap_or_default();
@@ -206,7 +207,7 @@ fn apply(config: &AlteredConfig, scope: Scope, configs: &mut Overrides) -> Resul
     Ok(())
 }
 
-/// What a list is where nobody has set it; none for what is no list.
+/// The default value of a list config, or `None` if the config is not a list.
 fn list_default(scope: Scope, name: &str) -> Option<&'static str> {
     match lookup(scope, name) {
         Lookup::Known(entry) if entry.kind == Kind::List => Some(entry.default.unwrap_or_default()),
@@ -242,8 +243,8 @@ fn node_id(name: &str) -> Result<Option<BrokerId>, Refusal> {
     }
 }
 
-/// Checks what is told to a broker, or to all of them. What has been told before is not judged again: another software may
-/// have let it into the log.
+/// Validates the changed configs of one broker or of the cluster default. Unchanged values are not checked,
+/// because other software may have written them to the log.
 fn check_broker(
     image: &ClusterImage,
     name: &str,
@@ -269,7 +270,8 @@ fn check_broker(
     check_node(image, id)
 }
 
-/// Checks that the defaults of topics don't come to contradict each other: no topic could be created then, and none be altered.
+/// Rejects a change that makes the topic defaults inconsistent, which would prevent creating or altering any
+/// topic.
 fn check_defaults(
     image: &ClusterImage,
     of_all: bool,
@@ -298,7 +300,7 @@ fn check_node(image: &ClusterImage, id: Option<BrokerId>) -> Result<(), Refusal>
     }
 }
 
-/// A record for each config that becomes another.
+/// Returns a record for each config whose value changes.
 fn differences(resource: &ConfigResource, before: &Overrides, after: &Overrides) -> Vec<MetadataRecord> {
     let names: BTreeSet<&Arc<str>> = before.keys().chain(after.keys()).collect();
     let changed = names.into_iter().filter(|name| before.get(*name) != after.get(*name));
@@ -311,7 +313,7 @@ fn differences(resource: &ConfigResource, before: &Overrides, after: &Overrides)
     changed.map(|name| MetadataRecord::Config(record(name))).collect()
 }
 
-/// The records of configs, and what they mean for leaders: around them, so that every prefix is safe.
+/// Adds the partition changes that the config records cause, ordered so that every prefix is safe.
 fn with_leaders(
     image: &ClusterImage,
     configs: Vec<MetadataRecord>,

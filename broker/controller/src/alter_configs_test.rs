@@ -1,4 +1,4 @@
-//! What is changed and what is refused, in Kafka's words, and what it means for leaders.
+//! Tests config changes, their error messages and their effect on leader election.
 
 use super::*;
 use crate::image::topic::Partition;
@@ -28,7 +28,7 @@ fn alter(scene: &mut Scene, resources: Vec<AlteredResource>, replaces: bool) -> 
     scene.append(decision)
 }
 
-/// Changes one resource. Empty when that is done, else the reason and the message.
+/// Alters one resource. Returns an empty string on success, or the error's reason and message.
 fn one(scene: &mut Scene, kind: i8, name: &str, configs: &[AlteredConfig]) -> String {
     let outcome = alter(scene, vec![resource(kind, name, configs)], false).remove(0);
     outcome.map_or_else(|refusal| refusal.to_string(), |()| String::new())
@@ -40,7 +40,7 @@ fn overrides(scene: &Scene, kind: ResourceKind, name: &str) -> Vec<(String, Stri
     overrides.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect()
 }
 
-/// A topic of one partition on each of the brokers, with a config.
+/// A fixture with a one-partition topic that is replicated on all `brokers` and has one config.
 fn scene_with(brokers: &[i32], name: &str, value: &str) -> Scene {
     let mut scene = Scene::with_brokers(brokers);
     let mut topic = scene.topic("t");
@@ -93,7 +93,7 @@ fn only_differences_are_written_and_nothing_where_it_is_only_asked_for() {
     assert_eq!((decision.records.len(), decision.reply), (0, vec![Ok(())]));
 }
 
-/// The messages are those of Kafka 4.3 but for names that nobody knows.
+/// The messages match Kafka 4.3, except for unknown config names.
 #[test]
 fn refusals_say_what_was_wrong() {
     let mut scene = scene_with(&[1], "retention.ms", "1000");
@@ -192,7 +192,7 @@ fn each_thing_is_decided_by_itself_and_none_twice() {
     assert_eq!(scene.image().configured().count(), 4);
 }
 
-/// What another software has let into the log does not stand in the way.
+/// A config that other software wrote to the log does not block later changes.
 #[test]
 fn what_a_broker_has_been_told_before_is_not_judged_again() {
     let mut scene = Scene::with_brokers(&[1]);

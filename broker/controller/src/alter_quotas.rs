@@ -1,6 +1,6 @@
-//! AlterClientQuotas (key 49): quotas are set and taken away (KIP-546).
+//! AlterClientQuotas (key 49): sets and removes client quotas (KIP-546).
 //!
-//! All of a request is one batch; what is refused of it is left out. Records are written for what becomes different.
+//! All accepted entries of a request form one batch. Only changed values produce records.
 
 use crate::decision::{Decision, RECORDS_MAX, Reason, Refusal};
 use crate::image::ClusterImage;
@@ -9,28 +9,28 @@ use records::metadata::MetadataRecord;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-/// Kafka's tolerance for what has to be a whole number.
+/// Kafka's tolerance when checking that a quota is an integer.
 const EPSILON: f64 = 1e-6;
 
-/// What a request asks for, in its order.
+/// An AlterClientQuotas request.
 #[derive(Clone, Debug, PartialEq)]
 pub struct AlterQuotas {
-    /// For whom, and what.
+    /// The changes by entity, in request order.
     pub entries: Vec<AlteredQuotas>,
-    /// Only say what would happen.
+    /// Whether to validate the request without applying it.
     pub validate_only: bool,
 }
 
-/// What is to become of the quotas of one entity.
+/// The changes to the quotas of one entity.
 #[derive(Clone, Debug, PartialEq)]
 pub struct AlteredQuotas {
-    /// Kafka's words for its parts, and their names.
+    /// The entity as (type, name) pairs. A `None` name means the default entity.
     pub entity: Vec<(String, Option<String>)>,
-    /// Keys, and what they allow from now on; `None` takes a quota away.
+    /// The quota keys and their new values. `None` removes a quota.
     pub quotas: Vec<(String, Option<f64>)>,
 }
 
-/// Decides a request. The outcomes are in its order.
+/// Handles a request. The results are in request order.
 pub(crate) fn alter_quotas(
     image: &ClusterImage,
     request: &AlterQuotas,
@@ -56,7 +56,7 @@ pub(crate) fn alter_quotas(
     }
 }
 
-/// Whom the parts of a name mean.
+/// Parses and validates a quota entity.
 fn entity(parts: &[(String, Option<String>)]) -> Result<QuotaEntity, Refusal> {
     let mut entity = QuotaEntity::new();
     for (kind, name) in parts {
@@ -77,7 +77,7 @@ fn entity(parts: &[(String, Option<String>)]) -> Result<QuotaEntity, Refusal> {
     if ip.is_some() && entity.len() > 1 {
         return invalid("Invalid quota entity combination, IP entity should not be used with others.");
     }
-    // Kafka takes names as well, and asks for their addresses whenever somebody connects.
+    // Kafka also accepts host names, and resolves them on every connection.
     if let Some(Some(ip)) = ip
         && ip.parse::<IpAddr>().is_err()
     {
@@ -86,7 +86,7 @@ fn entity(parts: &[(String, Option<String>)]) -> Result<QuotaEntity, Refusal> {
     Ok(entity)
 }
 
-/// The records that make an entity's quotas what is asked for.
+/// The records that apply the requested quotas to an entity.
 fn changes(
     image: &ClusterImage,
     entity: &QuotaEntity,
@@ -111,7 +111,7 @@ fn changes(
     Ok(records)
 }
 
-/// Whether a quota is one for this entity, and has a value that means something.
+/// Checks that a quota key applies to the entity and that its value is valid.
 fn check(entity: &QuotaEntity, key: &str, value: f64) -> Result<(), Refusal> {
     let is_whole = match (key, entity.contains_key(&EntityKind::Ip)) {
         ("producer_byte_rate" | "consumer_byte_rate", false) | ("connection_creation_rate", true) => true,

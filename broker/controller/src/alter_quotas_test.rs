@@ -1,4 +1,4 @@
-//! What is set, what is refused, and what a snapshot keeps of it.
+//! Tests setting and removing quotas, their validation and their presence in snapshots.
 
 use super::*;
 use crate::scene::{self, Scene};

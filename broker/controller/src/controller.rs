@@ -1,4 +1,4 @@
-//! A node's view of cluster metadata: what is committed, and, on the active controller, what will be.
+//! The controller's state: the committed image and, on the active controller, the speculative one.
 //!
 //! ```text
 //!   standby ──became_leader──► active                        standby:  committed == speculative
@@ -6,10 +6,10 @@
 //!      └────────resigned─────────┘ committed_to
 //! ```
 //!
-//! On a standby, committed records arrive by `follow`. On the active controller they are those it appended itself:
-//! `appended` replays them at once into the speculative image and keeps what it was after each batch;
-//! `committed_to` makes the one at the high watermark the committed image. `resigned` throws away what was not
-//! committed: if the next leader commits it after all, it comes back by `follow`.
+//! A standby receives committed records through `follow`. The active controller appends its own: `appended`
+//! replays them into the speculative image immediately and saves that image after each batch, and
+//! `committed_to` promotes the one at the high watermark to the committed image. `resigned` discards
+//! uncommitted state. If the next leader commits those records, they arrive again through `follow`.
 
 use crate::activation;
 use crate::alter_configs::{self, AlterConfigs};
@@ -46,35 +46,35 @@ use model::{BrokerEpoch, BrokerId, ClusterId, Instant, LeaderEpoch, Offset, Part
 use records::metadata::MetadataRecord;
 use std::collections::VecDeque;
 
-/// Both images, and who we are.
+/// The controller state machine, in either the active or the standby role.
 #[derive(Clone, Debug)]
 pub struct Controller {
     settings: Settings,
-    /// Every record up to the high watermark, as far as we were told.
+    /// The image of all records up to the last known high watermark.
     committed: ClusterImage,
-    /// Every record appended. Ends at or after `committed`; equal to it on a standby.
+    /// The image of all appended records. It ends at or after `committed`, and equals it on a standby.
     speculative: ClusterImage,
-    /// The speculative image after each appended batch that is not committed, by its end, ascending.
+    /// The end offset and speculative image of each uncommitted batch, in ascending order.
     pending: VecDeque<(Offset, ClusterImage)>,
-    /// The epoch we lead in.
+    /// The leader epoch, while this node is the active controller.
     active: Option<LeaderEpoch>,
-    /// Who is alive. Of the active controller only, and never written.
+    /// The broker sessions. Only the active controller tracks them, and they are not persisted.
     sessions: Sessions,
-    /// When preferred leaders are restored. Of the active controller only.
+    /// The schedule of preferred leader elections. Only the active controller uses it.
     balance: Balance,
 }
 
-/// What the active controller does by the clock.
+/// An action that the active controller takes on a timer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Due {
-    /// This broker had not been heard of for `broker.session.timeout.ms`, and is fenced.
+    /// This broker was fenced because its session expired (`broker.session.timeout.ms`).
     Fenced(BrokerId, BrokerEpoch),
-    /// The preferred leaders of so many partitions lead again.
+    /// Preferred leaders were elected for this number of partitions.
     Balanced(usize),
 }
 
 impl Controller {
-    /// A standby that has seen nothing.
+    /// Creates a standby with an empty image.
     pub fn new(cluster_id: ClusterId, settings: Settings) -> Controller {
         let image = ClusterImage::new(cluster_id);
         let sessions = Sessions::new(settings.session_timeout);
@@ -90,12 +90,12 @@ impl Controller {
         }
     }
 
-    /// The committed image, transactions in progress included; publish [`ClusterImage::visible`] of it.
+    /// The committed image, including any open transaction. Publish only its [`ClusterImage::visible`] part.
     pub fn committed(&self) -> &ClusterImage {
         &self.committed
     }
 
-    /// What the cluster will be once everything appended is committed: what decisions are made on.
+    /// The image including uncommitted records. Decisions are made on it.
     pub fn speculative(&self) -> &ClusterImage {
         &self.speculative
     }
@@ -105,13 +105,13 @@ impl Controller {
         self.active
     }
 
-    /// Batches that were appended and are not committed. The server bounds it by refusing requests.
+    /// The number of uncommitted batches. The server bounds it by rejecting requests.
     pub fn pending(&self) -> usize {
         self.pending.len()
     }
 
-    /// Takes committed records on a standby: those of one batch, from `base` on. After an error the node can't follow
-    /// the metadata log; the images are as they were after the record before.
+    /// Replays one committed batch, starting at `base`, on a standby. After an error the node cannot follow
+    /// the log any further, and the images reflect the last valid record.
     pub fn follow(&mut self, base: Offset, records: &[MetadataRecord]) -> Result<(), ReplayError> {
         assert!(self.active.is_none(), "an active controller knows what it appended");
         let replayed = replay_all(&mut self.committed, base, records);
@@ -120,7 +120,7 @@ impl Controller {
         replayed
     }
 
-    /// Passes over committed offsets without metadata records: control records, or batches of them.
+    /// Skips committed offsets that hold no metadata records, such as control batches.
     pub fn follow_to(&mut self, end: Offset) {
         assert!(self.active.is_none(), "an active controller is told by committed_to");
         if end > self.committed.end() {
@@ -130,7 +130,7 @@ impl Controller {
         self.assert_invariants();
     }
 
-    /// Takes an image loaded from a snapshot in the place of everything known.
+    /// Replaces all state with an image loaded from a snapshot.
     pub fn load(&mut self, image: ClusterImage) {
         assert!(self.active.is_none(), "an active controller loads no snapshot");
         self.committed = image.clone();
@@ -138,8 +138,8 @@ impl Controller {
         self.assert_invariants();
     }
 
-    /// The node leads the quorum in `epoch`, and has followed everything before that. Append the records of the
-    /// decision before any other. Every broker that is available has a fresh session.
+    /// Activates the controller in `epoch`. The node must have replayed all earlier records, and must append
+    /// the returned records before any others. Every unfenced broker gets a new session.
     pub fn became_leader(&mut self, now: Instant, epoch: LeaderEpoch) -> Decision<()> {
         assert!(self.active.is_none_or(|before| before < epoch), "an epoch is won once");
         assert!(self.pending.is_empty(), "a standby has nothing pending");
@@ -151,7 +151,8 @@ impl Controller {
         activation::activate(&self.speculative, &self.settings)
     }
 
-    /// A batch was appended from `base` on: the next one of [`Decision::batches`]. After an error nothing has changed.
+    /// Records that the next batch of [`Decision::batches`] was appended at `base`. On error, nothing
+    /// changes.
     pub fn appended(&mut self, base: Offset, records: &[MetadataRecord]) -> Result<(), ReplayError> {
         assert!(self.active.is_some(), "only the active controller appends");
         let mut image = self.speculative.clone();
@@ -166,7 +167,7 @@ impl Controller {
         Ok(())
     }
 
-    /// The high watermark has reached `high_watermark`. True when the committed image changed.
+    /// Advances the committed image to `high_watermark`. Returns true if it changed.
     pub fn committed_to(&mut self, high_watermark: Offset) -> bool {
         let mut changed = false;
         while self.pending.front().is_some_and(|(end, _)| *end <= high_watermark) {
@@ -178,7 +179,7 @@ impl Controller {
         changed
     }
 
-    /// The node no longer leads.
+    /// Returns to standby and discards uncommitted state.
     pub fn resigned(&mut self) {
         self.active = None;
         self.sessions.end();
@@ -188,7 +189,7 @@ impl Controller {
         self.assert_invariants();
     }
 
-    /// Decides a CreateTopics request, or the creation of a topic whose metadata somebody asked for.
+    /// Handles a CreateTopics request, or an automatic creation triggered by a Metadata request.
     pub fn create_topics(
         &self,
         request: &CreateTopics,
@@ -197,7 +198,7 @@ impl Controller {
         create_topics::create_topics(self.ready()?, request, &self.settings, permits)
     }
 
-    /// Decides a DeleteTopics request.
+    /// Handles a DeleteTopics request.
     pub fn delete_topics(
         &self,
         request: &[TopicToDelete],
@@ -206,7 +207,7 @@ impl Controller {
         delete_topics::delete_topics(self.ready()?, request, &self.settings, permits)
     }
 
-    /// Decides a CreatePartitions request.
+    /// Handles a CreatePartitions request.
     pub fn create_partitions(
         &self,
         request: &CreatePartitions,
@@ -215,7 +216,7 @@ impl Controller {
         create_partitions::create_partitions(self.ready()?, request, permits)
     }
 
-    /// Decides an IncrementalAlterConfigs or AlterConfigs request.
+    /// Handles an IncrementalAlterConfigs or AlterConfigs request.
     pub fn alter_configs(
         &self,
         request: &AlterConfigs,
@@ -223,18 +224,18 @@ impl Controller {
         Ok(alter_configs::alter_configs(self.ready()?, request, &self.settings))
     }
 
-    /// Decides an AlterClientQuotas request.
+    /// Handles an AlterClientQuotas request.
     pub fn alter_quotas(&self, request: &AlterQuotas) -> Result<Decision<Vec<Result<(), Refusal>>>, Refusal> {
         Ok(alter_quotas::alter_quotas(self.ready()?, request))
     }
 
-    /// Decides an UpdateFeatures request.
+    /// Handles an UpdateFeatures request.
     pub fn update_features(&self, request: &UpdateFeatures) -> Result<Decision<()>, Refusal> {
         update_features::update_features(self.ready()?, request, &self.settings)
     }
 
-    /// Decides an ElectLeaders request. Unclean elections go by `recoveries`: what [`Controller::recoveries_for`] gave, with what
-    /// replicas have told since.
+    /// Handles an ElectLeaders request. Unclean elections use `recoveries`: the result of
+    /// [`Controller::recoveries_for`], updated with the replicas' responses.
     pub fn elect_leaders(
         &self,
         request: &ElectLeaders,
@@ -243,17 +244,18 @@ impl Controller {
         elect_leaders::elect_leaders(self.ready()?, request, recoveries, &self.settings)
     }
 
-    /// The comparisons of replicas that a request for unclean elections calls for; none on a standby.
+    /// The log comparisons that a request for unclean elections needs. Empty on a standby.
     pub fn recoveries_for(&self, request: &ElectLeaders) -> Vec<Recovery> {
         self.ready().map_or(Vec::new(), |image| elect_leaders::recoveries(image, request))
     }
 
-    /// The partitions that wait for nothing but a comparison of their replicas; none on a standby.
+    /// The partitions that need only a log comparison to elect a leader. Empty on a standby.
     pub fn recoveries(&self) -> Vec<Recovery> {
         self.ready().map_or(Vec::new(), |image| unclean_recovery::due(image, &self.settings))
     }
 
-    /// Decides who leads partitions whose replicas have been compared, or will tell no more. Replies where that is not the last leader.
+    /// Elects leaders for partitions whose log comparison has finished or timed out. The reply lists those
+    /// whose new leader is not the last known leader.
     pub fn recover(
         &self,
         recoveries: &[Recovery],
@@ -261,7 +263,7 @@ impl Controller {
         Ok(unclean_recovery::recover(self.ready()?, recoveries, &self.settings))
     }
 
-    /// Decides an AlterPartitionReassignments request.
+    /// Handles an AlterPartitionReassignments request.
     pub fn reassign_partitions(
         &self,
         request: &ReassignPartitions,
@@ -269,7 +271,7 @@ impl Controller {
         Ok(reassign_partitions::reassign(self.ready()?, request, &self.settings))
     }
 
-    /// Decides what a leader says of its in-sync replicas.
+    /// Handles an AlterPartition request.
     pub fn alter_partitions(
         &self,
         request: &AlterPartitions,
@@ -277,12 +279,12 @@ impl Controller {
         alter_partition::alter_partitions(self.ready()?, request, &self.settings)
     }
 
-    /// Decides what becomes of partitions whose replicas a broker has lost.
+    /// Handles a broker's report that it has lost replicas.
     pub fn lose_replicas(&self, request: &LoseReplicas) -> Result<Decision<Vec<LossOutcome>>, Refusal> {
         lost_replicas::lose_replicas(self.ready()?, request, &self.settings)
     }
 
-    /// Decides which producer ids a broker may give out.
+    /// Allocates a block of producer IDs to a broker.
     pub fn allocate_producer_ids(
         &self,
         id: BrokerId,
@@ -291,8 +293,8 @@ impl Controller {
         producer_ids::allocate(self.ready()?, id, epoch)
     }
 
-    /// Decides a broker's registration. `next` is the offset the next record will have; `in_session` is what
-    /// [`Controller::in_session`] says.
+    /// Handles a broker registration. `next` is the offset of the next record, and `in_session` is the result
+    /// of [`Controller::in_session`].
     pub fn register_broker(
         &self,
         request: &BrokerRegistration,
@@ -302,13 +304,12 @@ impl Controller {
         registration::register(self.ready()?, request, next, in_session, &self.settings)
     }
 
-    /// Decides that a broker is no longer registered, as somebody asked for who knows that it will not come back. It
-    /// remains a replica where it is one.
+    /// Unregisters a broker that an operator has permanently removed. It stays in existing replica lists.
     pub fn unregister_broker(&self, id: BrokerId) -> Result<Decision<()>, Refusal> {
         registration::unregister(self.ready()?, id, &self.settings)
     }
 
-    /// Decides a broker's heartbeat, which is a sign of life too.
+    /// Handles a broker's heartbeat, which also renews its session.
     pub fn heartbeat(
         &mut self,
         now: Instant,
@@ -318,36 +319,37 @@ impl Controller {
         heartbeat::heartbeat(&self.speculative, &mut self.sessions, now, request, &self.settings)
     }
 
-    /// A sign of life other than a heartbeat: a fetch of metadata, for one. Those of a past incarnation are none.
+    /// Renews a broker's session on other contact, such as a metadata fetch. A stale broker epoch is ignored.
     pub fn heard_of(&mut self, now: Instant, id: BrokerId, epoch: BrokerEpoch) {
         self.sessions.heard_of(now, id, epoch, None);
     }
 
-    /// Whether the incarnation registered as `id` is known to be alive: then no other may take its place.
+    /// Whether the incarnation registered as `id` is known to be alive. If so, no other may register with
+    /// that ID.
     pub fn in_session(&self, now: Instant, id: BrokerId) -> bool {
         self.sessions.is_alive(now, id)
     }
 
-    /// When a broker's incarnation was last heard of by this active controller: not before it became that.
+    /// The time of the last contact with a broker's incarnation since this node became the active controller.
     pub fn heard(&self, id: BrokerId, epoch: BrokerEpoch) -> Option<Instant> {
         self.sessions.heard(id, epoch)
     }
 
-    /// When [`Controller::expire`] is due; none on a standby.
+    /// The time at which to call [`Controller::expire`], or `None` on a standby.
     pub fn next_deadline(&self) -> Option<Instant> {
         self.sessions.next_deadline().into_iter().chain(self.balance.due()).min()
     }
 
-    /// This node could hear nobody for a while: brokers may have given up telling it that they live, and are given a session's
-    /// time anew, as by a controller that was just elected.
+    /// Restarts all session timeouts after this node has stalled, as a newly elected controller would.
+    /// Brokers may have stopped sending heartbeats to it in the meantime.
     pub fn held_up(&mut self, now: Instant) {
         self.sessions.held_up(now);
     }
 
-    /// Decides what is due, one thing at a time, so that each decision sees the one before: a broker is fenced that has
-    /// not been heard of for too long; else preferred leaders are restored. Append it and ask again, until there is
-    /// nothing. Hand over what has arrived from brokers first: a controller that was held up must not take it for
-    /// their silence.
+    /// Returns the next timed action: fencing a broker whose session expired, or else electing preferred
+    /// leaders. Append each decision and call again until it returns `None`, so that each one sees the
+    /// previous one. Process received heartbeats first, so that a stalled controller does not fence live
+    /// brokers.
     pub fn expire(&mut self, now: Instant) -> Option<Decision<Due>> {
         if !self.is_ready() {
             return None;
@@ -362,20 +364,19 @@ impl Controller {
         Some(Decision::prefixes(records, Due::Balanced(elected)))
     }
 
-    /// Decides that a broker is no longer available because its process was found dead. Its next incarnation may
-    /// register at once.
+    /// Fences a broker whose process is known to be dead. Its next incarnation may register immediately.
     pub fn gone(&mut self, id: BrokerId, epoch: BrokerEpoch) -> Result<Decision<()>, Refusal> {
         let decision = registration::fence(self.ready()?, id, epoch, &self.settings)?;
         self.sessions.over(id, epoch);
         Ok(decision)
     }
 
-    /// Decides a controller's registration.
+    /// Handles a controller registration.
     pub fn register_controller(&self, request: &ControllerRegistration) -> Result<Decision<()>, Refusal> {
         registration::register_controller(self.ready()?, request)
     }
 
-    /// The image to decide on.
+    /// The image to make decisions on, or NOT_CONTROLLER.
     fn ready(&self) -> Result<&ClusterImage, Refusal> {
         if self.is_ready() {
             return Ok(&self.speculative);
@@ -384,7 +385,7 @@ impl Controller {
         Err(Refusal::new(Reason::NotController, message))
     }
 
-    /// Whether this node decides.
+    /// Whether this node is the active controller and has completed its activation.
     fn is_ready(&self) -> bool {
         let speculative = &self.speculative;
         self.active.is_some() && speculative.is_bootstrapped() && speculative.transaction().is_none()

@@ -1,4 +1,5 @@
-//! Any sequence of decisions, commits, resignations and elections keeps the images what the log says (I15).
+//! Property test: after any sequence of decisions, commits, resignations and elections, the images match the
+//! log (I15).
 
 use super::*;
 use crate::partitions::election::TopicRules;
@@ -13,7 +14,7 @@ use model::{PartitionEpoch, PartitionIndex, PartitionKey, TopicId};
 use proptest::prelude::*;
 use std::collections::BTreeMap;
 
-/// What happens next.
+/// One step of a test case.
 #[derive(Clone, Debug)]
 enum Step {
     Register {
@@ -59,17 +60,17 @@ enum Step {
         mask: u8,
         stale: bool,
     },
-    /// A broker has lost its replica of the first partition of a topic.
+    /// A broker loses its replica of a topic's first partition.
     Lose {
         name: usize,
         id: i32,
     },
-    /// The first partition of a topic gets these replicas, or those before the move.
+    /// Reassigns a topic's first partition, or cancels its reassignment for `None`.
     Reassign {
         name: usize,
         brokers: Option<Vec<i32>>,
     },
-    /// Of one topic, or of all brokers where there is none.
+    /// Alters the configs of one topic, or the cluster defaults for `None`.
     Configure {
         name: Option<usize>,
         min_isr: u8,
@@ -118,7 +119,8 @@ fn step() -> impl Strategy<Value = Step> {
     ]
 }
 
-/// Takes the step where it applies. Refusals are fine; what is decided must be what is described.
+/// Applies a step if it is possible. The request may be rejected, but an accepted one must have its specified
+/// effect.
 fn take(scene: &mut Scene, step: &Step) {
     let registered = |scene: &Scene, id: &i32| scene.image().broker(BrokerId(*id)).is_some();
     match step {
@@ -269,7 +271,8 @@ fn take(scene: &mut Scene, step: &Step) {
     }
 }
 
-/// What a broker is told is what is appended, and whoever is told to go leads nothing and is fenced.
+/// Checks that the reply matches the image, and that a broker allowed to shut down is fenced and leads
+/// nothing.
 fn check_heartbeat(scene: &Scene, id: i32, reply: HeartbeatReply) {
     let broker = scene.image().broker(BrokerId(id)).unwrap();
     assert_eq!(reply.fenced, broker.fenced);
@@ -279,7 +282,7 @@ fn check_heartbeat(scene: &Scene, id: i32, reply: HeartbeatReply) {
     assert!(broker.fenced || scene.controller.next_deadline().is_some(), "who is available is watched");
 }
 
-/// The leader of a topic's first partition wants the replicas of the mask in sync, and itself.
+/// The leader of a topic's first partition requests an ISR of itself and the replicas in `mask`.
 fn alter(scene: &mut Scene, name: &str, mask: u8, stale: bool) {
     let Some(topic) = scene.image().topic_named(name).cloned() else { return };
     let key = topic.key(PartitionIndex(0));
@@ -314,7 +317,7 @@ fn alter(scene: &mut Scene, name: &str, mask: u8, stale: bool) {
     }
 }
 
-/// Whoever has lost a replica counts no more, and one leads in a later epoch that had everything. A refusal changes nothing.
+/// Checks that a lost replica leaves the ISR and ELR, and that a complete replica leads in a newer epoch.
 fn lose(scene: &mut Scene, name: &str, id: i32) {
     let Some(topic) = scene.image().topic_named(name).cloned() else { return };
     let key = topic.key(PartitionIndex(0));
@@ -332,7 +335,7 @@ fn lose(scene: &mut Scene, name: &str, id: i32) {
     assert!(after.leader_epoch > before.leader_epoch);
 }
 
-/// A refusal changes nothing, and whoever is to have a replica has one at once, whatever happens to those that go.
+/// Checks that a reassignment adds its target replicas immediately, and that a rejected one changes nothing.
 fn reassign(scene: &mut Scene, name: &str, brokers: &Option<Vec<i32>>) {
     let wanted = ReassignedPartition { index: 0, replicas: brokers.clone() };
     let topics = vec![(name.to_owned(), vec![wanted])];
@@ -351,7 +354,8 @@ fn reassign(scene: &mut Scene, name: &str, brokers: &Option<Vec<i32>>) {
     }
 }
 
-/// Whoever is eligible afterwards was so before, and of partitions whose leader commits nobody is.
+/// Checks that a config change adds no ELR members, and empties the ELR of partitions whose leader can
+/// commit.
 fn configure(scene: &mut Scene, name: Option<usize>, min_isr: u8, unclean: bool) {
     let set = |name: &str, value: String| AlteredConfig {
         name: name.to_owned(),
@@ -441,7 +445,8 @@ fn check_changes(older: &ClusterImage, newer: &ClusterImage) {
     assert_eq!(changes.features, older.finalized_features().ne(newer.finalized_features()));
 }
 
-/// Epochs only grow, a partition's with every change and a leader's with every other leader.
+/// Checks that the partition epoch increases with every change, and the leader epoch with every leader
+/// change.
 fn check_epochs(older: &ClusterImage, newer: &ClusterImage) {
     for PartitionChange { before, after, .. } in newer.changes_since(older).partitions {
         let (Some(before), Some(after)) = (before, after) else { continue };
@@ -451,7 +456,7 @@ fn check_epochs(older: &ClusterImage, newer: &ClusterImage) {
     }
 }
 
-/// The records of a snapshot give the image again.
+/// Checks that replaying a snapshot's records reproduces the image.
 fn check_snapshot(image: &ClusterImage) {
     let mut copy = ClusterImage::new(cluster_id());
     for (at, record) in (0..).zip(image.records()) {
@@ -493,7 +498,7 @@ proptest! {
         replayed.skip_to(scene.image().end());
         prop_assert_eq!(&replayed, scene.image());
 
-        // A standby that follows batch by batch, in whatever batches, ends with the same image.
+        // A standby that replays the log in different batches reaches the same image.
         let mut standby = Scene::standby().controller;
         for (offset, record) in &scene.log {
             standby.follow(*offset, std::slice::from_ref(record)).unwrap();

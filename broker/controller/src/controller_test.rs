@@ -1,4 +1,4 @@
-//! Activation, registrations, elections, and the two images.
+//! Tests activation, registration, elections, and the committed and speculative images.
 
 use super::*;
 use crate::scene::{Scene, registration};

@@ -1,46 +1,46 @@
-//! What a decide function answers: records and a reply, or a refusal.
+//! The result of handling a request: records and a reply, or an error.
 //!
-//! **Batches.** Most decisions are one batch: all of it is appended, or nothing. Those whose size a broker's
-//! partitions give may be too large for that, and can be appended batch by batch, as long as nothing else is appended
-//! between them. Their records are in an order in which every prefix leaves an image that can be worked with, and
-//! from which whoever leads next comes to the same end by itself:
+//! **Batches.** Most decisions are one atomic batch. Those that grow with a broker's partition count may be
+//! too large for that. They can be appended in several batches, provided that nothing else is appended in
+//! between. Their records are ordered so that every prefix leaves a valid image, from which the next
+//! controller reaches the same result:
 //!
 //! ```text
-//!   a broker goes (fence, new incarnation, unregister):  partitions first, the broker's record last
-//!       cut short, it is there still and in session, holds less, and is fenced again or registers again
-//!   a broker comes, or is on its way down:               the broker's record first, partitions after it
-//!       cut short, partitions without a leader, or led by it still, are looked at again with its next heartbeat
-//!   leaders or replicas move (elections on request,
-//!   balance, reassignments):                             partitions in any order, each of them by itself
-//!   configs change that elections depend on:             who is eligible no more, the configs, elections
+//!   fence, new incarnation, unregister:   partitions first, the broker's record last
+//!       if interrupted, the broker keeps its session with fewer partitions, and is fenced or registers again
+//!   unfence, controlled shutdown:         the broker's record first, then partitions
+//!       if interrupted, its next heartbeat handles the partitions that are leaderless or still led by it
+//!   elections, balancing, reassignments:  partitions in any order, each independent of the others
+//!   configs that affect elections:        ELR removals, then the configs, then elections
 //! ```
 //!
-//! So no prefix has a leader that is fenced, and none has a broker available that was not when it was decided.
+//! No prefix therefore has a fenced leader, or treats a broker as available that was not when the decision
+//! was made.
 
 use records::metadata::MetadataRecord;
 use std::fmt;
 
-/// Whether a decision stands or falls as a whole.
+/// Whether a decision's records must be appended atomically.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Atomicity {
-    /// Its records are one batch. No more than [`RECORDS_MAX`] of them.
+    /// The records are one batch of at most [`RECORDS_MAX`].
     Whole,
     /// Any prefix of its records may be appended before the rest, and is safe if the rest never is.
     Prefixes,
 }
 
-/// The most records that one batch may have, Kafka's bound.
+/// Maximum number of records in one batch, as in Kafka.
 pub const RECORDS_MAX: usize = 10_000;
 
-/// Records to append, and what to answer once all of them are committed. Without records the answer may leave when
-/// everything before it is committed.
+/// Records to append, and the reply to send once they are all committed. Without records, the reply is sent
+/// once all earlier records are committed.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Decision<T> {
-    /// What changes, in the order in which it is to be appended and replayed.
+    /// The records, in append and replay order.
     pub records: Vec<MetadataRecord>,
-    /// Whether they are one batch.
+    /// Whether the records must be one batch.
     pub atomicity: Atomicity,
-    /// What to answer.
+    /// The reply to the request.
     pub reply: T,
 }
 
@@ -50,19 +50,19 @@ impl<T> Decision<T> {
         Decision::whole(Vec::new(), reply)
     }
 
-    /// Records that count together or not at all.
+    /// A decision whose records are appended atomically.
     pub(crate) fn whole(records: Vec<MetadataRecord>, reply: T) -> Decision<T> {
         assert!(records.len() <= RECORDS_MAX, "{} records in one batch", records.len());
         Decision { records, atomicity: Atomicity::Whole, reply }
     }
 
-    /// Records of which every prefix is safe.
+    /// A decision for which every prefix of the records is safe.
     pub(crate) fn prefixes(records: Vec<MetadataRecord>, reply: T) -> Decision<T> {
         Decision { records, atomicity: Atomicity::Prefixes, reply }
     }
 
-    /// The batches to append, one after the other and nothing between them; none when nothing changes. A decision
-    /// that is whole is one batch, others are cut after every `records_max` records.
+    /// The batches to append consecutively, with nothing in between. An atomic decision is one batch, and
+    /// others are split every `records_max` records. A decision without records has no batches.
     pub fn batches(&self, records_max: usize) -> impl Iterator<Item = &[MetadataRecord]> {
         assert!(records_max > 0, "a batch has room for a record");
         let size = match self.atomicity {
@@ -73,12 +73,12 @@ impl<T> Decision<T> {
     }
 }
 
-/// The kinds of refusals; the server has an error code for each.
+/// The kind of a controller error. The server maps each to a Kafka error code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Reason {
     /// The node is not the active controller.
     NotController,
-    /// INVALID_TOPIC_EXCEPTION: the name, or that it collides with another.
+    /// INVALID_TOPIC_EXCEPTION: the name is illegal or collides with another.
     InvalidTopic,
     /// TOPIC_ALREADY_EXISTS.
     TopicExists,
@@ -92,7 +92,7 @@ pub enum Reason {
     InvalidReplicaAssignment,
     /// INVALID_CONFIG.
     InvalidConfig,
-    /// POLICY_VIOLATION: too much for one request.
+    /// POLICY_VIOLATION: the request is too large.
     PolicyViolation,
     /// INCONSISTENT_CLUSTER_ID.
     InconsistentClusterId,
@@ -100,7 +100,7 @@ pub enum Reason {
     DuplicateBrokerRegistration,
     /// INVALID_REGISTRATION.
     InvalidRegistration,
-    /// UNSUPPORTED_VERSION: a finalized feature that the registering node lacks.
+    /// UNSUPPORTED_VERSION: the registering node does not support a finalized feature.
     UnsupportedVersion,
     /// STALE_BROKER_EPOCH.
     StaleBrokerEpoch,
@@ -108,7 +108,7 @@ pub enum Reason {
     UnknownTopicOrPartition,
     /// UNKNOWN_TOPIC_ID.
     UnknownTopicId,
-    /// TOPIC_DELETION_DISABLED; versions of DeleteTopics below 3 know it as INVALID_REQUEST.
+    /// TOPIC_DELETION_DISABLED, or INVALID_REQUEST for DeleteTopics below version 3.
     TopicDeletionDisabled,
     /// BROKER_ID_NOT_REGISTERED.
     BrokerIdNotRegistered,
@@ -126,22 +126,22 @@ pub enum Reason {
     IneligibleReplica,
     /// NO_REASSIGNMENT_IN_PROGRESS.
     NoReassignmentInProgress,
-    /// NEW_LEADER_ELECTED: it was done, and another leads since then.
+    /// NEW_LEADER_ELECTED: the change was applied and made another broker the leader.
     NewLeaderElected,
-    /// THROTTLING_QUOTA_EXCEEDED: the client has changed more than it may, and has to wait.
+    /// THROTTLING_QUOTA_EXCEEDED: the client has exceeded its mutation quota and must wait.
     ThrottlingQuotaExceeded,
-    /// UNKNOWN_SERVER_ERROR: nothing that the asker could mend.
+    /// UNKNOWN_SERVER_ERROR: a problem that the client cannot fix.
     Unexpected,
-    /// KAFKA_STORAGE_ERROR, which clients retry: decided, but the disk has no room for it now.
+    /// KAFKA_STORAGE_ERROR, which clients retry: the request is valid, but the disk is full.
     Storage,
 }
 
-/// Why a request, or one topic of it, is refused: a kind for programs and a message for people.
+/// The error for a request or for one of its items: a kind and a human-readable message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Refusal {
-    /// The kind.
+    /// The kind of error.
     pub reason: Reason,
-    /// The message, in Kafka's words where it has them.
+    /// The message, which matches Kafka's where Kafka has one.
     pub message: String,
 }
 

@@ -1,4 +1,4 @@
-//! Cluster metadata: decide records, replay records, image.
+//! The controller's state machine: turns requests into metadata records, and replays records into an image.
 //!
 //! ```text
 //!   request ──► decide (on the speculative image) ──► Decision { records, reply }
@@ -7,24 +7,25 @@
 //!   ClusterImage ◄── replay(record) ── the log, in order, the same on every node
 //! ```
 //!
-//! [`Controller`] holds both images of the active controller: *committed*, which readers and brokers see, and
-//! *speculative*, which also has what was appended and not yet committed, and which decisions are made on. A reply
-//! waits until its records are committed; a resignation throws the speculative image away. On every other node
-//! the two are one.
+//! [`Controller`] holds two images. Readers and brokers see the *committed* image. The active controller
+//! makes decisions on the *speculative* image, which also includes uncommitted records. A reply waits until
+//! its records are committed, and resigning discards the speculative image. On a standby, the two images are
+//! equal.
 //!
-//! [`ClusterImage`] changes only by replay, and is made of persistent maps: a clone costs nothing and is what
-//! readers, undo and [`ClusterImage::changes_since`] are built on; [`ClusterImage::records`] is what a snapshot of
-//! the log holds. Nothing in this crate reads a clock, draws a random number or waits.
+//! [`ClusterImage`] changes only by replay. Its persistent maps make clones cheap, which readers, rollback
+//! and [`ClusterImage::changes_since`] rely on. [`ClusterImage::records`] gives the contents of a snapshot.
+//! Nothing in this crate reads a clock, generates random numbers or blocks.
 //!
-//! What the active controller knows and never writes is who is alive ([`Controller::heartbeat`],
-//! [`Controller::expire`]): it is lost with the leadership, and the next controller begins anew.
+//! Broker sessions ([`Controller::heartbeat`], [`Controller::expire`]) exist only in the active controller's
+//! memory. A new controller starts new sessions.
 //!
-//! **What is finalized, and why** ([`features`]): `metadata.version` 4.3-IV0, because the records are written as
-//! Kafka 4.3 writes them, and `eligible.leader.replicas.version` 1, because elections know eligible leader replicas
-//! (KIP-966); a log that began without that feature goes on without it until somebody asks for it. No other feature,
-//! because a finalized feature is a promise to clients: not `transaction.version` (there are no transactions), nor
-//! `group.version`, `share.version` or `streams.version` (groups are of the classic protocol, which needs none).
-//! `kraft.version` is not a record of this log but of the quorum's.
+//! **Finalized features** ([`features`]). `metadata.version` is 4.3-IV0, because records are written in Kafka
+//! 4.3's format. `eligible.leader.replicas.version` is 1, because elections use the ELR (KIP-966). A log that
+//! started without that feature keeps it off until an operator enables it.
+//!
+//! No other feature is finalized, because clients would rely on it. `transaction.version` is absent because
+//! there are no transactions. `group.version`, `share.version` and `streams.version` are absent because
+//! groups use the classic protocol. `kraft.version` is stored by the quorum, not in metadata records.
 
 mod activation;
 mod alter_configs;

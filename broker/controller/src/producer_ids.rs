@@ -1,6 +1,7 @@
-//! AllocateProducerIds (key 67): ids of producers, in blocks that are given to brokers (KIP-730).
+//! AllocateProducerIds (key 67): allocates blocks of producer IDs to brokers (KIP-730).
 //!
-//! A block is given once, for ever: what a broker leaves of it when it goes is lost. There are enough of them.
+//! A block is never reused. IDs that a broker has not issued when it stops are lost, which the 64-bit range
+//! allows.
 
 use crate::brokers::registration;
 use crate::decision::{Decision, Reason, Refusal};
@@ -8,19 +9,19 @@ use crate::image::ClusterImage;
 use model::{BrokerEpoch, BrokerId, ProducerId};
 use records::metadata::ProducerIdsRecord;
 
-/// How many ids are given at once.
+/// The number of IDs in a block.
 pub const PRODUCER_ID_BLOCK_SIZE: i32 = 1000;
 
-/// The ids from `first` on, [`PRODUCER_ID_BLOCK_SIZE`] of them.
+/// A block of [`PRODUCER_ID_BLOCK_SIZE`] consecutive producer IDs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ProducerIdBlock {
-    /// The first one.
+    /// The first ID.
     pub first: ProducerId,
-    /// How many.
+    /// The number of IDs.
     pub size: i32,
 }
 
-/// Gives a broker the next block.
+/// Allocates the next block to a broker.
 pub(crate) fn allocate(
     image: &ClusterImage,
     id: BrokerId,

@@ -1,4 +1,4 @@
-//! A controller and its log, for tests: decisions are appended, and committed when the test says so.
+//! The test fixture: a controller and its log. Decisions are appended immediately and committed on demand.
 
 use crate::brokers::registration;
 use crate::{
@@ -12,17 +12,17 @@ use model::{BrokerEpoch, BrokerId, ClusterId, DirectoryId, Instant, LeaderEpoch,
 use records::metadata::MetadataRecord;
 use std::sync::Arc;
 
-/// A controller, everything ever appended, and a source of draws.
+/// A controller, its log and a source of random values.
 pub struct Scene {
     pub controller: Controller,
-    /// Offsets and records; what a resignation took back is gone from here too.
+    /// The appended records with their offsets. Resigning removes the uncommitted ones.
     pub log: Vec<(Offset, MetadataRecord)>,
     pub end: Offset,
     pub epoch: LeaderEpoch,
     pub draws: u64,
-    /// What time it is.
+    /// The current time.
     pub now: Instant,
-    /// The largest batch of a decision that may be cut.
+    /// The maximum batch size for decisions that can be split.
     pub batch_max: usize,
 }
 
@@ -60,7 +60,7 @@ impl Scene {
         }
     }
 
-    /// An active controller with these brokers, all of them available.
+    /// An active controller with these brokers registered and unfenced.
     pub fn with_brokers(ids: &[i32]) -> Scene {
         let mut scene = Scene::new();
         for id in ids {
@@ -71,7 +71,7 @@ impl Scene {
         scene
     }
 
-    /// Wins an election: a control record goes into the log, then what activation decides.
+    /// Wins an election: skips the control record's offset, then appends the activation records.
     pub fn lead(&mut self) {
         self.epoch = self.epoch.next();
         self.end = self.end.plus(1);
@@ -80,7 +80,7 @@ impl Scene {
         self.append(decision);
     }
 
-    /// Appends a decision in the bytes it would have on disk.
+    /// Appends a decision, after checking that its records survive encoding and decoding.
     pub fn append<T>(&mut self, decision: Decision<T>) -> T {
         let bytes = decision.records.iter().map(|record| record.encode().unwrap());
         let records: Vec<_> = bytes.map(|bytes| MetadataRecord::decode(bytes).unwrap()).collect();
@@ -108,7 +108,7 @@ impl Scene {
     }
 
     pub fn draw(&mut self) -> u64 {
-        // The finalizer of splitmix64 over a counter: any spread-out numbers will do.
+        // The splitmix64 finalizer over a counter. Any well-distributed values will do.
         self.draws += 1;
         let mut z = self.draws.wrapping_mul(0x9e37_79b9_7f4a_7c15);
         z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
@@ -127,7 +127,7 @@ impl Scene {
         self.append(decision)
     }
 
-    /// A new incarnation that vouches for what the one before it left.
+    /// Registers a new incarnation that has lost no records.
     pub fn restart(&mut self, id: i32) -> BrokerEpoch {
         let mut request = self.registration(id);
         request.previous_epoch = Some(self.epoch_of(id));
@@ -135,7 +135,7 @@ impl Scene {
         self.append(decision)
     }
 
-    /// A new incarnation on an empty disk, available once it has registered.
+    /// Registers and unfences a new incarnation with an empty disk.
     pub fn replace_disk(&mut self, id: i32) {
         let mut request = self.registration(id);
         request.directories = vec![directory(7)];
@@ -164,7 +164,7 @@ impl Scene {
         self.append(decision);
     }
 
-    /// A heartbeat of a broker that has applied everything that is committed.
+    /// Sends a heartbeat from a broker that has applied all committed records.
     pub fn heartbeat(&mut self, id: i32) -> HeartbeatReply {
         self.heartbeat_with(id, |_| {})
     }
@@ -182,19 +182,19 @@ impl Scene {
         self.append(decision)
     }
 
-    /// Elects where replicas were to be compared, none of which has told anything.
+    /// Runs the due unclean recoveries without any responses from replicas.
     pub fn recover(&mut self) {
         let decision = self.controller.recover(&self.controller.recoveries()).unwrap();
         self.append(decision);
     }
 
-    /// Decides elections on request, for which no replica has told anything.
+    /// Handles an ElectLeaders request without any responses from replicas.
     pub fn elect(&mut self, request: &ElectLeaders) -> Vec<ElectionOutcomes> {
         let decision = self.controller.elect_leaders(request, &self.controller.recoveries_for(request));
         self.append(decision.unwrap())
     }
 
-    /// Time passes, and what is due is done. Says which brokers were fenced.
+    /// Advances the time and runs the due actions. Returns the brokers that were fenced.
     pub fn pass(&mut self, time: Duration) -> Vec<i32> {
         self.now = self.now + time;
         let mut fenced = Vec::new();
@@ -210,7 +210,7 @@ impl Scene {
         self.controller.speculative()
     }
 
-    /// A topic with default numbers, to be changed.
+    /// A new topic with default settings, for the test to adjust.
     pub fn topic(&mut self, name: &str) -> NewTopic {
         let draws = TopicDraws { id: [self.draw(), self.draw()], start: 0 };
         NewTopic {
@@ -229,7 +229,7 @@ impl Scene {
         Ok(self.append(decision))
     }
 
-    /// The image that the log gives from the beginning.
+    /// The image that results from replaying the whole log.
     pub fn replayed(&self) -> ClusterImage {
         let mut image = ClusterImage::new(cluster_id());
         for (offset, record) in &self.log {

@@ -5,16 +5,16 @@ use model::config::BrokerSettings;
 use model::config::Overrides;
 use model::time::Duration;
 
-/// What decisions take from the node's own configuration.
+/// The parts of the node's configuration that the controller uses.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Settings {
-    /// Our `node.id`.
+    /// This node's `node.id`.
     pub node: BrokerId,
     /// `num.partitions`.
     pub num_partitions: u32,
     /// `default.replication.factor`.
     pub default_replication_factor: i16,
-    /// `BrokerSettings::given`: the layer below dynamic configs.
+    /// The static configs (`BrokerSettings::given`), which dynamic configs override.
     pub fixed: Overrides,
     /// `broker.session.timeout.ms`.
     pub session_timeout: Duration,
@@ -25,7 +25,7 @@ pub struct Settings {
 }
 
 impl Settings {
-    /// What matters here of a node's settings.
+    /// Extracts the controller's settings from the node's settings.
     pub fn of(settings: &BrokerSettings) -> Settings {
         Settings {
             node: settings.node_id,

@@ -1,12 +1,12 @@
-//! UpdateFeatures (key 57): features are finalized at other levels, or no longer (KIP-584, KIP-778).
+//! UpdateFeatures (key 57): changes or removes finalized feature levels (KIP-584, KIP-778).
 //!
-//! All of a request is done or nothing, and a level only where every registered node supports it. So `metadata.version`
-//! stays what it is: each version of this software writes records for one level.
+//! A request is atomic, and every registered node must support each level. `metadata.version` therefore
+//! cannot change, because each release writes records for only one level.
 //!
-//! **Where eligible leader replicas are known** (KIP-966) the ISR of a partition is empty when all of its members are away;
-//! where they are not, the last of them stays in it. Whoever may lead when he is back is written from the one place to the
-//! other, in the batch that changes the level: nobody else may have what is committed. `min.insync.replicas` is one for all
-//! brokers from then on, as in a new cluster.
+//! **The ELR feature** (KIP-966). With it, a partition's ISR becomes empty when all of its members are
+//! offline. Without it, the last member stays in the ISR. The batch that changes the level moves those
+//! replicas between the ISR and the ELR, because they may have the only copies of committed records. Enabling
+//! it also makes `min.insync.replicas` cluster-wide, as in a new cluster.
 
 use crate::activation;
 use crate::alter_configs::MIN_INSYNC_REPLICAS;
@@ -20,39 +20,40 @@ use crate::settings::Settings;
 use model::{BrokerId, PartitionKey};
 use records::metadata::{ConfigRecord, FeatureLevelRecord, MetadataRecord, PartitionChangeRecord};
 
-/// Features that one request may name: each is compared with every node. Kafka has seven.
+/// Maximum number of features in one request, since each is checked against every node. Kafka has seven
+/// features.
 const UPDATES_MAX: usize = 32;
 
-/// What a request asks for.
+/// An UpdateFeatures request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UpdateFeatures {
-    /// The features, in the request's order.
+    /// The updates, in request order.
     pub updates: Vec<FeatureUpdate>,
-    /// Only say what would happen.
+    /// Whether to validate the request without applying it.
     pub validate_only: bool,
 }
 
-/// What is to become of one feature.
+/// The update of one feature.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FeatureUpdate {
-    /// Its name.
+    /// The feature name.
     pub name: String,
-    /// The level it is to have; 0 when it is to be finalized no longer.
+    /// The new level, or 0 to remove the finalized level.
     pub level: i16,
-    /// Where whoever asks believes the level to go; none when he said something that means nothing.
+    /// The direction that the client intends, or `None` if it sent an unknown upgrade type.
     pub direction: Option<Direction>,
 }
 
-/// Where a level goes. It may stay in either case.
+/// The direction of a feature update. Both directions allow an unchanged level.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Direction {
-    /// Up.
+    /// An upgrade.
     Up,
-    /// Down.
+    /// A downgrade.
     Down,
 }
 
-/// Decides a request.
+/// Handles a request.
 pub(crate) fn update_features(
     image: &ClusterImage,
     request: &UpdateFeatures,
@@ -93,7 +94,7 @@ pub(crate) fn update_features(
     })
 }
 
-/// Why a feature can't be finalized at a level, in Kafka's words.
+/// Kafka's message for why a feature cannot be finalized at a level, or `None` if it can.
 fn objection(image: &ClusterImage, update: &FeatureUpdate, settings: &Settings) -> Option<String> {
     let FeatureUpdate { name, level, direction } = update;
     let Some(direction) = direction else {
@@ -135,7 +136,8 @@ fn objection(image: &ClusterImage, update: &FeatureUpdate, settings: &Settings) 
     Some(why.to_owned())
 }
 
-/// Eligible leader replicas are known from now on: nobody who is away is in sync, and where nobody leads he is eligible.
+/// The records for enabling the ELR. Offline brokers leave the ISR, and join the ELR of leaderless
+/// partitions.
 fn isr_to_eligible(image: &ClusterImage, settings: &Settings) -> Vec<MetadataRecord> {
     let mut records = Vec::new();
     if !image.overrides(&ConfigResource::cluster()).contains_key(MIN_INSYNC_REPLICAS) {
@@ -163,7 +165,8 @@ fn isr_to_eligible(image: &ClusterImage, settings: &Settings) -> Vec<MetadataRec
             let key = topic.key(*index);
             let change = match partition.leader {
                 Some(_) => change(key, &here, &[], &[]),
-                // Should he come back without what he had, he is to lead all the same when nobody else may.
+                // Record a last known leader, so that it can lead as a last resort even if it returns with
+                // data loss.
                 None => change(key, &here, &away, &away[..1]),
             };
             records.push(change.into());
@@ -172,8 +175,8 @@ fn isr_to_eligible(image: &ClusterImage, settings: &Settings) -> Vec<MetadataRec
     records
 }
 
-/// Eligible leader replicas are not known any more: where nobody is in sync, they are. Where somebody leads they stay what
-/// they are until the partition changes.
+/// The records for disabling the ELR, which replaces an empty ISR. A partition with a leader keeps its ELR
+/// until its next change.
 fn eligible_to_isr(image: &ClusterImage) -> Vec<MetadataRecord> {
     let mut records = Vec::new();
     for key in image.partitions_without_leader() {
@@ -183,7 +186,7 @@ fn eligible_to_isr(image: &ClusterImage) -> Vec<MetadataRecord> {
         }
         let mut record = change(key, &partition.elr, &[], &[]);
         if partition.elr.is_empty() {
-            // Who led last may lack what was committed, and is to recover first.
+            // The last leader may lack committed records, so it must recover first.
             record.isr = Some(broker_ids(&partition.last_known_elr));
             record.leader_recovery_state = 1;
         }
@@ -192,7 +195,7 @@ fn eligible_to_isr(image: &ClusterImage) -> Vec<MetadataRecord> {
     records
 }
 
-/// A change of who is in sync, who is eligible, and who is known to have led last.
+/// A change record that sets the ISR, the ELR and the last known leader.
 fn change(
     key: PartitionKey,
     isr: &[BrokerId],

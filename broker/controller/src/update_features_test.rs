@@ -1,4 +1,4 @@
-//! What is refused and why, and who may lead after eligible leader replicas have become known, or are so no longer.
+//! Tests the validation of feature updates, and elections after the ELR feature is enabled or disabled.
 
 use super::*;
 use crate::LeaderRecovery;
@@ -13,7 +13,7 @@ fn update(name: &str, level: i16, direction: Direction) -> FeatureUpdate {
     FeatureUpdate { name: name.to_owned(), level, direction: Some(direction) }
 }
 
-/// Empty when it is done, else the reason and the message.
+/// Sends a request. Returns an empty string on success, or the error's reason and message.
 fn ask(scene: &mut Scene, updates: &[FeatureUpdate]) -> String {
     let request = UpdateFeatures { updates: updates.to_vec(), validate_only: false };
     match scene.controller.update_features(&request) {
@@ -33,7 +33,7 @@ fn unknown(scene: &mut Scene) {
     assert_eq!(ask(scene, &[update(ELR, 0, Direction::Down)]), "");
 }
 
-/// Brokers 1 and 2, and a topic of one partition on both of them that commits nothing without either.
+/// Brokers 1 and 2, and one partition on both with `min.insync.replicas` 2.
 fn scene() -> Scene {
     let mut scene = Scene::with_brokers(&[1, 2]);
     let mut topic = scene.topic("t");
@@ -47,7 +47,7 @@ fn partition(scene: &Scene) -> &Partition {
     scene.image().topic_named("t").unwrap().partition(PartitionIndex(0)).unwrap()
 }
 
-/// Its leader, its ISR and its ELR, these two ascending.
+/// The partition's leader, sorted ISR and sorted ELR.
 fn state(scene: &Scene) -> (Option<i32>, Vec<i32>, Vec<i32>) {
     let partition = partition(scene);
     let sorted = |ids: &[BrokerId]| ids.iter().map(|id| id.0).collect::<BTreeSet<_>>().into_iter().collect();
@@ -152,7 +152,7 @@ fn whoever_was_in_sync_last_is_eligible_when_that_becomes_known() {
     assert_eq!(state(&scene), (Some(2), vec![2], vec![]));
 }
 
-/// Nobody knows whether what he had is there still, and nobody else may lead.
+/// The last leader may have lost records, but no other replica is eligible.
 #[test]
 fn whoever_led_last_leads_again_though_he_comes_back_without_a_word() {
     for known_from_the_start in [false, true] {

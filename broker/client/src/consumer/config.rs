@@ -1,47 +1,48 @@
-//! How a consumer behaves, where it begins, and what it can't help.
+//! The consumer's configuration, start positions and errors.
 
 use crate::backoff::Backoff;
 use model::time::Duration;
 use protocol::ErrorCode;
 use std::fmt;
 
-/// Where to go when a position is not in the log (`auto.offset.reset`).
+/// The action to take when a position is not in the log (`auto.offset.reset`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reset {
-    /// To the first record.
+    /// Reset to the log start offset.
     Earliest,
-    /// To the end.
+    /// Reset to the latest offset.
     Latest,
-    /// Nowhere: it is an error.
+    /// Return an error (Kafka's `none`).
     Error,
 }
 
-/// How far a partition has been read: what a group commits.
+/// A position in a partition, as a group commits it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Progress {
     /// The next offset to read.
     pub offset: i64,
-    /// The epoch of the leader that wrote the last record that was read; -1 when it is not known.
+    /// The leader epoch of the last record read, or -1 if unknown.
     pub leader_epoch: i32,
 }
 
-/// Where to begin.
+/// The position at which to start reading.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Start {
-    /// With the first record.
+    /// The log start offset.
     Earliest,
-    /// With what is written from now on.
+    /// The latest offset, so that only new records are read.
     Latest,
-    /// At this offset.
+    /// An explicit offset.
     At(i64),
-    /// Behind what has been read, if that is still in the log.
+    /// A saved position, which is first validated against the leader's log.
     After(Progress),
-    /// With the first record of this time or later, in milliseconds since the Unix epoch; at the end if there is none.
+    /// The first record at or after this time, in milliseconds since the Unix epoch, or the latest offset if
+    /// there is none.
     Time(i64),
 }
 
 impl Start {
-    /// What ListOffsets calls it; none for an offset.
+    /// The ListOffsets timestamp for this start, or `None` for an explicit offset.
     pub(super) fn timestamp(self) -> Option<i64> {
         match self {
             Start::Earliest => Some(-2),
@@ -57,25 +58,25 @@ impl Start {
 pub struct ConsumerConfig {
     /// `auto.offset.reset`.
     pub reset: Reset,
-    /// How long a broker may wait for data (`fetch.max.wait.ms`).
+    /// The maximum time a broker waits for data (`fetch.max.wait.ms`).
     pub max_wait: Duration,
-    /// What it waits for (`fetch.min.bytes`).
+    /// The number of bytes that the broker waits for (`fetch.min.bytes`).
     pub min_bytes: i32,
-    /// The most bytes of an answer (`fetch.max.bytes`), but for a first batch that is larger.
+    /// The maximum size of a response (`fetch.max.bytes`). The first batch is returned even if it is larger.
     pub max_bytes: i32,
-    /// The most bytes of one partition in it (`max.partition.fetch.bytes`).
+    /// The maximum number of bytes per partition in a response (`max.partition.fetch.bytes`).
     pub partition_max_bytes: i32,
-    /// The most records of one poll (`max.poll.records`).
+    /// The maximum number of records per poll (`max.poll.records`).
     pub poll_records_max: usize,
-    /// What a batch may become when it is decompressed; larger ones are an error.
+    /// The maximum decompressed size of a batch, in bytes. A larger batch is an error.
     pub batch_bytes_max: usize,
-    /// When a broker has been silent for so long beyond `max_wait`, others are asked whether it still leads; and
-    /// again each time that it is over.
+    /// The time beyond `max_wait` after which a broker counts as unresponsive. The consumer then refreshes
+    /// its metadata from other brokers, and repeats that at this interval.
     pub patience: Duration,
-    /// When brokers have said for so long that a topic does not exist, its partitions stop. Less would take a broker that
-    /// is behind at its word.
+    /// The time for which brokers must report a topic as unknown before its partitions stop. A shorter time
+    /// would trust a broker with stale metadata.
     pub topic_patience: Duration,
-    /// Between attempts (`retry.backoff.ms`, `retry.backoff.max.ms`).
+    /// The backoff between retries (`retry.backoff.ms`, `retry.backoff.max.ms`).
     pub backoff: Backoff,
 }
 
@@ -96,40 +97,39 @@ impl Default for ConsumerConfig {
     }
 }
 
-/// What stops a partition until its owner decides.
+/// An error that stops a partition until the application assigns it again.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ConsumeError {
     /// The topic.
     pub topic: String,
     /// The partition.
     pub partition: i32,
-    /// Where it stands.
+    /// The partition's position, or -1 if unknown.
     pub offset: i64,
-    /// What is wrong.
+    /// The cause of the error.
     pub trouble: Trouble,
 }
 
-/// What is wrong with a partition.
+/// The cause of a [`ConsumeError`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Trouble {
-    /// There is nothing at this offset, and no reset is wanted.
+    /// The offset is out of range, and automatic reset is disabled.
     OutOfRange,
-    /// Records that were read are no longer in the log, which goes on differently from this offset, if that is known
-    /// (KIP-320); and no reset is wanted.
+    /// Records that were already read have been truncated from the log (KIP-320), and automatic reset is
+    /// disabled.
     Truncated {
-        /// From there on.
+        /// The first offset at which the log diverges, if known.
         diverges_at: Option<i64>,
     },
-    /// The topic was deleted, and there is another one of its name, in which the position means nothing; and no reset is
-    /// wanted.
+    /// The topic was deleted and recreated under the same name, and automatic reset is disabled.
     Recreated,
-    /// The topic does not exist, or no more.
+    /// The topic does not exist or was deleted.
     NoTopic,
-    /// The group has committed nothing, so it is not known where to begin; and no reset is wanted.
+    /// The group has no committed offset, and automatic reset is disabled.
     NothingCommitted,
-    /// What came is not what its checksum, its framing or its compression says.
+    /// A fetched batch has an invalid checksum, framing or compression.
     Corrupt(String),
-    /// The broker refuses for good.
+    /// The broker returned a non-retriable error.
     Refused(ErrorCode),
 }
 

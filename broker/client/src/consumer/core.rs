@@ -1,4 +1,5 @@
-//! The consumer's core: what to ask which broker now, and what its answers mean for positions.
+//! The consumer's pure core: decides which requests to send to each broker and applies the responses to
+//! positions.
 
 use super::config::{ConsumeError, ConsumerConfig, Start, Trouble};
 use super::position::{Position, Task};
@@ -11,10 +12,10 @@ use protocol::ErrorCode;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Bound;
 
-/// A partition, by its topic's name.
+/// A topic name and a partition index.
 pub(super) type Place = (String, i32);
 
-/// What one broker is to be asked: partitions with the leader epoch that it is taken for the leader in.
+/// A request for one broker. Each partition carries the leader epoch that the consumer believes is current.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Ask {
     pub(super) request: u64,
@@ -23,16 +24,16 @@ pub(super) struct Ask {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Wanted {
-    /// With the timestamp or name of an offset.
+    /// ListOffsets, with the timestamp to look up (or -1 or -2).
     Offsets(Vec<(Place, LeaderEpoch, i64)>),
-    /// With the epoch whose end is wanted.
+    /// OffsetForLeaderEpoch, with the epoch whose end offset is needed.
     Ends(Vec<(Place, LeaderEpoch, LeaderEpoch)>),
-    /// With the offset to begin at.
+    /// Fetch, with the fetch offset.
     Records(Vec<(Place, LeaderEpoch, i64)>),
 }
 
 impl Wanted {
-    /// The partitions.
+    /// The partitions in the request.
     pub(super) fn places(&self) -> Vec<Place> {
         match self {
             Wanted::Offsets(wanted) | Wanted::Records(wanted) => {
@@ -43,7 +44,7 @@ impl Wanted {
     }
 }
 
-/// What an answer says of a partition.
+/// The result for one partition in a response.
 #[derive(Debug)]
 pub(super) enum Told {
     Offset { offset: Option<i64>, epoch: LeaderEpoch },
@@ -52,7 +53,7 @@ pub(super) enum Told {
     Error(ErrorCode),
 }
 
-/// A request under way.
+/// An in-flight request.
 #[derive(Debug)]
 struct UnderWay {
     node: i32,
@@ -67,7 +68,7 @@ pub(super) struct Core {
     positions: BTreeMap<Place, Position>,
     under_way: BTreeMap<u64, UnderWay>,
     next_request: u64,
-    /// Whose records were handed out last: others come first.
+    /// The partition at which the last full poll stopped. The next poll starts after it.
     served: Option<Place>,
     errors: VecDeque<ConsumeError>,
 }
@@ -88,17 +89,17 @@ impl Core {
         &self.config
     }
 
-    /// Reads a partition from there on, whether it was read before or not.
+    /// Starts reading a partition at `start`, replacing any existing position.
     pub(super) fn assign(&mut self, place: Place, start: Start) {
         self.positions.insert(place, Position::new(start));
     }
 
-    /// Finds out where that is, and reads nothing.
+    /// Resolves `start` to an offset without fetching records.
     pub(super) fn locate(&mut self, place: Place, start: Start) {
         self.positions.insert(place, Position::locating(start));
     }
 
-    /// Whether it is known of every partition where it stands.
+    /// Whether every partition has a known offset.
     pub(super) fn is_located(&self) -> bool {
         self.positions.values().all(|position| position.offset().is_some())
     }
@@ -111,17 +112,17 @@ impl Core {
         self.positions.get(place)
     }
 
-    /// Whether every partition was at its end when it was last asked for.
+    /// Whether every partition was at its high watermark as of its last fetch.
     pub(super) fn is_at_end(&self) -> bool {
         self.positions.values().all(Position::is_at_end)
     }
 
-    /// The brokers that there is something to ask of.
+    /// The brokers for which there is a request to send.
     pub(super) fn nodes(&mut self, metadata: &Metadata, now: Instant) -> Vec<i32> {
         self.tasks(metadata, now).into_keys().collect()
     }
 
-    /// What is to be asked now, for each of these brokers that there is something for.
+    /// Builds the requests to send now to the `ready` brokers.
     pub(super) fn asks(
         &mut self,
         metadata: &Metadata,
@@ -161,7 +162,7 @@ impl Core {
         asks
     }
 
-    /// What there is to do, by the broker to be asked.
+    /// The pending work, grouped by leader.
     fn tasks(&mut self, metadata: &Metadata, now: Instant) -> BTreeMap<i32, Vec<(Place, LeaderEpoch, Task)>> {
         let mut tasks: BTreeMap<i32, Vec<(Place, LeaderEpoch, Task)>> = BTreeMap::new();
         for place in in_turn(&self.positions, self.served.as_ref()) {
@@ -197,7 +198,8 @@ impl Core {
         Ask { request, what }
     }
 
-    /// What came of a request. Partitions that are not told of are asked for again, later. Whether metadata may be wrong.
+    /// Applies a response. Partitions missing from it are retried after a backoff. Returns true if the
+    /// metadata may be stale.
     pub(super) fn answered(
         &mut self,
         request: u64,
@@ -208,7 +210,7 @@ impl Core {
         let under_way = self.under_way.remove(&request).expect("a request under way");
         let mut stale = false;
         for place in under_way.places {
-            // Assigned anew meanwhile, or given up.
+            // The partition may have been reassigned or unassigned since the request.
             let Some(position) = self.positions.get_mut(&place) else { continue };
             if !position.is_answer(request) {
                 continue;
@@ -222,7 +224,8 @@ impl Core {
                     position.listed(offset, epoch);
                     Ok(())
                 }
-                // It does not lead any more, and has not heard of it: whoever leads now knows.
+                // The broker is a former leader with stale metadata. Only the current leader can validate the
+                // position.
                 Some(Told::End(_)) if position.is_ahead() => {
                     stale = true;
                     position.failed(now, &self.config, draw);
@@ -239,12 +242,12 @@ impl Core {
                     position.failed(now, &self.config, draw);
                     Ok(())
                 }
-                // The broker does not know itself; it may later.
+                // An unknown server error may be transient.
                 Some(Told::Error(ErrorCode::UnknownServerError)) => {
                     position.failed(now, &self.config, draw);
                     Ok(())
                 }
-                // A broker that does not validate.
+                // The broker does not support OffsetForLeaderEpoch.
                 Some(Told::Error(ErrorCode::UnsupportedVersion)) if position.not_validated() => Ok(()),
                 Some(Told::Error(code)) => Err(position.refused(code)),
             };
@@ -255,7 +258,7 @@ impl Core {
         stale
     }
 
-    /// Records that have been fetched, up to the limit of a poll, of each partition in turn.
+    /// Returns fetched records up to the poll limit, visiting the partitions in round-robin order.
     pub(super) fn poll(&mut self) -> Vec<Consumed> {
         let mut polled = Vec::new();
         for place in in_turn(&self.positions, self.served.as_ref()) {
@@ -284,23 +287,24 @@ impl Core {
         polled
     }
 
-    /// What has gone wrong first and has not been told yet.
+    /// Takes the oldest error that has not been reported yet.
     pub(super) fn next_error(&mut self) -> Option<ConsumeError> {
         self.errors.pop_front()
     }
 
-    /// Brokers that have been silent for so long that others had better be asked who leads.
+    /// The brokers whose responses are so late that the consumer should refresh its metadata from other
+    /// brokers.
     pub(super) fn suspects(&self, now: Instant) -> BTreeSet<i32> {
         self.suspicions().filter(|(_, at)| *at <= now).map(|(node, _)| node).collect()
     }
 
-    /// When there may be something new to do, though nothing happens: the next such time after now.
+    /// The next time after `now` at which a timer creates new work.
     pub(super) fn wake(&self, now: Instant) -> Option<Instant> {
         let positions = self.positions.values().filter_map(Position::wake);
         positions.chain(self.suspicions().map(|(_, at)| at)).filter(|at| *at > now).min()
     }
 
-    /// Who is asked, and when it counts as silent.
+    /// The broker of each in-flight request, and the time at which it counts as unresponsive.
     fn suspicions(&self) -> impl Iterator<Item = (i32, Instant)> {
         let patience = self.config.max_wait + self.config.patience;
         self.under_way.values().map(move |under_way| (under_way.node, under_way.since + patience))
@@ -312,7 +316,7 @@ impl Core {
     }
 }
 
-/// Every partition, the one behind that which was served last first.
+/// All partitions in round-robin order, starting after `last_served`.
 fn in_turn(positions: &BTreeMap<Place, Position>, served: Option<&Place>) -> Vec<Place> {
     let Some(served) = served else { return positions.keys().cloned().collect() };
     let behind = positions.range((Bound::Excluded(served), Bound::Unbounded));

@@ -1,7 +1,9 @@
-//! A consumer against a model of a log that leaders change under, also such as lack what was read (an unclean election).
+//! Property test of the consumer against a model log with leader changes, including unclean elections that
+//! lose records it has read.
 //!
-//! In the end, what the consumer has read last at each offset is what is there; it never skips, and it goes back only where a
-//! log was truncated. Answers come late or not at all, and brokers that do not lead any more, or not yet, say so.
+//! At the end, the last value read at each offset must match the log. The consumer never skips records and
+//! rewinds only after a truncation. Responses may be delayed or lost, and brokers that are not the leader
+//! return errors.
 
 use super::*;
 use crate::backoff::Backoff;
@@ -19,22 +21,22 @@ const NODES: i32 = 3;
 
 #[derive(Clone, Copy, Debug)]
 enum Step {
-    /// Records of one batch.
+    /// Appends one batch of records.
     Append {
         records: usize,
     },
-    /// A batch of control records.
+    /// Appends a control batch.
     Mark,
-    /// Another broker leads, whose log ends so many batches earlier.
+    /// Elects a leader whose log lacks the last `lost` batches.
     Lead {
         node: i32,
         lost: usize,
     },
     Learn,
     Turn,
-    /// The oldest request is served, and its answer kept.
+    /// Serves the oldest request and queues its response.
     Serve,
-    /// The oldest answer arrives, or it never does.
+    /// Delivers or drops the oldest response.
     Answer {
         lost: bool,
     },
@@ -44,7 +46,7 @@ enum Step {
     },
 }
 
-/// A batch: epoch, values, whether it is of control records.
+/// A batch in the model log.
 #[derive(Clone, Debug)]
 struct Entry {
     base: i64,
@@ -64,11 +66,11 @@ struct World {
     now: u64,
     draw: u64,
     values: u64,
-    /// The latest reading of each offset.
+    /// The value most recently read at each offset.
     seen: BTreeMap<i64, u64>,
     next: i64,
-    /// How often a log was truncated without the consumer having gone back for it: an answer may be of the log between two
-    /// truncations.
+    /// The number of truncations for which the consumer has not rewound yet. A response may reflect the log
+    /// between two truncations.
     truncated: usize,
 }
 
@@ -146,7 +148,7 @@ impl World {
         if let Some(at) = at.filter(|at| *at < self.next) {
             assert!(self.truncated > 0, "it went back to {at} without need");
             self.truncated -= 1;
-            // What was read of a log that is gone is gone with it.
+            // Discard the values read from the truncated part of the log.
             self.seen.split_off(&at);
             self.next = at;
         }

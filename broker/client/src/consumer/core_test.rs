@@ -1,4 +1,5 @@
-//! Several partitions and brokers at once: one fetch for each broker, everybody in turn, errors told once.
+//! Tests the core with several partitions and brokers: one fetch per broker, round-robin polls and error
+//! reporting.
 
 use super::*;
 use crate::backoff::Backoff;
@@ -13,7 +14,7 @@ use records::batch::BatchBuilder;
 
 const NOW: Instant = Instant(1_000_000);
 
-/// `t`, whose partitions these brokers lead in epoch 0.
+/// Metadata for topic `t`, with the given leader for each partition in epoch 0.
 fn metadata(leaders: &[i32]) -> Metadata {
     let backoff = Backoff { first: Duration::ZERO, most: Duration::ZERO };
     let freshness = Freshness { age_max: Duration::from_secs(9), patience: Duration::ZERO, backoff };
@@ -23,7 +24,7 @@ fn metadata(leaders: &[i32]) -> Metadata {
     metadata
 }
 
-/// What brokers tell of `t`, which has this id.
+/// A Metadata response for topic `t` with the given topic ID.
 fn answer(leaders: &[i32], id: u8) -> MetadataResponse {
     let broker =
         |node_id| MetadataResponseBroker { node_id, host: "b".into(), port: 1, ..Default::default() };
@@ -70,7 +71,7 @@ fn each_broker_is_asked_for_its_partitions_and_one_at_a_time() {
     let (mut core, metadata) = (core(4, 10), metadata(&[1, 2, 1, -1]));
     assert_eq!(asks(&mut core, &metadata), [(1, 0, vec![0, 2]), (2, 1, vec![1])]);
     assert_eq!(asks(&mut core, &metadata), []);
-    // A partition that comes later waits for the fetch that is under way.
+    // A reassigned partition waits for the in-flight fetch.
     core.assign(place(0), Start::At(5));
     assert_eq!(asks(&mut core, &metadata), []);
     core.answered(0, BTreeMap::from([(place(0), batch(1)), (place(2), batch(1))]), NOW, 0);
@@ -137,8 +138,7 @@ fn a_topic_that_was_created_anew_is_read_anew() {
     assert_eq!((node, ask.what), (2, Wanted::Offsets(vec![(place(0), LeaderEpoch(0), -1)])));
 }
 
-/// Found by the simulator: a member of a group began to read everything anew, because the first broker that it asked took an old
-/// leader for the present one.
+/// Otherwise a group member whose first metadata names a former leader would read the whole partition again.
 #[test]
 fn a_leader_of_the_past_does_not_say_what_is_in_the_log() {
     let config = ConsumerConfig { reset: Reset::Earliest, ..ConsumerConfig::default() };
@@ -159,7 +159,8 @@ fn a_leader_of_the_past_does_not_say_what_is_in_the_log() {
     assert_eq!(core.position(&place(0)).and_then(Position::offset), None, "it begins anew");
 }
 
-/// A broker that is behind may not know a topic; all of them, for long, are right.
+/// One broker with stale metadata may report an unknown topic, so the consumer waits for the error to
+/// persist.
 #[test]
 fn a_topic_that_is_gone_is_told_when_it_has_been_for_long() {
     let (mut core, mut metadata) = (core(1, 10), metadata(&[1]));

@@ -1,4 +1,4 @@
-//! The consumer at work, driven by its owner's polls.
+//! The consumer's public handle. It performs I/O when the application polls it.
 
 use super::config::{ConsumeError, ConsumerConfig, Progress, Start};
 use super::core::{Core, Place, Told};
@@ -15,30 +15,32 @@ use protocol::messages::offset_for_leader_epoch::OffsetForLeaderEpochResponse;
 use runtime::Runtime;
 use std::collections::BTreeMap;
 
-/// An answer to one of its questions.
+/// A response, with the ID of its request.
 enum Answer {
     Fetched(u64, Result<FetchResponse, CallError>),
     Listed(u64, Result<ListOffsetsResponse, CallError>),
     Ended(u64, Result<OffsetForLeaderEpochResponse, CallError>),
 }
 
-/// A consumer. It does nothing but when it is polled; what was asked for before arrives in between.
+/// A consumer. It sends requests only while it is polled, but responses to earlier requests arrive in the
+/// background.
 pub struct Consumer<R: Runtime> {
     runtime: R,
     cluster: Cluster<R, Answer>,
     core: Core,
-    /// When metadata were last asked for because a broker is silent.
+    /// The time of the last metadata refresh caused by an unresponsive broker.
     suspected: Instant,
 }
 
 impl<R: Runtime> Consumer<R> {
-    /// One that reads nothing yet.
+    /// Creates a consumer with no assigned partitions.
     pub fn new(runtime: R, cluster: ClusterConfig, config: ConsumerConfig) -> Consumer<R> {
         let cluster = Cluster::new(runtime.clone(), cluster);
         Consumer { runtime, cluster, core: Core::new(config), suspected: Instant(0) }
     }
 
-    /// Reads a partition from there on, whether it was read before or not. False: it follows too many topics.
+    /// Starts reading a partition at `start`, replacing any existing position. Returns false if too many
+    /// topics are tracked.
     pub fn assign(&mut self, topic: &str, partition: i32, start: Start) -> bool {
         let followed = self.cluster.metadata_mut().want(topic);
         if followed {
@@ -47,8 +49,8 @@ impl<R: Runtime> Consumer<R> {
         followed
     }
 
-    /// Finds out where in a partition that is, and reads nothing. [`Consumer::located`] waits for it, and
-    /// [`Consumer::position`] tells it.
+    /// Resolves `start` to an offset without fetching records. Wait with [`Consumer::located`], then read the
+    /// result with [`Consumer::position`].
     pub fn locate(&mut self, topic: &str, partition: i32, start: Start) -> bool {
         let followed = self.cluster.metadata_mut().want(topic);
         if followed {
@@ -57,7 +59,7 @@ impl<R: Runtime> Consumer<R> {
         followed
     }
 
-    /// Waits until it is known of every partition where it stands; false when it is not by `deadline`.
+    /// Waits until every partition has a known offset. Returns false if `deadline` passes first.
     pub async fn located(&mut self, deadline: Instant) -> Result<bool, ConsumeError> {
         loop {
             self.turn();
@@ -73,49 +75,49 @@ impl<R: Runtime> Consumer<R> {
         }
     }
 
-    /// Reads a partition no more.
+    /// Stops reading a partition.
     pub fn unassign(&mut self, topic: &str, partition: i32) {
         self.core.unassign(&(topic.to_string(), partition));
     }
 
-    /// What is known of the cluster.
+    /// The cached cluster metadata.
     pub fn metadata(&self) -> &Metadata {
         self.cluster.metadata()
     }
 
-    /// Why the last connection failed that did, in words.
+    /// Describes the most recent connection failure.
     pub fn trouble(&self) -> Option<String> {
         self.cluster.trouble()
     }
 
-    /// The next offset of a partition, where it is assigned and its position is known.
+    /// The next offset to read, if the partition is assigned and its position is known.
     pub fn position(&self, topic: &str, partition: i32) -> Option<i64> {
         self.core.position(&(topic.to_string(), partition))?.offset()
     }
 
-    /// How far a partition has been read, where it is assigned and that is known.
+    /// The position and its leader epoch, if the partition is assigned and they are known.
     pub fn progress(&self, topic: &str, partition: i32) -> Option<Progress> {
         self.core.position(&(topic.to_string(), partition))?.progress()
     }
 
-    /// Where the reading of a partition has begun, where that had to be found: it was not told as an offset, or the offset was
-    /// no place in the log.
+    /// The position that ListOffsets returned, if the start was not an explicit offset or the position was
+    /// reset.
     pub fn found(&self, topic: &str, partition: i32) -> Option<Progress> {
         self.core.position(&(topic.to_string(), partition))?.found()
     }
 
-    /// The high watermark that came with a partition's last records.
+    /// The high watermark in the partition's last Fetch response.
     pub fn high_watermark(&self, topic: &str, partition: i32) -> Option<i64> {
         self.core.position(&(topic.to_string(), partition))?.high_watermark()
     }
 
-    /// Whether every partition was at its end when it was last asked for.
+    /// Whether every partition was at its high watermark as of its last fetch.
     pub fn is_at_end(&self) -> bool {
         self.core.is_at_end()
     }
 
-    /// The partitions of a topic, as soon as they are known; none when they are not by `deadline`, or the error that a broker
-    /// told last instead of them.
+    /// Waits for the partition list of a topic. At `deadline`, returns the last topic error, or `None` if
+    /// there was none.
     pub async fn partitions(
         &mut self,
         topic: &str,
@@ -139,14 +141,15 @@ impl<R: Runtime> Consumer<R> {
         }
     }
 
-    /// Records, as soon as there are some, in order within a partition; none when there are none by `deadline`. An error
-    /// stops its partition until it is assigned anew; what has been fetched of others comes with later polls.
+    /// Returns records as soon as any are available, in order within each partition, or an empty list at
+    /// `deadline`. An error stops its partition until it is assigned again. Later polls still return the
+    /// records of other partitions.
     ///
-    /// Nothing is lost when the wait is given up.
+    /// This method is cancel-safe.
     pub async fn poll(&mut self, deadline: Instant) -> Result<Vec<Consumed>, ConsumeError> {
         loop {
             let records = self.core.poll();
-            // On its way while these are looked at.
+            // Send the next fetch now, so that it overlaps with the processing of these records.
             self.turn();
             if !records.is_empty() {
                 return Ok(records);
@@ -160,7 +163,7 @@ impl<R: Runtime> Consumer<R> {
         }
     }
 
-    /// Waits for something to happen, when all has been done that can be. False: it is the deadline that did.
+    /// Waits for an event or a timer. Returns false if the deadline has passed.
     async fn step(&mut self, deadline: Instant) -> bool {
         let wake = self.wake().min(deadline);
         let runtime = self.runtime.clone();
@@ -184,7 +187,7 @@ impl<R: Runtime> Consumer<R> {
             Answer::Listed(request, result) => (request, result.map(requests::listed)),
             Answer::Ended(request, result) => (request, result.map(requests::ended)),
         };
-        // Without an answer every partition is asked for again.
+        // If the request failed, all of its partitions are retried.
         self.answered(request, told.unwrap_or_default());
     }
 
@@ -195,7 +198,7 @@ impl<R: Runtime> Consumer<R> {
         }
     }
 
-    /// Asks for everything that can be asked for now.
+    /// Sends all requests that can be sent now.
     fn turn(&mut self) {
         let now = self.runtime.now();
         let silent = self.core.suspects(now);
@@ -233,7 +236,7 @@ impl<R: Runtime> Consumer<R> {
         }
     }
 
-    /// When there is something to do though nothing happens.
+    /// The time of the next timer.
     fn wake(&self) -> Instant {
         let now = self.runtime.now();
         let silent = self.core.suspects(now);
@@ -242,7 +245,7 @@ impl<R: Runtime> Consumer<R> {
         let retries = nodes.filter_map(|node| self.cluster.retry_at(*node));
         let all =
             self.core.wake(now).into_iter().chain(suspicion).chain(retries).chain([self.cluster.wake()]);
-        // What is due already and can't be done waits for an event.
+        // Work that is already due but blocked waits for an event.
         all.filter(|at| *at > now).min().unwrap_or(Instant(u64::MAX))
     }
 }

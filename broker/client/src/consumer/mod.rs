@@ -1,14 +1,15 @@
-//! A consumer of partitions that its owner assigns; [`group`](crate::group) does that for the members of a group.
+//! A consumer with manually assigned partitions. [`group`](crate::group) assigns them for the members of a
+//! group.
 //!
 //! ```text
-//! poll ── handle ── core ┬ position   one per partition: where it is, and whether that is still in the log
-//!                        ├ reading    batches into records: checked, control batches and gaps passed over
-//!                        └ requests   one fetch under way per broker
+//! poll ── handle ── core ┬ position   one per partition: the offset, and whether it is still in the log
+//!                        ├ reading    decodes and checks batches, skips control batches and gaps
+//!                        └ requests   one fetch in flight per broker
 //! ```
 //!
-//! Everything but `handle` is pure. What has been fetched and not been polled yet bounds what is fetched: a partition is
-//! asked for again when nothing of it is left, so that there is at most one answer's worth of each broker in memory.
-//! Fetches are full ones, outside of fetch sessions (KIP-227).
+//! Everything except `handle` is pure. A partition is fetched again only after all of its buffered records
+//! have been polled, so memory is bounded by one response per broker. The consumer sends full fetches and
+//! does not use fetch sessions (KIP-227).
 
 mod config;
 mod core;

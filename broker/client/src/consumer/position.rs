@@ -1,20 +1,20 @@
-//! Where a consumer is in one partition, and whether that is still a place in its log.
+//! A consumer's position in one partition, and its validation against the leader's log.
 //!
 //! ```text
 //!                listed                      a newer leader epoch
 //! resetting ───────────────▶ fetching ─────────────────────────────▶ validating
 //!     ▲                       ▲    │                                    │   │
-//!     │   out of range        │    │             the epoch's end covers │   │
+//!     │   out of range        │    │             epoch end ≥ the offset │   │
 //!     ├───────────────────────┼────┘◀───────────────────────────────────┘   │
-//!     │                       └── at the end ── truncated, if reset is wanted
+//!     │                       └── rewind ── truncated, if reset is enabled
 //!     └────────────────────────────────────────── or no common end is known ┘
 //! ```
 //!
-//! From anywhere to resetting: the topic has another id. It was created anew, its epochs count from 0 again, and nothing of
-//! the old one's says anything about it.
+//! Any state goes to resetting when the topic ID changes. The topic was recreated, so its epochs restart at 0
+//! and the old position is meaningless.
 //!
-//! A new leader may lack what an old one has handed out (KIP-320). Before anything is fetched from it, it is asked where its
-//! log's last epoch up to that of the position ends: a position beyond that is not a place in its log.
+//! A new leader may lack records that the old one served (KIP-320). Before fetching from it, the consumer
+//! requests the end offset of the position's epoch. A position beyond that offset was truncated.
 
 use super::config::{ConsumerConfig, Progress, Reset, Start, Trouble};
 use super::reading::Fetched;
@@ -23,17 +23,18 @@ use model::time::{Duration, Instant};
 use model::{LeaderEpoch, TopicId};
 use protocol::ErrorCode;
 
-/// How often a leader of an epoch that must be over is asked in vain, until it is believed: some ten seconds, with the usual waits.
+/// The number of attempts to validate with an apparently outdated leader before its response is accepted.
+/// This takes about ten seconds with the default backoff.
 const PAST_LEADERS_MAX: u32 = 15;
 
-/// What has to be done for a partition.
+/// The next request that a partition needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Task {
-    /// Its offset is to be asked for: by this name or time.
+    /// Look up the offset for this timestamp (or -1 or -2).
     List(i64),
-    /// The end of this epoch is to be asked for.
+    /// Look up the end offset of this epoch.
     Validate(LeaderEpoch),
-    /// Its records.
+    /// Fetch from this offset.
     Fetch(i64),
 }
 
@@ -42,32 +43,32 @@ enum State {
     Resetting(i64),
     Validating,
     Fetching,
-    /// Until its owner decides.
+    /// Stopped until the application assigns the partition again.
     Stopped,
 }
 
-/// A request under way.
+/// An in-flight request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Asked {
     request: u64,
     node: i32,
 }
 
-/// A position.
+/// The position in one partition.
 #[derive(Debug)]
 pub(super) struct Position {
     state: State,
-    /// It is wanted where it is, and nothing is read there.
+    /// Whether to stop once the offset is known, without fetching.
     located: bool,
-    /// Where a leader has said that it begins, where one had to be asked.
+    /// The position that ListOffsets returned, if a lookup was needed.
     found: Option<Progress>,
-    /// The topic that it is a place in; zero before that is known.
+    /// The topic ID, or zero until it is known.
     topic: TopicId,
-    /// The next record to hand out; meaningless while resetting.
+    /// The offset of the next record to return. It is meaningless while resetting.
     offset: i64,
-    /// The leader epoch of what comes before it, as far as it is known.
+    /// The leader epoch of the record before `offset`, if known.
     last_epoch: LeaderEpoch,
-    /// The leader epoch in which it is a place in the log.
+    /// The current leader epoch, against which the position is validated.
     epoch: LeaderEpoch,
     asked: Option<Asked>,
     not_before: Instant,
@@ -101,39 +102,39 @@ impl Position {
         }
     }
 
-    /// One that stops as soon as it is known.
+    /// Creates a position that stops as soon as its offset is known.
     pub(super) fn locating(start: Start) -> Position {
         Position { located: true, ..Position::new(start) }
     }
 
-    /// The next offset to hand out, if it is known.
+    /// The offset of the next record to return, if known.
     pub(super) fn offset(&self) -> Option<i64> {
         (!matches!(self.state, State::Resetting(_))).then_some(self.offset)
     }
 
-    /// How far it has been handed out, if that is known.
+    /// The offset and its leader epoch, if known.
     pub(super) fn progress(&self) -> Option<Progress> {
         self.offset().map(|offset| Progress { offset, leader_epoch: self.last_epoch.0 })
     }
 
-    /// Where it has begun, if it had to be found: by a name or a time, or because what it was given was no place in the log.
+    /// The position that ListOffsets returned, for a start by timestamp or after a reset.
     pub(super) fn found(&self) -> Option<Progress> {
         self.found
     }
 
-    /// The leader epoch to name in a request.
+    /// The current leader epoch to send in requests.
     pub(super) fn epoch(&self) -> LeaderEpoch {
         self.epoch
     }
 
-    /// Whether nothing was left to hand out when it was last fetched.
+    /// Whether the position has reached the high watermark of the last fetch.
     pub(super) fn is_at_end(&self) -> bool {
         self.state == State::Fetching
             && self.fetched.is_empty()
             && self.high_watermark.is_some_and(|end| self.offset >= end)
     }
 
-    /// The high watermark that came with the last fetch.
+    /// The high watermark in the last Fetch response.
     pub(super) fn high_watermark(&self) -> Option<i64> {
         self.high_watermark
     }
@@ -142,20 +143,20 @@ impl Position {
         &mut self.fetched
     }
 
-    /// Whether something is left to hand out.
+    /// Whether there are buffered records.
     pub(super) fn has_fetched(&self) -> bool {
         !self.fetched.is_empty()
     }
 
-    /// When it is to be looked at again, though nothing happens.
+    /// The time at which the backoff ends, unless the partition is stopped or has a request in flight.
     pub(super) fn wake(&self) -> Option<Instant> {
         (self.state != State::Stopped && self.asked.is_none()).then_some(self.not_before)
     }
 
-    /// Its topic has this id now, if one is known.
+    /// Compares the current topic ID (zero if unknown) with the stored one, and handles a recreated topic.
     pub(super) fn meets(&mut self, topic: TopicId, config: &ConsumerConfig) -> Result<(), Trouble> {
         let first = self.topic == TopicId::default();
-        // What has been fetched of the old one is handed out all the same, and the new one is begun afterwards.
+        // Buffered records of the old topic are returned first. The reset happens afterwards.
         if topic == TopicId::default() || topic == self.topic || !(first || self.fetched.is_empty()) {
             return Ok(());
         }
@@ -163,11 +164,11 @@ impl Position {
         if first || self.state == State::Stopped {
             return Ok(());
         }
-        // Whoever was asked was asked about the old one.
+        // An in-flight request refers to the old topic.
         (self.asked, self.not_before, self.failures) = (None, Instant(0), 0);
         (self.last_epoch, self.epoch) = (LeaderEpoch::UNKNOWN, LeaderEpoch::UNKNOWN);
         match (self.state, config.reset) {
-            // It has not begun.
+            // Reading has not started, so the original start still applies.
             (State::Resetting(_), _) => {}
             (_, Reset::Error) => {
                 self.state = State::Stopped;
@@ -178,7 +179,7 @@ impl Position {
         Ok(())
     }
 
-    /// Brokers have said for so long that its topic does not exist.
+    /// Stops the partition once brokers have reported its topic as unknown for long enough.
     pub(super) fn misses(&mut self, so_long: Duration, config: &ConsumerConfig) -> Result<(), Trouble> {
         if so_long < config.topic_patience || !self.fetched.is_empty() || self.state == State::Stopped {
             return Ok(());
@@ -187,14 +188,14 @@ impl Position {
         Err(Trouble::NoTopic)
     }
 
-    /// What there is to do with this leader now.
+    /// Returns the next request to send to `leader`, if any.
     pub(super) fn task(&mut self, leader: Leader, now: Instant) -> Option<Task> {
         let moved = leader.epoch > self.epoch;
         if let Some(Asked { node, .. }) = self.asked {
             if !(moved && leader.node != Some(node)) {
                 return None;
             }
-            // Whoever was asked leads no more, and may be silent for long.
+            // The in-flight request went to a former leader, which may not respond for a long time.
             self.asked = None;
         }
         if self.not_before > now && !moved {
@@ -202,20 +203,21 @@ impl Position {
         }
         if moved {
             self.epoch = leader.epoch;
-            // What has been fetched came from a leader of its time: it is handed out all the same, and validated afterwards.
+            // Buffered records came from the leader at that time. They are returned first, and the position
+            // is validated afterwards.
             if self.state == State::Fetching {
                 self.state = State::Validating;
             }
         }
         match self.state {
             State::Resetting(timestamp) => Some(Task::List(timestamp)),
-            // Where it will be when all of it has been handed out is not known before.
+            // The offset to validate or fetch is unknown until the buffer is drained.
             _ if !self.fetched.is_empty() => None,
             State::Validating if self.last_epoch != LeaderEpoch::UNKNOWN => {
                 Some(Task::Validate(self.last_epoch))
             }
             State::Validating => {
-                // Nothing has been read that could be gone.
+                // Nothing has been read, so there is nothing to validate.
                 self.state = State::Fetching;
                 Some(Task::Fetch(self.offset))
             }
@@ -228,24 +230,25 @@ impl Position {
         self.asked = Some(Asked { request, node });
     }
 
-    /// Whether an answer to this request is waited for; it is not from now on.
+    /// Clears the in-flight request if it is `request`. Returns false if the response is outdated.
     pub(super) fn is_answer(&mut self, request: u64) -> bool {
         self.asked.take_if(|asked| asked.request == request).is_some()
     }
 
-    /// Nothing came of it: later, or elsewhere. `draw` is random.
+    /// Records a failed request and starts a backoff. `random` selects the jitter.
     pub(super) fn failed(&mut self, now: Instant, config: &ConsumerConfig, draw: u64) {
         self.failures = self.failures.saturating_add(1);
         self.not_before = now + config.backoff.after(self.failures, draw);
     }
 
-    /// Whether what was read was written in a later epoch than that of the only leader that is known: of an earlier one, which can't
-    /// say whether it is still there. If there is no other one after many attempts, the log is not the one that was read.
+    /// Whether the last record read has a newer epoch than the known leader, which therefore cannot validate
+    /// it. If no newer leader appears after many attempts, the log must have been replaced and this returns
+    /// false.
     pub(super) fn is_ahead(&self) -> bool {
         self.last_epoch > self.epoch && self.failures < PAST_LEADERS_MAX
     }
 
-    /// An offset was found.
+    /// Applies a ListOffsets result.
     pub(super) fn listed(&mut self, offset: Option<i64>, epoch: LeaderEpoch) {
         assert!(matches!(self.state, State::Resetting(_)), "nobody asked");
         self.failures = 0;
@@ -255,12 +258,13 @@ impl Position {
                 (self.state, self.offset, self.last_epoch) = (state, offset, epoch);
                 self.found = self.progress();
             }
-            // Nothing is as late as that.
+            // No record has a timestamp that late, so use the latest offset.
             None => self.state = State::Resetting(-1),
         }
     }
 
-    /// The leader's last epoch up to that of the position ends there; none if it has none.
+    /// Applies an OffsetForLeaderEpoch result: the leader's last epoch up to the position's epoch, and its
+    /// end offset. `end` is `None` if the leader has no such epoch.
     pub(super) fn validated(
         &mut self,
         end: Option<(LeaderEpoch, i64)>,
@@ -282,7 +286,8 @@ impl Position {
         Ok(())
     }
 
-    /// Goes on without having been validated, if that is what it waits for: the broker can't.
+    /// Skips validation because the broker does not support it. Returns false if the position was not
+    /// validating.
     pub(super) fn not_validated(&mut self) -> bool {
         let validating = self.state == State::Validating;
         if validating {
@@ -291,7 +296,7 @@ impl Position {
         validating
     }
 
-    /// Records, or none, from where it was asked for.
+    /// Applies a Fetch result, which may be empty.
     pub(super) fn fetch_answered(&mut self, fetched: Fetched, high_watermark: i64) {
         assert!(self.fetched.is_empty(), "what is left would be lost");
         self.failures = 0;
@@ -299,7 +304,7 @@ impl Position {
         self.high_watermark = Some(high_watermark);
     }
 
-    /// There is nothing at its offset.
+    /// Handles OFFSET_OUT_OF_RANGE.
     pub(super) fn out_of_range(&mut self, config: &ConsumerConfig) -> Result<(), Trouble> {
         if config.reset == Reset::Error {
             self.state = State::Stopped;
@@ -309,19 +314,19 @@ impl Position {
         Ok(())
     }
 
-    /// The broker refuses for good.
+    /// Stops the partition after a non-retriable error.
     pub(super) fn refused(&mut self, code: ErrorCode) -> Trouble {
         self.state = State::Stopped;
         Trouble::Refused(code)
     }
 
-    /// What was fetched is damaged.
+    /// Stops the partition after a corrupt batch.
     pub(super) fn corrupt(&mut self, why: String) -> Trouble {
         self.state = State::Stopped;
         Trouble::Corrupt(why)
     }
 
-    /// Everything before this offset has been handed out or passed over.
+    /// Moves the position forward. All records before `to` have been returned or skipped.
     pub(super) fn advance(&mut self, to: i64, epoch: LeaderEpoch) {
         assert!(to >= self.offset, "a position goes forward");
         (self.offset, self.last_epoch) = (to, epoch);

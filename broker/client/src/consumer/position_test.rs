@@ -1,4 +1,4 @@
-//! Each arrow of the table, and what stops a partition.
+//! Tests each state transition of a position, and the errors that stop a partition.
 
 use super::*;
 use bytes::Bytes;
@@ -15,7 +15,7 @@ fn leader(node: i32, epoch: i32) -> Leader {
 
 const NOW: Instant = Instant(1_000_000_000);
 
-/// At offset 10, the record before of epoch 3, in which broker 1 leads.
+/// A position at offset 10 whose previous record has epoch 3. Broker 1 leads in epoch 3.
 fn fetching() -> Position {
     let mut position = Position::new(Start::At(10));
     assert_eq!(position.task(leader(1, 3), NOW), Some(Task::Fetch(10)));
@@ -23,7 +23,7 @@ fn fetching() -> Position {
     position
 }
 
-/// One that has met a leader of epoch 4.
+/// A position that is validating with the leader of epoch 4.
 fn validating() -> Position {
     let mut position = fetching();
     assert_eq!(position.task(leader(2, 4), NOW), Some(Task::Validate(LeaderEpoch(3))));
@@ -69,7 +69,7 @@ fn one_thing_is_asked_at_a_time_unless_another_leads() {
     let mut position = fetching();
     position.asked(7, 1);
     assert_eq!(position.task(leader(1, 3), NOW), None);
-    // The same broker in a later epoch will answer in its time.
+    // The same broker leads in a newer epoch, so its response is still expected.
     assert_eq!(position.task(leader(1, 4), NOW), None);
     assert_eq!(position.task(leader(2, 4), NOW), Some(Task::Validate(LeaderEpoch(3))));
     assert!(!position.is_answer(7), "given up");
@@ -80,13 +80,14 @@ fn a_newer_epoch_is_validated_before_anything_is_fetched() {
     let mut position = validating();
     position.validated(Some((LeaderEpoch(3), 10)), &config(Reset::Error)).unwrap();
     assert_eq!(position.task(leader(2, 4), NOW), Some(Task::Fetch(10)));
-    // Where nothing has been read there is nothing to validate.
+    // A position that has read nothing needs no validation.
     let mut fresh = Position::new(Start::At(0));
     assert_eq!(fresh.task(leader(1, 0), NOW), Some(Task::Fetch(0)));
     assert_eq!(fresh.task(leader(2, 1), NOW), Some(Task::Fetch(0)));
 }
 
-/// What was fetched before the leader changed is validated when it has been handed out, though nothing had been until then.
+/// Records fetched before a leader change are validated after they are returned, even if they were the first
+/// ones read.
 #[test]
 fn what_was_fetched_from_another_leader_is_validated_afterwards() {
     let mut position = Position::new(Start::At(0));
@@ -126,7 +127,7 @@ fn what_is_out_of_range_is_reset_or_stops() {
     assert_eq!(position.task(leader(1, 3), NOW), None);
 }
 
-/// A position whose topic has just been replaced by another one of the same name.
+/// Recreates the position's topic under the same name, and returns the result of the topic ID check.
 fn replaced(mut position: Position, reset: Reset) -> (Position, Result<(), Trouble>) {
     let (old, new) = (TopicId(Uuid([1; 16])), TopicId(Uuid([2; 16])));
     assert_eq!(position.meets(old, &config(reset)), Ok(()));
@@ -146,12 +147,12 @@ fn a_topic_that_was_created_anew_is_begun_anew_or_stops() {
     }
     let (mut stopped, met) = replaced(fetching(), Reset::Error);
     assert_eq!((met, stopped.task(leader(2, 0), NOW)), (Err(Trouble::Recreated), None));
-    // One that has read nothing begins where it was told to.
+    // A position that has read nothing keeps its original start.
     let (mut fresh, met) = replaced(Position::new(Start::Time(5)), Reset::Error);
     assert_eq!((met, fresh.task(leader(2, 0), NOW)), (Ok(()), Some(Task::List(5))));
 }
 
-/// What was fetched of the old topic is handed out before; an id that nobody tells says nothing.
+/// Buffered records of the old topic are returned first. An unknown topic ID is ignored.
 #[test]
 fn a_new_topic_waits_for_what_is_left_of_the_old_one() {
     let mut position = fetching();
@@ -168,7 +169,7 @@ fn nothing_is_asked_while_something_is_left_or_before_its_time() {
     let mut position = fetching();
     position.fetch_answered(Fetched::new(Bytes::from_static(b"left")), 12);
     assert_eq!((position.task(leader(1, 3), NOW), position.is_at_end()), (None, false));
-    // A failure is waited out, unless another leads.
+    // The backoff applies unless the leader changes.
     let mut failed = fetching();
     failed.failed(NOW, &config(Reset::Error), 200);
     assert_eq!(failed.task(leader(1, 3), NOW), None);
@@ -196,7 +197,8 @@ fn a_broker_that_does_not_validate_is_believed() {
     assert!(!Position::new(Start::Latest).not_validated());
 }
 
-/// Of a leader that has just been elected, only what it lists counts: what comes with a fetch may be an old end.
+/// After an election only ListOffsets is reliable, because the high watermark in a Fetch response may be
+/// stale.
 #[test]
 fn a_position_that_is_only_located_reads_nothing() {
     let mut position = Position::locating(Start::Latest);

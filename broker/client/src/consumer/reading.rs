@@ -1,6 +1,7 @@
-//! Batches into records: whole ones only, their checksums checked, control batches and what compaction took passed over.
+//! Decodes fetched batches into records. It checks CRCs and skips partial batches, control batches and
+//! compaction gaps.
 //!
-//! Batches are opened one at a time, when their records are wanted: what is fetched stays compressed until then.
+//! Batches are decoded one at a time on demand, so buffered data stays compressed until it is polled.
 
 use super::config::Progress;
 use bytes::Bytes;
@@ -8,53 +9,53 @@ use model::LeaderEpoch;
 use records::batch::{self, BatchError, BatchHeader, Record};
 use std::collections::VecDeque;
 
-/// A record that was read.
+/// A record returned by a consumer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Consumed {
-    /// Its topic.
+    /// The topic name.
     pub topic: String,
-    /// Its partition.
+    /// The partition index.
     pub partition: i32,
-    /// Its offset.
+    /// The record's offset.
     pub offset: i64,
-    /// Milliseconds since the Unix epoch; -1 for none.
+    /// The timestamp in milliseconds since the Unix epoch, or -1 if there is none.
     pub timestamp_ms: i64,
-    /// The epoch of the leader that wrote it.
+    /// The leader epoch in which the record was written.
     pub leader_epoch: i32,
-    /// Its key.
+    /// The record's key.
     pub key: Option<Bytes>,
-    /// Its value.
+    /// The record's value.
     pub value: Option<Bytes>,
-    /// Its headers, in order: names and values.
+    /// The headers as (name, value) pairs, in order.
     pub headers: Vec<(Bytes, Option<Bytes>)>,
 }
 
 impl Consumed {
-    /// How far its partition has been read with it.
+    /// The position to commit after this record has been processed.
     pub fn progress(&self) -> Progress {
         Progress { offset: self.offset + 1, leader_epoch: self.leader_epoch }
     }
 }
 
-/// What has been fetched of a partition and not been read yet.
+/// The fetched data of one partition that has not been returned yet.
 #[derive(Debug, Default)]
 pub(super) struct Fetched {
     rest: Bytes,
-    /// Of the batch that was opened last.
+    /// The remaining records of the current batch.
     records: VecDeque<Record>,
     epoch: LeaderEpoch,
-    /// Where to go on behind that batch.
+    /// The offset after the current batch.
     next: i64,
 }
 
-/// What comes next.
+/// The next item in the fetched data.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Next {
-    /// A record, the epoch of its leader, and where to go on behind it.
+    /// A record, its leader epoch and the position after it.
     Record(Box<Record>, LeaderEpoch, i64),
-    /// Nothing up to there, of this epoch.
+    /// A batch with no records to return: its leader epoch and the position after it.
     Passed(LeaderEpoch, i64),
-    /// There is no more.
+    /// The fetched data is exhausted.
     End,
 }
 
@@ -67,7 +68,7 @@ impl Fetched {
         self.rest.is_empty() && self.records.is_empty()
     }
 
-    /// The next record at `from` or behind it. After an error there is no more.
+    /// Returns the next record at or after `from`. An error discards the remaining data.
     pub(super) fn next(&mut self, from: i64, batch_bytes_max: usize) -> Result<Next, BatchError> {
         loop {
             while let Some(record) = self.records.pop_front() {
@@ -84,7 +85,7 @@ impl Fetched {
                     self.open(&rest.slice(..len), from, batch_bytes_max)
                         .inspect_err(|_| self.rest = Bytes::new())?;
                 }
-                // The end of an answer need not be a whole batch.
+                // A response may end with a partial batch.
                 Err(BatchError::Truncated { .. }) => return Ok(Next::End),
                 Err(error) => return Err(error),
             }
@@ -108,7 +109,7 @@ impl Fetched {
                 records.push_back(record);
             }
         }
-        // All of it or nothing: those before the damage must not come out behind the error.
+        // Store the records only if the whole batch decodes, so that none is returned after the error.
         self.records = records;
         Ok(())
     }

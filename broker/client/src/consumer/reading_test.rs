@@ -1,4 +1,4 @@
-//! Records in order, from the offset that was asked for, over gaps and control batches; nothing damaged is handed out.
+//! Tests that records are returned in order from the fetch offset, and that corrupt batches return none.
 
 use super::*;
 use model::{Offset, Timestamp};
@@ -12,10 +12,10 @@ fn batch(base: i64, epoch: i32, values: &[&str]) -> BatchBuilder {
     builder
 }
 
-/// Values with their offsets.
+/// (offset, value) pairs.
 type Values = Vec<(i64, String)>;
 
-/// Reads everything from an offset on: values with offsets, where it ended, and in which epoch.
+/// Reads all records from `from` on. Returns them with the final position and leader epoch.
 fn read(bytes: Vec<Bytes>, from: i64) -> Result<(Values, i64, i32), BatchError> {
     let mut fetched = Fetched::new(bytes.concat().into());
     let (mut read, mut at, mut of) = (Vec::new(), from, LeaderEpoch::UNKNOWN);
@@ -48,9 +48,9 @@ fn control_batches_and_gaps_are_passed_over() {
     let control = batch(3, 1, &["marker"]).control().build();
     let (seen, at, epoch) = read(vec![batch(0, 0, &["a"]).build(), control.clone()], 0).unwrap();
     assert_eq!((seen, at, epoch), (vec![(0, "a".into())], 4, 1));
-    // Nothing but what consumers don't see: the position moves all the same.
+    // The position advances even if there are only control batches.
     assert_eq!(read(vec![control], 1).unwrap(), (vec![], 4, 1));
-    // Compaction took the last record of a batch: the next one is behind where it was.
+    // Compaction removed the batch's last record. The position still moves past the batch's last offset.
     let mut compacted = BatchBuilder::new(Offset(20), LeaderEpoch(3));
     for (offset, value) in [(20, "x"), (22, "y")] {
         let value = Some(Bytes::from(value));
@@ -84,13 +84,13 @@ fn what_is_damaged_is_not_handed_out() {
     assert!(matches!(read(vec![batch(0, 0, &[&zeroes]).build()], 0), Err(BatchError::Compression(_))));
 }
 
-/// Records whose batch turns out to be damaged behind them: none of them is handed out, neither now nor after the error.
+/// Valid records that precede the corruption in a batch are not returned, either before or after the error.
 #[test]
 fn nothing_of_a_damaged_batch_is_handed_out_after_its_error() {
     let mut plain = BatchBuilder::new(Offset(0), LeaderEpoch(0));
     ["a", "b"].iter().for_each(|value| plain.push(Timestamp(5), None, Some(value.as_bytes())));
     let whole = plain.build();
-    // A record more than there are, under a checksum that is right.
+    // The header counts one record too many, but the CRC is valid.
     let mut header = BatchHeader::parse(&whole).unwrap();
     header.record_count += 1;
     header.last_offset_delta += 1;

@@ -1,4 +1,4 @@
-//! The consumer's questions and their answers, between what the core means and what goes over the wire.
+//! Converts between the consumer core's types and the protocol's requests and responses.
 
 use super::config::ConsumerConfig;
 use super::core::{Place, Told, Wanted};
@@ -14,14 +14,14 @@ use protocol::messages::offset_for_leader_epoch::{
 };
 use std::collections::BTreeMap;
 
-/// The last version of Fetch that names topics by name: for topics whose id nobody has told.
+/// The last Fetch version that identifies topics by name. It is used when a topic ID is unknown.
 const NAMED_VERSION: i16 = 12;
-/// A consumer, where a follower would name itself.
+/// The replica ID that a consumer sends.
 const CONSUMER: i32 = -1;
 
-/// A question.
+/// A protocol request built from the core's query.
 pub(super) enum Question {
-    /// With the newest version that it may have.
+    /// A Fetch request and the highest version at which it may be sent.
     Fetch(FetchRequest, i16),
     ListOffsets(ListOffsetsRequest),
     Ends(OffsetForLeaderEpochRequest),
@@ -85,7 +85,7 @@ fn fetch(wanted: Vec<(Place, LeaderEpoch, i64)>, config: &ConsumerConfig, metada
     Question::Fetch(request, newest)
 }
 
-/// What a fetch brought. Metadata take the hints about who leads.
+/// Extracts the partition results of a Fetch response, and applies its leader hints to `metadata`.
 pub(super) fn fetched(answer: FetchResponse, metadata: &mut Metadata) -> BTreeMap<Place, Told> {
     for node in &answer.node_endpoints {
         metadata.hint_node(node.node_id, &node.host, node.port);
@@ -99,7 +99,7 @@ pub(super) fn fetched(answer: FetchResponse, metadata: &mut Metadata) -> BTreeMa
             "" => metadata.name(TopicId(topic.topic_id)).map(str::to_string),
             _ => Some(topic.topic),
         };
-        // Of a topic that has been deleted meanwhile.
+        // The topic ID is no longer known, because the topic was deleted.
         let Some(name) = name else { continue };
         for data in topic.partitions {
             let leader = &data.current_leader;
@@ -153,7 +153,7 @@ pub(super) fn ended(answer: OffsetForLeaderEpochResponse) -> BTreeMap<Place, Tol
     told
 }
 
-/// Partitions by topic, both in the order in which they come first.
+/// Groups partitions by topic, preserving the order of first appearance.
 fn by_topic<A, B, T>(
     wanted: Vec<(Place, A, B)>,
     partition: impl Fn((i32, A, B)) -> T,

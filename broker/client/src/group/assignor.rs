@@ -1,14 +1,14 @@
-//! Who reads what: the assignors of Kafka's consumers, by their names.
+//! The partition assignors, compatible by name with those of Kafka's consumers.
 //!
-//! The leader of a group assigns for all of its members, whoever wrote them. So what an assignor promises is a part of the
-//! protocol, while how it gets there is its own affair:
+//! The group leader assigns for all members, which may use other client libraries. An assignor's guarantees
+//! are therefore part of the protocol, but its algorithm is not:
 //!
-//! * `range` gives each member neighbouring partitions of every topic, by the order of the members' names. Whoever reads two
-//!   topics that are partitioned alike has the same numbers of both.
-//! * `cooperative-sticky` leaves everybody as much of what they have as a fair share allows. It gives nobody what somebody else
-//!   still reads: that one lets go of it first, and joins again (KIP-429).
+//! * `range` gives each member a contiguous range of every topic, in member order. Co-partitioned topics get
+//!   the same partition numbers.
+//! * `cooperative-sticky` keeps as many existing assignments as balance allows. It never assigns a partition
+//!   that another member still owns: that member first revokes it and rejoins (KIP-429).
 //!
-//! Racks play no part here (KIP-881).
+//! Rack-aware assignment (KIP-881) is not implemented.
 
 mod range;
 mod sticky;
@@ -16,7 +16,7 @@ mod sticky;
 use super::config::Place;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// How partitions are assigned.
+/// A partition assignment strategy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Assignor {
     /// `range`.
@@ -25,29 +25,29 @@ pub enum Assignor {
     CooperativeSticky,
 }
 
-/// What an assignor knows of a member.
+/// A member's subscription, as input to an assignor.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Subscriber {
-    /// Its id.
+    /// The member ID.
     pub(super) member: String,
-    /// Its instance id, if it is static.
+    /// The group instance ID of a static member.
     pub(super) instance: Option<String>,
-    /// What it wants to read.
+    /// The subscribed topics.
     pub(super) topics: BTreeSet<String>,
-    /// What it reads.
+    /// The partitions that the member currently owns.
     pub(super) owned: BTreeSet<Place>,
-    /// The generation in which it was given that.
+    /// The generation in which `owned` was assigned.
     pub(super) generation: i32,
 }
 
-/// What each member gets. Everybody has an entry.
+/// The partitions assigned to each member. Every member has an entry.
 pub(super) type Plan = BTreeMap<String, BTreeSet<Place>>;
 
 impl Assignor {
-    /// All that there are.
+    /// All supported assignors.
     pub(super) const ALL: [Assignor; 2] = [Assignor::Range, Assignor::CooperativeSticky];
 
-    /// What it is called in the protocol.
+    /// The assignor's name in the group protocol.
     pub fn name(self) -> &'static str {
         match self {
             Assignor::Range => "range",
@@ -55,17 +55,17 @@ impl Assignor {
         }
     }
 
-    /// The one of this name.
+    /// Looks up an assignor by its protocol name.
     pub fn by_name(name: &str) -> Option<Assignor> {
         Assignor::ALL.into_iter().find(|assignor| assignor.name() == name)
     }
 
-    /// Whether members may read on while it assigns.
+    /// Whether members keep their partitions during a rebalance.
     pub(super) fn is_cooperative(self) -> bool {
         self == Assignor::CooperativeSticky
     }
 
-    /// Assigns the partitions of these topics, of which there are so many.
+    /// Assigns the partitions of `topics`, which maps each topic to its partition count.
     pub(super) fn assign(self, members: &[Subscriber], topics: &BTreeMap<String, i32>) -> Plan {
         match self {
             Assignor::Range => range::assign(members, topics),

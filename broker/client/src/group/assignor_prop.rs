@@ -1,5 +1,5 @@
-//! Any group, whatever its members want and say that they have, comes to rest: everything is read by one member, shares are
-//! fair, and nobody was given what somebody else still read.
+//! Property tests of the assignors. For any subscriptions and claimed partitions, the group converges to a
+//! complete and balanced assignment, and no member is given a partition that another still owns.
 
 use super::*;
 use proptest::prelude::*;
@@ -28,7 +28,7 @@ fn group() -> impl Strategy<Value = (Vec<Subscriber>, BTreeMap<String, i32>)> {
     })
 }
 
-/// All that somebody wants has one reader, who wants it.
+/// Checks that each partition of a subscribed topic has exactly one owner, which subscribes to the topic.
 fn check_complete(members: &[Subscriber], topics: &BTreeMap<String, i32>, plan: &Plan) {
     let wanted = |topic: &&String| members.iter().any(|member| member.topics.contains(*topic));
     for topic in topics.keys().filter(wanted) {
@@ -46,7 +46,7 @@ fn check_complete(members: &[Subscriber], topics: &BTreeMap<String, i32>, plan: 
     assert_eq!(given, there as usize, "something else was given");
 }
 
-/// Nobody has two more than somebody who would read one of them.
+/// Checks that no member has two more partitions than another member that could take one of them.
 fn check_fair(members: &[Subscriber], plan: &Plan) {
     for places in plan.values() {
         for (topic, _) in places {
@@ -99,7 +99,7 @@ proptest! {
         }
     }
 
-    /// One who comes or goes moves no more than it has to.
+    /// A member that joins or leaves causes no unnecessary moves.
     #[test]
     fn everybody_keeps_a_fair_share_of_what_they_have(before in 1..6usize, after in 1..6usize, count in 1..40i32) {
         let topics = BTreeMap::from([("t".to_string(), count)]);

@@ -1,4 +1,4 @@
-//! What members written by others count on.
+//! Tests the assignor guarantees that other client libraries rely on.
 
 use super::*;
 
@@ -42,7 +42,7 @@ fn range_knows_static_members_by_the_names_that_they_keep() {
     assert_eq!(plan["a"], places(&[("t", 2)]));
 }
 
-/// KIP-429: first one lets go, then the other takes it.
+/// KIP-429: the old owner revokes a partition before the new owner gets it.
 #[test]
 fn what_somebody_reads_goes_to_nobody_else_in_the_same_generation() {
     let (all, rest) = (&[("t", 0), ("t", 1), ("t", 2), ("t", 3)], &[("t", 0), ("t", 1)]);

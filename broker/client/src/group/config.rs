@@ -1,4 +1,4 @@
-//! How a member behaves, what it is told, and what it can't help.
+//! A group member's configuration, poll results and errors.
 
 use super::assignor::Assignor;
 use crate::backoff::Backoff;
@@ -8,55 +8,55 @@ use protocol::ErrorCode;
 use std::collections::BTreeMap;
 use std::fmt;
 
-/// A partition: its topic's name, and its number.
+/// A topic name and a partition index.
 pub type Place = (String, i32);
 
-/// How far partitions have been read.
+/// Positions by partition, as a group commits them.
 pub type Offsets = BTreeMap<Place, Progress>;
 
-/// The configuration of a member, beside that of its consumer.
+/// The group settings of a member. Its consumer is configured separately.
 #[derive(Clone, Debug)]
 pub struct GroupConfig {
-    /// The group (`group.id`).
+    /// The group ID (`group.id`).
     pub group: String,
-    /// The topics that the group reads.
+    /// The subscribed topics.
     pub topics: Vec<String>,
-    /// A name that it keeps across restarts, so that it gets back what it had if it returns within its session
-    /// (`group.instance.id`).
+    /// The ID of a static member (`group.instance.id`). It keeps its partitions if it restarts within the
+    /// session timeout.
     pub instance: Option<String>,
-    /// How partitions may be assigned, the best first; the group takes what all of its members know
-    /// (`partition.assignment.strategy`). If all of them are cooperative, a member reads on while the group rebalances.
+    /// The assignors in order of preference (`partition.assignment.strategy`). The group selects one that all
+    /// members support. If all of these are cooperative, the member keeps reading during a rebalance.
     pub assignors: Vec<Assignor>,
-    /// Without a heartbeat for so long, it counts as dead (`session.timeout.ms`).
+    /// The time without a heartbeat after which the coordinator evicts the member (`session.timeout.ms`).
     pub session_timeout: Duration,
-    /// Between heartbeats (`heartbeat.interval.ms`). As long as this, too, an answer is waited for before somebody else is
-    /// asked who coordinates the group.
+    /// The interval between heartbeats (`heartbeat.interval.ms`). A join or sync that takes this long also
+    /// triggers a coordinator lookup.
     pub heartbeat_interval: Duration,
-    /// An owner that does not poll for so long has hung: its member leaves. As long as this others wait for it when the
-    /// group rebalances (`max.poll.interval.ms`).
+    /// The maximum time between polls before the member leaves the group (`max.poll.interval.ms`). It is also
+    /// the rebalance timeout.
     pub poll_interval_max: Duration,
-    /// How often a poll commits what the polls before it have handed out (`auto.commit.interval.ms`); so does whatever takes a
-    /// partition away. None: only its owner commits (`enable.auto.commit`).
+    /// The interval at which a poll commits the records of earlier polls (`auto.commit.interval.ms`). A
+    /// revocation also commits them. `None` disables auto-commit (`enable.auto.commit`).
     pub auto_commit: Option<Duration>,
-    /// Between attempts (`retry.backoff.ms`, `retry.backoff.max.ms`).
+    /// The backoff between retries (`retry.backoff.ms`, `retry.backoff.max.ms`).
     pub backoff: Backoff,
 }
 
-/// What makes no sense.
+/// An invalid group configuration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum GroupConfigError {
-    /// A group has a name.
+    /// The group ID is empty.
     Group,
-    /// There is nothing to read.
+    /// No topic is subscribed.
     Topics,
-    /// Nobody could assign anything.
+    /// No assignor is configured.
     Assignors,
-    /// It would be dead before its next heartbeat.
+    /// The heartbeat interval is not shorter than the session timeout.
     Heartbeats,
 }
 
 impl GroupConfig {
-    /// With Kafka's defaults.
+    /// Returns Kafka's defaults.
     pub fn new(group: &str, topics: Vec<String>) -> GroupConfig {
         GroupConfig {
             group: group.to_string(),
@@ -71,7 +71,7 @@ impl GroupConfig {
         }
     }
 
-    /// Refuses what makes no sense.
+    /// Validates the configuration.
     pub fn check(&self) -> Result<(), GroupConfigError> {
         if self.group.is_empty() {
             return Err(GroupConfigError::Group);
@@ -88,73 +88,75 @@ impl GroupConfig {
         Ok(())
     }
 
-    /// Whether a member keeps what it has while the group rebalances. An assignor that is not cooperative takes for granted that
-    /// everybody has let go of everything.
+    /// Whether the member keeps its partitions during a rebalance. An eager assignor assumes that all members
+    /// have revoked all partitions.
     pub(super) fn is_cooperative(&self) -> bool {
         self.assignors.iter().all(|assignor| assignor.is_cooperative())
     }
 }
 
-/// What a poll brings.
+/// The result of a poll.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Polled {
-    /// Records, in order within a partition; none if none came in time.
+    /// Records, in order within each partition. The list is empty if the poll timed out.
     Records(Vec<Consumed>),
-    /// The member reads other partitions than before.
+    /// The member's assignment has changed.
     Change(Change),
 }
 
-/// What changes in what a member reads.
+/// A change to a member's assignment.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Change {
-    /// The group is in a new generation.
+    /// The group has started a new generation.
     Assigned(Assignment),
-    /// With the next poll these go to others. Until then, what was read of them can be committed.
+    /// The next poll releases these partitions. Until then, their offsets can still be committed.
     Revoked(Vec<Place>),
-    /// These may be somebody else's already: the member was taken for dead, or its owner has not polled for too long. What was
-    /// not committed is read again.
+    /// These partitions may already belong to another member, because this one was evicted or not polled in
+    /// time. Uncommitted records will be read again.
     Lost(Vec<Place>),
 }
 
-/// A member's part in a generation.
+/// A member's assignment in one generation.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Assignment {
     /// The generation.
     pub generation: i32,
-    /// What it had already, and keeps.
+    /// The partitions that the member already owned and keeps.
     pub kept: Vec<Place>,
-    /// What is new, and how far the group has read it; none where nothing is committed.
+    /// The new partitions, each with its committed offset if there is one.
     pub added: Vec<(Place, Option<Progress>)>,
 }
 
-/// Why a poll brings nothing.
+/// The reason a poll failed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum MemberError {
-    /// A partition can't be read on. The member keeps it; the group takes those of a topic that is gone away a little later.
+    /// A partition cannot be read. The member keeps it, unless its topic was deleted: a rebalance then
+    /// removes it shortly.
     Partition(ConsumeError),
-    /// The coordinator refuses the member for good.
+    /// The coordinator rejected the member with a fatal error.
     Refused(ErrorCode),
-    /// The member has ended.
+    /// The member's task has ended.
     Closed,
 }
 
-/// Why offsets are not committed, as far as it is known.
+/// The reason a commit failed or has an unknown outcome.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CommitError {
-    /// The group rebalances, and nothing was sent. What is still read when it has can be committed then.
+    /// The group is rebalancing, and nothing was sent. Partitions that the member keeps can be committed
+    /// afterwards.
     Rebalancing,
-    /// The member does not have all of these partitions, and nothing was sent.
+    /// The member does not own all of the partitions, and nothing was sent.
     NotOwned,
     /// No coordinator was found in time, and nothing was sent.
     Unsent,
-    /// The coordinator refuses.
+    /// The coordinator rejected the commit.
     Refused(ErrorCode),
-    /// No answer came: nobody knows.
+    /// No response arrived, so the outcome is unknown.
     Unanswered,
 }
 
 impl CommitError {
-    /// Whether the same offsets may be committed a little later.
+    /// Whether a retry with the same offsets may succeed.
     pub fn is_retriable(&self) -> bool {
         match self {
             CommitError::Unsent | CommitError::Unanswered => true,

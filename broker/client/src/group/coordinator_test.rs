@@ -1,4 +1,4 @@
-//! When somebody is asked who coordinates a group.
+//! Tests the scheduling of FindCoordinator requests.
 
 use super::*;
 

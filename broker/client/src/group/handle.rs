@@ -1,4 +1,4 @@
-//! The end of a member that its owner holds.
+//! The application's handle to a group member.
 
 use super::config::{CommitError, GroupConfig, GroupConfigError, MemberError, Offsets, Polled};
 use super::task;
@@ -8,7 +8,7 @@ use model::time::Instant;
 use runtime::Runtime;
 use tokio::sync::{mpsc, oneshot};
 
-/// What a member is told. Its owner says one thing at a time.
+/// A command from the handle to the member's task. The application issues one at a time.
 pub(super) enum Command {
     Poll { deadline: Instant, polled: oneshot::Sender<Result<Polled, MemberError>> },
     Commit { offsets: Offsets, deadline: Instant, committed: oneshot::Sender<Result<(), CommitError>> },
@@ -18,16 +18,16 @@ pub(super) enum Command {
 
 /// A member of a consumer group.
 ///
-/// It joins when it is polled first, and lives as long as it is polled. Dropped, it goes without a word, as a process does that
-/// is killed: the group waits for its session to end.
+/// It joins on the first poll and stays in the group while it is polled. Dropping it sends no LeaveGroup
+/// request, as if the process had been killed, so the group waits for its session to expire.
 pub struct Member {
     commands: mpsc::Sender<Command>,
-    /// A poll whose end nobody waited for.
+    /// A poll whose future was cancelled before it completed.
     polling: Option<oneshot::Receiver<Result<Polled, MemberError>>>,
 }
 
 impl Member {
-    /// Starts one.
+    /// Validates the group configuration and starts the member's task.
     pub fn start<R: Runtime>(
         runtime: &R,
         cluster: ClusterConfig,
@@ -40,14 +40,14 @@ impl Member {
         Ok(Member { commands, polling: None })
     }
 
-    /// What comes next, as soon as it does; no records when nothing has come by `deadline`. With this, whatever earlier polls
-    /// brought counts as done: it may be committed, and what was told to be revoked is given away.
+    /// Returns the next records or assignment change, or no records at `deadline`. The call marks the results
+    /// of earlier polls as processed: their offsets may be committed, and revoked partitions are released.
     ///
-    /// Nothing is lost when the wait is given up: the next poll goes on with it.
+    /// This method is cancel-safe: the next poll resumes the cancelled one.
     pub async fn poll(&mut self, deadline: Instant) -> Result<Polled, MemberError> {
         if self.polling.is_none() {
             let (polled, polling) = oneshot::channel();
-            // A member that has ended tells so by the sender's being gone.
+            // If the task has ended, the dropped sender reports that below.
             let _ = self.commands.send(Command::Poll { deadline, polled }).await;
             self.polling = Some(polling);
         }
@@ -57,22 +57,22 @@ impl Member {
         polled
     }
 
-    /// Where it has begun to read partitions of which the group had committed nothing that is a place in the log, as far as
-    /// that is known by now. An owner that commits by itself does well to commit these, too: until something of such a
-    /// partition is committed, whoever reads it next looks for a beginning anew, and may pass over what has come meanwhile.
+    /// Returns the start positions resolved so far for partitions without a valid committed offset. An
+    /// application that commits manually should commit these too. Otherwise the partition's next owner resets
+    /// the position again and may skip records written in between.
     pub async fn starts(&mut self) -> Offsets {
         let (told, starts) = oneshot::channel();
         let _ = self.commands.send(Command::Starts { told }).await;
         starts.await.unwrap_or_default()
     }
 
-    /// Commits offsets, and tries again until `deadline` where that may help. When it fails because nobody answered, they may
-    /// be committed all the same, even later.
+    /// Commits offsets, retrying retriable errors until `deadline`. If an attempt got no response, the
+    /// offsets may still be committed, even after this call returns.
     pub async fn commit(&mut self, offsets: &Offsets, deadline: Instant) -> Result<(), CommitError> {
         let mut failed = None;
         loop {
             let Err(error) = self.commit_once(offsets, deadline).await else { return Ok(()) };
-            // Once one attempt is open, so is the whole.
+            // If any attempt has an unknown outcome, so does the whole call.
             if failed != Some(CommitError::Unanswered) && error != CommitError::Unsent {
                 failed = Some(error);
             }
@@ -82,7 +82,8 @@ impl Member {
         }
     }
 
-    /// Commits offsets: one attempt, which is sent by `deadline` or not at all, and whose answer is waited for.
+    /// Commits offsets with a single attempt. The request is sent by `deadline` or not at all, and its
+    /// response is awaited.
     pub async fn commit_once(&mut self, offsets: &Offsets, deadline: Instant) -> Result<(), CommitError> {
         let (committed, committing) = oneshot::channel();
         let offsets = offsets.clone();
@@ -90,8 +91,8 @@ impl Member {
         committing.await.unwrap_or(Err(CommitError::Unsent))
     }
 
-    /// Leaves the group, so that others get its partitions at once, unless it is static. What it commits by itself is committed
-    /// first. After `deadline` it goes without a word.
+    /// Performs a final auto-commit if enabled, then leaves the group so that its partitions are reassigned
+    /// immediately. A static member sends no LeaveGroup request. At `deadline` the member stops without one.
     pub async fn leave(self, deadline: Instant) {
         let (left, leaving) = oneshot::channel();
         let _ = self.commands.send(Command::Leave { deadline, left }).await;

@@ -1,22 +1,23 @@
-//! A member's part in its group: when it joins, what it then reads, and when it has to let go of that.
+//! The state machine of a group member: joining, receiving an assignment and revoking partitions.
 //!
 //! ```text
-//!         the owner polls          joined                    synced
+//!      the application polls       joined                    synced
 //! idle ─────────────────▶ joining ───────▶ (assigning) ──▶ syncing ───────▶ stable
 //!  ▲                         ▲                                │               │
-//!  │                         ├──── refused, or no answer ─────┘               │
-//!  │                         └──── the owner has let go of what others get ◀──┤ the group rebalances
-//!  └──────── the coordinator does not know the member, or the owner hangs ────┘
+//!  │                         ├──── error, or no response ─────┘               │
+//!  │                         └──── revoked partitions are released ◀──────────┤ the group rebalances
+//!  └──────── the member is unknown, or the application stops polling ─────────┘
 //! ```
 //!
-//! Whoever leads a generation is told who is in it, and assigns. It also looks out for new partitions, and for topics that are gone,
-//! for which it has the group rebalance.
+//! The group leader receives the member list and computes the assignment. It also triggers a rebalance when
+//! partitions are added or topics are deleted.
 //!
-//! Between the member and its owner there is one rule: *what the owner was handed is its own until it polls again*. So nothing
-//! is given away before the owner has been told and has polled once more; what was read is committed before that; and a member
-//! that was reset tells what is lost before it joins again. What a member does not hold it never commits.
+//! *The application owns what a poll returned until it polls again.* A partition is therefore released only
+//! after the application has been notified and has polled once more, and consumed offsets are committed
+//! before that. A member that was reset reports its lost partitions before it rejoins. A member never commits
+//! a partition that it does not own.
 //!
-//! Answers, and what they mean, are in `answers`.
+//! Responses are handled in `responses`.
 
 mod answers;
 
@@ -31,74 +32,75 @@ use protocol::ErrorCode;
 use records::consumer_protocol::{self, ConsumerProtocolSubscription, OwnedTopicPartition};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A topic is gone when brokers have said so for so long. Its readers, who believe them sooner, have told their owners by then.
+/// A topic counts as deleted after brokers have reported it as unknown for this long. Consumers use a shorter
+/// timeout, so they have notified their applications by then.
 const TOPIC_PATIENCE: Duration = Duration::from_secs(15);
 
-/// Who a member is to its coordinator.
+/// A member's identity in requests to the coordinator.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Who {
-    /// Its id; empty before it was given one.
+    /// The member ID, or empty before one is assigned.
     pub(super) member: String,
-    /// Its generation; -1 for none.
+    /// The generation, or -1 for none.
     pub(super) generation: i32,
 }
 
-/// What the coordinator is to be asked.
+/// A request to the coordinator.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Question {
-    /// With what each assignor is to know.
+    /// JoinGroup, with the subscription for each assignor.
     Join(Who, Vec<(Assignor, Bytes)>),
-    /// With what everybody gets, from the leader.
+    /// SyncGroup. The leader includes every member's assignment.
     Sync(Who, Assignor, Vec<(String, Bytes)>),
     Heartbeat(Who),
     Leave(Who),
     Commit(Who, Offsets),
-    /// How far the group has read these.
+    /// OffsetFetch for these partitions.
     Fetch(Vec<Place>),
 }
 
-/// A question under way.
+/// A request with the ID that matches it to its response.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Ask {
     pub(super) request: u64,
     pub(super) question: Question,
 }
 
-/// What an answer says.
+/// The outcome of a request to the coordinator.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Told {
     Joined(Joined),
-    /// The member is to join again with this id (KIP-394).
+    /// The member must rejoin with this member ID (KIP-394).
     Named(String),
     Synced(Bytes),
-    /// To all that has no answer but success.
+    /// Success, for responses that carry no data.
     Done,
     Offsets(BTreeMap<Place, Option<Progress>>),
     Refused(ErrorCode),
-    /// There was none.
+    /// No response arrived.
     Nothing,
 }
 
-/// A generation that was joined.
+/// The result of a successful JoinGroup request.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Joined {
     pub(super) who: Who,
-    /// By name.
+    /// The name of the selected assignor.
     pub(super) assignor: String,
-    /// Everybody, with instance id and subscription, if this member leads.
+    /// The ID, instance ID and subscription of every member. Only the leader receives them.
     pub(super) members: Option<Vec<(String, Option<String>, Bytes)>>,
-    /// The leader is to assign nothing: everybody goes on with what they have (KIP-814).
+    /// Whether the leader must skip the assignment, so that members keep their partitions (KIP-814).
     pub(super) skip_assignment: bool,
 }
 
-/// Why something is committed.
+/// The reason for an offset commit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Why {
-    /// The owner wants it.
+    /// The application requested it.
     Owner,
-    /// It is time.
+    /// The auto-commit interval has elapsed.
     Interval,
-    /// Partitions go to others.
+    /// Partitions are about to be revoked.
     Handover,
 }
 
@@ -106,30 +108,30 @@ pub(super) enum Why {
 enum State {
     Idle,
     Joining,
-    /// It leads, and waits until it knows the topics that these want.
+    /// The member is the leader and waits for the metadata of the subscribed topics.
     Assigning {
         members: Vec<Subscriber>,
         skip: bool,
     },
     Syncing(Vec<(String, Bytes)>),
     Stable,
-    /// Until it is dropped.
+    /// A fatal error, which lasts until the member is dropped.
     Refused(ErrorCode),
 }
 
-/// How far the owner is with letting go.
+/// The progress of a partition revocation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Handover {
     None,
-    /// What was read is committed first, since then.
+    /// Consumed offsets are being committed, since this time.
     Committing(Instant),
-    /// It is, or can't be.
+    /// The commit has succeeded or failed permanently.
     Committed,
-    /// The owner knows. It lets go when it polls again.
+    /// The application has been notified. Its next poll releases the partitions.
     Told,
 }
 
-/// A heartbeat under way.
+/// An in-flight heartbeat.
 #[derive(Debug)]
 struct Beat {
     request: u64,
@@ -143,47 +145,49 @@ struct Commit {
     offsets: Offsets,
 }
 
-/// The core.
+/// The pure state machine of a group member.
 #[derive(Debug)]
 pub(super) struct Membership {
     config: GroupConfig,
     coordinator: Coordinator,
     state: State,
     who: Who,
-    /// That of the generation.
+    /// The assignor of the current generation.
     assignor: Assignor,
-    /// What the owner reads, and has not let go of.
+    /// The partitions that the application owns.
     held: BTreeSet<Place>,
-    /// Of that, what the group has given to others.
+    /// The subset of `held` that the new assignment takes away.
     revoked: BTreeSet<Place>,
-    /// What it has been given and not begun: how far the group has read it is not known yet.
+    /// Newly assigned partitions whose committed offsets have not been fetched yet.
     added: Vec<Place>,
-    /// What the owner has to hear: first what is lost, then what is new.
+    /// The lost partitions to report to the application, before any new `assignment`.
     lost: BTreeSet<Place>,
     assignment: Option<Assignment>,
     handover: Handover,
-    /// The group rebalances, or has to.
+    /// Whether the member must rejoin the group.
     rejoins: bool,
-    /// From the leader: the topics that the group wants, and how many partitions they had when they were assigned.
+    /// On the leader: the group's subscribed topics and their partition counts at the last assignment.
     watched: Option<BTreeMap<String, i32>>,
-    /// When the owner polled last, or waited in a poll.
+    /// The last time the application called poll or was waiting in it.
     polled: Instant,
 
     next_request: u64,
-    /// Of a join or a sync, and when somebody else is asked about the coordinator because of it.
+    /// The in-flight JoinGroup or SyncGroup request, and the time at which its delay triggers a coordinator
+    /// lookup.
     entering: Option<(u64, Instant)>,
     beat: Option<Beat>,
     next_beat: Instant,
     fetching: Option<u64>,
     commit: Option<Commit>,
     committing: Option<(u64, Why, Who)>,
-    /// What became of the owner's.
+    /// The result of the application's commit.
     committed: Option<Result<(), CommitError>>,
     next_commit: Instant,
-    /// Who is to leave, and which request says so.
+    /// The identity for a LeaveGroup request that has not been sent yet.
     farewell: Option<Who>,
     leaving: Option<u64>,
-    /// No join, no fetch and no commit before; so many failures in a row.
+    /// The end of the backoff for JoinGroup, OffsetFetch and OffsetCommit, after `failures` consecutive
+    /// failures.
     not_before: Instant,
     failures: u32,
 }
@@ -225,22 +229,22 @@ impl Membership {
         &self.config
     }
 
-    /// The group's coordinator, to be found and to be asked.
+    /// The coordinator lookup state.
     pub(super) fn coordinator(&mut self) -> &mut Coordinator {
         &mut self.coordinator
     }
 
-    /// What the owner may read.
+    /// The partitions that the application may read.
     pub(super) fn held(&self) -> &BTreeSet<Place> {
         &self.held
     }
 
-    /// Whether the owner may be handed more of it: not while what it was handed is committed for the last time.
+    /// Whether more records may be returned. False from the final commit of a revocation until the rejoin.
     pub(super) fn reads_on(&self) -> bool {
         self.handover == Handover::None
     }
 
-    /// Why nothing will ever come of it.
+    /// The fatal error, if the member has failed.
     pub(super) fn refusal(&self) -> Option<ErrorCode> {
         match self.state {
             State::Refused(code) => Some(code),
@@ -248,7 +252,7 @@ impl Membership {
         }
     }
 
-    /// The owner polls: it is done with all that it was handed, and has heard what it was told.
+    /// Records a poll, which acknowledges all records and changes returned earlier.
     pub(super) fn polled(&mut self, now: Instant) {
         self.polled = now;
         if self.state == State::Stable && self.handover == Handover::Told {
@@ -258,7 +262,7 @@ impl Membership {
         }
     }
 
-    /// What the owner, who waits, has to hear before anything else.
+    /// The next assignment change for the polling application. It takes priority over records.
     pub(super) fn news(&mut self, now: Instant) -> Option<Change> {
         self.polled = now;
         if !self.lost.is_empty() {
@@ -277,14 +281,14 @@ impl Membership {
         None
     }
 
-    /// Lets go of what others get, then joins.
+    /// Revokes partitions, then rejoins.
     fn hand_over(&mut self, now: Instant) -> Option<Change> {
         let commits = self.config.auto_commit.is_some() && !self.held.is_empty();
         if self.handover == Handover::None && commits {
             self.handover = Handover::Committing(now);
         }
         if let Handover::Committing(since) = self.handover {
-            // The others do not wait any longer.
+            // After the rebalance timeout, the group continues without this member.
             if now - since < self.config.poll_interval_max {
                 return None;
             }
@@ -298,7 +302,7 @@ impl Membership {
         Some(Change::Revoked(departing))
     }
 
-    /// What the owner has to let go of before the member joins again.
+    /// The partitions that the application must release before the member rejoins.
     fn departing(&self) -> Vec<Place> {
         let departing = if self.config.is_cooperative() { &self.revoked } else { &self.held };
         departing.iter().cloned().collect()
@@ -311,12 +315,12 @@ impl Membership {
         self.state = State::Joining;
         (self.handover, self.rejoins) = (Handover::None, false);
         self.revoked.clear();
-        // Somebody else may get what it has not begun: it does not say that it has it.
+        // Partitions that were never started are not claimed as owned, so another member may get them.
         self.added.clear();
         (self.assignment, self.fetching, self.watched) = (None, None, None);
     }
 
-    /// It is no member any more, or of no generation.
+    /// Resets the generation, sets the member ID to `member` and marks all partitions as lost.
     fn reset(&mut self, member: String) {
         let told = if self.handover == Handover::Told { self.departing() } else { Vec::new() };
         self.join();
@@ -327,7 +331,7 @@ impl Membership {
         (self.entering, self.beat) = (None, None);
     }
 
-    /// The owner goes for good. True when nothing is left to be said.
+    /// Advances the shutdown. Returns true when no request is left to send or await.
     pub(super) fn leave(&mut self, now: Instant) -> bool {
         self.polled = now;
         if self.state == State::Stable && self.config.auto_commit.is_some() && !self.held.is_empty() {
@@ -344,7 +348,8 @@ impl Membership {
         self.farewell.is_none() && self.leaving.is_none()
     }
 
-    /// Leaves, unless it is static: then it may be back in time.
+    /// Leaves the group. A static member sends no LeaveGroup request, because it may return within its
+    /// session.
     fn walk_out(&mut self) {
         if matches!(self.state, State::Idle | State::Refused(_)) {
             return;
@@ -355,7 +360,7 @@ impl Membership {
         self.reset(String::new());
     }
 
-    /// Time has passed; `draw` is random.
+    /// Processes timeouts. `random` selects the backoff jitter.
     pub(super) fn tick(&mut self, now: Instant, draw: u64) {
         if self.state != State::Idle && now - self.polled >= self.config.poll_interval_max {
             self.walk_out();
@@ -364,18 +369,19 @@ impl Membership {
             self.lose_coordinator(now, draw);
         }
         if let Some((_, doubt)) = self.entering.as_mut().filter(|(_, doubt)| *doubt <= now) {
-            // It may well wait for the others; or it is none any more, and can't say so.
+            // The coordinator may be waiting for other members, or it may have lost its role and be unable to
+            // respond.
             *doubt = now + self.config.heartbeat_interval;
             self.coordinator.doubt();
         }
     }
 
-    /// When a heartbeat has been under way for too long: another one must come through within the session.
+    /// The deadline of a heartbeat. It leaves time for another heartbeat within the session.
     fn overdue(&self, beat: &Beat) -> Instant {
         beat.since + self.config.session_timeout / 2
     }
 
-    /// The topics that it has to know of.
+    /// The topics whose metadata the member needs.
     pub(super) fn topics(&self) -> BTreeSet<String> {
         match (&self.state, &self.watched) {
             (State::Assigning { members, .. }, _) => {
@@ -386,7 +392,8 @@ impl Membership {
         }
     }
 
-    /// Something may be known of them now. The leader assigns, or has the group rebalance because there are other partitions.
+    /// Applies new metadata. The leader computes a pending assignment, or rejoins if a partition count
+    /// changed.
     pub(super) fn learn(&mut self, metadata: &Metadata) {
         let topics = self.topics();
         let is_known = |topic: &String| metadata.topic(topic).is_some() || metadata.error(topic).is_some();
@@ -410,7 +417,8 @@ impl Membership {
         }
     }
 
-    /// What is to be committed now, if its owner waits: all that it was handed.
+    /// The reason for an automatic commit, if one is due. It applies only while the application waits in a
+    /// poll.
     pub(super) fn wants_commit(&self, now: Instant) -> Option<Why> {
         let is_busy = self.commit.is_some() || self.committing.is_some();
         if self.state != State::Stable || is_busy || self.not_before > now {
@@ -425,7 +433,7 @@ impl Membership {
         }
     }
 
-    /// Commits these, as soon as the coordinator can be asked. What becomes of the owner's [`Membership::committed`] tells.
+    /// Queues a commit. [`Membership::committed`] returns the result of one that the application requested.
     pub(super) fn commit(&mut self, why: Why, offsets: Offsets, now: Instant) {
         if let Some(interval) = self.config.auto_commit.filter(|_| why != Why::Owner) {
             self.next_commit = now + interval;
@@ -442,18 +450,18 @@ impl Membership {
         }
     }
 
-    /// What became of the owner's commit, once.
+    /// Takes the result of the application's commit.
     pub(super) fn committed(&mut self) -> Option<Result<(), CommitError>> {
         self.committed.take()
     }
 
-    /// The owner's commit is not to be sent any more. False: it has been.
+    /// Cancels the application's queued commit. Returns false if it is already in flight.
     pub(super) fn withdraw(&mut self) -> bool {
         self.commit.take_if(|commit| commit.why == Why::Owner);
         !matches!(self.committing, Some((_, Why::Owner, _)))
     }
 
-    /// The next question for the coordinator, if there is one now.
+    /// The next request for the coordinator, if one is due.
     pub(super) fn ask(&mut self, now: Instant) -> Option<Ask> {
         let request = self.next_request;
         let question = self.question(request, now)?;
@@ -468,7 +476,7 @@ impl Membership {
         }
         let (calm, who) = (self.not_before <= now, self.who.clone());
         let beats = matches!(self.state, State::Assigning { .. } | State::Stable);
-        // First of all: whoever is no member any more had better hear that before the rest.
+        // Heartbeats go first, so that an evicted member finds out before it sends other requests.
         if beats && self.beat.is_none() && self.next_beat <= now {
             self.next_beat = now + self.config.heartbeat_interval;
             self.beat = Some(Beat { request, since: now, who: who.clone() });
@@ -496,7 +504,7 @@ impl Membership {
         }
     }
 
-    /// What the assignors are to know, each for itself.
+    /// The encoded subscription for each configured assignor.
     fn subscriptions(&self) -> Vec<(Assignor, Bytes)> {
         let mut topics = self.config.topics.clone();
         topics.sort();
@@ -511,7 +519,7 @@ impl Membership {
             }
         }
         let subscription = |assignor: &Assignor| {
-            // Leaders that read version 0 or 1 find the generation here.
+            // Leaders that decode only version 0 or 1 read the generation from the user data.
             let generation = Bytes::copy_from_slice(&self.who.generation.to_be_bytes());
             let subscription = ConsumerProtocolSubscription {
                 topics: topics.clone(),
@@ -525,7 +533,7 @@ impl Membership {
         self.config.assignors.iter().map(subscription).collect()
     }
 
-    /// When there may be something to do though nothing happens: the next such time after now.
+    /// The next time after `now` at which a timer creates new work.
     pub(super) fn wake(&self, now: Instant) -> Option<Instant> {
         let is_member = self.state != State::Idle;
         let times = [

@@ -1,5 +1,6 @@
-//! Members that die, hang and are cut off, a coordinator that fails over, answers that are lost: no partition has two readers at
-//! once, the group passes over nothing, and in the end everything is read again.
+//! Property test of group membership with members that crash, hang or lose their connection, coordinator
+//! failovers and lost responses. No partition has two owners at once, no record is skipped, and finally every
+//! partition has an owner.
 
 use super::*;
 use crate::backoff::Backoff;
@@ -16,15 +17,15 @@ const MEMBERS: usize = 3;
 
 #[derive(Clone, Copy, Debug)]
 enum Step {
-    /// The owner of a member polls.
+    /// A member's application polls.
     Poll {
         member: usize,
     },
-    /// The coordinator gets the oldest question of a member.
+    /// The coordinator receives a member's oldest request.
     Serve {
         member: usize,
     },
-    /// The oldest answer reaches a member, or its connection ends.
+    /// The member receives its oldest response, or loses its connection.
     Answer {
         member: usize,
         lost: bool,
@@ -32,27 +33,27 @@ enum Step {
     Wait {
         ms: u64,
     },
-    /// A member is killed, and another one started in its place.
+    /// A member is killed and replaced by a new one.
     Die {
         member: usize,
     },
-    /// Another broker coordinates the group.
+    /// Another broker becomes the coordinator.
     FailOver,
-    /// There is one partition more.
+    /// The topic gains a partition.
     Grow,
 }
 
-/// A member and its owner.
+/// A member and its application.
 struct Client {
-    /// Tells those apart who had the same place.
+    /// Distinguishes successive members at the same index.
     life: u64,
     core: Membership,
     waits: bool,
-    /// What the owner believes that it may read.
+    /// The partitions that the application believes it owns.
     reads: BTreeSet<Place>,
-    /// How far it has been handed out.
+    /// The next offset to return for each partition.
     positions: BTreeMap<Place, i64>,
-    /// What the last poll brought.
+    /// The records returned by the last poll.
     handed: Vec<(Place, i64)>,
     questions: VecDeque<(i32, Ask)>,
     answers: VecDeque<(u64, Told)>,
@@ -67,9 +68,9 @@ struct World {
     partitions: i32,
     now: Instant,
     draw: u64,
-    /// Who was given a partition in which generation.
+    /// The owner of each partition in each generation.
     owners: BTreeMap<(i32, Place), u64>,
-    /// What owners are done with.
+    /// The records that applications have finished processing.
     done: BTreeSet<(Place, i64)>,
 }
 
@@ -195,7 +196,7 @@ impl World {
         }
     }
 
-    /// As the task does.
+    /// Runs one iteration of the member task's loop.
     fn turn(&mut self, member: usize) {
         let client = &mut self.clients[member];
         let news = client.waits.then(|| client.core.news(self.now)).flatten();
@@ -221,7 +222,7 @@ impl World {
         }
     }
 
-    /// An owner that still waits is handed a record, if it has anything to read.
+    /// Returns one record to an application that is waiting in a poll, if it owns a partition.
     fn read(&mut self, member: usize) {
         let client = &mut self.clients[member];
         let next = client.core.held().iter().min_by_key(|place| client.positions[*place]).cloned();
@@ -259,7 +260,7 @@ impl World {
     fn begin(&mut self, member: usize, place: Place, from: i64) {
         let passed_over = (0..from).find(|offset| !self.done.contains(&(place.clone(), *offset)));
         assert_eq!(passed_over, None, "nobody has dealt with it, and {place:?} goes on at {from}");
-        // Whom the group has given up may not know it yet. It can read, and commit nothing.
+        // An evicted member may not know it yet. It can still read, but it cannot commit.
         let counts = |client: &Client| self.model.knows(&client.core.who.member);
         for (at, other) in self.clients.iter().enumerate().filter(|(at, _)| *at != member) {
             let both = counts(&self.clients[member]) && counts(other) && other.reads.contains(&place);

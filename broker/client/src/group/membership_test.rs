@@ -1,4 +1,4 @@
-//! What each refusal makes of a member, and what its owner hears, one case at a time.
+//! Tests how a member handles each coordinator error, and which changes its application sees.
 
 use super::*;
 use protocol::messages::metadata::{
@@ -19,7 +19,7 @@ fn config(assignors: &[Assignor]) -> GroupConfig {
     }
 }
 
-/// Asks for the next question, and answers it.
+/// Takes the member's next request and responds to it.
 fn answer(member: &mut Membership, now: Instant, told: impl FnOnce(&Question) -> Told) -> Question {
     let Ask { request, question } = member.ask(now).expect("it asks");
     let told = told(&question);
@@ -37,7 +37,8 @@ fn joined(generation: i32) -> Joined {
     Joined { who, assignor: "cooperative-sticky".into(), members: None, skip_assignment: false }
 }
 
-/// Enters a generation that gives it these, of which nothing is committed; what its owner hears.
+/// Joins a generation that assigns `partitions` with no committed offsets. Returns the change that the
+/// application sees.
 fn enter(member: &mut Membership, generation: i32, partitions: &[i32]) -> Option<Change> {
     assert_eq!(member.news(NOW), None);
     answer(member, NOW, |_| Told::Joined(joined(generation)));
@@ -63,7 +64,7 @@ fn cooperative(partitions: &[i32]) -> Membership {
     member(&[Assignor::CooperativeSticky], partitions)
 }
 
-/// The answer to a heartbeat.
+/// Responds to the next heartbeat.
 fn beat(member: &mut Membership, told: Told) {
     let later = member.next_beat;
     assert!(matches!(answer(member, later, |_| told), Question::Heartbeat(_)));
@@ -211,7 +212,7 @@ fn metadata(partitions: i32) -> Metadata {
     metadata
 }
 
-/// A member that leads another one, in a topic of three partitions; and what it has told the coordinator.
+/// Returns the leader of a two-member group on a three-partition topic, and its SyncGroup request.
 fn leader() -> (Membership, Question) {
     let mut member = Membership::new(config(&[Assignor::Range]), NOW);
     member.coordinator_found(1, NOW);
@@ -292,7 +293,7 @@ fn a_join_under_way_brings_nobody_back_whom_the_group_refuses() {
     member.coordinator_found(1, NOW);
     assert_eq!(member.news(NOW), None);
     let join = member.ask(NOW).expect("a join");
-    // Somebody else was asked who coordinates the group, because the join took long.
+    // The slow join triggered a coordinator lookup, which fails.
     member.coordinator_not_found(Some(ErrorCode::GroupAuthorizationFailed), NOW, 0);
     member.answered(join.request, Told::Joined(joined(1)), NOW, 0);
     assert_eq!(member.refusal(), Some(ErrorCode::GroupAuthorizationFailed));

@@ -1,21 +1,22 @@
-//! A member of a consumer group: partitions that are shared out among all who read, and offsets that outlive them.
+//! A consumer group member: partitions are divided among the members, and committed offsets outlive them.
 //!
 //! ```text
-//! handle ──poll, commit──▶ task ── membership ┬ coordinator   which broker looks after the group
-//!    ▲                      │                 ├ assignor      who reads what, where this member has to say
-//!    └──records, changes────┤                 └ requests      what goes over the wire
-//!                           └── consumer      reads what the member was given
+//! handle ──poll, commit──▶ task ── membership ┬ coordinator   finds the group's coordinator
+//!    ▲                      │                 ├ assignor      assigns partitions if this member leads
+//!    └──records, changes────┤                 └ requests      builds requests, parses responses
+//!                           └── consumer      reads the assigned partitions
 //! ```
 //!
-//! It speaks Kafka's classic protocol, in which one of the members assigns, and can be in one group with members that others
-//! wrote. Everything but `handle` and `task` is pure. What `membership_prop` holds the core to is this:
+//! It uses Kafka's classic protocol, in which one member computes the assignment, and can share a group with
+//! other client libraries. Everything except `handle` and `task` is pure. `membership_prop` checks these
+//! properties:
 //!
-//! * no partition is read by two members of one generation, and none passes from one member to another before the first one's
-//!   owner has polled since it was told;
-//! * once nothing fails any more, each partition has a member that reads it from where the group has got to.
+//! * No partition has two owners in one generation, and none moves before the old owner's application has
+//!   been notified and has polled again.
+//! * Once faults stop, every partition has an owner that resumes from the group's committed offset.
 //!
-//! A record is read at least once by the group, as long as nothing is committed before it has been dealt with. By themselves,
-//! members commit what earlier polls handed out when their owner polls again.
+//! Delivery is at least once, provided that no offset is committed before its record is processed.
+//! Auto-commit covers only the records of earlier polls, when the application polls again.
 
 mod assignor;
 mod config;

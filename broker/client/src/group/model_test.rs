@@ -1,5 +1,5 @@
-//! A group's coordinator, as small as it can be: one group, the classic protocol, Kafka's refusals. What it has written down it
-//! knows after a failover: the last generation that was synced, and offsets.
+//! A minimal model of a group coordinator: one group, the classic protocol and Kafka's error codes. The last
+//! synced generation and the offsets survive a failover.
 
 use super::config::{GroupConfig, Offsets};
 use super::membership::{Joined, Question, Told, Who};
@@ -8,14 +8,14 @@ use model::time::Instant;
 use protocol::ErrorCode;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A client and its request.
+/// A client incarnation and its request ID.
 type Asker = (u64, u64);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Phase {
-    /// Members join, since then.
+    /// Waiting for members to join, since this time.
     Preparing(Instant),
-    /// The leader assigns.
+    /// Waiting for the leader's assignment.
     Completing,
     Stable,
 }
@@ -35,15 +35,15 @@ struct Group {
     members: BTreeMap<String, Known>,
 }
 
-/// The coordinator.
+/// The model coordinator.
 pub(super) struct Model {
     config: GroupConfig,
-    /// Where it is.
+    /// The coordinator's node ID.
     pub(super) node: i32,
     group: Group,
     written: Group,
     offsets: Offsets,
-    /// Ids that were given and not joined with.
+    /// Member IDs that were issued but have not joined yet.
     named: BTreeSet<String>,
     next_name: u64,
     joining: BTreeMap<String, Asker>,
@@ -69,7 +69,7 @@ impl Model {
         }
     }
 
-    /// Whether this is a member whom the group counts on.
+    /// Whether `member` is a current member of the group.
     pub(super) fn knows(&self, member: &str) -> bool {
         self.group.members.contains_key(member)
     }
@@ -78,7 +78,7 @@ impl Model {
         std::mem::take(&mut self.answers)
     }
 
-    /// Another broker takes over, with what was written down.
+    /// Moves the coordinator to another broker, keeping only the persisted state.
     pub(super) fn fail_over(&mut self, now: Instant) {
         self.node += 1;
         self.group = self.written.clone();
@@ -184,7 +184,7 @@ impl Model {
         }
     }
 
-    /// When everybody is there, the next generation begins.
+    /// Starts the next generation once all members have joined.
     fn try_join(&mut self, now: Instant) {
         let everybody = self.group.members.keys().all(|name| self.joining.contains_key(name));
         if !matches!(self.group.phase, Phase::Preparing(_)) || !everybody {

@@ -1,7 +1,7 @@
-//! The member's questions and their answers, between what the core means and what goes over the wire.
+//! Converts between the membership state machine's types and the protocol's requests and responses.
 //!
-//! Old brokers look after groups with other fields of the same messages. What is written here needs Kafka 3.0 or later, which
-//! is a broker that tells about several groups at once.
+//! Older versions of these messages use different fields. This module needs Kafka 3.0 or later, which
+//! supports several groups per request.
 
 use super::assignor::Assignor;
 use super::config::{GroupConfig, Offsets, Place};
@@ -23,9 +23,9 @@ use protocol::messages::offset_fetch::{
 use protocol::messages::sync_group::{SyncGroupRequest, SyncGroupRequestAssignment, SyncGroupResponse};
 use records::consumer_protocol::PROTOCOL_TYPE;
 
-/// The last version of OffsetCommit and OffsetFetch that names topics by name, as the core knows them.
+/// The last version of OffsetCommit and OffsetFetch that identifies topics by name, as the core does.
 pub(super) const NAMED_VERSION: i16 = 9;
-/// What FindCoordinator calls groups.
+/// The FindCoordinator key type for groups.
 const GROUPS: i8 = 0;
 
 pub(super) fn find(config: &GroupConfig) -> FindCoordinatorRequest {
@@ -36,7 +36,7 @@ pub(super) fn find(config: &GroupConfig) -> FindCoordinatorRequest {
     }
 }
 
-/// The coordinator: its node, host and port.
+/// Returns the coordinator's node ID, host and port.
 pub(super) fn found(answer: FindCoordinatorResponse) -> Result<(i32, String, i32), ErrorCode> {
     let coordinator = answer.coordinators.into_iter().next().ok_or(ErrorCode::UnknownServerError)?;
     match ErrorCode::from_code(coordinator.error_code) {
@@ -132,7 +132,7 @@ pub(super) fn leave(config: &GroupConfig, who: Who) -> LeaveGroupRequest {
     }
 }
 
-/// Whoever leaves has left, whatever is said to it.
+/// The member has left regardless of the error code.
 pub(super) fn left(_: LeaveGroupResponse) -> Told {
     Told::Done
 }
@@ -165,8 +165,8 @@ pub(super) fn commit(config: &GroupConfig, who: Who, offsets: Offsets) -> Offset
     }
 }
 
-/// The first refusal stands for all of them: the same offsets are committed again. That a topic is gone says nothing about the
-/// others, and stands only where nothing else was refused.
+/// Returns the first partition error, because a retry commits all offsets again. UNKNOWN_TOPIC_OR_PARTITION
+/// does not affect other partitions, so it is returned only if there is no other error.
 pub(super) fn committed(answer: OffsetCommitResponse) -> Told {
     let partitions = answer.topics.iter().flat_map(|topic| &topic.partitions);
     let refusals = partitions.map(|partition| partition.error_code).filter(|code| *code != 0);

@@ -1,9 +1,9 @@
-//! Answers that say several things at once.
+//! Tests responses that contain several different error codes.
 
 use super::*;
 use protocol::messages::offset_commit::{OffsetCommitResponsePartition, OffsetCommitResponseTopic};
 
-/// What a commit comes to whose partitions are answered so.
+/// The outcome of a commit whose partitions return `codes`.
 fn told(codes: &[ErrorCode]) -> Told {
     let partition =
         |code: &ErrorCode| OffsetCommitResponsePartition { partition_index: 0, error_code: *code as i16 };

@@ -1,7 +1,9 @@
-//! The member at work: it carries the core's questions to the coordinator, and reads what the core holds.
+//! The member's background task: sends the core's requests to the coordinator and reads the assigned
+//! partitions.
 //!
-//! It goes on while its owner is busy with records, so that heartbeats keep their time. What it reads it reads only while the
-//! owner waits: what a poll brings is all that the owner has, and nothing of it is committed before the next one.
+//! The task keeps sending heartbeats while the application processes records. It reads records only while the
+//! application waits in a poll, so positions cover exactly what polls have returned, and those are not
+//! auto-committed before the next poll.
 
 use super::config::{Assignment, Change, CommitError, GroupConfig, MemberError, Offsets, Place, Polled};
 use super::handle::Command;
@@ -17,12 +19,13 @@ use runtime::Runtime;
 use std::collections::{BTreeSet, VecDeque};
 use tokio::sync::{mpsc, oneshot};
 
-/// By so much a join may take longer than the others are waited for.
+/// The margin that the JoinGroup request timeout adds to the rebalance timeout.
 const JOIN_LAPSE: Duration = Duration::from_secs(5);
 
-/// An answer to one of its questions.
+/// A response to one of the task's requests.
 enum Answer {
-    /// Who coordinates: node, host and port. None: nobody said.
+    /// The coordinator's node ID, host and port, or an error code. `Err(None)` means that no response
+    /// arrived.
     Found(Result<(i32, String, i32), Option<ErrorCode>>),
     Told {
         request: u64,
@@ -30,7 +33,7 @@ enum Answer {
     },
 }
 
-/// What happened.
+/// The input that woke the task.
 enum Step<R: Runtime> {
     Event(crate::cluster::Event<R, Answer>),
     Command(Option<Command>),
@@ -38,7 +41,7 @@ enum Step<R: Runtime> {
     Time,
 }
 
-/// An owner that waits in a poll.
+/// A poll in which the application is waiting.
 struct Poll {
     deadline: Instant,
     polled: oneshot::Sender<Result<Polled, MemberError>>,
@@ -46,19 +49,19 @@ struct Poll {
 
 struct Task<R: Runtime> {
     runtime: R,
-    /// For the coordinator, and for what the leader of a group has to know. What is read has connections of its own: a broker
-    /// answers in order, and it may think about a fetch or a join for long.
+    /// Connections for the coordinator and for the group leader's metadata. The consumer has its own, because
+    /// a broker responds in order and may delay a fetch or a join for a long time.
     cluster: Cluster<R, Answer>,
     reader: Consumer<R>,
     core: Membership,
     reset: Reset,
-    /// What the reader reads.
+    /// The partitions assigned to `reader`.
     reading: BTreeSet<Place>,
-    /// What can't be read; to be told.
+    /// Partition errors that have not been reported yet.
     errors: VecDeque<ConsumeError>,
-    /// Who has been asked for the coordinator.
+    /// The brokers that have been tried for FindCoordinator.
     finders: Round,
-    /// Where the coordinator was that was asked last.
+    /// The coordinator to which requests were last sent.
     coordinator: Option<i32>,
     poll: Option<Poll>,
     commit: Option<(Instant, oneshot::Sender<Result<(), CommitError>>)>,
@@ -96,19 +99,19 @@ pub(super) async fn run<R: Runtime>(
             }
             Step::Read(Ok(records)) => task.answer_poll(Ok(Polled::Records(records))),
             Step::Read(Err(error)) => {
-                // It may be the topic that is gone: whoever leads the group has to know.
+                // The topic may have been deleted, which the group leader must notice.
                 task.cluster.metadata_mut().stale();
                 task.answer_poll(Err(MemberError::Partition(error)));
             }
             Step::Command(Some(command)) => task.command(command),
-            // Its owner has dropped it: it goes without a word, as if it had died.
+            // The handle was dropped. Exit without a LeaveGroup request, as after a crash.
             Step::Command(None) => return,
         }
     }
 }
 
 impl<R: Runtime> Task<R> {
-    /// Does everything that can be done now. True when its owner goes, and nothing is left to do.
+    /// Does all work that is possible now. Returns true once the member has finished leaving.
     fn turn(&mut self) -> bool {
         let (now, draw) = (self.runtime.now(), self.runtime.draw());
         if self.has_left(now) {
@@ -123,7 +126,7 @@ impl<R: Runtime> Task<R> {
             self.core.commit(why, self.progress(), now);
         }
         for topic in self.core.topics() {
-            // One that is too many stays unknown, and nobody reads it.
+            // A topic beyond the tracking limit stays unknown and is not read.
             self.cluster.metadata_mut().want(&topic);
         }
         self.cluster.turn();
@@ -134,7 +137,8 @@ impl<R: Runtime> Task<R> {
         false
     }
 
-    /// Tells an owner that waits what it has to hear before it is handed more records.
+    /// Completes a waiting poll with an error, an assignment change or a timeout. These take priority over
+    /// records.
     fn serve_owner(&mut self, now: Instant) {
         if self.poll.is_none() {
             return;
@@ -158,12 +162,12 @@ impl<R: Runtime> Task<R> {
 
     fn answer_poll(&mut self, polled: Result<Polled, MemberError>) {
         if let Some(poll) = self.poll.take() {
-            // An owner that is gone is noticed by its commands' end.
+            // A dropped handle is detected when the command channel closes.
             let _ = poll.polled.send(polled);
         }
     }
 
-    /// Reads what is new, from where the group has got to.
+    /// Starts reading newly assigned partitions at their committed offsets.
     fn begin(&mut self, assignment: &Assignment) {
         for (place, read) in &assignment.added {
             let start = match (read, self.reset) {
@@ -184,7 +188,7 @@ impl<R: Runtime> Task<R> {
         }
     }
 
-    /// Reads no more what is others'.
+    /// Stops reading the partitions that the member no longer owns.
     fn let_go(&mut self) {
         let Task { reader, core, reading, errors, .. } = self;
         reading.retain(|place| {
@@ -197,7 +201,7 @@ impl<R: Runtime> Task<R> {
         });
     }
 
-    /// How far everything has been read that it has.
+    /// The current positions of all owned partitions.
     fn progress(&self) -> Offsets {
         let read = |place: &Place| Some((place.clone(), self.reader.progress(&place.0, place.1)?));
         self.core.held().iter().filter_map(read).collect()
@@ -221,7 +225,8 @@ impl<R: Runtime> Task<R> {
     fn ask_coordinator(&mut self, now: Instant, draw: u64) {
         let node = self.core.coordinator().node();
         if let Some(before) = self.coordinator.take_if(|before| Some(*before) != node) {
-            // What is still under way there must not be overtaken by what is asked elsewhere.
+            // Close the old connection, so that its in-flight requests cannot interleave with those to the
+            // new coordinator.
             self.cluster.hang_up(before);
         }
         let Some(node) = node else { return };
@@ -316,7 +321,7 @@ impl<R: Runtime> Task<R> {
             }
             Command::Starts { told } => {
                 let found = |place: &Place| Some((place.clone(), self.reader.found(&place.0, place.1)?));
-                // An owner that is gone is noticed by its commands' end.
+                // A dropped handle is detected when the command channel closes.
                 let _ = told.send(self.core.held().iter().filter_map(found).collect());
             }
             Command::Leave { deadline, left } => {
@@ -325,7 +330,7 @@ impl<R: Runtime> Task<R> {
         }
     }
 
-    /// Tells the owner what became of its commit, or that there was nobody to send it to.
+    /// Reports the result of the application's commit, or that it could not be sent before its deadline.
     fn tell_commit(&mut self, now: Instant) {
         let Some((deadline, _)) = self.commit else { return };
         let outcome = self.core.committed().or_else(|| {
@@ -359,7 +364,7 @@ impl<R: Runtime> Task<R> {
         }
     }
 
-    /// When there is something to do though nothing happens.
+    /// The time of the next timer.
     fn wake(&mut self) -> Instant {
         let now = self.runtime.now();
         let finding = self.core.coordinator().is_wanted(now).then(|| self.cluster.retry_any_at());
@@ -369,12 +374,12 @@ impl<R: Runtime> Task<R> {
             self.leave.as_ref().map(|(deadline, _)| *deadline),
         ];
         let others = [self.core.wake(now), finding, Some(self.cluster.wake())];
-        // What is due already and can't be done waits for an event.
+        // Work that is already due but blocked waits for an event.
         owner.into_iter().chain(others).flatten().filter(|at| *at > now).min().unwrap_or(Instant(u64::MAX))
     }
 }
 
-/// The error code of a question that this side can't even put; none where it only was not put now.
+/// Maps a permanent failure to send a request to an error code. Returns `None` for a transient failure.
 fn unasked(error: &CallError) -> Option<ErrorCode> {
     match error {
         CallError::Unspoken | CallError::Encode(_) => Some(ErrorCode::UnsupportedVersion),

@@ -1,4 +1,4 @@
-//! A member and a broker that looks after its group: what is said, and when.
+//! Tests the sequence and timing of a member's requests against a mock coordinator.
 
 #![allow(clippy::disallowed_types)]
 
@@ -42,10 +42,11 @@ const APIS: [(ApiKey, i16); 10] = [
     (ApiKey::ListOffsets, 5),
 ];
 
-/// What the broker was asked, but for versions, metadata and records.
+/// The requests that the broker received, except ApiVersions, Metadata and Fetch.
 type Heard = Arc<Mutex<Vec<ApiKey>>>;
 
-/// A broker whose group has read the only partition up to offset 2 of 3, and gives it to whoever joins; or refuses to.
+/// A broker with one three-record partition, committed at offset 2. It responds to JoinGroup with
+/// `join_error` and assigns the partition to the member.
 fn broker(heard: Heard, refusal: ErrorCode) -> Answering {
     Box::new(move |asked| {
         let api = ApiKey::from_key(asked.api_key).expect("an API");

@@ -1,7 +1,8 @@
-//! Records that go together: built as they come, closed when they are first sent, signed with a sequence.
+//! A producer batch. It is built as records arrive, closed when first sent, and stamped with a sequence
+//! number.
 //!
-//! A batch is compressed once. What a new attempt may change is its producer's epoch and its sequence, which are in the
-//! header: they are stamped there, and the checksum computed anew.
+//! A batch is compressed once. A retry may change only the producer ID, epoch and sequence in the header,
+//! after which the CRC is recomputed.
 
 use super::record::Record;
 use bytes::{Bytes, BytesMut};
@@ -10,43 +11,43 @@ use model::{LeaderEpoch, ProducerId, Timestamp};
 use protocol::ErrorCode;
 use records::batch::{BatchBuilder, BatchHeader, Compression, HEADER_LEN};
 
-/// A producer, as brokers know it.
+/// A producer ID and epoch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Identity {
     pub(super) id: ProducerId,
     pub(super) epoch: i16,
 }
 
-/// Where an attempt to deliver a batch stands.
+/// The delivery state of a batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Stand {
-    /// Never sent, or not under the sequence that it will get.
+    /// Not sent yet, or waiting for a new sequence number after an epoch bump.
     Waiting,
-    /// Sent within this request, to a broker that led in this epoch.
+    /// Sent in `request` to `node`, the leader in `epoch`.
     InFlight { request: u64, node: i32, epoch: LeaderEpoch },
-    /// To be sent again: not before then, unless another leads than in this epoch.
+    /// Waiting for a retry at `not_before`, or earlier if the leader epoch exceeds `epoch`.
     Back { not_before: Instant, epoch: LeaderEpoch },
 }
 
-/// A batch.
+/// A batch of records for one partition.
 #[derive(Debug)]
 pub(super) struct Batch {
-    /// Ascending in the order in which records were given.
+    /// The batch ID, which increases in submission order.
     pub(super) id: u64,
     pub(super) stand: Stand,
-    /// Of its first record; none before it is sent under one.
+    /// The base sequence, or `None` until one is assigned.
     pub(super) sequence: Option<i32>,
-    /// An attempt may have put it into the log.
+    /// Whether an earlier attempt may have appended the batch.
     pub(super) doubt: bool,
-    /// Attempts that have failed since the last one that was answered well.
+    /// The number of failed attempts.
     pub(super) failures: u32,
-    /// What the last answer said.
+    /// The error code of the last failed attempt, if it got a response.
     pub(super) last: Option<ErrorCode>,
-    /// When its first record was given.
+    /// The time at which the first record was submitted.
     pub(super) created: Instant,
-    /// What it is charged for in the buffer.
+    /// The bytes that the batch counts against the buffer limit.
     pub(super) charge: usize,
-    /// Its records, as their producer's handle knows them. Empty when their fate has been told.
+    /// The tickets of its records. The list is empty once their outcome has been reported.
     pub(super) tickets: Vec<u64>,
     body: Body,
 }
@@ -73,7 +74,7 @@ impl Batch {
         }
     }
 
-    /// Takes a record, if it is still open and small enough for that. The first one is always taken.
+    /// Appends a record if the batch is open and has space. The first record is always accepted.
     pub(super) fn push(&mut self, ticket: u64, record: &Record, wall_ms: i64, bytes_max: usize) -> bool {
         let Body::Open(builder) = &mut self.body else { return false };
         let bytes = record.bytes_max();
@@ -89,7 +90,7 @@ impl Batch {
         true
     }
 
-    /// Whether it has grown to its size, or can take no more for another reason.
+    /// Whether the batch has reached its size limit or is closed.
     pub(super) fn is_full(&self, bytes_max: usize) -> bool {
         match &self.body {
             Body::Open(builder) => builder.uncompressed_len() >= bytes_max,
@@ -97,16 +98,16 @@ impl Batch {
         }
     }
 
-    /// Bytes of it in a request, at most.
+    /// An upper bound on the batch's size in a request, in bytes.
     pub(super) fn bytes_max(&self) -> usize {
         match &self.body {
-            // What does not compress grows by a little.
+            // Incompressible data grows slightly.
             Body::Open(builder) => builder.uncompressed_len() + builder.uncompressed_len() / 64 + 64,
             Body::Closed { batch, .. } => batch.len(),
         }
     }
 
-    /// How many records it has. Closes it.
+    /// Closes the batch and returns its record count.
     pub(super) fn close(&mut self) -> i32 {
         match &mut self.body {
             Body::Closed { records, .. } => *records,
@@ -120,7 +121,7 @@ impl Batch {
         }
     }
 
-    /// Its bytes, signed with its sequence if it has one. Closes it.
+    /// Closes the batch and returns its bytes, stamped with the producer and sequence if it has one.
     pub(super) fn bytes(&mut self, identity: Option<Identity>) -> Bytes {
         self.close();
         let Body::Closed { batch, .. } = &mut self.body else { unreachable!("closed above") };

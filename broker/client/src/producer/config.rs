@@ -1,23 +1,23 @@
-//! How a producer behaves: Kafka's configurations, as values.
+//! The producer's configuration, which mirrors Kafka's producer configs.
 
 use crate::backoff::Backoff;
 use model::time::Duration;
 use records::batch::Compression;
 use std::fmt;
 
-/// Who must have a record before it counts as delivered (`acks`).
+/// The replicas that must have a record before it counts as delivered (`acks`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Acks {
-    /// Nobody: it is delivered when it has been sent.
+    /// No acknowledgement: a record counts as delivered once it is sent.
     None,
     /// The partition's leader.
     Leader,
-    /// Every replica in sync.
+    /// All replicas in the ISR.
     All,
 }
 
 impl Acks {
-    /// Its number on the wire.
+    /// The value of the request's `acks` field.
     pub fn wire(self) -> i16 {
         match self {
             Acks::None => 0,
@@ -32,38 +32,40 @@ impl Acks {
 pub struct ProducerConfig {
     /// `acks`.
     pub acks: Acks,
-    /// Whether what is sent again is written once (`enable.idempotence`). Needs [`Acks::All`].
+    /// Whether retries are deduplicated (`enable.idempotence`). Requires [`Acks::All`].
     pub idempotent: bool,
     /// How long a batch waits for more records (`linger.ms`).
     pub linger: Duration,
-    /// A batch is sent when it has grown to this (`batch.size`).
+    /// The size in bytes at which a batch is sent (`batch.size`).
     pub batch_bytes: usize,
     /// How batches are compressed (`compression.type`).
     pub compression: Compression,
-    /// Requests under way to one broker, and batches of one partition that nothing is known of; 1 to 5
-    /// (`max.in.flight.requests.per.connection`).
+    /// The maximum number of in-flight requests per broker and of unacknowledged batches per partition, from
+    /// 1 to 5 (`max.in.flight.requests.per.connection`).
     pub in_flight_max: usize,
-    /// The longest request, but for its header (`max.request.size`).
+    /// The maximum request size in bytes, excluding the header (`max.request.size`).
     pub request_bytes_max: usize,
-    /// Records that are not delivered yet; more wait (`buffer.memory`).
+    /// The maximum total size of undelivered records, in bytes (`buffer.memory`). Sends wait at the limit.
     pub buffer_bytes_max: usize,
-    /// From when a record is given until it is told as undelivered, at the latest (`delivery.timeout.ms`).
+    /// The maximum time from submitting a record to reporting its outcome (`delivery.timeout.ms`).
     pub delivery_timeout: Duration,
-    /// How long the leader may wait for other replicas (`timeout.ms` of the request: `request.timeout.ms` of clients).
+    /// The time the leader may wait for its followers: the request's `timeout.ms`, which Kafka's clients set
+    /// to `request.timeout.ms`.
     pub replicas_timeout: Duration,
-    /// When a broker has been silent for so long, others are asked whether it still leads what it was asked for; and again
-    /// each time that it is over. Whoever gives no id in that time is not waited for, either.
+    /// The time after which a broker counts as unresponsive. The producer then refreshes its metadata from
+    /// other brokers, and repeats that at this interval. InitProducerId is also sent to another broker after
+    /// this time.
     pub patience: Duration,
-    /// Between attempts (`retry.backoff.ms`, `retry.backoff.max.ms`).
+    /// The backoff between retries (`retry.backoff.ms`, `retry.backoff.max.ms`).
     pub backoff: Backoff,
 }
 
-/// What makes no sense.
+/// An invalid producer configuration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RulesError {
-    /// Idempotence means that every replica in sync has it.
+    /// Idempotence is enabled without acks=all.
     IdempotentWithoutAll,
-    /// The number of requests under way.
+    /// The in-flight limit is outside the range 1 to 5.
     InFlight(usize),
     /// A batch would not fit into a request.
     BatchBytes,
@@ -89,12 +91,13 @@ impl Default for ProducerConfig {
 }
 
 impl ProducerConfig {
-    /// Refuses what makes no sense.
+    /// Validates the configuration.
     pub fn check(&self) -> Result<(), RulesError> {
         if self.idempotent && self.acks != Acks::All {
             return Err(RulesError::IdempotentWithoutAll);
         }
-        // A broker remembers a producer's last five batches of a partition: of one that is older it can't tell the offset.
+        // A broker keeps a producer's last five batches per partition, and cannot return the offset of an
+        // older one.
         if !(1..=5).contains(&self.in_flight_max) {
             return Err(RulesError::InFlight(self.in_flight_max));
         }

@@ -1,8 +1,9 @@
-//! The producer's core: which records go where, what to ask which broker now, and what its answers mean.
+//! The producer's pure core: partitions records, builds the requests for each broker and applies the
+//! responses.
 //!
-//! It is asked in rounds: [`Core::tick`] with what is known, [`Core::nodes`] for the brokers that there is something for,
-//! [`Core::request`] for each that is connected; answers come back through [`Core::answered`]. What becomes of records
-//! collects in [`Core::fates`].
+//! The task calls [`Core::tick`] with the current metadata, [`Core::nodes`] for the brokers with ready
+//! batches, and [`Core::request`] for each connected one. It passes responses to [`Core::handle_response`]
+//! and collects results from [`Core::take_outcomes`].
 
 use super::batch::Identity;
 use super::config::ProducerConfig;
@@ -17,25 +18,25 @@ use protocol::ErrorCode;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Bound;
 
-/// A partition, by its topic's name.
+/// A topic name and a partition index.
 pub(super) type Place = (String, i32);
 
-/// When the core is asked, and with what luck.
+/// The current time and a random value, passed in to keep the core pure.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Moment {
     pub(super) now: Instant,
-    /// Random.
+    /// A random value for jitter and partition choice.
     pub(super) draw: u64,
 }
 
-/// What one broker is to be asked.
+/// The batches to send to one broker in one request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Ask {
     pub(super) request: u64,
     pub(super) batches: Vec<(Place, Bytes)>,
 }
 
-/// A request under way.
+/// An in-flight request.
 #[derive(Debug)]
 struct UnderWay {
     node: i32,
@@ -43,7 +44,7 @@ struct UnderWay {
     batches: BTreeMap<Place, u64>,
 }
 
-/// A record whose topic is not known yet.
+/// A record that waits for its topic's metadata.
 #[derive(Debug)]
 struct Unplaced {
     ticket: u64,
@@ -52,20 +53,20 @@ struct Unplaced {
     created: Instant,
 }
 
-/// The producer's id.
+/// The state of the producer ID.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Naming {
-    /// To be asked for, not before then.
+    /// InitProducerId must be sent, but not before this time.
     Unnamed(Instant),
-    /// Since then.
+    /// InitProducerId has been in flight since this time.
     Asked(Instant),
     Named(Identity),
-    /// The brokers give none.
+    /// InitProducerId failed with a non-retriable error.
     Refused(ErrorCode),
 }
 
 impl Naming {
-    /// When a broker is to be asked, if one is to be at all.
+    /// The time at which to send InitProducerId, if it is needed.
     fn due(self, patience: Duration) -> Option<Instant> {
         match self {
             Naming::Unnamed(not_before) => Some(not_before),
@@ -82,12 +83,12 @@ pub(super) struct Core {
     unplaced: BTreeMap<String, VecDeque<Unplaced>>,
     partitioner: Partitioner,
     naming: Naming,
-    /// How often in a row the brokers gave no id.
+    /// The number of consecutive InitProducerId failures.
     unnamed: u32,
     under_way: BTreeMap<u64, UnderWay>,
     next_request: u64,
     next_ticket: u64,
-    /// Whose turn it was last: others come first.
+    /// The partition that was last added to a request. The next request starts after it.
     served: Option<Place>,
     flushing: bool,
     unplaced_charge: usize,
@@ -117,7 +118,7 @@ impl Core {
         &self.rules
     }
 
-    /// Takes a record and gives it a ticket.
+    /// Accepts a record and returns its ticket.
     pub(super) fn push(
         &mut self,
         record: Record,
@@ -153,17 +154,17 @@ impl Core {
         ticket
     }
 
-    /// Bytes that records take that are not told of yet.
+    /// The buffer bytes used by records without an outcome.
     pub(super) fn charge(&self) -> usize {
         self.unplaced_charge + self.lanes.values().map(Lane::charge).sum::<usize>()
     }
 
-    /// From now on nothing waits for more records, or it does again.
+    /// Sets whether batches are sent without waiting for `linger`.
     pub(super) fn flush(&mut self, flushing: bool) {
         self.flushing = flushing;
     }
 
-    /// Looks at everything anew: records find their partitions, what is overdue is told, who leads no more is given up.
+    /// Partitions waiting records, expires overdue batches and abandons requests to former leaders.
     pub(super) fn tick(&mut self, metadata: &Metadata, moment: Moment) {
         self.place_all(metadata, moment);
         let around =
@@ -188,20 +189,20 @@ impl Core {
         }
     }
 
-    /// Whether an id of the producer is to be asked for now. Any broker can give one, so one that is silent is not waited for.
+    /// Whether to send InitProducerId now. Any broker can serve it, so a slow request is repeated elsewhere.
     pub(super) fn wants_name(&self, now: Instant) -> bool {
         self.naming.due(self.rules.patience).is_some_and(|due| due <= now)
             && self.lanes.values().any(|lane| lane.needs_identity(&self.rules))
     }
 
-    /// It has been asked for.
+    /// Records that InitProducerId was sent.
     pub(super) fn name_asked(&mut self, now: Instant) {
         self.naming = Naming::Asked(now);
     }
 
-    /// It was given, or refused, or there was no answer.
+    /// Applies the result of InitProducerId. `Err(None)` means that no response arrived.
     pub(super) fn named(&mut self, answer: Result<Identity, Option<ErrorCode>>, moment: Moment) {
-        // One of several that were asked has answered before.
+        // Another broker has already responded.
         if matches!(self.naming, Naming::Named(_) | Naming::Refused(_)) {
             return;
         }
@@ -218,7 +219,7 @@ impl Core {
         };
     }
 
-    /// The brokers that there is something for.
+    /// The brokers that have a ready batch and are below the in-flight limit.
     pub(super) fn nodes(&self, metadata: &Metadata, moment: Moment) -> BTreeSet<i32> {
         let mut nodes = BTreeSet::new();
         for (place, lane) in &self.lanes {
@@ -238,7 +239,7 @@ impl Core {
         nodes
     }
 
-    /// What a broker is to be asked now, as one request; batches that are in it are under way from then on.
+    /// Builds the next request for a broker and marks its batches as in flight.
     pub(super) fn request(&mut self, node: i32, metadata: &Metadata, moment: Moment) -> Option<Ask> {
         let count = self.under_way.values().filter(|under_way| under_way.node == node).count();
         if count >= self.rules.in_flight_max {
@@ -254,7 +255,7 @@ impl Core {
             let lane = &self.lanes[&place];
             let identity = self.identity(lane);
             let Some(bytes) = lane.ready(leader, identity, self.around(moment)) else { continue };
-            // One that is larger than all the room has a request to itself.
+            // A batch above the size limit is sent in a request of its own.
             if bytes > room && !batches.is_empty() {
                 continue;
             }
@@ -268,14 +269,14 @@ impl Core {
         if batches.is_empty() {
             return None;
         }
-        // Partitions of a topic next to each other share its entry in the request.
+        // Adjacent partitions of a topic share one entry in the request.
         batches.sort_by(|(a, _): &(Place, Bytes), (b, _)| a.cmp(b));
         self.next_request += 1;
         self.under_way.insert(request, UnderWay { node, since: moment.now, batches: ids });
         Some(Ask { request, batches })
     }
 
-    /// What a request came to, by partition; `others` for those that the answer does not speak of.
+    /// Applies a response by partition. `others` is the result for the partitions that it omits.
     pub(super) fn answered(
         &mut self,
         request: u64,
@@ -293,13 +294,14 @@ impl Core {
         }
     }
 
-    /// Brokers that have been silent for so long that others had better be asked who leads.
+    /// The brokers whose responses are so late that the producer should refresh its metadata from other
+    /// brokers.
     pub(super) fn suspects(&self, now: Instant) -> BTreeSet<i32> {
         let silent = |under_way: &&UnderWay| under_way.since + self.rules.patience <= now;
         self.under_way.values().filter(silent).map(|under_way| under_way.node).collect()
     }
 
-    /// Tells everything as undelivered that is not told of yet.
+    /// Fails all records that have no outcome yet.
     pub(super) fn abort(&mut self, cause: &Cause) {
         for unplaced in std::mem::take(&mut self.unplaced).into_values().flatten() {
             let fate = Undelivered { cause: cause.clone(), definite: true };
@@ -311,12 +313,12 @@ impl Core {
         }
     }
 
-    /// What has become of records since it was asked for last.
+    /// Takes the outcomes that have accumulated since the last call.
     pub(super) fn fates(&mut self) -> Vec<Fate> {
         std::mem::take(&mut self.fates)
     }
 
-    /// When there may be something new to do, though nothing happens: the next such time after now.
+    /// The next time after `now` at which a timer creates new work.
     pub(super) fn wake(&self, now: Instant) -> Option<Instant> {
         let lanes = self.lanes.values().flat_map(|lane| lane.wakes(&self.rules));
         let unplaced = self.unplaced.values().filter_map(VecDeque::front);
@@ -330,7 +332,7 @@ impl Core {
         Around { now: moment.now, rules: &self.rules, flushing: self.flushing, draw: moment.draw }
     }
 
-    /// The id that a lane begins with, if it has none.
+    /// The producer ID for a queue that has none yet, unless the queue has exhausted it.
     fn identity(&self, lane: &Lane) -> Option<Identity> {
         match self.naming {
             Naming::Named(identity) if !lane.has_spent(identity) => Some(identity),
@@ -338,7 +340,7 @@ impl Core {
         }
     }
 
-    /// Every partition, the one behind that which was served last first.
+    /// All partitions in round-robin order, starting after `last_served`.
     fn in_turn(&self) -> Vec<Place> {
         let Some(served) = &self.served else { return self.lanes.keys().cloned().collect() };
         let behind = self.lanes.range((Bound::Excluded(served), Bound::Unbounded));
@@ -375,7 +377,7 @@ impl Core {
         }
     }
 
-    /// Puts a record into its partition's lane. Its topic is known.
+    /// Adds a record to its partition's queue. The topic's metadata must be known.
     fn place(&mut self, unplaced: Unplaced, metadata: &Metadata, moment: Moment) {
         let Unplaced { ticket, record, wall_ms, created } = unplaced;
         let topic = metadata.topic(&record.topic).expect("its topic is known");
@@ -400,7 +402,7 @@ impl Core {
     }
 }
 
-/// Who leads a partition, if anybody does.
+/// The leader of a partition, if it has one.
 fn leader(metadata: &Metadata, (topic, partition): &Place) -> Option<(i32, Leader)> {
     let leader = metadata.leader(topic, *partition)?;
     Some((leader.node?, leader))

@@ -1,13 +1,14 @@
-//! A producer against a model of brokers, in a world where requests come late, answers get lost and leaders change.
+//! Property test of the producer against model brokers, with delayed requests, lost responses and leader
+//! changes.
 //!
-//! The model is Kafka's idea of a partition's leader: a log, of which a new leader may lack what was not committed, and for
-//! each producer the epoch, the last sequence and the last five batches, read from the log. Requests of a connection that
-//! broke may still arrive. Whatever happens, in the end
+//! The model follows Kafka's partition leader. A new leader may lack uncommitted batches, and each producer's
+//! epoch, last sequence and last five batches are derived from the log. Requests on a broken connection may
+//! still arrive. At the end:
 //!
-//! * every record has been told one fate,
-//! * one that is delivered is in the log once, where it was said to be,
-//! * one that is definitely undelivered is not there,
-//! * no other is there twice, and all are in the order in which they were given.
+//! * Every record has exactly one outcome.
+//! * A delivered record is in the log once, at the reported offset.
+//! * A definitely undelivered record is not in the log.
+//! * No other record is duplicated, and all records are in submission order.
 
 use super::*;
 use crate::backoff::Backoff;
@@ -24,25 +25,25 @@ const PARTITIONS: usize = 2;
 const NODES: usize = 3;
 const MS: u64 = 1_000_000;
 
-/// What happens next. Numbers choose among what there is.
+/// One step of a test case. The numbers select among the available options.
 #[derive(Clone, Copy, Debug)]
 enum Step {
-    /// A record is given to the producer.
+    /// A record is submitted to the producer.
     Push {
         partition: usize,
     },
-    /// The producer sends what it has to send.
+    /// The producer sends its ready batches.
     Turn,
-    /// A broker takes the oldest request of one of its connections.
+    /// A broker processes the oldest request on one of its connections.
     Process {
         connection: usize,
         whim: Whim,
     },
-    /// What is in a partition's log is committed.
+    /// A partition's whole log is committed.
     Commit {
         partition: usize,
     },
-    /// An answer reaches the producer.
+    /// A response reaches the producer.
     Answer {
         node: usize,
     },
@@ -50,32 +51,32 @@ enum Step {
     Break {
         node: usize,
     },
-    /// A partition gets another leader, which lacks some of what is not committed.
+    /// A partition gets a new leader that lacks up to `lost` uncommitted batches.
     Lead {
         partition: usize,
         node: usize,
         lost: usize,
     },
-    /// The producer learns who leads.
+    /// The producer refreshes its metadata.
     Learn,
     Wait {
         ms: u64,
     },
 }
 
-/// What a broker does instead of serving.
+/// A fault that a broker injects while it handles a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Whim {
     None,
     TooLarge,
     NotEnoughReplicas,
-    /// Appends, and says that its disk failed.
+    /// Appends, then returns a storage error.
     StorageAfterAppend,
-    /// Appends, and says that replicas are missing.
+    /// Appends, then returns NOT_ENOUGH_REPLICAS_AFTER_APPEND.
     ReplicasAfterAppend,
-    /// Does not append, and does not know why.
+    /// Returns UNKNOWN_SERVER_ERROR without appending.
     Unknown,
-    /// Appends, and does not know what happened then.
+    /// Appends, then returns UNKNOWN_SERVER_ERROR.
     UnknownAfterAppend,
 }
 
@@ -83,12 +84,12 @@ enum Whim {
 struct Written {
     ticket: u64,
     producer: (i64, i16),
-    /// The batch's, and where in the batch.
+    /// The base sequence of the record's batch.
     base_sequence: i32,
     last_sequence: i32,
 }
 
-/// A partition.
+/// A model partition.
 #[derive(Debug, Default)]
 struct Part {
     log: Vec<Written>,
@@ -97,11 +98,11 @@ struct Part {
     epoch: i32,
 }
 
-/// An answer that is due, or will be.
+/// The response for one partition, which may still be pending.
 #[derive(Clone, Debug)]
 enum Due {
     Now(Attempt),
-    /// When so much is committed in this epoch.
+    /// Ready once the log is committed up to `end` in this epoch.
     Committed {
         epoch: i32,
         base: usize,
@@ -113,14 +114,14 @@ enum Due {
 struct Request {
     request: u64,
     batches: Vec<(usize, Bytes)>,
-    /// Empty before it has been processed.
+    /// The responses by partition. The list is empty until the request is processed.
     due: Vec<(usize, Due)>,
 }
 
 #[derive(Debug)]
 struct Connection {
     node: usize,
-    /// The producer still listens.
+    /// Whether the producer still reads responses from this connection.
     open: bool,
     requests: VecDeque<Request>,
     processed: VecDeque<Request>,
@@ -286,7 +287,7 @@ impl World {
         self.core.answered(request.request, attempts, &Attempt::Lost, moment);
     }
 
-    /// What was on its way may still arrive; nobody hears of it.
+    /// Breaks a connection. Its queued requests may still be processed, but their responses are lost.
     fn break_off(&mut self, node: usize) {
         let open = |connection: &&mut Connection| connection.open && connection.node == node;
         let Some(connection) = self.connections.iter_mut().find(open) else { return };
@@ -330,7 +331,7 @@ impl World {
         self.metadata.learn(&answer, moment.now, moment.draw);
     }
 
-    /// Everything works, until nothing is left to do.
+    /// Runs without faults until every record has an outcome.
     fn settle(&mut self) {
         for _ in 0..1_000 {
             if self.core.charge() == 0 {
@@ -371,7 +372,7 @@ impl World {
 }
 
 impl Part {
-    /// Loses so many batches that are not committed.
+    /// Removes up to `batches` uncommitted batches from the end of the log.
     fn lose(&mut self, batches: usize) {
         for _ in 0..batches {
             let Some(last) = self.log.get(self.committed..).and_then(|open| open.last().copied()) else {
@@ -385,7 +386,8 @@ impl Part {
         }
     }
 
-    /// Kafka's `ProducerAppendInfo` and `UnifiedLog.analyzeAndValidateProducerState`, as far as they matter here.
+    /// Models the relevant parts of Kafka's `ProducerAppendInfo` and
+    /// `UnifiedLog.analyzeAndValidateProducerState`.
     fn append(&mut self, node: usize, bytes: &Bytes, whim: Whim) -> Due {
         if node != self.leader {
             return Due::Now(refused(ErrorCode::NotLeaderOrFollower));
@@ -427,7 +429,7 @@ impl Part {
         self.wait(base, self.log.len() - base, whim)
     }
 
-    /// Where a batch lies that is among the producer's last five.
+    /// Returns the offset of a duplicate among the producer's last five batches.
     fn again(&self, producer: (i64, i16), first: i32, last: i32) -> Option<usize> {
         let mut batches: Vec<(usize, i32, i32)> = Vec::new();
         for (at, written) in self.log.iter().enumerate().filter(|(_, written)| written.producer == producer) {
@@ -496,7 +498,7 @@ proptest! {
             world.step(step);
         }
         world.settle();
-        // And it goes on: what comes now is delivered.
+        // The producer recovers: new records are delivered.
         let before = world.pushed.len() as u64;
         (0..6).for_each(|n| world.step(Step::Push { partition: n % PARTITIONS }));
         world.settle();

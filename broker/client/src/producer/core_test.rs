@@ -1,4 +1,5 @@
-//! One thing at a time: what a producer sends when brokers answer this or that, under which sequences, and what it tells.
+//! Tests the batches, sequence numbers and outcomes that the producer core generates for each kind of
+//! response.
 
 use super::*;
 use crate::backoff::Backoff;
@@ -14,7 +15,7 @@ use records::batch::BatchHeader;
 
 const BACKOFF: Backoff = Backoff { first: Duration::from_millis(100), most: Duration::from_millis(100) };
 
-/// A producer, what it knows, and its time.
+/// A producer core with its metadata and clock.
 struct Scene {
     core: Core,
     metadata: Metadata,
@@ -23,7 +24,7 @@ struct Scene {
     names: i64,
 }
 
-/// A batch that was sent: in which request, where, and under which sequence of which producer.
+/// A sent batch: its request, partition, producer and base sequence.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Sent {
     request: u64,
@@ -33,7 +34,7 @@ struct Sent {
 }
 
 impl Scene {
-    /// Of a topic with two partitions, both led by broker 1; each record is a batch.
+    /// Uses a topic with two partitions, both led by broker 1, and one record per batch.
     fn new() -> Scene {
         Scene::with(ProducerConfig::default())
     }
@@ -90,7 +91,7 @@ impl Scene {
         self.core.push(record, 0, &mut self.metadata, moment)
     }
 
-    /// Everything that is sent now, to this broker.
+    /// Returns all batches that the core sends to `node` now.
     fn turn(&mut self, node: i32) -> Vec<Sent> {
         let moment = self.moment();
         self.core.tick(&self.metadata, moment);
@@ -128,7 +129,7 @@ impl Scene {
         self.told.extend(self.core.fates());
     }
 
-    /// A producer of which the brokers have a first record of partition 0.
+    /// A producer whose first record for partition 0 has been acknowledged.
     fn established() -> Scene {
         let mut scene = Scene::new();
         scene.push(0);
@@ -186,7 +187,7 @@ fn what_may_have_been_written_is_not_sent_in_another_epoch() {
     scene.refuse(2, 0, ErrorCode::OutOfOrderSequenceNumber);
     scene.now_ms += 100;
     assert_eq!(sequences(&scene.turn(1)), [(0, 1)], "under its own sequence, and alone");
-    // The broker has lost what it knew.
+    // The broker has lost the producer's state.
     scene.refuse(3, 0, ErrorCode::OutOfOrderSequenceNumber);
     let fate = scene.told[&lost].clone().unwrap_err();
     assert_eq!((fate.cause, fate.definite), (Cause::Forgotten, false));
@@ -224,7 +225,7 @@ fn a_producer_that_is_fenced_gets_another_id() {
     assert_eq!(scene.turn(1)[0], Sent { request: 2, partition: 0, producer: (2, 0), sequence: 0 });
     scene.answer(2, 0, Attempt::Taken { base: Some(9) });
     assert!(scene.told[&ticket].is_ok());
-    // Another partition begins with the new one as well.
+    // Another partition also starts with the new ID.
     scene.push(1);
     assert_eq!(scene.turn(1)[0].producer, (2, 0));
 }
@@ -241,7 +242,7 @@ fn what_is_overdue_is_told_and_what_was_never_sent_is_told_for_sure() {
     let definite = |scene: &Scene, ticket| scene.told[&ticket].clone().unwrap_err().definite;
     assert_eq!((definite(&scene, under_way), definite(&scene, lost)), (false, false));
     assert!(definite(&scene, waiting));
-    // The one under way keeps its place, and whether it was written decides how it goes on.
+    // The in-flight batch keeps its slot, because its result determines the next sequence.
     let next = scene.push(0);
     assert_eq!(scene.turn(1), []);
     scene.answer(1, 0, Attempt::Lost);
@@ -257,7 +258,7 @@ fn a_later_batch_that_is_taken_vouches_for_those_before_it() {
     scene.turn(1);
     scene.answer(1, 0, Attempt::Lost);
     scene.now_ms += 120_000;
-    // The first is given up, and the second is taken: sequences go on.
+    // The first batch expires, but the second is acknowledged, so the sequence continues.
     scene.turn(2);
     scene.answer(2, 0, Attempt::Taken { base: Some(2) });
     scene.push(0);
@@ -275,7 +276,7 @@ fn another_leader_is_asked_at_once_and_the_silent_one_is_given_up() {
     scene.learn(2, 1);
     assert_eq!(sequences(&scene.turn(2)), [(0, 1)], "the same sequence, elsewhere");
     scene.answer(2, 0, Attempt::Taken { base: Some(1) });
-    // What the silent one says after all says nothing any more.
+    // A late response from the old leader is ignored.
     scene.refuse(1, 0, ErrorCode::NotLeaderOrFollower);
     assert_eq!(scene.told[&ticket], Ok(Delivered { partition: 0, offset: Some(1) }));
     assert_eq!(scene.core.charge(), 0);
@@ -373,7 +374,7 @@ fn brokers_that_give_no_id_end_it_with_that_reason() {
     assert_eq!(scene.told[&ticket], Err(Undelivered { cause, definite: true }));
 }
 
-/// Any broker can give an id, and one may hang: another one is asked beside it, and whoever answers first has named it.
+/// Any broker can serve InitProducerId. If one hangs, the producer tries another and uses the first response.
 #[test]
 fn nobody_waits_for_one_broker_alone_to_be_named() {
     let mut scene = Scene::new();

@@ -1,4 +1,4 @@
-//! The end of a producer that its owner holds: records go in, their fates come out.
+//! The application's handle to a producer: accepts records and returns their outcomes.
 
 use super::config::{ProducerConfig, RulesError};
 use super::record::{Cause, Delivered, Record, Undelivered};
@@ -10,27 +10,27 @@ use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 use tokio::sync::{mpsc, oneshot};
 
-/// Records that have been given and not been looked at; more wait.
+/// Maximum number of commands queued for the task. Callers wait at the limit.
 const COMMANDS_MAX: usize = 1_024;
 
-/// What a producer is told.
+/// A command from the handle to the producer's task.
 pub(super) enum Command {
     Send { record: Record, fate: oneshot::Sender<Result<Delivered, Undelivered>> },
     Flush { done: oneshot::Sender<()> },
 }
 
-/// A producer. Dropped, it sends nothing more: what it was given and is not delivered yet is told as undelivered.
+/// A producer. Dropping it stops all sends and reports the pending records as undelivered.
 #[derive(Clone)]
 pub struct Producer {
     commands: mpsc::Sender<Command>,
 }
 
-/// The fate of a record that was given to a producer.
+/// A future that resolves to the outcome of one record.
 #[must_use = "a record whose fate nobody wants to know"]
 pub struct Delivery(oneshot::Receiver<Result<Delivered, Undelivered>>);
 
 impl Producer {
-    /// Starts one. It connects when it is given its first record.
+    /// Validates the configuration and starts the producer's task. It connects when the first record is sent.
     pub fn start<R: Runtime>(
         runtime: &R,
         cluster: ClusterConfig,
@@ -42,16 +42,16 @@ impl Producer {
         Ok(Producer { commands })
     }
 
-    /// Gives it a record. Returns when there is room for it; its fate is the [`Delivery`]'s to tell, within
-    /// `delivery.timeout.ms`. Records that are given one after the other are sent in that order.
+    /// Submits a record, waiting for buffer space if necessary. The [`Delivery`] resolves within
+    /// `delivery.timeout.ms`. Records are sent in submission order.
     pub async fn send(&self, record: Record) -> Delivery {
         let (fate, delivery) = oneshot::channel();
-        // A producer that has ended tells so by the sender's being gone.
+        // If the task has ended, the dropped sender reports that through the `Delivery`.
         let _ = self.commands.send(Command::Send { record, fate }).await;
         Delivery(delivery)
     }
 
-    /// Sends everything that was given without waiting for more, and returns when the fate of all of it has been told.
+    /// Sends all submitted records without lingering, and waits until each has an outcome.
     pub async fn flush(&self) {
         let (done, flushed) = oneshot::channel();
         let _ = self.commands.send(Command::Flush { done }).await;

@@ -1,19 +1,20 @@
-//! A producer: records into batches, batches into the logs of their partitions' leaders, once and in order.
+//! A producer: batches records and writes them to their partition leaders, once and in order.
 //!
 //! ```text
-//! handle ──record──▶ task ── core ┬ partitioner   which partition
-//!    ▲                 │          ├ lane          one per partition: batches, sequences, what goes again and when
-//!    └──its fate───────┘          └ requests      at most five under way per broker
+//! handle ──record──▶ task ── core ┬ partitioner       chooses the partition
+//!    ▲                 │          ├ partition_queue   one per partition: batches, sequences, retries
+//!    └──outcome────────┘          └ requests          at most five in flight per broker
 //! ```
 //!
-//! Everything but `handle` and `task` is pure: time, metadata and random draws are arguments. What the lanes promise, and
-//! what `core_prop` holds them to, is this. With idempotence (KIP-98, the default, where acks is all)
+//! Everything except `handle` and `task` is pure: time, metadata and random values are arguments. With
+//! idempotence (KIP-98; the default, which needs acks=all), the producer gives these guarantees, which
+//! `core_prop` checks:
 //!
-//! * a record that is told as delivered is in the log once, and in the order in which records were given;
-//! * a record that is told as *not* delivered, for sure, is not there and never will be;
-//! * of any other nobody knows: it is there once or not at all.
+//! * A record reported as delivered is in the log once, in submission order.
+//! * A record reported as definitely undelivered is not in the log and never will be.
+//! * Any other record is in the log at most once.
 //!
-//! Without it, the first can be broken by what is sent again, as in Kafka.
+//! Without idempotence, retries can break the first guarantee, as in Kafka.
 
 mod batch;
 mod config;

@@ -1,30 +1,33 @@
-//! One partition's batches: which may be sent now, under which sequence, and what an answer means for the others.
+//! The batch queue of one partition: send order, sequence numbers, retries and epoch bumps.
 //!
 //! ```text
-//!           take                  taken
+//!           take                 acknowledged
 //! waiting ────────▶ in flight ───────────▶ delivered
 //!    ▲                │   ▲
-//!    │          again │   │ take, the first of them, before anything new
+//!    │         failed │   │ take: the oldest first, before any new batch
 //!    │                ▼   │
-//!    └─── renew ───── back
+//!    └─ bump_epoch ─ backing off
 //! ```
 //!
-//! `sent` holds what has a sequence and no certain fate, `waiting` what has none yet. A broker takes sequences of a
-//! producer's epoch without gaps, and knows its last five batches again. So:
+//! `sent` holds batches with a sequence number and no final outcome, and `waiting` holds those without one. A
+//! broker accepts only consecutive sequences within a producer epoch, and deduplicates the last five batches.
+//! Therefore:
 //!
-//! * Nothing overtakes a batch that is back, and no more than five are in `sent`.
-//! * When a later batch is taken, so were those before it: their next attempt will be told so.
-//! * When a batch is given up, its sequences may be a *gap*, and nothing new is sent. What lies behind it goes again: if that
-//!   is taken, there was none. If a broker says that it does not follow, there is one for certain, as when it refuses a
-//!   batch for good. Then, when all attempts have ended, the lane is *renewed*: what may have been written is told as
-//!   undelivered, perhaps; all else goes again from sequence 0 in the next epoch (KIP-360), in which a broker refuses
-//!   what is still on its way from the last one.
+//! * No batch overtakes one that is backing off, and `sent` holds at most five.
+//! * If a later batch is acknowledged, the earlier ones were appended too, which their next attempts will
+//!   confirm.
+//! * An abandoned batch may leave a sequence *gap*, so no new batch is sent. Later batches are retried, and
+//!   an acknowledgement proves that there was no gap. An out-of-order error, or a definite non-retriable
+//!   error, proves that there is one. Once all attempts have ended, the queue *bumps the epoch* (KIP-360).
+//!   Batches that may have been written fail with an unknown outcome. The rest are resent from sequence 0,
+//!   and the broker rejects late requests from the old epoch.
 //!
-//! A broker that has nothing of a producer takes any sequence, also one that follows what it has just refused. So before a
-//! first batch of an epoch is taken, no second one is sent.
+//! A broker with no state for a producer accepts any sequence, even one that follows a batch it just
+//! rejected. The second batch of an epoch is therefore sent only after the first is acknowledged.
 //!
-//! Each lane counts its own epochs, since a broker keeps a producer's state by partition. As Kafka's client does without a
-//! transactional id, it counts them by itself: InitProducerId would give another id, which fences nothing.
+//! Each queue has its own epoch, because brokers keep producer state per partition. Like Kafka's client
+//! without a transactional ID, it bumps the epoch locally: InitProducerId would return a new ID, which fences
+//! nothing.
 
 use super::batch::{Batch, Identity, Stand};
 use super::config::ProducerConfig;
@@ -37,49 +40,49 @@ use model::time::Instant;
 use protocol::ErrorCode;
 use std::collections::VecDeque;
 
-/// The fate of a record, by the ticket that it was given with.
+/// A record's ticket and its outcome.
 pub(super) type Fate = (u64, Result<Delivered, Undelivered>);
 
-/// Where sequences do not go on.
+/// A gap in the sequence numbers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Gap {
-    /// A broker has said so.
+    /// A broker's response has confirmed the gap.
     Certain,
-    /// Behind this batch, of which nobody knows whether it was taken.
+    /// There may be a gap after this batch, because its outcome is unknown.
     Behind(u64),
 }
 
-/// A partition's batches.
+/// The batches of one partition.
 #[derive(Debug)]
 pub(super) struct Lane {
     partition: i32,
-    /// With a sequence, oldest first.
+    /// The batches with a sequence number, oldest first.
     sent: VecDeque<Batch>,
-    /// Without one, oldest first. Only the last is open.
+    /// The batches without a sequence number, oldest first. Only the last one is open.
     waiting: VecDeque<Batch>,
     next_batch: u64,
-    /// Under which sequences run; none before the first batch is sent.
+    /// The producer ID and epoch in use, or `None` before the first batch is sent.
     identity: Option<Identity>,
     next_sequence: i32,
-    /// The brokers have something of this identity.
+    /// Whether a batch has been acknowledged in this epoch.
     established: bool,
     gap: Option<Gap>,
-    /// The brokers do not take this identity any more.
+    /// Whether a broker has fenced this producer ID and epoch.
     fenced: bool,
-    /// The id that has been used up here.
+    /// The producer ID that this queue can no longer use.
     spent: Option<ProducerId>,
-    /// Bytes of the buffer that its batches take.
+    /// The buffer bytes used by the batches.
     charge: usize,
 }
 
-/// What a lane is asked about, besides its own state.
+/// The inputs that a queue needs in addition to its own state.
 #[derive(Clone, Copy)]
 pub(super) struct Around<'a> {
     pub(super) now: Instant,
     pub(super) rules: &'a ProducerConfig,
-    /// Nothing waits for more records.
+    /// Whether batches are sent without waiting for `linger`.
     pub(super) flushing: bool,
-    /// Random.
+    /// A random value for the backoff jitter.
     pub(super) draw: u64,
 }
 
@@ -100,7 +103,7 @@ impl Lane {
         }
     }
 
-    /// Takes a record that is small enough for a request.
+    /// Adds a record, which must fit into a request.
     pub(super) fn push(&mut self, ticket: u64, record: &Record, wall_ms: i64, around: Around<'_>) {
         let rules = around.rules;
         self.charge += record.bytes_max();
@@ -115,27 +118,27 @@ impl Lane {
         self.waiting.push_back(batch);
     }
 
-    /// Whether nothing is left to do.
+    /// Whether the queue has no batches.
     pub(super) fn is_empty(&self) -> bool {
         self.sent.is_empty() && self.waiting.is_empty()
     }
 
-    /// Bytes of the buffer that its records take.
+    /// The buffer bytes used by the queue's records.
     pub(super) fn charge(&self) -> usize {
         self.charge
     }
 
-    /// Whether it can send nothing more without an identity from the brokers.
+    /// Whether the queue is blocked until it gets a producer ID.
     pub(super) fn needs_identity(&self, rules: &ProducerConfig) -> bool {
         rules.idempotent && self.identity.is_none() && !self.waiting.is_empty()
     }
 
-    /// Whether it can't use this id any more: another one is needed.
+    /// Whether the queue can no longer use this producer ID and needs a new one.
     pub(super) fn has_spent(&self, identity: Identity) -> bool {
         self.spent == Some(identity.id)
     }
 
-    /// The batch that is to be sent now, if there is one; its bytes at most.
+    /// Returns the maximum size in bytes of the batch that is ready to send, if there is one.
     pub(super) fn ready(
         &self,
         leader: Leader,
@@ -169,7 +172,7 @@ impl Lane {
         due.then(|| first.bytes_max())
     }
 
-    /// Sends the batch that is [`Lane::ready`] within a request, and tells which it is.
+    /// Marks the batch that [`PartitionQueue::ready`] found as in flight. Returns its ID and bytes.
     pub(super) fn take(
         &mut self,
         request: u64,
@@ -185,7 +188,7 @@ impl Lane {
             if rules.idempotent {
                 self.identity = self.identity.or(identity);
                 batch.sequence = Some(self.next_sequence);
-                // Sequences wrap from the highest int32 to 0, as Kafka's do.
+                // Sequences wrap from the highest int32 to 0, as in Kafka.
                 self.next_sequence = self.next_sequence.wrapping_add(records) & i32::MAX;
             }
             self.sent.push_back(batch);
@@ -199,7 +202,7 @@ impl Lane {
         sent
     }
 
-    /// An attempt has ended.
+    /// Applies the result of an attempt.
     pub(super) fn ended(
         &mut self,
         (request, id): (u64, u64),
@@ -210,7 +213,7 @@ impl Lane {
         let sent = |batch: &Batch| {
             batch.id == id && matches!(batch.stand, Stand::InFlight { request: of, .. } if of == request)
         };
-        // Given up for another attempt, and answered late.
+        // Ignore a late response to an abandoned attempt.
         let Some(at) = self.sent.iter().position(sent) else { return };
         match attempt {
             Attempt::Taken { base } => self.taken(at, base, fates),
@@ -221,7 +224,7 @@ impl Lane {
         self.assert_invariants(around.rules);
     }
 
-    /// Gives attempts up that were sent to a broker that no longer leads: what it has not told yet it will not tell in time.
+    /// Abandons the attempts that were sent to a former leader, which is unlikely to respond in time.
     pub(super) fn abandon(&mut self, leader: Leader, around: Around<'_>) {
         let elsewhere = |batch: &Batch| match batch.stand {
             Stand::InFlight { node, epoch, .. } => epoch < leader.epoch && leader.node != Some(node),
@@ -232,7 +235,7 @@ impl Lane {
         }
     }
 
-    /// Tells what is overdue, and begins anew where sequences have a gap and every attempt has ended.
+    /// Expires overdue batches, and bumps the epoch if there is a gap and all attempts have ended.
     pub(super) fn tick(&mut self, around: Around<'_>, fates: &mut Vec<Fate>) {
         let overdue = |batch: &Batch| batch.created + around.rules.delivery_timeout <= around.now;
         while self.waiting.front().is_some_and(overdue) {
@@ -246,7 +249,7 @@ impl Lane {
             .position(|batch| overdue(batch) && !(batch.is_in_flight() && batch.tickets.is_empty()))
         {
             if self.sent[at].is_in_flight() {
-                // Its place is kept until the attempt ends: its sequence may be taken.
+                // Keep the batch until the attempt ends, because the broker may still accept its sequence.
                 let batch = &mut self.sent[at];
                 let cause = Cause::Overdue { last: batch.last };
                 tell(&mut batch.tickets, &Undelivered { cause, definite: false }, fates);
@@ -269,7 +272,7 @@ impl Lane {
         self.assert_invariants(around.rules);
     }
 
-    /// Tells everything as undelivered: the producer ends, or can't go on for this reason.
+    /// Fails all records with `cause`, because the producer is closing or cannot continue.
     pub(super) fn abort(&mut self, cause: &Cause, fates: &mut Vec<Fate>) {
         for mut batch in self.sent.drain(..).chain(self.waiting.drain(..)) {
             let definite = !batch.doubt && !batch.is_in_flight();
@@ -278,7 +281,7 @@ impl Lane {
         (self.gap, self.charge) = (None, 0);
     }
 
-    /// When [`Lane::tick`] or [`Lane::ready`] may find something new to do, though nothing happens.
+    /// The times at which [`PartitionQueue::tick`] or [`PartitionQueue::ready`] may have new work.
     pub(super) fn wakes(&self, rules: &ProducerConfig) -> impl Iterator<Item = Instant> {
         let again = self.sent.front().and_then(|batch| match batch.stand {
             Stand::Back { not_before, .. } => Some(not_before),
@@ -297,7 +300,7 @@ impl Lane {
         if let Some(Gap::Behind(id)) = self.gap
             && id < batch.id
         {
-            // Sequences went on behind it, so it was taken as well.
+            // The broker accepted a later sequence, so it had accepted the abandoned batch too.
             self.gap = None;
         }
         for (index, ticket) in batch.tickets.into_iter().enumerate() {
@@ -317,7 +320,7 @@ impl Lane {
         match judge(code) {
             Verdict::Duplicate => self.taken(at, None, fates),
             Verdict::Again { doubt } => self.back(at, doubt, Some(code), around),
-            // Those before it may still come to be taken.
+            // An earlier batch may still be accepted and fill the gap.
             Verdict::OutOfOrder if at > 0 => self.back(at, false, Some(code), around),
             Verdict::OutOfOrder | Verdict::Unknown => {
                 self.open_gap(Gap::Certain, around.rules);
@@ -340,7 +343,7 @@ impl Lane {
         }
     }
 
-    /// Puts a batch where it is sent again, or drops it if its fate has been told.
+    /// Schedules a retry, or drops the batch if its outcome has already been reported.
     fn back(&mut self, at: usize, doubt: bool, code: Option<ErrorCode>, around: Around<'_>) {
         let batch = &mut self.sent[at];
         let Stand::InFlight { epoch, .. } = batch.stand else { unreachable!("an attempt that ended") };
@@ -367,12 +370,12 @@ impl Lane {
         };
     }
 
-    /// Begins anew: sequences from 0 in another epoch.
+    /// Restarts the sequence at 0 in a new epoch, or with a new producer ID.
     fn renew(&mut self, fates: &mut Vec<Fate>) {
         assert!(!self.sent.iter().any(Batch::is_in_flight), "attempts are under way");
         while let Some(mut batch) = self.sent.pop_back() {
             if batch.doubt {
-                // Under another epoch it could be written twice.
+                // Resending it in a new epoch could write it twice.
                 self.charge -= batch.charge;
                 tell(&mut batch.tickets, &Undelivered { cause: Cause::Forgotten, definite: false }, fates);
             } else {
@@ -384,7 +387,7 @@ impl Lane {
             Some(Identity { id, epoch }) if !self.fenced && epoch < i16::MAX => {
                 Some(Identity { id, epoch: epoch + 1 })
             }
-            // Another id is needed.
+            // A new producer ID is needed.
             spent => {
                 self.spent = spent.map(|spent| spent.id);
                 None
@@ -406,7 +409,7 @@ impl Lane {
     }
 }
 
-/// Tells the records of a batch that its time is over.
+/// Fails the records of a batch with a delivery timeout.
 fn tell_lost(mut batch: Batch, doubt: bool, fates: &mut Vec<Fate>) {
     let cause = Cause::Overdue { last: batch.last };
     tell(&mut batch.tickets, &Undelivered { cause, definite: !doubt }, fates);

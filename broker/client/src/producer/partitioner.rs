@@ -1,13 +1,14 @@
-//! Which partition a record goes to, as Kafka's Java client decides it.
+//! Chooses a record's partition in the same way as Kafka's Java client.
 //!
-//! A key's partition is its hash modulo their number, whoever leads them. Records without a key stay with one partition
-//! until a batch of it is full, and then go on with another one that has a leader (KIP-480, KIP-794): full batches cost
-//! less than many, and nobody is waited for.
+//! A keyed record goes to its key's hash modulo the partition count, whether or not that partition has a
+//! leader. Records without a key stick to one partition until a batch is full, then move to a random
+//! partition with a leader (KIP-480, KIP-794). This yields fewer, larger batches and avoids offline
+//! partitions.
 
 use crate::metadata::Topic;
 use std::collections::BTreeMap;
 
-/// Where records without a key go for now.
+/// The current sticky partition of each topic, for records without a key.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Partitioner {
     sticky: BTreeMap<String, Sticky>,
@@ -16,12 +17,12 @@ pub(super) struct Partitioner {
 #[derive(Clone, Copy, Debug)]
 struct Sticky {
     partition: i32,
-    /// Since the partition was chosen.
+    /// The bytes assigned since the partition was chosen.
     bytes: usize,
 }
 
 impl Partitioner {
-    /// The partition of a record with this key, of so many bytes; `draw` is random. None: the topic has no partitions.
+    /// Chooses the partition for a record of `bytes` bytes. Returns `None` if the topic has no partitions.
     pub(super) fn place(
         &mut self,
         (name, topic): (&str, &Topic),

@@ -1,4 +1,4 @@
-//! Keys go where Kafka's Java client sends them; records without a key stay until a batch is full.
+//! Tests that keys are partitioned as in Kafka's Java client, and that records without a key are sticky.
 
 use super::*;
 use crate::metadata::Leader;

@@ -1,4 +1,4 @@
-//! A record on its way, and what can become of it.
+//! A record to produce, and its possible outcomes.
 
 use bytes::Bytes;
 use protocol::ErrorCode;
@@ -7,24 +7,25 @@ use std::fmt;
 /// A record to produce.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Record {
-    /// Where to.
+    /// The topic name.
     pub topic: String,
-    /// Which partition; chosen by the key, or any, where none is given.
+    /// The partition index. If `None`, the partitioner chooses one.
     pub partition: Option<i32>,
-    /// Records with the same key go to the same partition.
+    /// The key. Records with the same key go to the same partition.
     pub key: Option<Bytes>,
-    /// None deletes what the key named before, where the topic is compacted.
+    /// The value. In a compacted topic, `None` is a tombstone that deletes the key.
     pub value: Option<Bytes>,
-    /// Names and values.
+    /// The headers as (name, value) pairs.
     pub headers: Vec<(String, Option<Bytes>)>,
-    /// Milliseconds since the Unix epoch; the time at which it is given to the producer where none is given.
+    /// The timestamp in milliseconds since the Unix epoch. It defaults to the submission time.
     pub timestamp_ms: Option<i64>,
 }
 
 impl Record {
-    /// Bytes that it may take within a batch, at most.
+    /// An upper bound on the record's encoded size, in bytes.
     pub(super) fn bytes_max(&self) -> usize {
-        /// Length, attributes, timestamp, offset, and the lengths of key, value and list of headers.
+        /// The maximum size of the length, attributes, timestamp, offset, key length, value length and header
+        /// count.
         const FRAMING: usize = 5 + 1 + 10 + 5 + 3 * 5;
         let field = |bytes: &Option<Bytes>| bytes.as_ref().map_or(0, Bytes::len);
         let header = |(name, value): &(String, Option<Bytes>)| name.len() + field(value) + 10;
@@ -32,55 +33,57 @@ impl Record {
     }
 }
 
-/// Where a record has gone.
+/// The location of a delivered record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Delivered {
     /// The partition.
     pub partition: i32,
-    /// Its offset. None with acks=0, and where the broker remembers that it has the record, not where.
+    /// The offset. It is `None` with acks=0, or if the broker detected a duplicate but no longer knows its
+    /// offset.
     pub offset: Option<i64>,
 }
 
-/// A record that was not delivered, or perhaps not.
+/// The error for a record that was not delivered, or whose outcome is unknown.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Undelivered {
-    /// Why.
+    /// The cause of the failure.
     pub cause: Cause,
-    /// Whether it is certain that it is not in the log, and never will be. If not, it is there once or not at all.
+    /// If true, the record is not in the log and never will be. If false, it is in the log at most once.
     pub definite: bool,
 }
 
-/// Why a record was not delivered.
+/// The reason a record was not delivered.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Cause {
-    /// A broker refused it, in these words.
+    /// A broker rejected the record.
     Refused {
-        /// Its error code.
+        /// The error code in the response.
         code: ErrorCode,
-        /// What else it said.
+        /// The error message in the response, if any.
         words: Option<String>,
     },
-    /// It was not delivered in its time (`delivery.timeout.ms`).
+    /// The delivery timeout expired (`delivery.timeout.ms`).
     Overdue {
-        /// Why the last attempt failed: none was answered, or none was made, where it says nothing.
+        /// The error code of the last attempt, or `None` if there was no attempt or no response.
         last: Option<ErrorCode>,
     },
-    /// A broker did not know any more what it had of this producer, while nobody knew what had become of the record.
+    /// The broker lost this producer's state while the record's outcome was unknown, so a retry could
+    /// duplicate it.
     Forgotten,
-    /// It is larger than a request may be (`max.request.size`).
+    /// The record exceeds the request size limit (`max.request.size`).
     TooLarge {
-        /// How large it may get.
+        /// The upper bound on the record's size, in bytes.
         bytes: usize,
-        /// How large it may be.
+        /// The limit, in bytes.
         bytes_max: usize,
     },
-    /// There is no such partition.
+    /// The partition does not exist.
     NoPartition,
-    /// Too many topics are written to.
+    /// The producer already tracks the maximum number of topics.
     TooManyTopics,
-    /// The brokers give this producer no id, which idempotence needs.
+    /// InitProducerId failed with this error. Idempotence needs a producer ID.
     NoProducerId(ErrorCode),
-    /// The producer was closed before.
+    /// The producer was closed before the record was delivered.
     Closed,
 }
 

@@ -1,4 +1,4 @@
-//! Produce requests and answers, between what the core means and what goes over the wire.
+//! Converts between the producer core's types and Produce requests and responses.
 
 use super::config::ProducerConfig;
 use super::core::{Ask, Place};
@@ -11,10 +11,10 @@ use protocol::ErrorCode;
 use protocol::messages::produce::{PartitionProduceResponse, ProduceRequest, ProduceResponse};
 use std::collections::BTreeMap;
 
-/// The last version that names topics by name: for topics whose id nobody has told.
+/// The last Produce version that identifies topics by name. It is used when a topic ID is unknown.
 const NAMED_VERSION: i16 = 12;
 
-/// The request, and the newest version that it may have.
+/// Builds the request, and returns it with the highest version at which it may be sent.
 pub(super) fn question(ask: Ask, rules: &ProducerConfig, metadata: &Metadata) -> (ProduceRequest, i16) {
     let mut newest = i16::MAX;
     let mut place = |(name, partition): Place| {
@@ -29,8 +29,8 @@ pub(super) fn question(ask: Ask, rules: &ProducerConfig, metadata: &Metadata) ->
     (several::produce(&batches, rules.acks.wire(), timeout_ms), newest)
 }
 
-/// What became of each batch that the answer speaks of. Metadata take the hints about who leads, and are stale where
-/// there are none.
+/// Extracts the result of each batch and applies leader hints. A leadership error without a usable hint marks
+/// the metadata as stale.
 pub(super) fn read(answer: &ProduceResponse, metadata: &mut Metadata) -> BTreeMap<Place, Attempt> {
     for node in &answer.node_endpoints {
         metadata.hint_node(node.node_id, &node.host, node.port);
@@ -41,7 +41,7 @@ pub(super) fn read(answer: &ProduceResponse, metadata: &mut Metadata) -> BTreeMa
             "" => metadata.name(TopicId(topic.topic_id)).map(str::to_string),
             name => Some(name.to_string()),
         };
-        // Of a topic that has been deleted meanwhile: nobody knows.
+        // The topic ID is no longer known because the topic was deleted, so the outcome is unknown.
         let Some(name) = name else { continue };
         for told in &topic.partition_responses {
             attempts.insert((name.clone(), told.index), attempt(told));

@@ -1,4 +1,4 @@
-//! Answers by name and by id, hints taken, and metadata stale where there is no hint.
+//! Tests topic names and IDs in Produce, leader hints and metadata invalidation.
 
 use super::*;
 use crate::backoff::Backoff;
@@ -13,7 +13,7 @@ use protocol::messages::produce::{LeaderIdAndEpoch, NodeEndpoint, TopicProduceRe
 
 const ID: Uuid = Uuid([9; 16]);
 
-/// `t`, whose one partition broker 1 leads in epoch 3.
+/// Metadata for topic `t`, whose only partition broker 1 leads in epoch 3.
 fn metadata(id: Uuid) -> Metadata {
     let backoff = Backoff { first: Duration::ZERO, most: Duration::ZERO };
     let mut metadata =

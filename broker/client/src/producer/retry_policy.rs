@@ -1,42 +1,43 @@
-//! What an error code says about a batch: whether it goes again, and whether it may be in the log.
+//! Classifies Produce errors: whether to retry the batch, and whether it may be in the log.
 //!
-//! The second is what a retry under another producer epoch would get wrong. *Definite* is what a broker decides before it
-//! appends. Not: a timeout, too few replicas after the append, a failed disk, a leadership that was lost meanwhile.
+//! A batch that may be in the log must not be retried in another producer epoch. An error is *definite* if
+//! the broker raises it before the append. A timeout, too few replicas after the append, a storage error and
+//! a lost leadership are not definite.
 
 use protocol::ErrorCode;
 
-/// What became of an attempt.
+/// The result of one attempt to send a batch.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Attempt {
-    /// It is in the log; at this offset, if the broker told.
+    /// The batch is in the log, at offset `base` if the broker reported it.
     Taken { base: Option<i64> },
-    /// The broker says why not.
+    /// The broker returned an error.
     Refused { code: ErrorCode, words: Option<String> },
-    /// No answer: nobody knows.
+    /// No response arrived, so the outcome is unknown.
     Lost,
-    /// It has never left.
+    /// The request was never sent.
     Unsent,
 }
 
-/// What follows from an error code.
+/// The class of a Produce error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Verdict {
-    /// It has been in the log already.
+    /// The batch is already in the log.
     Duplicate,
-    /// It does not follow what the broker has of this producer.
+    /// The batch's sequence does not follow the last one that the broker has.
     OutOfOrder,
-    /// The broker has nothing of this producer.
+    /// The broker has no state for this producer.
     Unknown,
-    /// The broker has met a later incarnation of this producer.
+    /// The broker has seen a newer epoch of this producer.
     Fenced,
-    /// It may succeed later, or elsewhere.
+    /// A retry may succeed, later or on another broker.
     Again {
-        /// It may be in the log.
+        /// Whether the batch may be in the log.
         doubt: bool,
     },
-    /// It never will.
+    /// No retry can succeed.
     Never {
-        /// It may be in the log.
+        /// Whether the batch may be in the log.
         doubt: bool,
     },
 }
@@ -53,7 +54,7 @@ pub(super) fn judge(code: ErrorCode) -> Verdict {
     }
 }
 
-/// Whether a partition's leader has moved, or the topic: metadata had better be asked for.
+/// Whether the error suggests that the leader or the topic has changed, so that metadata should be refreshed.
 pub(super) fn is_about_metadata(code: ErrorCode) -> bool {
     use ErrorCode as E;
     matches!(
@@ -72,7 +73,7 @@ pub(super) fn is_about_metadata(code: ErrorCode) -> bool {
     )
 }
 
-/// Whether a produce that was answered with this code has certainly left nothing in the log.
+/// Whether this error guarantees that the request appended nothing.
 fn is_definite(code: ErrorCode) -> bool {
     use ErrorCode as E;
     matches!(

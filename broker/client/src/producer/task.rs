@@ -1,4 +1,4 @@
-//! The producer at work: it carries what the core wants to the brokers, and what they answer to the core.
+//! The producer's background task: sends the core's requests to the brokers and passes the responses back.
 
 use super::batch::Identity;
 use super::config::{Acks, ProducerConfig};
@@ -19,16 +19,16 @@ use runtime::Runtime;
 use std::collections::BTreeMap;
 use tokio::sync::{mpsc, oneshot};
 
-/// Records taken in one go, before what is due is looked at.
+/// Maximum number of commands to accept before the task checks for due work.
 const AT_ONCE_MAX: usize = 256;
 
-/// An answer to one of its questions.
+/// A response to one of the task's requests.
 enum Answer {
     Produced { request: u64, result: Result<ProduceResponse, CallError> },
     Named(Result<InitProducerIdResponse, CallError>),
 }
 
-/// What happened.
+/// The input that woke the task.
 enum Step<R: Runtime> {
     Event(crate::cluster::Event<R, Answer>),
     Command(Option<Command>),
@@ -39,14 +39,14 @@ struct Task<R: Runtime> {
     runtime: R,
     cluster: Cluster<R, Answer>,
     core: Core,
-    /// By ticket, ascending: who wants to know.
+    /// The senders for pending outcomes, by ticket.
     pending: BTreeMap<u64, oneshot::Sender<Result<Delivered, Undelivered>>>,
-    /// Whoever waits until all records before this ticket have been told of.
+    /// The pending flushes. Each completes once all records before its ticket have an outcome.
     flushes: Vec<(u64, oneshot::Sender<()>)>,
     next_ticket: u64,
-    /// Who has been asked for an id.
+    /// The brokers that have been tried for InitProducerId.
     namers: Round,
-    /// When metadata were last asked for because a broker is silent.
+    /// The time of the last metadata refresh caused by an unresponsive broker.
     suspected: Instant,
 }
 
@@ -97,7 +97,7 @@ pub(super) async fn run<R: Runtime>(
 }
 
 impl<R: Runtime> Task<R> {
-    /// Does everything that can be done now.
+    /// Does all work that is possible now.
     fn turn(&mut self) {
         let moment = self.moment();
         self.core.tick(self.cluster.metadata(), moment);
@@ -106,7 +106,7 @@ impl<R: Runtime> Task<R> {
             self.suspected = moment.now;
             self.cluster.suspect(silent);
         }
-        // One that nothing is given to asks for nothing.
+        // A producer sends no requests before its first record.
         if self.next_ticket > 0 {
             self.cluster.turn();
         }
@@ -140,7 +140,7 @@ impl<R: Runtime> Task<R> {
         let naming = self.core.wants_name(now).then(|| self.cluster.retry_any_at());
         let silent = self.core.suspects(now);
         let suspicion = (!silent.is_empty()).then(|| self.suspected + self.core.rules().patience);
-        // What is due already and can't be done waits for an event.
+        // Work that is already due but blocked waits for an event.
         self.core
             .wake(now)
             .into_iter()
@@ -184,7 +184,7 @@ impl<R: Runtime> Task<R> {
         }
     }
 
-    /// Sends a broker everything that it may be sent now.
+    /// Sends a broker all requests that are ready.
     fn produce(&mut self, node: i32, moment: Moment) {
         let unanswered = self.core.rules().acks == Acks::None;
         while let Some(ask) = self.core.request(node, self.cluster.metadata(), moment) {
@@ -236,11 +236,11 @@ impl<R: Runtime> Task<R> {
         }
     }
 
-    /// Tells fates to whom they concern.
+    /// Reports outcomes to the callers and completes finished flushes.
     fn tell(&mut self) {
         for (ticket, fate) in self.core.fates() {
             let waiting = self.pending.remove(&ticket).expect("a record has one fate");
-            // Whoever dropped the other end does not want to know.
+            // The caller may have dropped its `Delivery`.
             let _ = waiting.send(fate);
         }
         let told = self.pending.first_key_value().map_or(self.next_ticket, |(ticket, _)| *ticket);
@@ -261,7 +261,7 @@ impl<R: Runtime> Task<R> {
     }
 }
 
-/// The error code of a question that this side can't even put; none where it only was not put now.
+/// Maps a permanent failure to send a request to an error code. Returns `None` for a transient failure.
 fn unasked(error: &CallError) -> Option<ErrorCode> {
     match error {
         CallError::Unspoken => Some(ErrorCode::UnsupportedVersion),

@@ -1,4 +1,4 @@
-//! A producer among brokers some of which are of no use to it.
+//! Tests the producer when some brokers cannot serve InitProducerId.
 
 use crate::ClusterConfig;
 use crate::endpoint::Endpoint;
@@ -18,7 +18,8 @@ fn at(node: i32) -> String {
     format!("10.0.0.{node}:9092")
 }
 
-/// A broker that gives ids, refuses to, or is silent about it. Broker 3 leads the only partition.
+/// A broker that responds to InitProducerId with `init_result`, or not at all for `None`. Broker 3 leads the
+/// only partition.
 fn broker(names: Option<ErrorCode>) -> Answering {
     Box::new(move |asked| match ApiKey::from_key(asked.api_key) {
         Some(ApiKey::ApiVersions) => {
@@ -56,7 +57,7 @@ fn metadata() -> MetadataResponse {
     MetadataResponse { brokers: (1..=3).map(broker).collect(), topics: vec![topic], ..Default::default() }
 }
 
-/// How long a first record takes where brokers answer like that; those that are not told of are gone.
+/// The time to deliver the first record with the given brokers. Brokers that are not listed are down.
 fn time_to_deliver(brokers: &[(i32, Option<ErrorCode>)]) -> Duration {
     let names: Vec<String> = brokers.iter().map(|(node, _)| at(*node)).collect();
     let hosts = brokers.iter().zip(&names).map(|((_, named), at)| (at.as_str(), broker(*named)));
@@ -71,7 +72,8 @@ fn time_to_deliver(brokers: &[(i32, Option<ErrorCode>)]) -> Duration {
     })
 }
 
-/// Its connection is open and it has just answered about metadata: it may be stopped, or cut off from the controller.
+/// The failing broker has an open connection and has just served Metadata, but may be suspended or
+/// partitioned from the controller.
 #[test]
 fn an_id_comes_from_another_broker_when_one_gives_none() {
     let good = Some(ErrorCode::None);
@@ -80,7 +82,7 @@ fn an_id_comes_from_another_broker_when_one_gives_none() {
         assert!(took < Duration::from_millis(1_000), "{mute:?}: {took:?}");
         let took = time_to_deliver(&[(1, mute), (2, mute), (3, good)]);
         assert!(took < Duration::from_millis(2_000), "{mute:?}: {took:?}");
-        // One is dead: connections to it are refused.
+        // Broker 2 is down and refuses connections.
         let took = time_to_deliver(&[(1, mute), (3, good)]);
         assert!(took < Duration::from_millis(2_000), "{mute:?}: {took:?}");
     }

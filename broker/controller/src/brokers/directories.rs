@@ -1,11 +1,13 @@
-//! Replicas whose directory is gone: a disk was replaced, and the broker is back with another one.
+//! Updates the directory of replicas when a broker returns with a replaced disk.
 //!
-//! A replica leads only from the directory that its record names (KIP-858). Brokers of several directories tell where they
-//! have put a replica; of one that has a single directory that is known beforehand. Without this a replica that was filled
-//! anew would be in sync and could never lead: a partition that has lost its other replicas would have no leader for ever.
+//! A replica can lead only from the directory in its partition record (KIP-858). A broker with several
+//! directories reports where it placed a replica, but for a broker with one the controller already knows.
+//! Without this update, a rebuilt replica would be in sync but could never lead, and a partition that lost
+//! its other replicas would stay leaderless.
 //!
-//! Whoever may be elected for what it had (a member of the ISR or the ELR, the last leader) stays where that was: the new
-//! directory does not have it. When its leader says that it is in sync again, it is where it is now.
+//! A replica that could be elected for its old data (an ISR or ELR member, or the last leader) keeps its old
+//! directory, because the new one lacks that data. Its directory is updated when the leader adds it to the
+//! ISR again.
 
 use crate::image::ClusterImage;
 use crate::image::broker::Broker;
@@ -14,8 +16,8 @@ use crate::image::topic::Partition;
 use model::{BrokerId, DirectoryId, Offset, PartitionKey};
 use records::metadata::{MetadataRecord, PartitionChangeRecord};
 
-/// The records that move the replicas of a broker that registers as `broker` out of directories that it has no more. They
-/// follow `before`, which take it out of ISRs and ELRs, the first of them at `next`.
+/// The records that move a registering broker's replicas out of directories that it no longer has. They
+/// follow the records in `before`, which start at `next` and remove the broker from ISRs and ELRs.
 pub(crate) fn moves(
     image: &ClusterImage,
     before: &[MetadataRecord],
@@ -52,8 +54,8 @@ fn moved(key: PartitionKey, partition: &Partition, broker: &Broker) -> Option<Pa
     })
 }
 
-/// The directories of a partition's replicas, those of brokers that `broker` gives and that have them no more replaced by the
-/// ones that they have. None where all are as they were.
+/// A partition's directories, with each missing one replaced by its broker's default. Only brokers that
+/// `broker` returns are considered. Returns `None` if nothing changes.
 pub(crate) fn present<'a>(
     partition: &Partition,
     broker: impl Fn(BrokerId) -> Option<&'a Broker>,

@@ -1,20 +1,18 @@
-//! What a broker's heartbeat changes (BrokerHeartbeat, key 63; KIP-631).
+//! BrokerHeartbeat (key 63, KIP-631): the broker state transitions that a heartbeat causes.
 //!
-//! ```text
-//!             want_fence, or its registration      ┌── want_fence ──┐
-//!             not yet applied                      ▼                │
-//!              ┌───► fenced ── caught up, no want_fence ──► available ── want_shutdown, it leads nothing ──┐
-//!              └───────┘│                                           │                                      │
-//!                       │                                           └─ want_shutdown, it leads ─► leaving  │
-//!                       │                                              ┌── it leads, or others have ──┘ │  │
-//!                       │                                              └──► not applied that it doesn't │  │
-//!                       └── want_shutdown ──► told to shut down, fenced ◄───────────────────────────────┴──┘
-//! ```
+//! | state | heartbeat | next state |
+//! |---|---|---|
+//! | fenced | `want_shutdown` | shut down now |
+//! | fenced | caught up, no `want_fence` | available |
+//! | available | `want_fence` only | fenced |
+//! | available | `want_shutdown` only, leads partitions | controlled shutdown |
+//! | available | any other `want_shutdown` | shut down now |
+//! | controlled shutdown | leads nothing, and other brokers have applied that | shut down now |
 //!
-//! A broker that is leaving goes on serving what clients still ask it for. It may shut down once it leads nothing
-//! and every available broker has applied the metadata that says so: whichever of them a client asks, it finds the
-//! new leaders. What *leaving* means is in the log; from which offset on is known to one controller only, and a new
-//! one takes the end of its log.
+//! A broker that may shut down now is also fenced. During a controlled shutdown it keeps serving requests. It
+//! may stop once every available broker has applied the leader changes, so that clients find the new leaders
+//! from any broker. The controlled shutdown state is in the log, but the offset to wait for is only in the
+//! controller's memory. A new controller uses its log end offset.
 
 use super::registration;
 use super::sessions::Sessions;
@@ -23,33 +21,33 @@ use crate::image::ClusterImage;
 use crate::settings::Settings;
 use model::{BrokerEpoch, BrokerId, Instant, Offset};
 
-/// What a broker says.
+/// A BrokerHeartbeat request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Heartbeat {
-    /// Its id.
+    /// The broker ID.
     pub id: BrokerId,
-    /// The epoch that its registration gave it.
+    /// The broker epoch from its registration.
     pub epoch: BrokerEpoch,
-    /// The last offset of the metadata log that it has applied; -1 before any.
+    /// The last metadata offset that the broker has applied, or -1 for none.
     pub metadata_offset: Offset,
-    /// It wants to be fenced, or to stay it.
+    /// Whether the broker wants to be or stay fenced.
     pub want_fence: bool,
-    /// It wants to shut down.
+    /// Whether the broker wants to shut down.
     pub want_shutdown: bool,
 }
 
-/// What it is answered.
+/// The response to a heartbeat.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct HeartbeatReply {
-    /// It has applied its own registration.
+    /// Whether the broker has applied its own registration.
     pub caught_up: bool,
-    /// It is fenced.
+    /// Whether the broker is fenced.
     pub fenced: bool,
-    /// It may shut down now.
+    /// Whether the broker may shut down now.
     pub should_shut_down: bool,
 }
 
-/// What it is after its heartbeat.
+/// The broker's state after the heartbeat.
 enum Next {
     Fenced,
     Available,
@@ -57,7 +55,7 @@ enum Next {
     Told,
 }
 
-/// Decides a heartbeat, which is also a sign of life.
+/// Handles a heartbeat and renews the broker's session.
 pub(crate) fn heartbeat(
     image: &ClusterImage,
     sessions: &mut Sessions,

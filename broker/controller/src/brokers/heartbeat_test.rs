@@ -1,4 +1,4 @@
-//! Heartbeats as stories: what a broker says, and what becomes of it.
+//! Tests the broker state transitions that heartbeats cause.
 
 use super::*;
 use crate::Reason;
@@ -13,7 +13,7 @@ fn want_shutdown(request: &mut Heartbeat) {
     request.want_shutdown = true;
 }
 
-/// Who leads partition 0 of a topic, and in which ISR.
+/// The leader and ISR of a topic's partition 0.
 fn leader(scene: &Scene, name: &str) -> (Option<i32>, Vec<i32>) {
     let partition = scene.image().topic_named(name).unwrap().partition(PartitionIndex(0)).unwrap();
     (partition.leader.map(|id| id.0), partition.isr.iter().map(|id| id.0).collect())
@@ -34,7 +34,8 @@ fn fenced(scene: &Scene, id: i32) -> bool {
 fn a_broker_is_available_once_it_has_applied_its_registration() {
     let mut scene = Scene::with_brokers(&[1]);
     topic(&mut scene, "orders", 1);
-    // A new incarnation: the epoch is the offset of the first record, the registration is the last of them.
+    // A new incarnation's epoch is the offset of the decision's first record. The registration is the last
+    // record.
     let epoch = scene.restart(1);
     let registration = scene.end.0 - 1;
     assert!(epoch.0 < registration);
@@ -101,7 +102,7 @@ fn a_shutdown_that_was_not_appended_counts_from_when_it_is() {
     let mut scene = Scene::with_brokers(&[1, 2]);
     topic(&mut scene, "orders", 2);
     scene.heartbeat(2);
-    // The registration's change gets into the log; the partition's does not, as the disk is full.
+    // The disk fills up: the registration change is appended, but the partition change is not.
     let mut request = Heartbeat {
         id: BrokerId(1),
         epoch: scene.epoch_of(1),
@@ -134,7 +135,7 @@ fn a_shutdown_goes_on_under_a_new_controller() {
     topic(&mut scene, "b", 2);
     let leads = scene.image().leads_any(BrokerId(1));
     assert!(leads);
-    // The first batch of two is committed: the registration's change, and one partition.
+    // Only the first of two batches is committed: the registration change and one partition.
     scene.heartbeat(2);
     let before = scene.end;
     scene.heartbeat_with(1, want_shutdown);

@@ -1,15 +1,16 @@
-//! Nodes that register, become available and go.
+//! Registration, fencing and controlled shutdown of brokers, and registration of controllers.
 //!
 //! ```text
 //!   (unknown) ──register──► fenced ──unfence──► available ──fence──► fenced
 //!                             ▲                     │ shut_down (it leaves every ISR) ──► shutting down
-//!                             └── register: a new incarnation, first taken out of every ISR
+//!                             └── register: a new incarnation, first removed from every ISR
 //!   (any) ──unregister──► (unknown)
 //! ```
 //!
-//! A new incarnation gets a new broker epoch, so that requests of the one before it are refused (KIP-631). Unless it
-//! vouches for what the one before it left, it leaves every ELR as well: it may lack records that were committed. What it
-//! held in a directory that it has no more, it will hold in the one that it has (`directories`).
+//! A new incarnation gets a new broker epoch, so requests from the previous one are rejected (KIP-631).
+//! Unless it reports that the previous one lost no data, it is also removed from every ELR, because it may
+//! lack committed records. Replicas in a directory that the broker no longer has are moved to its current one
+//! (`directories`).
 
 use super::directories;
 use crate::decision::{Decision, Reason, Refusal};
@@ -23,48 +24,48 @@ use model::{BrokerEpoch, BrokerId, ClusterId, DirectoryId, Offset, Uuid};
 use records::metadata::{BrokerRegistrationChangeRecord, MetadataRecord, UnregisterBrokerRecord};
 use std::collections::BTreeMap;
 
-/// What a broker says of itself when it registers (BrokerRegistration, key 62).
+/// A BrokerRegistration request (key 62).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BrokerRegistration {
-    /// Its `node.id`.
+    /// The broker's `node.id`.
     pub id: BrokerId,
-    /// The cluster it believes to belong to.
+    /// The broker's cluster ID.
     pub cluster_id: ClusterId,
-    /// Drawn when the process started.
+    /// The random ID that the process generated at startup.
     pub incarnation: Uuid,
-    /// Where it is reached, by listener. Without any, only the epoch is asked for under which this incarnation is registered.
+    /// The broker's listeners. With an empty list, the request only looks up this incarnation's broker epoch.
     pub endpoints: Vec<NodeEndpoint>,
-    /// What it supports: [`features::supported`].
+    /// The supported range of each feature: [`features::supported`].
     pub features: BTreeMap<String, FeatureRange>,
-    /// Its rack.
+    /// The broker's rack.
     pub rack: Option<String>,
-    /// Its log directories, at least one.
+    /// The broker's log directories. There must be at least one.
     pub directories: Vec<DirectoryId>,
-    /// The epoch of its last incarnation, if that one left every replica as it was: it shut down cleanly, or what it
-    /// hosts was durable and has been recovered whole. None if it may have lost records (KIP-966).
+    /// The previous incarnation's epoch, if it lost no records: it shut down cleanly, or all of its data was
+    /// durable and has been recovered. `None` if records may have been lost (KIP-966).
     pub previous_epoch: Option<BrokerEpoch>,
 }
 
-/// What a controller says of itself when it registers (ControllerRegistration, key 70).
+/// A ControllerRegistration request (key 70).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ControllerRegistration {
-    /// Its `node.id`.
+    /// The controller's `node.id`.
     pub id: BrokerId,
-    /// Drawn when the process started.
+    /// The random ID that the process generated at startup.
     pub incarnation: Uuid,
-    /// Where it is reached, by listener.
+    /// The controller's listeners.
     pub endpoints: Vec<NodeEndpoint>,
-    /// What it supports.
+    /// The supported range of each feature.
     pub features: BTreeMap<String, FeatureRange>,
 }
 
-/// What a registration may have of each, with names of up to 32 KB.
+/// Size limits for a registration. Each name may be up to 32 KB long.
 const ENDPOINTS_MAX: usize = 32;
 const FEATURES_MAX: usize = 32;
 const DIRECTORIES_MAX: usize = 1024;
 
-/// Registers a broker. `next` is the offset that the first record will have, which becomes the broker's epoch unless
-/// this is the incarnation that is registered already; `in_session` says whether that one is known to be alive.
+/// Registers a broker. `next` is the offset of the first new record, and becomes the broker epoch of a new
+/// incarnation. `in_session` is whether the currently registered incarnation is known to be alive.
 pub(crate) fn register(
     image: &ClusterImage,
     request: &BrokerRegistration,
@@ -80,7 +81,7 @@ pub(crate) fn register(
     let existing = image.broker(request.id);
     let amends = existing.filter(|broker| broker.incarnation == request.incarnation);
     if request.endpoints.is_empty() {
-        // Nobody is to be reached there: the next process asks for what became of the last one's registration.
+        // A lookup only: a restarted process checks whether its predecessor's registration was applied.
         let unknown = || Refusal::new(Reason::StaleBrokerEpoch, "No such incarnation is registered");
         return amends.map(|broker| Decision::nothing(broker.epoch)).ok_or_else(unknown);
     }
@@ -98,7 +99,8 @@ pub(crate) fn register(
             && request.previous_epoch.is_some_and(|last| last < broker.epoch)
     });
     if amends.is_none() && is_past {
-        // A request that was long on its way, most likely: whoever is registered brought what this one left.
+        // This is probably a delayed request, because the registered incarnation has the same directories and
+        // is newer.
         let message = "A later incarnation with the same log directories is registered";
         return Err(Refusal::new(Reason::StaleBrokerEpoch, message));
     }
@@ -132,8 +134,8 @@ pub(crate) fn register(
     Ok(Decision::prefixes(records, epoch))
 }
 
-/// Makes a fenced broker available, once it has caught up with the log that registered it; partitions that wait for
-/// it get a leader, also those that an earlier decision, cut short, has left without.
+/// Unfences a broker that has caught up with its registration. Leaderless partitions that it can lead get a
+/// leader, including those left over from a partially appended decision.
 pub(crate) fn unfence(
     image: &ClusterImage,
     id: BrokerId,
@@ -149,7 +151,7 @@ pub(crate) fn unfence(
     Ok(Decision::prefixes(records, ()))
 }
 
-/// Makes a broker unavailable whose session ended or that asked for it.
+/// Fences a broker whose session expired or that asked to be fenced.
 pub(crate) fn fence(
     image: &ClusterImage,
     id: BrokerId,
@@ -165,7 +167,7 @@ pub(crate) fn fence(
     Ok(Decision::prefixes(records, ()))
 }
 
-/// Begins a controlled shutdown: the broker's partitions move elsewhere where there is an elsewhere.
+/// Starts a controlled shutdown, moving the broker's leaderships to other replicas where possible.
 pub(crate) fn shut_down(
     image: &ClusterImage,
     id: BrokerId,
@@ -181,7 +183,7 @@ pub(crate) fn shut_down(
     Ok(Decision::prefixes(records, ()))
 }
 
-/// Ends a broker's registration. Its partitions move elsewhere first, where there is an elsewhere.
+/// Unregisters a broker, after moving its leaderships to other replicas where possible.
 pub(crate) fn unregister(
     image: &ClusterImage,
     id: BrokerId,
@@ -196,7 +198,7 @@ pub(crate) fn unregister(
     Ok(Decision::prefixes(records, ()))
 }
 
-/// Registers a controller; nothing changes when it is registered like that already.
+/// Registers a controller. An identical registration writes no records.
 pub(crate) fn register_controller(
     image: &ClusterImage,
     request: &ControllerRegistration,
@@ -219,7 +221,8 @@ pub(crate) fn register_controller(
     Ok(Decision::whole(vec![controller.record().into()], ()))
 }
 
-/// Refuses what no node is: its record could be larger than a snapshot takes, and nobody could ever trim the log again.
+/// Rejects a negative ID or an oversized registration. A record too large for a snapshot would prevent the
+/// log start offset from ever advancing.
 fn check_shape(
     id: BrokerId,
     endpoints: &[NodeEndpoint],
@@ -267,7 +270,7 @@ fn check_directories(image: &ClusterImage, request: &BrokerRegistration) -> Resu
     Ok(())
 }
 
-/// Every finalized feature must be one that the node supports, at its level.
+/// Checks that the node supports the finalized level of every feature.
 fn check_features(image: &ClusterImage, ranges: &BTreeMap<String, FeatureRange>) -> Result<(), Refusal> {
     if !ranges.contains_key(features::METADATA_VERSION) {
         let message = format!("Request features do not contain '{}'", features::METADATA_VERSION);

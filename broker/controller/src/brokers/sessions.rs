@@ -1,15 +1,15 @@
-//! Which brokers are known to be alive: what the active controller remembers and never writes (KIP-631).
+//! Broker sessions, which the active controller tracks in memory only (KIP-631).
 //!
 //! ```text
-//!   registered ──heard of──► in session ──nothing for broker.session.timeout.ms──► expired: fenced if it is not
+//!   registered ──contact──► in session ──none for broker.session.timeout.ms──► expired: the broker is fenced
 //!                              │    ▲
-//!                              │    └── heard of again
-//!                              └── told to shut down, or found dead ──► over: another incarnation may register
+//!                              │    └── further contact
+//!                              └── allowed to shut down, or found dead ──► ended: the ID is free again
 //! ```
 //!
-//! A new controller begins with a fresh session for every broker that is available: it fences nobody for its
-//! predecessor's silence; nor does one that was held up itself. It knows no offsets before the brokers tell them, so that
-//! a broker which is on its way down waits for a heartbeat of every other one.
+//! A new controller starts a fresh session for every unfenced broker, so it fences none because its
+//! predecessor was unavailable. A controller that has stalled does the same. Applied offsets are unknown
+//! until brokers report them, so a controlled shutdown waits for a heartbeat from every other broker.
 
 use crate::image::ClusterImage;
 use model::time::Duration;
@@ -17,37 +17,38 @@ use model::{BrokerEpoch, BrokerId, Instant, Offset};
 use records::metadata::MetadataRecord;
 use std::collections::BTreeMap;
 
-/// How long after a broker's fencing was decided it is decided again, if it was not appended.
+/// The delay before a broker is fenced again if the first decision was not appended.
 const FENCE_AGAIN: Duration = Duration::from_secs(1);
 
-/// The sessions of all registered brokers; none on a standby.
+/// The sessions of all registered brokers. Empty on a standby.
 #[derive(Clone, Debug)]
 pub(crate) struct Sessions {
     /// `broker.session.timeout.ms`.
     timeout: Duration,
-    /// One for each broker that is registered in the speculative image, with the epoch that it has there.
+    /// One session for each broker in the speculative image, with the same broker epoch.
     brokers: BTreeMap<BrokerId, Session>,
 }
 
-/// What is known of one incarnation of a broker.
+/// The session of one broker incarnation.
 #[derive(Clone, Debug)]
 pub(crate) struct Session {
-    /// The incarnation.
+    /// The incarnation's broker epoch.
     epoch: BrokerEpoch,
-    /// The offset of the record that registered it, or a later one.
+    /// The offset of its registration record, or a later offset.
     registered_at: Offset,
-    /// The last offset of the metadata log that it says it has applied; none before it has said.
+    /// The last metadata offset that the broker reported as applied, if any.
     applied: Option<Offset>,
-    /// When it was last heard of.
+    /// The time of the last contact.
     heard: Option<Instant>,
-    /// When to look whether it has to be fenced.
+    /// The time at which to check whether the broker must be fenced.
     deadline: Option<Instant>,
-    /// It was told to shut down or found dead, and not heard of since.
+    /// Whether the broker was allowed to shut down or found dead, with no contact since.
     over: bool,
-    /// Since it became available, partitions without a leader have been looked through for it, and none is left that it could lead: an
-    /// earlier decision may have been cut short.
+    /// Whether a check since the broker was unfenced found no leaderless partition that it could lead. The
+    /// check is needed because an earlier decision may have been only partly appended.
     pub(crate) settled: bool,
-    /// Others must have applied this offset before it may go: where it lost the last of its leaderships.
+    /// The offset of the broker's last leadership change. Other brokers must apply it before this one may
+    /// shut down.
     pub(crate) shutdown_at: Option<Offset>,
 }
 
@@ -65,7 +66,7 @@ impl Session {
         }
     }
 
-    /// Whether the broker, which has applied everything up to `applied`, knows of its own registration.
+    /// Whether a broker that has applied the log up to `applied` has seen its own registration.
     pub(crate) fn is_caught_up(&self, applied: Offset) -> bool {
         applied >= self.registered_at
     }
@@ -76,7 +77,7 @@ impl Sessions {
         Sessions { timeout, brokers: BTreeMap::new() }
     }
 
-    /// The node has become the active controller, with this image.
+    /// Starts the sessions when the node becomes the active controller.
     pub(crate) fn begin(&mut self, now: Instant, image: &ClusterImage) {
         assert!(self.brokers.is_empty(), "a standby has no sessions");
         let last = Offset(image.end().0 - 1);
@@ -89,12 +90,12 @@ impl Sessions {
         }
     }
 
-    /// The node is a standby.
+    /// Drops all sessions when the node becomes a standby.
     pub(crate) fn end(&mut self) {
         self.brokers.clear();
     }
 
-    /// A record was appended: sessions begin and end here, and who is fenced needs no fencing any more.
+    /// Updates the sessions for an appended registration, fencing or unregistration record.
     pub(crate) fn appended(&mut self, at: Offset, record: &MetadataRecord) {
         match record {
             MetadataRecord::RegisterBroker(record) => {
@@ -123,12 +124,12 @@ impl Sessions {
         self.brokers.get_mut(&id).filter(|session| session.epoch == epoch)
     }
 
-    /// When an incarnation was last heard of.
+    /// The time of the last contact with an incarnation.
     pub(crate) fn heard(&self, id: BrokerId, epoch: BrokerEpoch) -> Option<Instant> {
         self.brokers.get(&id).filter(|session| session.epoch == epoch)?.heard
     }
 
-    /// A sign of life. Signs of other incarnations than the registered one are none.
+    /// Renews a session. Contact from any incarnation but the registered one is ignored.
     pub(crate) fn heard_of(
         &mut self,
         now: Instant,
@@ -142,7 +143,7 @@ impl Sessions {
         session.applied = applied.or(session.applied);
     }
 
-    /// Nobody could be heard of: no session that is watched ends before a whole one has passed again.
+    /// Extends every running session to a full timeout from `now`, after the controller has stalled.
     pub(crate) fn held_up(&mut self, now: Instant) {
         let end = now + self.timeout;
         for deadline in self.brokers.values_mut().filter_map(|session| session.deadline.as_mut()) {
@@ -150,7 +151,7 @@ impl Sessions {
         }
     }
 
-    /// The broker was told to shut down, or its process was found dead.
+    /// Ends the session of a broker that was allowed to shut down or found dead.
     pub(crate) fn over(&mut self, id: BrokerId, epoch: BrokerEpoch) {
         if let Some(session) = self.of(id, epoch) {
             session.over = true;
@@ -163,8 +164,8 @@ impl Sessions {
         heard.is_some_and(|heard| now < heard + self.timeout)
     }
 
-    /// The lowest offset that all available brokers have applied, `leaving` not counted; none while one of them has
-    /// not said.
+    /// The lowest applied offset of all active brokers except `leaving`, or `None` if one has not reported
+    /// yet.
     pub(crate) fn applied_by_others(&self, image: &ClusterImage, leaving: BrokerId) -> Option<Offset> {
         let others = image.brokers().filter(|broker| broker.id != leaving && broker.is_active());
         let mut applied =
@@ -172,13 +173,13 @@ impl Sessions {
         applied.try_fold(Offset(i64::MAX), |lowest, applied| Some(lowest.min(applied?)))
     }
 
-    /// When [`Sessions::expire`] is due.
+    /// The time at which to call [`Sessions::expire`].
     pub(crate) fn next_deadline(&self) -> Option<Instant> {
         self.brokers.values().filter_map(|session| session.deadline).min()
     }
 
-    /// A broker that is available and has not been heard of for too long, the one that has been silent for the
-    /// longest time first. Called again once its fencing is appended.
+    /// Returns the unfenced broker whose session expired first, if any. Call it again after appending the
+    /// fencing records.
     pub(crate) fn expire(&mut self, now: Instant, image: &ClusterImage) -> Option<(BrokerId, BrokerEpoch)> {
         while let Some((deadline, id)) =
             self.brokers.iter().filter_map(|(id, session)| Some((session.deadline?, *id))).min()
@@ -196,7 +197,7 @@ impl Sessions {
         None
     }
 
-    /// What must hold on the active controller; `image` is the speculative one.
+    /// Checks the active controller's invariants against the speculative `image`.
     pub(crate) fn assert_invariants(&self, image: &ClusterImage) {
         let registered = image.brokers().map(|broker| (broker.id, broker.epoch));
         let known = self.brokers.iter().map(|(id, session)| (*id, session.epoch));

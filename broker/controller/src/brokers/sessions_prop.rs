@@ -1,5 +1,5 @@
-//! Who is fenced has been silent for as long as a session lasts, who has been silent for so long is fenced, and who is
-//! told to shut down is asked for nothing any more: whatever is heard, and whoever is the controller.
+//! Property test of sessions across heartbeats and failovers. A broker is fenced exactly when its session
+//! expires, and may shut down only when no other broker still directs clients to it.
 
 use crate::scene::Scene;
 use model::time::Duration;
@@ -12,7 +12,7 @@ const TIMEOUT: Duration = Duration::from_secs(9);
 
 #[derive(Clone, Copy, Debug)]
 enum Step {
-    /// A broker tells how much of the committed log it has applied, in 255ths of what it has not told yet.
+    /// A broker reports progress, as `applied`/255 of the committed offsets that it has not reported yet.
     Heartbeat {
         id: i32,
         applied: u8,
@@ -40,13 +40,13 @@ fn step() -> impl Strategy<Value = Step> {
     ]
 }
 
-/// What the brokers know that no controller remembers.
+/// The true state of the brokers, which survives controller failovers.
 #[derive(Default)]
 struct Witness {
-    /// When each incarnation was last heard of; it counts from when the controller began, if that is later.
+    /// The time of each broker's last contact. The controller's start time counts instead if it is later.
     heard: BTreeMap<BrokerId, Instant>,
     since: Instant,
-    /// The last offset that each has told.
+    /// The last offset that each broker has reported.
     applied: BTreeMap<BrokerId, i64>,
 }
 
@@ -55,7 +55,7 @@ impl Witness {
         now - self.heard.get(&id).copied().unwrap_or_default().max(self.since)
     }
 
-    /// Where the broker lost the last leadership that it had.
+    /// The offset at which the broker last lost a leadership.
     fn lost_leadership(scene: &Scene, id: BrokerId) -> Option<Offset> {
         let mut image = crate::ClusterImage::new(crate::scene::cluster_id());
         let mut lost = None;

@@ -1,4 +1,4 @@
-//! Sessions as stories: who is fenced when, and who may take whose place.
+//! Tests session expiry and the registration of new incarnations.
 
 use crate::scene::{Scene, registration};
 use crate::{Decision, Due, Reason};
@@ -13,7 +13,7 @@ fn fenced(scene: &Scene, id: i32) -> bool {
     scene.image().broker(BrokerId(id)).unwrap().fenced
 }
 
-/// Brokers 1 to 3, available since their heartbeats at time zero.
+/// Brokers 1 to 3, unfenced by heartbeats at time zero.
 fn crowd() -> Scene {
     let mut scene = Scene::new();
     for id in 1..=3 {

@@ -1,9 +1,9 @@
-//! Registered nodes as the metadata log describes them.
+//! Broker and controller registrations, as stored in the metadata log.
 
 use model::{BrokerEpoch, BrokerId, DirectoryId, Uuid};
 use std::collections::BTreeMap;
 
-/// Where a node listens under one listener's name.
+/// The address of one of a node's listeners.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct NodeEndpoint {
     /// The listener's name.
@@ -12,74 +12,75 @@ pub struct NodeEndpoint {
     pub host: String,
     /// The port.
     pub port: u16,
-    /// Kafka's number of the security protocol; 0 is plain text.
+    /// Kafka's ID of the security protocol. 0 is PLAINTEXT.
     pub security_protocol: i16,
 }
 
 /// The levels of a feature that a node supports (KIP-584).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FeatureRange {
-    /// The lowest.
+    /// The lowest supported level.
     pub min: i16,
-    /// The highest.
+    /// The highest supported level.
     pub max: i16,
 }
 
 impl FeatureRange {
-    /// Whether `level` is one of them.
+    /// Whether `level` is in the range.
     pub fn contains(self, level: i16) -> bool {
         (self.min..=self.max).contains(&level)
     }
 }
 
-/// A broker as it registered.
+/// A registered broker.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Broker {
-    /// Its `node.id`.
+    /// The broker's `node.id`.
     pub id: BrokerId,
-    /// Which registration this is: the offset at which it was to be written.
+    /// The broker epoch: the next offset of the metadata log when the registration was accepted.
     pub epoch: BrokerEpoch,
-    /// Drawn by the process when it started.
+    /// The random ID that the process generated at startup.
     pub incarnation: Uuid,
-    /// Where clients and brokers reach it.
+    /// The listeners for clients and other brokers.
     pub endpoints: Vec<NodeEndpoint>,
-    /// What it supports.
+    /// The supported range of each feature.
     pub features: BTreeMap<String, FeatureRange>,
-    /// Its rack.
+    /// The broker's rack.
     pub rack: Option<String>,
-    /// Fenced brokers lead nothing, join no ISR and are not shown to clients.
+    /// Whether the broker is fenced. A fenced broker leads no partition, joins no ISR and is hidden from
+    /// clients.
     pub fenced: bool,
-    /// On its way down: leads nothing new.
+    /// Whether the broker is in controlled shutdown, during which it gets no new leaderships.
     pub in_controlled_shutdown: bool,
     /// The log directories that are online.
     pub directories: Vec<DirectoryId>,
-    /// Those of them that take no new replicas; none before the broker has said (KIP-1066).
+    /// The directories that accept no new replicas, or `None` until the broker has reported them (KIP-1066).
     pub cordoned: Option<Vec<DirectoryId>>,
-    /// A broker of a ZooKeeper cluster in migration: only in logs that went through one.
+    /// Whether the broker is migrating from ZooKeeper. Only logs of migrated clusters contain such brokers.
     pub migrating_zk: bool,
 }
 
-/// A controller as it registered (KIP-919).
+/// A registered controller (KIP-919).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ControllerNode {
-    /// Its `node.id`.
+    /// The controller's `node.id`.
     pub id: BrokerId,
-    /// Drawn by the process when it started.
+    /// The random ID that the process generated at startup.
     pub incarnation: Uuid,
-    /// Where it is reached.
+    /// The controller's listeners.
     pub endpoints: Vec<NodeEndpoint>,
-    /// What it supports.
+    /// The supported range of each feature.
     pub features: BTreeMap<String, FeatureRange>,
 }
 
 impl Broker {
-    /// Whether it may lead and be in sync.
+    /// Whether the broker may be a leader or an ISR member.
     pub fn is_active(&self) -> bool {
         !self.fenced && !self.in_controlled_shutdown
     }
 
-    /// Whether a replica's directory is one that works. Directories of before they had ids, or that the broker has yet
-    /// to choose, count as such.
+    /// Whether a replica's directory is online. Unassigned directories and those that predate directory IDs
+    /// count as online.
     pub fn has_online(&self, directory: Option<DirectoryId>) -> bool {
         match directory {
             None | Some(DirectoryId::LOST) => false,
@@ -88,17 +89,17 @@ impl Broker {
         }
     }
 
-    /// Whether it is on its way down, and not there yet.
+    /// Whether the broker is in controlled shutdown and not fenced yet.
     pub(crate) fn is_leaving(&self) -> bool {
         self.in_controlled_shutdown && !self.fenced
     }
 
-    /// Where it listens under a listener's name.
+    /// The endpoint with this listener name.
     pub fn endpoint(&self, listener: &str) -> Option<&NodeEndpoint> {
         self.endpoints.iter().find(|endpoint| endpoint.name == listener)
     }
 
-    /// Whether a new replica may be placed on it.
+    /// Whether a new replica may be placed on the broker.
     pub(crate) fn takes_replicas(&self) -> bool {
         match &self.cordoned {
             Some(cordoned) if !self.directories.is_empty() => {
@@ -108,7 +109,7 @@ impl Broker {
         }
     }
 
-    /// The directory a new replica is assigned to: the only one, or one of the broker's choice.
+    /// The directory for a new replica: the broker's only one, or a placeholder that lets the broker choose.
     pub(crate) fn default_directory(&self) -> DirectoryId {
         match self.directories.as_slice() {
             [] => DirectoryId::MIGRATING,

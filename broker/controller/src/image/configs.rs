@@ -1,4 +1,4 @@
-//! Config overrides in the metadata log, and what they make of a topic.
+//! Config overrides in the metadata log, and the effective configs that they produce.
 
 use super::topic::Topic;
 use crate::decision::{Reason, Refusal};
@@ -7,30 +7,30 @@ use model::BrokerId;
 use model::config::{Layers, Overrides, Scope, TopicConfig};
 use std::sync::Arc;
 
-/// What kind of thing a config is set on, with Kafka's numbers (`ConfigResource.Type`).
+/// The type of a config resource (Kafka's `ConfigResource.Type`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum ResourceKind {
     /// A topic, by name.
     Topic,
-    /// A broker by its id in decimal, or all brokers by the empty name.
+    /// One broker, named by its decimal ID, or all brokers, with an empty name.
     Broker,
-    /// A subscription to clients' metrics (KIP-714).
+    /// A client metrics subscription (KIP-714).
     ClientMetrics,
     /// A group (KIP-848).
     Group,
 }
 
-/// What a config is set on.
+/// A resource that can have configs.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ConfigResource {
-    /// The kind.
+    /// The resource type.
     pub kind: ResourceKind,
-    /// The name within the kind.
+    /// The resource name, which is unique within the type.
     pub name: Arc<str>,
 }
 
 impl ResourceKind {
-    /// The number in requests and in ConfigRecord.
+    /// The type's code in requests and in ConfigRecord.
     pub fn code(self) -> i8 {
         match self {
             ResourceKind::Topic => 2,
@@ -40,7 +40,7 @@ impl ResourceKind {
         }
     }
 
-    /// The kind of a number; none for those that no record may have.
+    /// The type with this code, or `None` for a code that records cannot contain.
     pub fn from_code(code: i8) -> Option<ResourceKind> {
         match code {
             2 => Some(ResourceKind::Topic),
@@ -53,7 +53,7 @@ impl ResourceKind {
 }
 
 impl ResourceKind {
-    /// The table that its configs are in.
+    /// The table that defines the configs of this type.
     pub fn scope(self) -> Scope {
         match self {
             ResourceKind::Topic => Scope::Topic,
@@ -84,7 +84,7 @@ impl ConfigResource {
 static NONE: Overrides = Overrides::new();
 
 impl ClusterImage {
-    /// Everything that has overrides, by kind and name.
+    /// All resources that have overrides, sorted by type and name.
     pub fn configured(&self) -> impl Iterator<Item = &ConfigResource> {
         self.configs.keys()
     }
@@ -99,13 +99,13 @@ impl ClusterImage {
         self.overrides(&ConfigResource { kind: ResourceKind::Topic, name: topic.name.clone() })
     }
 
-    /// The layers that a topic's configs come from, as `node` sees them: its dynamic configs, and `fixed` from
-    /// its file (`BrokerSettings::given`).
+    /// The config layers of a topic on `node`: the dynamic configs, then `fixed` from its config file
+    /// (`BrokerSettings::given`).
     pub fn layers<'a>(&'a self, topic: &str, node: BrokerId, fixed: &'a Overrides) -> Layers<'a> {
         self.layers_of(&ConfigResource::topic(topic), node, fixed)
     }
 
-    /// What a group's configs come from, or those of a subscription to clients' metrics.
+    /// The config layers of a group or a client metrics subscription.
     pub fn layers_of<'a>(
         &'a self,
         resource: &ConfigResource,
@@ -115,19 +115,19 @@ impl ClusterImage {
         Layers { own: self.overrides(resource), ..self.layers_below(node, fixed) }
     }
 
-    /// The layers below a topic's own: what a broker's configs come from.
+    /// The config layers of a broker, which lie below a topic's own overrides.
     pub fn layers_below<'a>(&'a self, node: BrokerId, fixed: &'a Overrides) -> Layers<'a> {
         let broker = self.overrides(&ConfigResource::broker(node));
         Layers { own: &NONE, broker, cluster: self.overrides(&ConfigResource::cluster()), fixed }
     }
 
-    /// A topic's configs, typed.
+    /// The effective, typed configs of a topic.
     pub fn topic_config(&self, topic: &str, node: BrokerId, fixed: &Overrides) -> TopicConfig {
         TopicConfig::in_force(&self.layers(topic, node, fixed))
     }
 }
 
-/// The overrides of a new topic, checked; `layers` are those below it.
+/// Validates and returns the overrides of a new topic. `layers` are the broker's layers.
 pub(crate) fn overrides_of_new_topic(
     configs: &[(String, Option<String>)],
     layers: Layers<'_>,
@@ -148,7 +148,7 @@ pub(crate) fn overrides_of_new_topic(
     Ok(overrides)
 }
 
-/// Whether values are short enough to be stored.
+/// Checks that all values are short enough to be stored.
 pub(crate) fn check_sizes(overrides: &Overrides) -> Result<(), Refusal> {
     if overrides.values().all(|value| value.len() <= VALUE_BYTES_MAX) {
         return Ok(());
@@ -160,5 +160,5 @@ pub(crate) fn check_sizes(overrides: &Overrides) -> Result<(), Refusal> {
     Err(Refusal::new(Reason::InvalidConfig, message))
 }
 
-/// The longest value of a config that is stored, in bytes.
+/// Maximum size of a stored config value, in bytes.
 const VALUE_BYTES_MAX: usize = i16::MAX as usize;

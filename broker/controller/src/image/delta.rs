@@ -1,7 +1,7 @@
-//! What lies between two images: what a broker has to do when it moves from one to the next.
+//! The delta between two images, which a broker applies when its metadata advances.
 //!
-//! Computed from the images themselves, so that it is right however many records lie between them and whatever
-//! was reverted; shared parts of the maps are not visited.
+//! It is computed from the images themselves, so it is correct for any number of intervening or reverted
+//! records. Subtrees that the persistent maps share are not visited.
 
 use super::configs::ConfigResource;
 use super::topic::{Partition, Topic};
@@ -10,49 +10,49 @@ use imbl::ordmap::DiffItem;
 use model::{BrokerId, PartitionKey, TopicId};
 use std::sync::Arc;
 
-/// What is different in the newer of two images.
+/// The differences between an older and a newer image.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Changes {
-    /// Topics that were not there.
+    /// The topics that were created.
     pub topics_created: Vec<TopicId>,
-    /// Topics that are gone. A topic that was deleted and created anew is another topic.
+    /// The topics that were deleted. A recreated topic has a new ID and counts as a different topic.
     pub topics_removed: Vec<TopicId>,
-    /// Partitions that are new, gone or different, those of new and removed topics included.
+    /// The partitions that were created, deleted or changed, including those of created and deleted topics.
     pub partitions: Vec<PartitionChange>,
-    /// Resources that have other overrides than before.
+    /// The resources whose config overrides changed.
     pub configs: Vec<ConfigResource>,
-    /// Brokers that registered, changed or went.
+    /// The brokers that registered, changed or unregistered.
     pub brokers: Vec<BrokerId>,
     /// Whether a feature's finalized level changed.
     pub features: bool,
 }
 
-/// A partition before and after.
+/// The old and new state of a partition.
 #[derive(Clone, Debug, PartialEq)]
 pub struct PartitionChange {
-    /// Which one.
+    /// The partition.
     pub key: PartitionKey,
-    /// Its topic's name.
+    /// The topic name.
     pub topic: Arc<str>,
-    /// As it was; none when it is new.
+    /// The old state, or `None` for a new partition.
     pub before: Option<Arc<Partition>>,
-    /// As it is; none when it is gone.
+    /// The new state, or `None` for a deleted partition.
     pub after: Option<Arc<Partition>>,
 }
 
-/// What a change means for one broker.
+/// The effect of a partition change on one broker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fate {
-    /// It has a replica that it did not have.
+    /// The broker has a new replica.
     Gained,
-    /// It no longer has a replica. The topic may be gone, or the replica moved.
+    /// The broker no longer has a replica, because the topic was deleted or the replica was reassigned.
     Lost,
-    /// It still has a replica, and the leader, epoch, ISR or directory is another.
+    /// The broker keeps its replica, but the leader, an epoch, the ISR or a directory changed.
     Changed,
 }
 
 impl PartitionChange {
-    /// What this means for `broker`; none when it neither had nor has a replica.
+    /// The effect on `broker`, or `None` if it has no replica in either state.
     pub fn fate(&self, broker: BrokerId) -> Option<Fate> {
         let on =
             |partition: &Option<Arc<Partition>>| partition.as_ref().is_some_and(|p| p.is_replica(broker));
@@ -66,7 +66,7 @@ impl PartitionChange {
 }
 
 impl Changes {
-    /// The partitions that matter to `broker`, and how.
+    /// The partition changes that affect `broker`, each with its effect.
     pub fn of(&self, broker: BrokerId) -> impl Iterator<Item = (Fate, &PartitionChange)> {
         self.partitions.iter().filter_map(move |change| Some((change.fate(broker)?, change)))
     }
@@ -78,7 +78,7 @@ impl Changes {
 }
 
 impl ClusterImage {
-    /// What is different here from `older`.
+    /// Computes the changes from `older` to this image.
     pub fn changes_since(&self, older: &ClusterImage) -> Changes {
         let mut changes = Changes { features: self.features != older.features, ..Changes::default() };
         for item in older.topics.diff(&self.topics) {
@@ -110,7 +110,7 @@ impl ClusterImage {
 }
 
 impl Changes {
-    /// The partitions of one topic, which exists in at least one of the images.
+    /// Adds the partition changes of one topic, which exists in at least one of the images.
     fn topic(&mut self, before: Option<&Arc<Topic>>, after: Option<&Arc<Topic>>) {
         let topic = after.or(before).expect("a topic that changed");
         let nothing = imbl::OrdMap::new();

@@ -1,8 +1,9 @@
-//! What the metadata log says about the cluster, up to one offset.
+//! The cluster image: the state that the metadata log describes up to one offset.
 //!
-//! A value: cheap to clone (persistent maps share their structure), equal when the logs behind it say the same,
-//! and changed only by [`ClusterImage::replay`](crate::ClusterImage::replay). While the log is inside a metadata
-//! transaction (KIP-868) readers must not see its records yet: [`ClusterImage::visible`] is what they may see.
+//! An image is a value. It is cheap to clone because its persistent maps share structure, images of
+//! equivalent logs are equal, and only [`ClusterImage::replay`](crate::ClusterImage::replay) changes it.
+//! Readers must not see the records of an open metadata transaction (KIP-868), so they use
+//! [`ClusterImage::visible`].
 
 pub(crate) mod broker;
 pub(crate) mod configs;
@@ -31,25 +32,25 @@ pub struct ClusterImage {
     pub(crate) brokers: OrdMap<BrokerId, Arc<Broker>>,
     pub(crate) controllers: OrdMap<BrokerId, Arc<ControllerNode>>,
     pub(crate) topics: OrdMap<TopicId, Arc<Topic>>,
-    /// Every topic of `topics` by name, and no other.
+    /// The ID of each topic in `topics`, by name.
     pub(crate) names: OrdMap<Arc<str>, TopicId>,
-    /// The folded form and the name of every topic that has one, to find collisions.
+    /// The (folded name, name) pairs of topics that have a folded name, for detecting collisions.
     pub(crate) folded: OrdSet<(Arc<str>, Arc<str>)>,
     pub(crate) configs: OrdMap<ConfigResource, Arc<Overrides>>,
-    /// Nobody without a quota.
+    /// The quotas by entity. Entities without a quota have no entry.
     pub(crate) quotas: OrdMap<QuotaEntity, Arc<Quotas>>,
     /// Finalized levels by feature, without those at level 0 and without `kraft.version`.
     pub(crate) features: OrdMap<Arc<str>, i16>,
-    /// Every partition under each member of its ISR, and under nobody when it has no leader: what changes when a
-    /// broker comes or goes.
+    /// An index of partitions by ISR member, with leaderless ones under `BrokerId::NONE`. It finds the
+    /// partitions that a broker event affects.
     pub(crate) members: OrdSet<(BrokerId, PartitionKey)>,
-    /// Every partition under each member of its ELR.
+    /// An index of partitions by ELR member.
     pub(crate) eligible: OrdSet<(BrokerId, PartitionKey)>,
-    /// Every partition that its preferred leader does not lead.
+    /// The partitions that are not led by their preferred leader.
     pub(crate) led_by_another: OrdSet<PartitionKey>,
-    /// Every partition that is on its way to other replicas.
+    /// The partitions that are being reassigned.
     pub(crate) moving: OrdSet<PartitionKey>,
-    /// How many replicas each broker that has any is assigned.
+    /// The number of replicas assigned to each broker that has any.
     pub(crate) replicas: OrdMap<BrokerId, usize>,
     pub(crate) next_producer_id: ProducerId,
     pub(crate) transaction: Option<Transaction>,
@@ -58,9 +59,9 @@ pub struct ClusterImage {
 /// A metadata transaction whose end has not been replayed.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Transaction {
-    /// The offset of its first record.
+    /// The offset of the transaction's first record.
     pub start: Offset,
-    /// The cluster before it.
+    /// The image before the transaction.
     pub(crate) before: Box<ClusterImage>,
 }
 
@@ -88,7 +89,7 @@ impl ClusterImage {
         }
     }
 
-    /// The cluster's id. Not a record of the log: it comes from the directory's `meta.properties`.
+    /// The cluster ID. It comes from `meta.properties`, not from the log.
     pub fn cluster_id(&self) -> &ClusterId {
         &self.cluster_id
     }
@@ -98,12 +99,12 @@ impl ClusterImage {
         self.end
     }
 
-    /// What brokers and clients may see: the image before the transaction, while there is one.
+    /// The image that brokers and clients may see, which excludes an open transaction.
     pub fn visible(&self) -> &ClusterImage {
         self.transaction.as_ref().map_or(self, |transaction| &transaction.before)
     }
 
-    /// The transaction that the log is inside of.
+    /// The open transaction, if any.
     pub fn transaction(&self) -> Option<&Transaction> {
         self.transaction.as_ref()
     }
@@ -133,7 +134,7 @@ impl ClusterImage {
         self.names.values().map(|id| &self.topics[id])
     }
 
-    /// The topics that are called `name` or come after it, by name.
+    /// The topics whose names sort at or after `name`, in name order.
     pub fn topics_from(&self, name: &str) -> impl Iterator<Item = &Arc<Topic>> + use<'_> {
         self.names.range(Arc::<str>::from(name)..).map(|(_, id)| &self.topics[id])
     }
@@ -148,7 +149,7 @@ impl ClusterImage {
         self.names.get(name).map(|id| &self.topics[id])
     }
 
-    /// A partition by topic id and number.
+    /// A partition by topic ID and index.
     pub fn partition(&self, key: PartitionKey) -> Option<&Arc<Partition>> {
         self.topics.get(&key.topic)?.partitions.get(&key.index)
     }
@@ -169,12 +170,12 @@ impl ClusterImage {
         self.eligible.iter().map(|(_, key)| *key)
     }
 
-    /// Every partition that its preferred leader does not lead.
+    /// Every partition that is not led by its preferred leader.
     pub fn partitions_led_by_another(&self) -> impl Iterator<Item = PartitionKey> + '_ {
         self.led_by_another.iter().copied()
     }
 
-    /// Every partition that is on its way to other replicas.
+    /// Every partition that is being reassigned.
     pub fn partitions_moving(&self) -> impl Iterator<Item = PartitionKey> + '_ {
         self.moving.iter().copied()
     }
@@ -184,7 +185,7 @@ impl ClusterImage {
         indexed_under(&self.members, BrokerId::NONE)
     }
 
-    /// How many replicas `broker` is assigned.
+    /// The number of replicas assigned to `broker`.
     pub fn replicas_on(&self, broker: BrokerId) -> usize {
         self.replicas.get(&broker).copied().unwrap_or(0)
     }
@@ -207,29 +208,29 @@ impl ClusterImage {
         self.features.get(name).copied().unwrap_or(0)
     }
 
-    /// The finalized features and their levels, by name, as ApiVersions answers them. `kraft.version` is the
-    /// quorum's to finalize, not this log's; ours is at level 0, which Kafka does not tell either.
+    /// The finalized features and their levels, sorted by name, for ApiVersions. `kraft.version` belongs to
+    /// the quorum and is at level 0, which Kafka also omits.
     pub fn finalized_features(&self) -> impl Iterator<Item = (&str, i16)> {
         self.features.iter().map(|(name, level)| (&**name, *level))
     }
 
-    /// ApiVersions' `FinalizedFeaturesEpoch`: the offset of the last record that the image contains, -1 for none.
+    /// The offset of the image's last record, or -1 for none (ApiVersions' `FinalizedFeaturesEpoch`).
     pub fn finalized_features_epoch(&self) -> i64 {
         self.end.0 - 1
     }
 
-    /// The first producer id that no broker has been given (KIP-730).
+    /// The first producer ID that has not been allocated to a broker (KIP-730).
     pub fn next_producer_id(&self) -> ProducerId {
         self.next_producer_id
     }
 
-    /// Whether the log has been given its `metadata.version`: until then there is nothing to serve.
+    /// Whether `metadata.version` has been finalized. Nothing can be served before that.
     pub fn is_bootstrapped(&self) -> bool {
         self.visible().feature_level(features::METADATA_VERSION) > 0
     }
 
-    /// What must hold of every image that this controller's own records make. Costs a walk over everything: for
-    /// tests and checkers.
+    /// Checks the invariants of images built from this controller's records. It visits everything, so use it
+    /// only in tests and checkers.
     pub fn assert_invariants(&self) {
         assert_eq!(self.names.len(), self.topics.len(), "topic names are unique");
         let (mut members, mut eligible, mut led_by_another, mut moving) = (0, 0, 0, 0);
@@ -282,7 +283,7 @@ impl ClusterImage {
     }
 }
 
-/// The partitions that an index lists under a broker.
+/// The partitions that `index` lists under `broker`.
 fn indexed_under(
     index: &OrdSet<(BrokerId, PartitionKey)>,
     broker: BrokerId,

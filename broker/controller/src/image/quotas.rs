@@ -1,11 +1,12 @@
-//! Quotas in the metadata log: how much clients may do (KIP-13, KIP-546).
+//! Client quotas in the metadata log (KIP-13, KIP-546).
 //!
-//! A quota binds a user, a client id, both together, or an address; each by name, or all that no quota names. The closest one counts:
+//! A quota applies to a user, a client ID, both, or an IP address. Each part is a specific name or the
+//! default. The most specific quota applies, in this order:
 //!
 //! ```text
-//!   this user and this client id · this user, any client id · this user
-//!   any user and this client id · any user, any client id · any user
-//!   this client id · any client id
+//!   this user and this client id · this user, default client id · this user
+//!   default user and this client id · default user, default client id · default user
+//!   this client id · default client id
 //! ```
 
 use crate::image::ClusterImage;
@@ -14,7 +15,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::Arc;
 
-/// By what a client is known to a quota.
+/// The type of one part of a quota entity.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum EntityKind {
     /// `client-id`.
@@ -25,23 +26,23 @@ pub enum EntityKind {
     User,
 }
 
-/// Whom a quota binds. At least one part; a name of `None` means everybody who is not named elsewhere.
+/// The entity that a quota applies to. It has at least one part, and a name of `None` means the default.
 pub type QuotaEntity = BTreeMap<EntityKind, Option<Arc<str>>>;
 
-/// The quotas of one entity, by key: `producer_byte_rate` and others.
+/// The quotas of one entity by key, such as `producer_byte_rate`.
 pub type Quotas = BTreeMap<Arc<str>, f64>;
 
-/// How much some clients may do together.
+/// A rate limit that a set of clients shares.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Allowance {
-    /// Who shares it: the names that the quota tells apart.
+    /// The user and client ID that identify the shared bucket. A part that the quota ignores is `None`.
     pub shared_by: (Option<Arc<str>>, Option<Arc<str>>),
-    /// So much a second.
+    /// The limit per second.
     pub per_second: f64,
 }
 
 impl EntityKind {
-    /// Kafka's word.
+    /// Kafka's name for the entity type.
     pub fn name(self) -> &'static str {
         match self {
             EntityKind::ClientId => "client-id",
@@ -50,12 +51,12 @@ impl EntityKind {
         }
     }
 
-    /// What Kafka's word means.
+    /// Parses Kafka's name for an entity type.
     pub fn from_name(name: &str) -> Option<EntityKind> {
         [EntityKind::ClientId, EntityKind::Ip, EntityKind::User].into_iter().find(|kind| kind.name() == name)
     }
 
-    /// A name as quotas are found by it: an address is the same one however it is written.
+    /// Normalizes an entity name for lookup, so that all spellings of an IP address are equal.
     pub fn known_as(self, name: &str) -> Arc<str> {
         match name.parse::<IpAddr>() {
             Ok(ip) if self == EntityKind::Ip => ip.to_canonical().to_string().into(),
@@ -65,12 +66,12 @@ impl EntityKind {
 }
 
 impl ClusterImage {
-    /// Everybody whom quotas bind, and those.
+    /// All entities with their quotas.
     pub fn quotas(&self) -> impl Iterator<Item = (&QuotaEntity, &Quotas)> {
         self.quotas.iter().map(|(entity, quotas)| (entity, &**quotas))
     }
 
-    /// What `key` allows a client, if anything limits it.
+    /// The quota for `key` that applies to a client, if any.
     pub fn allowance(&self, user: &str, client: &str, key: &str) -> Option<Allowance> {
         if self.quotas.is_empty() {
             return None;
@@ -92,13 +93,13 @@ impl ClusterImage {
             let parts = [(EntityKind::User, &of_user), (EntityKind::ClientId, &of_client)];
             let parts = parts.into_iter().filter_map(|(kind, name)| Some((kind, name.clone()?)));
             let per_second = *self.quotas.get(&parts.collect::<QuotaEntity>())?.get(key)?;
-            // Where a quota is for anybody, each has one to itself.
+            // A default quota gives each user or client ID its own bucket.
             let shared_by = (of_user.and(user.clone()), of_client.and(client.clone()));
             Some(Allowance { shared_by, per_second })
         })
     }
 
-    /// How many connections a second an address may open, if anything limits it (KIP-612).
+    /// The connection creation rate limit of an IP address, if any (KIP-612).
     pub fn connections_per_second(&self, from: IpAddr) -> Option<f64> {
         if self.quotas.is_empty() {
             return None;
@@ -111,7 +112,7 @@ impl ClusterImage {
     }
 }
 
-/// The record that sets a quota, or takes it away.
+/// The record that sets or removes a quota.
 pub(crate) fn record(entity: &QuotaEntity, key: &str, value: Option<f64>) -> ClientQuotaRecord {
     let part = |(kind, name): (&EntityKind, &Option<Arc<str>>)| EntityData {
         entity_type: kind.name().to_owned(),

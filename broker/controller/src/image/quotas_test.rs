@@ -1,11 +1,11 @@
-//! Which quota counts for whom.
+//! Tests which quota applies to a client.
 
 use crate::scene::Scene;
 use crate::{AlterQuotas, AlteredQuotas};
 
 const RATE: &str = "producer_byte_rate";
 
-/// Kinds and names.
+/// An entity as (type, name) pairs.
 type Entity<'a> = &'a [(&'a str, Option<&'a str>)];
 
 fn scene(quotas: &[(Entity<'_>, f64)]) -> Scene {

@@ -1,7 +1,8 @@
-//! The only way an image changes: one record of the metadata log after the other.
+//! Replays metadata records into an image, which is the only way that an image changes.
 //!
-//! A record that does not fit the image is an error and not a panic, since logs are also written by other
-//! software and read from disks; what a node does that can't follow its metadata is the server's decision.
+//! A record that is inconsistent with the image is an error and not a panic, because logs are read from disk
+//! and may be written by other software. The server decides what a node does if it cannot replay its
+//! metadata.
 
 use super::broker::{Broker, ControllerNode, FeatureRange, NodeEndpoint};
 use super::configs::{ConfigResource, ResourceKind};
@@ -23,41 +24,41 @@ use records::metadata::{
 use std::fmt;
 use std::sync::Arc;
 
-/// In PartitionChangeRecord: the leader stays.
+/// The value of PartitionChangeRecord's `leader` field that keeps the current leader.
 pub(crate) const LEADER_UNCHANGED: i32 = -2;
 
-/// Why a record can't be replayed.
+/// The reason a record cannot be replayed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ReplayError {
-    /// A topic of that name or id exists.
+    /// A topic with that name or ID already exists.
     TopicExists(String),
     /// No topic has that id.
     UnknownTopic(TopicId),
     /// The topic has no such partition.
     UnknownPartition(PartitionKey),
-    /// A partition with another number of directories than replicas.
+    /// A partition's directory count differs from its replica count.
     Directories(PartitionKey),
-    /// A field with a number that means nothing.
+    /// A field has an invalid value.
     Value {
-        /// The record and its field.
+        /// The names of the record and the field.
         field: &'static str,
-        /// The number.
+        /// The invalid value.
         value: i64,
     },
     /// No broker is registered under that id with that epoch.
     UnknownBroker(BrokerId, BrokerEpoch),
     /// No controller is registered under that id.
     UnknownController(BrokerId),
-    /// The log has a feature finalized at a level that this software does not support, and that may say how records are to be read.
+    /// A feature is finalized at an unsupported level, and it may affect the record format.
     UnsupportedFeature {
-        /// The feature.
+        /// The feature name.
         name: String,
-        /// Its level.
+        /// The finalized level.
         level: i16,
     },
-    /// A transaction that begins inside another, or ends outside of one.
+    /// A transaction begins inside another, or ends without having begun.
     Transaction,
-    /// A record whose meaning this software has no place for, and that must not be ignored.
+    /// An unsupported record that would be unsafe to ignore.
     Unsupported(&'static str),
 }
 
@@ -87,8 +88,8 @@ impl fmt::Display for ReplayError {
 impl std::error::Error for ReplayError {}
 
 impl ClusterImage {
-    /// Applies the record at `offset`, which is not before [`ClusterImage::end`]. After an error the image is as
-    /// it was.
+    /// Applies the record at `offset`, which must not be below [`ClusterImage::end`]. On error, the image is
+    /// unchanged.
     pub fn replay(&mut self, offset: Offset, record: &MetadataRecord) -> Result<(), ReplayError> {
         assert!(offset >= self.end, "records are replayed in order: {offset} after {}", self.end);
         match record {
@@ -125,7 +126,7 @@ impl ClusterImage {
                 self.next_producer_id = ProducerId(record.next_producer_id)
             }
             MetadataRecord::ClearElr(record) => self.clear_elr(&record.topic_name)?,
-            // Written by every controller before Kafka 4.0 to say that there is no migration.
+            // Controllers before Kafka 4.0 write this even if there is no migration.
             MetadataRecord::ZkMigrationState(_) => {}
             MetadataRecord::DelegationToken(_)
             | MetadataRecord::RemoveDelegationToken(_)
@@ -138,7 +139,7 @@ impl ClusterImage {
         Ok(())
     }
 
-    /// Passes over offsets that hold no metadata record: those of the quorum's control records.
+    /// Skips offsets that hold no metadata records, such as the quorum's control records.
     pub fn skip_to(&mut self, end: Offset) {
         assert!(end >= self.end, "the image is at {} and can't go back to {end}", self.end);
         self.end = end;
@@ -211,7 +212,7 @@ impl ClusterImage {
         self.put_partition(key, after)
     }
 
-    /// The only place where a partition, its topic and the indexes of members change.
+    /// Stores a partition and updates the indexes. All partition changes go through here.
     fn put_partition(&mut self, key: PartitionKey, partition: Partition) -> Result<(), ReplayError> {
         let topic = self.topics.get_mut(&key.topic).ok_or(ReplayError::UnknownTopic(key.topic))?;
         let partition = Arc::new(partition);
@@ -220,8 +221,8 @@ impl ClusterImage {
         Ok(())
     }
 
-    /// Lists a partition in the indexes as it is, and no longer as it was. What stays is not touched: most of what
-    /// replaying thousands of changes costs is here.
+    /// Updates the indexes from `before` to `after`. Unchanged entries are left alone, because this dominates
+    /// the cost of replaying many changes.
     fn list(&mut self, key: PartitionKey, before: Option<&Partition>, after: Option<&Partition>) {
         let lists = |partition: Option<&Partition>, broker: &BrokerId| {
             partition.is_some_and(|partition| partition.indexed_under().any(|other| other == *broker))
@@ -267,7 +268,7 @@ impl ClusterImage {
         flag(&mut self.moving, Partition::is_moving);
     }
 
-    /// Of one topic, or of all when the name is empty.
+    /// Clears the ELR of one topic, or of all topics if the name is empty.
     fn clear_elr(&mut self, topic: &str) -> Result<(), ReplayError> {
         let topics: Vec<_> = match topic {
             "" => self.topics.values().cloned().collect(),
@@ -423,7 +424,7 @@ impl ClusterImage {
 }
 
 impl Partition {
-    /// It after a change.
+    /// Returns the partition after applying a change record.
     pub(crate) fn changed(
         &self,
         key: PartitionKey,
@@ -459,7 +460,7 @@ impl Partition {
     }
 }
 
-/// Ignoring one of these would leave open what the cluster had closed.
+/// The error for a security record. Ignoring one would allow access that the cluster had restricted.
 fn unsupported(record: &MetadataRecord) -> ReplayError {
     let schema = MetadataRecord::SCHEMAS.iter().find(|(ty, _)| *ty == record.record_type());
     ReplayError::Unsupported(schema.map_or("a record", |(_, schema)| schema.name))
@@ -473,7 +474,7 @@ fn brokers(ids: &[i32]) -> Vec<BrokerId> {
     ids.iter().copied().map(BrokerId).collect()
 }
 
-/// Logs from before directories had ids name none.
+/// Logs that predate directory IDs list no directories.
 fn directories(ids: &[Uuid], replicas: usize) -> Vec<DirectoryId> {
     if ids.is_empty() {
         return vec![DirectoryId::MIGRATING; replicas];
@@ -493,7 +494,7 @@ fn recovery(state: i8) -> Result<LeaderRecovery, ReplayError> {
     }
 }
 
-/// The epoch after this one; an epoch at its end is a value that means nothing.
+/// Increments an epoch. Overflow is reported as an invalid value.
 fn next(epoch: i32) -> Result<i32, ReplayError> {
     epoch.checked_add(1).ok_or(ReplayError::Value { field: "epoch", value: epoch.into() })
 }

@@ -1,12 +1,12 @@
-//! An image as records: what a snapshot of the metadata log holds (KIP-630), in the order in which Kafka writes it.
+//! Converts an image to the records of a metadata snapshot (KIP-630), in Kafka's order.
 //!
 //! ```text
 //!   features, metadata.version first · brokers · controllers · topics, each with its partitions · configs ·
 //!   quotas · the next producer id
 //! ```
 //!
-//! Replayed into the image of an empty log they give the image again, except for [`ClusterImage::end`]: their offsets
-//! are those of the snapshot. Whoever loads them goes on with [`ClusterImage::skip_to`].
+//! Replaying them into an empty image reproduces the original, except for [`ClusterImage::end`], because the
+//! records have snapshot offsets. The loader corrects that with [`ClusterImage::skip_to`].
 
 use super::broker::{Broker, ControllerNode};
 use super::configs::ConfigResource;
@@ -23,8 +23,8 @@ use records::metadata::{
 };
 
 impl ClusterImage {
-    /// The records of a snapshot of this image. Of the visible part: a transaction in progress is left out, as it may
-    /// be aborted. Then the snapshot is as of the offset before the transaction.
+    /// The records of a snapshot of the visible image. An open transaction is omitted because it may be
+    /// aborted, so the snapshot then ends before that transaction.
     pub fn records(&self) -> impl Iterator<Item = MetadataRecord> + '_ {
         let visible = self.visible();
         let first = |name: &str| name == features::METADATA_VERSION;
@@ -71,7 +71,7 @@ fn config_records<'a>(
 }
 
 impl Broker {
-    /// The record that registers it as it is.
+    /// The record that registers the broker in its current state.
     pub(crate) fn record(&self) -> RegisterBrokerRecord {
         let endpoints = self.endpoints.iter().cloned().map(|at| BrokerEndpoint {
             name: at.name,
@@ -101,7 +101,7 @@ impl Broker {
 }
 
 impl ControllerNode {
-    /// The record that registers it as it is.
+    /// The record that registers the controller in its current state.
     pub(crate) fn record(&self) -> RegisterControllerRecord {
         let endpoints = self.endpoints.iter().cloned().map(|at| ControllerEndpoint {
             name: at.name,
@@ -125,7 +125,7 @@ impl ControllerNode {
 }
 
 impl Partition {
-    /// The record that creates it as it is.
+    /// The record that creates the partition in its current state.
     pub(crate) fn record(&self, key: PartitionKey) -> PartitionRecord {
         let some = |ids: &[BrokerId]| (!ids.is_empty()).then(|| broker_ids(ids));
         PartitionRecord {
@@ -149,12 +149,12 @@ impl Partition {
     }
 }
 
-/// Brokers' ids as records have them.
+/// Converts broker IDs to their record representation.
 pub(crate) fn broker_ids(brokers: &[BrokerId]) -> Vec<i32> {
     brokers.iter().map(|broker| broker.0).collect()
 }
 
-/// Directories' ids as records have them.
+/// Converts directory IDs to their record representation.
 pub(crate) fn directory_ids(directories: &[DirectoryId]) -> Vec<Uuid> {
     directories.iter().map(|directory| directory.0).collect()
 }

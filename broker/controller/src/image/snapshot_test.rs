@@ -1,11 +1,11 @@
-//! Snapshots: the order of their records, and what they leave out.
+//! Tests the order and the contents of snapshot records.
 
 use super::*;
 use crate::scene::{Scene, cluster_id};
 use crate::{ControllerRegistration, ResourceKind, features};
 use records::metadata::BeginTransactionRecord;
 
-/// The image that a snapshot gives, at the offset that the snapshot is of.
+/// Loads a snapshot of `image`, and sets the end offset to that of the snapshot.
 fn loaded(image: &ClusterImage) -> ClusterImage {
     let mut copy = ClusterImage::new(cluster_id());
     for record in image.records() {
@@ -16,7 +16,7 @@ fn loaded(image: &ClusterImage) -> ClusterImage {
     copy
 }
 
-/// Two brokers, a controller, topics with configs, a block of producer ids.
+/// Two brokers, a controller, a topic, configs and a block of producer IDs.
 fn crowd() -> Scene {
     let mut scene = Scene::with_brokers(&[1, 2]);
     let controller = ControllerRegistration {

@@ -7,64 +7,64 @@ use std::sync::Arc;
 /// A topic: its name, its id, and its partitions.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Topic {
-    /// Unique among the topics that exist.
+    /// The name, which is unique among existing topics.
     pub name: Arc<str>,
-    /// Unique for ever.
+    /// The topic ID, which is never reused.
     pub id: TopicId,
-    /// From 0 up, without gaps once the batch that created them has been replayed.
+    /// The partitions by index. Indexes are contiguous from 0 once the creating batch has been replayed.
     pub partitions: OrdMap<PartitionIndex, Arc<Partition>>,
 }
 
-/// Whether the leader was elected from the ISR, or has data to recover first.
+/// The leader recovery state: whether the leader must recover after an unclean election.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LeaderRecovery {
-    /// From the ISR, or recovery is over.
+    /// The leader was elected cleanly, or has finished recovering.
     Recovered,
-    /// Elected from outside the ISR.
+    /// The leader was elected uncleanly and has not finished recovering.
     Recovering,
 }
 
-/// One partition: where its replicas are, who leads it, since when.
+/// The replicas, leader and epochs of one partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Partition {
-    /// The brokers that hold it, the preferred leader first.
+    /// The replicas, with the preferred leader first.
     pub replicas: Vec<BrokerId>,
     /// The directory of each replica, in the order of `replicas`.
     pub directories: Vec<DirectoryId>,
-    /// The replicas in sync, which have every committed record. Empty only where eligible leader replicas are known
+    /// The ISR, whose members have every committed record. It can be empty only with the ELR feature
     /// (KIP-966), and then there is no leader.
     pub isr: Vec<BrokerId>,
     /// Replicas that a reassignment is removing.
     pub removing: Vec<BrokerId>,
     /// Replicas that a reassignment is adding.
     pub adding: Vec<BrokerId>,
-    /// Replicas outside of an ISR below `min.insync.replicas` that have every committed record all the same, available
-    /// or not (KIP-966).
+    /// The ELR: replicas, available or not, that have every committed record although they left an ISR below
+    /// `min.insync.replicas` (KIP-966).
     pub elr: Vec<BrokerId>,
-    /// The last leader, while there is none.
+    /// The last leader, recorded while the partition is leaderless.
     pub last_known_elr: Vec<BrokerId>,
-    /// Who leads; none while nobody that may is available.
+    /// The leader, or `None` while no eligible replica is available.
     pub leader: Option<BrokerId>,
-    /// Whether the leader has yet to recover.
+    /// The leader recovery state.
     pub recovery: LeaderRecovery,
-    /// How many times the leader has changed.
+    /// The leader epoch, which increases with every leader change.
     pub leader_epoch: LeaderEpoch,
-    /// How many times anything has changed.
+    /// The partition epoch, which increases with every change.
     pub partition_epoch: PartitionEpoch,
 }
 
 impl Topic {
-    /// One of its partitions.
+    /// The partition with this index.
     pub fn partition(&self, index: PartitionIndex) -> Option<&Arc<Partition>> {
         self.partitions.get(&index)
     }
 
-    /// The key of one of its partitions.
+    /// The key of the partition with this index.
     pub fn key(&self, index: PartitionIndex) -> PartitionKey {
         PartitionKey { topic: self.id, index }
     }
 
-    /// The number of replicas of its first partition, which is what the topic was created with.
+    /// The replica count of the first partition, which is taken as the topic's replication factor.
     pub fn replication_factor(&self) -> usize {
         self.partitions.values().next().map_or(0, |partition| partition.replicas.len())
     }
@@ -81,7 +81,7 @@ impl Partition {
         self.leader == self.replicas.first().copied()
     }
 
-    /// Whether it is on its way to other replicas.
+    /// Whether a reassignment is in progress.
     pub fn is_moving(&self) -> bool {
         !(self.adding.is_empty() && self.removing.is_empty())
     }
@@ -91,14 +91,15 @@ impl Partition {
         directory_of(broker, &self.replicas, &self.directories)
     }
 
-    /// The brokers under which the image's index lists this partition: the ISR, and nobody when there is no leader.
+    /// The keys of this partition in the image's ISR index: the ISR members, plus `BrokerId::NONE` if it is
+    /// leaderless.
     pub(crate) fn indexed_under(&self) -> impl Iterator<Item = BrokerId> + '_ {
         let leaderless = self.leader.is_none().then_some(BrokerId::NONE);
         self.isr.iter().copied().chain(leaderless)
     }
 
-    /// What must hold for every partition that this controller writes: the leader is in sync, whoever is in sync, comes or
-    /// goes is a replica, nobody is one twice, and every replica has a directory.
+    /// Checks the invariants of partitions that this controller writes. The leader is in the ISR, all listed
+    /// brokers are replicas, replicas are distinct, and each has a directory.
     pub fn assert_invariants(&self) {
         assert!(!self.replicas.is_empty(), "a partition without replicas");
         assert_eq!(self.replicas.len(), self.directories.len(), "a directory for each replica");
@@ -122,7 +123,7 @@ impl Partition {
     }
 }
 
-/// The directory of a broker's replica, `directories` being in the order of `replicas`.
+/// The directory of a broker's replica. `directories` is in the order of `replicas`.
 pub(crate) fn directory_of(
     broker: BrokerId,
     replicas: &[BrokerId],

@@ -1,10 +1,12 @@
-//! AlterPartition (key 56): a leader says who is in sync (KIP-497).
+//! AlterPartition (key 56): a leader changes a partition's ISR (KIP-497).
 //!
-//! The controller takes a leader's word for how far its followers are, and checks all else: that it leads in the
-//! present epoch, that it knew the partition as it is, and that whoever it takes in is alive, in the incarnation that
-//! it means (KIP-841, KIP-903). A broker that is fenced or on its way down is in no ISR. What it is told back is what
-//! the partition is from now on. Nothing else of it changes, unless the replicas that it was moved to are now in sync: then
-//! those that it was moved from go, and the leader may be one of them. It learns what it is to the partition from the metadata.
+//! The controller trusts the leader about its followers' progress and checks everything else: the leader
+//! epoch, the partition epoch, and that each ISR member is active with the broker epoch in the request
+//! (KIP-841, KIP-903). A broker that is fenced or in controlled shutdown cannot be in an ISR. The response
+//! contains the partition's new state.
+//!
+//! Nothing else changes unless the new ISR completes a reassignment. The old replicas are then removed,
+//! possibly including the leader, which learns its new role from the metadata.
 
 use super::election::{TopicRules, may_lead};
 use super::partition_change;
@@ -19,51 +21,51 @@ use model::{BrokerEpoch, BrokerId, LeaderEpoch, PartitionEpoch, PartitionKey};
 use records::metadata::PartitionChangeRecord;
 use std::collections::BTreeSet;
 
-/// What one broker says of partitions that it leads.
+/// An AlterPartition request from one leader.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AlterPartitions {
-    /// The broker.
+    /// The broker that sent the request.
     pub leader: BrokerId,
-    /// The epoch of its registration.
+    /// Its broker epoch.
     pub epoch: BrokerEpoch,
-    /// The partitions, in the request's order.
+    /// The partitions, in request order.
     pub partitions: Vec<AlterPartition>,
 }
 
-/// What it says of one of them.
+/// The requested change to one partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AlterPartition {
     /// The partition.
     pub key: PartitionKey,
-    /// The epoch in which it leads.
+    /// The leader epoch as the sender knows it.
     pub leader_epoch: LeaderEpoch,
-    /// The epoch of the partition that it knows.
+    /// The partition epoch as the sender knows it.
     pub partition_epoch: PartitionEpoch,
-    /// Who is in sync, itself included. Epochs are not told by requests below version 3.
+    /// The new ISR, including the leader. Requests below version 3 carry no broker epochs.
     pub isr: Vec<(BrokerId, Option<BrokerEpoch>)>,
-    /// Whether it has yet to recover.
+    /// The new leader recovery state.
     pub recovery: LeaderRecovery,
 }
 
-/// What the partition is from now on.
+/// The state of a partition after the request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AlteredPartition {
-    /// Who leads.
+    /// The leader.
     pub leader: BrokerId,
-    /// Since which epoch.
+    /// The leader epoch.
     pub leader_epoch: LeaderEpoch,
-    /// Who is in sync.
+    /// The ISR.
     pub isr: Vec<BrokerId>,
-    /// Whether the leader has yet to recover.
+    /// The leader recovery state.
     pub recovery: LeaderRecovery,
-    /// The epoch of the partition.
+    /// The partition epoch.
     pub partition_epoch: PartitionEpoch,
 }
 
-/// What became of one partition.
+/// The result for one partition.
 pub type AlterOutcome = (PartitionKey, Result<AlteredPartition, Refusal>);
 
-/// Decides a request, partition by partition. A broker of the past is refused as a whole.
+/// Handles a request partition by partition. A stale broker epoch fails the whole request.
 pub(crate) fn alter_partitions(
     image: &ClusterImage,
     request: &AlterPartitions,
@@ -101,7 +103,7 @@ pub(crate) fn alter_partitions(
     Ok(Decision::prefixes(records, outcomes))
 }
 
-/// What makes a partition what its leader asks for; none when it is that already.
+/// The record for the requested change, or `None` if nothing changes.
 fn alter(
     image: &ClusterImage,
     leader: BrokerId,
@@ -113,7 +115,8 @@ fn alter(
     target.recovery = wanted.recovery;
     target.isr = wanted.isr.iter().map(|(id, _)| *id).collect();
     if target.isr != partition.isr {
-        // Its leader means the replica that it has now, wherever there was one before.
+        // The leader refers to each member's current replica, so update the directories that a broker no
+        // longer has.
         let member = |id| image.broker(id).filter(|_| target.isr.contains(&id)).map(AsRef::as_ref);
         if let Some(present) = directories::present(partition, member) {
             target.assignment.directories = present;
@@ -134,8 +137,9 @@ fn told(leader: BrokerId, partition: &Partition) -> AlteredPartition {
     }
 }
 
-/// A leader goes on without whoever it is told can't be taken in. But it may have asked before, without an answer: that copy,
-/// still on its way, must not take in later whoever is eligible again by then. So the partition has another epoch from now on.
+/// Bumps the partition epoch after INELIGIBLE_REPLICA. The leader now continues without that replica, but an
+/// earlier copy of its request may still be in flight. That copy must not add the replica once it is eligible
+/// again.
 fn void_earlier_copies(key: PartitionKey) -> PartitionChangeRecord {
     PartitionChangeRecord {
         topic_id: key.topic.0,
@@ -144,7 +148,7 @@ fn void_earlier_copies(key: PartitionKey) -> PartitionChangeRecord {
     }
 }
 
-/// The partition as it is, if the leader may alter it so.
+/// Validates the requested change and returns the partition's current state.
 fn check<'a>(
     image: &'a ClusterImage,
     leader: BrokerId,
@@ -160,7 +164,7 @@ fn check<'a>(
     let (known, epoch) = (partition.leader_epoch, wanted.leader_epoch);
     let (version, expected) = (partition.partition_epoch, wanted.partition_epoch);
     if epoch > known || expected > version {
-        // Whoever knows more than this controller has it from another one.
+        // The broker has newer metadata than this node, so it came from a newer controller.
         let message =
             format!("Partition {key} is known here at leader epoch {known}, partition epoch {version}.");
         return refuse(Reason::NotController, message);
@@ -199,7 +203,7 @@ fn check<'a>(
     Ok(partition)
 }
 
-/// Why a broker may be in no ISR.
+/// The reason a broker cannot be in an ISR, if there is one.
 fn ineligible(image: &ClusterImage, id: BrokerId, epoch: Option<BrokerEpoch>) -> Option<String> {
     let Some(broker) = image.broker(id) else { return Some("it is not registered".to_owned()) };
     if broker.in_controlled_shutdown {

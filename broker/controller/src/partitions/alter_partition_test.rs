@@ -1,10 +1,10 @@
-//! AlterPartition as transcripts: what a leader says, and what it is told.
+//! Tests AlterPartition requests and their responses.
 
 use super::*;
 use crate::scene::Scene;
 use model::{PartitionIndex, TopicId, Uuid};
 
-/// Brokers 1 to 3, and a partition of all three of them with `min.insync.replicas` 2, led by 1.
+/// Brokers 1 to 3, and one partition on all of them with `min.insync.replicas` 2, led by broker 1.
 fn crowd() -> Scene {
     let mut scene = Scene::with_brokers(&[1, 2, 3]);
     let mut topic = scene.topic("orders");
@@ -20,7 +20,7 @@ fn partition(scene: &Scene) -> (PartitionKey, Partition) {
     (key, Partition::clone(topic.partition(key.index).unwrap()))
 }
 
-/// What the leader asks for with this ISR.
+/// The leader's request for this ISR.
 fn wanted(scene: &Scene, isr: &[i32]) -> AlterPartition {
     let (key, partition) = partition(scene);
     AlterPartition {
@@ -51,7 +51,7 @@ fn alter(scene: &mut Scene, isr: &[i32]) -> String {
     ask(scene, 1, vec![wanted]).remove(0)
 }
 
-/// ISR, ELR and both epochs.
+/// The ISR, the ELR, the leader epoch and the partition epoch.
 fn state(scene: &Scene) -> (Vec<i32>, Vec<i32>, i32, i32) {
     let (_, partition) = partition(scene);
     let ids = |ids: &[BrokerId]| ids.iter().map(|id| id.0).collect();
@@ -85,7 +85,7 @@ fn what_is_refused() {
         change(&mut wanted);
         let outcome = ask(&mut scene, leader, vec![wanted]).remove(0);
         match &*outcome {
-            // Nothing of the partition changes but its epoch: a copy that comes late is of the past.
+            // Only the partition epoch changes, which invalidates delayed copies of the request.
             "IneligibleReplica" => assert_eq!(state(&scene), (vec![1, 2], vec![], 0, 2)),
             _ => assert_eq!(scene.image(), &before),
         }

@@ -1,9 +1,8 @@
-//! Elections that somebody asks for: ElectLeaders (key 43), and the preferred leaders that the controller restores
-//! by itself now and then.
+//! ElectLeaders (key 43), and the controller's periodic election of preferred leaders.
 //!
-//! The first of a partition's replicas is its *preferred* leader: replicas are placed so that these are spread
-//! evenly. Leaders move away from brokers that go, and not back when those come again; somebody has to ask for it,
-//! by a request or with `auto.leader.rebalance.enable`.
+//! A partition's first replica is its *preferred* leader, and placement spreads preferred leaders evenly.
+//! Leadership moves away from a broker that goes offline. It moves back only on request or with
+//! `auto.leader.rebalance.enable`.
 
 use super::election::{TopicRules, may_lead};
 use super::partition_change;
@@ -20,34 +19,37 @@ use model::{BrokerId, Instant, PartitionIndex, PartitionKey};
 use records::metadata::{MetadataRecord, PartitionChangeRecord};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The most elections of one round of balancing, Kafka's bound. More are left to the next round, which follows soon.
+/// Maximum number of elections in one balancing round, as in Kafka. The rest wait for the next round, which
+/// follows shortly.
 pub const BALANCE_MAX: usize = 1000;
 
-/// How soon: others get their turn in between, and a round that could not be appended is not repeated in a circle.
+/// The delay after a full round. It lets other requests run, and prevents a busy loop if the round could not
+/// be appended.
 const BALANCE_AGAIN: Duration = Duration::from_millis(100);
 
-/// Which leaders are asked for.
+/// The type of election.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ElectionKind {
-    /// The preferred ones.
+    /// Elect the preferred leader.
     Preferred,
-    /// Those that have most, for partitions that have none: what the leader lacks is lost.
+    /// Elect the replica with the most complete log for a leaderless partition. Records that it lacks are
+    /// lost.
     Unclean,
 }
 
-/// What a request asks for.
+/// An ElectLeaders request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ElectLeaders {
-    /// Which leaders.
+    /// The type of election.
     pub kind: ElectionKind,
-    /// Of which partitions, by topic; none for all that there are.
+    /// The partition indexes by topic, or `None` for all partitions.
     pub partitions: Option<Vec<(String, Vec<i32>)>>,
 }
 
-/// What became of the partitions of one topic, by their numbers.
+/// A topic name and the result for each of its partitions.
 pub type ElectionOutcomes = (String, Vec<(i32, Result<(), Refusal>)>);
 
-/// The comparisons of replicas for the partitions without a leader that a request names.
+/// The log comparisons for the leaderless partitions in a request.
 pub(crate) fn recoveries(image: &ClusterImage, request: &ElectLeaders) -> Vec<Recovery> {
     let keys: BTreeSet<PartitionKey> = match &request.partitions {
         Some(topics) => {
@@ -61,7 +63,7 @@ pub(crate) fn recoveries(image: &ClusterImage, request: &ElectLeaders) -> Vec<Re
     keys.into_iter().filter_map(|key| Recovery::of(image, key)).collect()
 }
 
-/// Decides a request. Where all partitions are meant, those that need no election are not listed.
+/// Handles a request. A request for all partitions omits those that need no election from its results.
 pub(crate) fn elect_leaders(
     image: &ClusterImage,
     request: &ElectLeaders,
@@ -144,8 +146,8 @@ fn elect(
     })
 }
 
-/// The change that gives a partition another leader; none when nobody else may lead. A leader that may not lead any more
-/// stays until the decision that takes it away, which sees to the ISR as well.
+/// The change that elects a different leader, or `None` if no other replica can lead. An unavailable leader
+/// is left to the decision that removes it, which also updates the ISR.
 fn change(
     image: &ClusterImage,
     topic: &Topic,
@@ -165,7 +167,7 @@ fn change(
     if is_anybody_there || target.election != Election::Unclean {
         return change;
     }
-    // Nobody has anything left of it. A replica whose disk was replaced is where it is now, and begins with nothing.
+    // No replica with data is available. Elect an empty replica on a replaced disk, in its new directory.
     let directories = directories::present(partition, |id| image.broker(id).map(AsRef::as_ref))?;
     let assignment = Assignment { directories, ..target.assignment.clone() };
     attempt(Target { assignment, compared: Compared::Best(None), ..target })
@@ -175,12 +177,12 @@ fn unknown(message: String) -> Refusal {
     Refusal::new(Reason::UnknownTopicOrPartition, message)
 }
 
-/// When the active controller restores preferred leaders.
+/// The schedule on which the active controller elects preferred leaders.
 #[derive(Clone, Debug)]
 pub(crate) struct Balance {
-    /// `leader.imbalance.check.interval.seconds`; none where `auto.leader.rebalance.enable` is off.
+    /// `leader.imbalance.check.interval.seconds`, or `None` if `auto.leader.rebalance.enable` is off.
     interval: Option<Duration>,
-    /// When the next round is due; none on a standby.
+    /// The time of the next round, or `None` on a standby.
     due: Option<Instant>,
 }
 
@@ -189,23 +191,23 @@ impl Balance {
         Balance { interval, due: None }
     }
 
-    /// The node has become the active controller.
+    /// Starts the schedule when the node becomes the active controller.
     pub(crate) fn begin(&mut self, now: Instant) {
         self.due = self.interval.map(|interval| now + interval);
     }
 
-    /// The node is a standby.
+    /// Stops the schedule when the node becomes a standby.
     pub(crate) fn end(&mut self) {
         self.due = None;
     }
 
-    /// When the next round is due.
+    /// The time of the next round.
     pub(crate) fn due(&self) -> Option<Instant> {
         self.due
     }
 
-    /// A round that is due: elections of at most [`BALANCE_MAX`] preferred leaders. None when it is not due, or when
-    /// nothing is to be done.
+    /// Runs a round of at most [`BALANCE_MAX`] preferred elections. Returns `None` if no round is due or no
+    /// leader changes.
     pub(crate) fn round(
         &mut self,
         now: Instant,

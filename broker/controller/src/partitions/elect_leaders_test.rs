@@ -1,4 +1,4 @@
-//! Elections on request and by the clock, as transcripts.
+//! Tests requested and periodic leader elections.
 
 use super::*;
 use crate::scene::Scene;
@@ -36,7 +36,7 @@ fn elect(scene: &mut Scene, kind: ElectionKind, partitions: Option<&[(&str, &[i3
     lines
 }
 
-/// Everybody is in sync again, as followers would make it with AlterPartition.
+/// Puts all replicas back into the ISR, as AlterPartition would.
 fn all_in_sync(scene: &mut Scene, name: &str) {
     let topic = scene.image().topic_named(name).unwrap().clone();
     let record = |(index, partition): (&PartitionIndex, &std::sync::Arc<Partition>)| {
@@ -52,7 +52,7 @@ fn all_in_sync(scene: &mut Scene, name: &str) {
     scene.append(Decision::whole(records, ()));
 }
 
-/// Brokers 1 and 2, and partitions that 2 leads, all of whose replicas are in sync; 1 is preferred for the first two.
+/// Brokers 1 and 2, and three partitions led by broker 2. Broker 1 is the preferred leader of the first two.
 fn moved() -> Scene {
     let mut scene = Scene::with_brokers(&[1, 2]);
     assign(&mut scene, "a", &[&[1, 2], &[1, 2], &[2, 1]]);
@@ -119,7 +119,7 @@ fn an_unclean_election_on_request_needs_no_config() {
     );
 }
 
-/// The power fails everywhere, and one machine stays away: nobody knows what it has.
+/// All brokers lose power and one does not return, so the contents of its log are unknown.
 #[test]
 fn who_is_silent_after_a_power_cut_is_waited_for_until_an_unclean_election() {
     let mut scene = Scene::with_brokers(&[1, 2, 3]);
@@ -137,7 +137,7 @@ fn who_is_silent_after_a_power_cut_is_waited_for_until_an_unclean_election() {
     assert_eq!((partition.leader, &*partition.isr), (Some(BrokerId(1)), &[BrokerId(1)][..]));
 }
 
-/// The only replica is on a disk that was replaced: what it had is lost, and whoever knows that can have an empty one.
+/// The only replica's disk was replaced. An operator who accepts the data loss can elect the empty replica.
 #[test]
 fn an_unclean_election_takes_a_replica_whose_disk_was_replaced() {
     let mut scene = Scene::with_brokers(&[1]);
@@ -156,7 +156,7 @@ fn an_unclean_election_takes_a_replica_whose_disk_was_replaced() {
 fn an_unclean_election_prefers_whoever_has_something_to_an_empty_disk() {
     let mut scene = Scene::with_brokers(&[1, 2]);
     assign(&mut scene, "a", &[&[1, 2]]);
-    // 2 lags, and then the leader's disk is replaced.
+    // Broker 2 falls behind, and then the leader's disk is replaced.
     scene.fence(2);
     scene.unfence(2);
     scene.fence(1);
@@ -170,7 +170,7 @@ fn an_unclean_election_prefers_whoever_has_something_to_an_empty_disk() {
 fn an_election_that_finds_nobody_takes_nobody_away() {
     let mut scene = moved();
     scene.commit();
-    // 2 is on its way down, and the batch that moves its leaderships is lost.
+    // Broker 2 starts a controlled shutdown, and the batch that moves its leaderships is lost.
     scene.batch_max = 1;
     let before = scene.end;
     scene.shut_down(2);

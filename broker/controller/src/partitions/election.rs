@@ -1,14 +1,14 @@
-//! Which partitions change when brokers come and go: the records that change leaders and ISRs.
+//! Computes the leader and ISR changes that follow from a broker or config event.
 //!
 //! ```text
-//!   broker gone ─► it leaves every ISR; its partitions elect, or have no leader
-//!   broker gone that may have lost records ─► it leaves every ELR too
-//!   broker back ─► partitions without a leader elect it, if it may lead them
-//!   other configs ─► whoever is eligible stays so, or not; partitions without a leader elect one, if they may now;
-//!                    those that move may have arrived
+//!   broker unavailable ─► it leaves every ISR; its partitions elect a leader or become leaderless
+//!   broker unavailable, possibly with data loss ─► it also leaves every ELR
+//!   broker available ─► leaderless partitions elect it, if it is eligible
+//!   configs changed ─► ELRs are recomputed; leaderless partitions elect a leader if they now can;
+//!                      reassignments may complete
 //! ```
 //!
-//! What becomes of one partition is in `partition_change`.
+//! `partition_change` computes the change for a single partition.
 
 use super::partition_change;
 use super::partition_change::{Election, Rules, Target};
@@ -22,20 +22,20 @@ use model::{BrokerId, DirectoryId, PartitionKey, TopicId};
 use records::metadata::MetadataRecord;
 use std::collections::BTreeSet;
 
-/// What is happening. The image still shows a broker as it was.
+/// An event that can change partitions. The image still shows the broker's previous state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Event {
-    /// It is no longer available, for whatever reason, and has what it had.
+    /// The broker became unavailable and has lost no records.
     Gone(BrokerId),
-    /// It is no longer available, and may have lost records that it had.
+    /// The broker became unavailable and may have lost records.
     GoneWithLoss(BrokerId),
-    /// It has become available.
+    /// The broker became available.
     Back(BrokerId),
-    /// Topics have other rules, which the image shows.
+    /// Topic configs changed. The image already contains the new values.
     Configured,
 }
 
-/// The changes of partitions that `event` calls for. `settings` are for the topics' configs.
+/// The partition changes that `event` causes. `settings` supplies the defaults for topic configs.
 pub(crate) fn changes(image: &ClusterImage, event: Event, settings: &Settings) -> Vec<MetadataRecord> {
     let mut rules = TopicRules::new(image, settings);
     let affected: Vec<PartitionKey> = match event {
@@ -75,7 +75,7 @@ pub(crate) fn changes(image: &ClusterImage, event: Event, settings: &Settings) -
     records
 }
 
-/// Whether a replica is available, where a partition is to be.
+/// Returns a predicate for whether a replica of `assignment` is available to lead.
 pub(crate) fn may_lead<'a>(
     image: &'a ClusterImage,
     assignment: &Assignment,
@@ -84,19 +84,19 @@ pub(crate) fn may_lead<'a>(
     move |id| is_available(image, assignment.directory(id), id)
 }
 
-/// Whether a broker is available, and its directory.
+/// Whether a broker is active and the replica's directory is online.
 fn is_available(image: &ClusterImage, directory: Option<DirectoryId>, id: BrokerId) -> bool {
     image.broker(id).is_some_and(|broker| broker.is_active() && broker.has_online(directory))
 }
 
-/// The rules of topics, looked up as seldom as possible: partitions come ordered by topic, and most topics have no
-/// configs of their own.
+/// A cache of election configs by topic. It is effective because partitions are ordered by topic and most
+/// topics have no overrides.
 pub(crate) struct TopicRules<'a> {
     image: &'a ClusterImage,
-    /// Where topics' configs come from that they don't set themselves.
+    /// The layers that supply the configs a topic does not override.
     below: Layers<'a>,
     elr: bool,
-    /// Of topics without overrides.
+    /// The config of topics without overrides.
     common: ElectionConfig,
     last: Option<(TopicId, Rules)>,
 }
@@ -108,7 +108,7 @@ impl<'a> TopicRules<'a> {
         TopicRules { image, below, elr, common: ElectionConfig::resolve(&below), last: None }
     }
 
-    /// The rules of one topic.
+    /// The election config of one topic.
     pub(crate) fn of(&mut self, topic: &Topic) -> Rules {
         if let Some((_, rules)) = self.last.filter(|(id, _)| *id == topic.id) {
             return rules;

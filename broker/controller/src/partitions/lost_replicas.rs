@@ -1,16 +1,16 @@
-//! AssignReplicasToDirs (key 73): a broker says that replicas of its own are lost, since something in their logs is damaged.
+//! AssignReplicasToDirs (key 73): a broker reports replicas as lost because their logs are corrupt.
 //!
 //! ```text
-//!   somebody else has everything committed, and can lead ─► the replica is in no ISR and no ELR, and its directory is LOST:
-//!                                                           it leads nothing until it is in sync again
-//!   nobody else                                          ─► refused: what is damaged is all that there is
+//!   another replica has all committed records and can lead ─► the replica leaves the ISR and ELR, and its
+//!                                                             directory is LOST until it rejoins the ISR
+//!   no such replica ─► rejected: the corrupt log is the only complete copy
 //! ```
 //!
-//! The leader's epoch ends in any case, also where the leader stays. What the replica has said of its log is said in epochs that are over:
-//! a leader that took it in for that, with its next question or with one that is on its way, would count on records that are gone.
-//! Where the replica is by then, `directories` sees to: when it joins the ISR.
+//! The leader epoch is always bumped, even if the leader stays. That invalidates the replica's earlier fetch
+//! positions. Otherwise the leader could add it to the ISR, with a new or an in-flight request, based on
+//! records that it no longer has. `directories` updates its directory when it rejoins the ISR.
 //!
-//! Only Apache Kafka's brokers have several directories to tell of. Whatever else they say of them is refused.
+//! Only Apache Kafka's brokers have several directories. Any other directory assignment is rejected.
 
 use super::election::{TopicRules, may_lead};
 use super::partition_change;
@@ -24,21 +24,22 @@ use model::{BrokerEpoch, BrokerId, DirectoryId, PartitionKey};
 use records::metadata::PartitionChangeRecord;
 use std::collections::BTreeSet;
 
-/// What one broker says of replicas that it has.
+/// A broker's report of lost replicas.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LoseReplicas {
     /// The broker.
     pub broker: BrokerId,
-    /// The epoch of its registration.
+    /// Its broker epoch.
     pub epoch: BrokerEpoch,
-    /// The partitions.
+    /// The partitions whose replicas are lost.
     pub partitions: BTreeSet<PartitionKey>,
 }
 
-/// What became of one of them: its broker counts as a copy no more, or goes on as before.
+/// The result for one partition. On success the replica no longer counts as a copy, and on error nothing
+/// changes.
 pub type LossOutcome = (PartitionKey, Result<(), Refusal>);
 
-/// Decides a request, partition by partition. A broker of the past is refused as a whole.
+/// Handles a request partition by partition. A stale broker epoch fails the whole request.
 pub(crate) fn lose_replicas(
     image: &ClusterImage,
     request: &LoseReplicas,
@@ -54,7 +55,7 @@ pub(crate) fn lose_replicas(
     Ok(Decision::prefixes(records, outcomes))
 }
 
-/// What makes a partition do without a replica.
+/// The record that marks `broker`'s replica of a partition as lost.
 fn lose(
     image: &ClusterImage,
     broker: BrokerId,

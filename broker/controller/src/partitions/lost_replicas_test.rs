@@ -1,11 +1,11 @@
-//! A broker that has lost a replica: who leads then, who counts, and where nobody else has everything.
+//! Tests the leader, ISR and ELR after a broker reports a lost replica.
 
 use super::*;
 use crate::scene::{Scene, directory};
 use crate::{AlterPartition, AlterPartitions, LeaderRecovery, Partition, ReplicaAssignment};
 use model::PartitionIndex;
 
-/// Brokers 1 to 3, and a partition of all three of them with this `min.insync.replicas`, led by 1.
+/// Brokers 1 to 3, and one partition on all of them with this `min.insync.replicas`, led by broker 1.
 fn crowd(min_isr: i32) -> Scene {
     let mut scene = Scene::with_brokers(&[1, 2, 3]);
     let mut topic = scene.topic("orders");
@@ -21,7 +21,7 @@ fn partition(scene: &Scene) -> (PartitionKey, Partition) {
     (key, Partition::clone(topic.partition(key.index).unwrap()))
 }
 
-/// What this broker is told that has lost its replica.
+/// Reports broker `id`'s replica as lost and returns the result.
 fn lose(scene: &mut Scene, id: i32) -> Result<(), Reason> {
     let (broker, epoch) = (BrokerId(id), scene.epoch_of(id));
     let request = LoseReplicas { broker, epoch, partitions: [partition(scene).0].into() };

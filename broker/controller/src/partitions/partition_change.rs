@@ -1,26 +1,28 @@
-//! How one partition changes: its new ISR, the replicas that may lead although they left it, and who leads.
+//! Computes the change to one partition: its ISR, its ELR and its leader.
 //!
 //! **Eligible leader replicas** (KIP-966). A leader does not commit while its ISR is smaller than
-//! `min.insync.replicas`. So whoever leaves an ISR and makes it that small, or left it since, still has everything
-//! that is committed: it is remembered in the ELR, and may lead when the ISR is empty.
+//! `min.insync.replicas`. A replica that leaves the ISR at or after that point therefore has all committed
+//! records. It is kept in the ELR and can lead when the ISR is empty.
 //!
 //! ```text
 //!   ISR ≥ min.insync.replicas:   the ELR is empty
-//!   ISR < min.insync.replicas:   ELR = (ELR ∪ old ISR) − new ISR − who lost data when it went down
-//!   ISR empty:                   no leader, until a member of the ELR is available: then it is the ISR
-//!   ISR and ELR empty:           nobody is known to have everything; when the last leader is available the
-//!                                replicas' logs are compared (`recovery`), and whoever leads is to recover first
+//!   ISR < min.insync.replicas:   ELR = (ELR ∪ old ISR) − new ISR − replicas that may have lost data
+//!   ISR empty:                   no leader until an ELR member is available, which then becomes the ISR
+//!   ISR and ELR empty:           no replica is known to be complete; once the last leader is available, the
+//!                                logs are compared (`unclean_recovery`); the new leader must recover
 //! ```
 //!
-//! Members of the ELR that are not available stay in it. The last leader is remembered while there is none. Where the
-//! feature is not finalized the last member of an ISR stays in it when it goes, as nobody else may have its records.
+//! Unavailable replicas stay in the ELR. The last leader is recorded while the partition is leaderless. If
+//! the feature is not finalized, the last ISR member stays in the ISR when it goes offline, because it may
+//! have the only copy.
 //!
-//! **Replicas that move** (`reassignment`) have arrived when the ISR says so, whatever made it do that. Whoever loses his
-//! replica then is in no ISR and no ELR any more, and a leader among them gives way. Where anybody goes the leader's epoch ends,
-//! so that what he asks late is of the past.
+//! **Reassignments** (`reassignment`) complete when the ISR satisfies them, whatever changed the ISR. Removed
+//! replicas then leave the ISR and ELR, and a removed leader is replaced. Removing any replica bumps the
+//! leader epoch, which fences its delayed requests.
 //!
-//! An *unclean* election, where the topic allows it, takes any replica that is available when nothing else is left: of several,
-//! the one that a comparison names. What the leader lacks is lost: it alone is the ISR, and nobody is eligible.
+//! An *unclean* election, if the topic allows it, is the last resort and accepts any available replica. A log
+//! comparison chooses among several. Records that the new leader lacks are lost: it becomes the whole ISR,
+//! and the ELR is cleared.
 
 use super::reassignment::Assignment;
 use crate::image::replay::LEADER_UNCHANGED;
@@ -29,56 +31,57 @@ use crate::image::topic::{LeaderRecovery, Partition};
 use model::{BrokerId, PartitionKey};
 use records::metadata::PartitionChangeRecord;
 
-/// Who is preferred when several replicas may lead, and how far an election goes.
+/// The election strategy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Election {
-    /// The first replica; else as little change as possible.
+    /// Elect the first replica if possible, and otherwise change as little as possible.
     Preferred,
-    /// The leader stays where it may.
+    /// Keep the current leader if it is still eligible.
     Online,
-    /// As `Online`, and anybody when nobody may lead.
+    /// Like `Online`, but elect any available replica if none is eligible.
     Unclean,
 }
 
-/// What is known of the replicas' logs, for an election in which nobody is known to have everything.
+/// The result of comparing the replicas' logs, for an election with no replica that is known to be complete.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Compared {
-    /// Nothing: where there is a choice, nobody is elected for now.
+    /// The logs have not been compared. If there are several candidates, no leader is elected yet.
     NotYet,
-    /// This one should lead. None: there is no saying, and the last leader does, or else the first replica that is available.
+    /// The replica with the best log. With `None`, the last leader or else the first available replica is
+    /// elected.
     Best(Option<BrokerId>),
 }
 
-/// What holds for all partitions of a topic.
+/// The election settings of a topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Rules {
-    /// Eligible leader replicas are a finalized feature.
+    /// Whether the ELR feature is finalized.
     pub elr: bool,
-    /// `min.insync.replicas`: the size of an ISR below which nothing is committed, or all replicas where there are fewer.
+    /// `min.insync.replicas`: the ISR size needed to commit, capped at the replica count.
     pub min_isr: usize,
     /// `unclean.leader.election.enable`.
     pub unclean: bool,
 }
 
-/// What a partition is to be.
+/// The requested state of a partition, before the election.
 #[derive(Clone, Debug)]
 pub(crate) struct Target {
-    /// Its replicas. A move is ended here when it is over.
+    /// The replica assignment. A finished reassignment is completed as part of the change.
     pub assignment: Assignment,
-    /// The ISR, before anybody is elected.
+    /// The ISR before the election.
     pub isr: Vec<BrokerId>,
-    /// Whether its leader has yet to recover.
+    /// The leader recovery state.
     pub recovery: LeaderRecovery,
     /// A replica that may have lost records.
     pub lost: Option<BrokerId>,
-    /// How a leader is elected.
+    /// The election strategy.
     pub election: Election,
-    /// Who is, if it is an unclean one.
+    /// The log comparison for an unclean election.
     pub compared: Compared,
 }
 
 impl Target {
-    /// What the partition is, with an election.
+    /// A target with the partition's current state and the given election strategy.
     pub(crate) fn of(partition: &Partition, election: Election) -> Target {
         let (assignment, isr) = (Assignment::of(partition), partition.isr.clone());
         Target {
@@ -92,8 +95,8 @@ impl Target {
     }
 }
 
-/// The change that makes a partition what it is to be, or none when it is that already. `may_lead` says which
-/// replicas are available.
+/// The record that brings a partition to `target`, or `None` if nothing changes. `may_lead` returns whether a
+/// replica is available.
 pub(crate) fn change(
     key: PartitionKey,
     partition: &Partition,
@@ -105,7 +108,7 @@ pub(crate) fn change(
     complete(&mut assignment, &mut isr, rules);
     let mut elr = match rules.elr {
         true => eligible(partition, &isr, lost, rules.min_isr.min(assignment.replicas.len())),
-        // Of when the feature was finalized. The first change forgets it, until then it holds.
+        // An ELR left from when the feature was finalized is valid until this first change clears it.
         false => sorted(partition.elr.clone()),
     };
     elr.retain(|member| assignment.replicas.contains(member));
@@ -118,9 +121,10 @@ pub(crate) fn change(
             isr = vec![leader];
             elr.retain(|member| *member != leader);
         }
-        // He may be all that a move has waited for.
+        // The new leader may complete a reassignment.
         complete(&mut assignment, &mut isr, rules);
-        // Where he may commit alone, nobody is eligible besides: fewer have to be in sync than when the ELR grew.
+        // If the new leader can commit alone, the ELR is invalid. The minimum ISR may have dropped since the
+        // ELR grew.
         if isr.len() >= rules.min_isr.min(assignment.replicas.len()) {
             elr.clear();
         }
@@ -162,7 +166,7 @@ pub(crate) fn change(
     (record != nothing).then_some(record)
 }
 
-/// Ends a move that is over.
+/// Completes a reassignment if the ISR satisfies it.
 fn complete(assignment: &mut Assignment, isr: &mut Vec<BrokerId>, rules: Rules) {
     if let Some(completed) = assignment.completed(isr, rules.min_isr) {
         isr.retain(|member| completed.replicas.contains(member));
@@ -170,7 +174,7 @@ fn complete(assignment: &mut Assignment, isr: &mut Vec<BrokerId>, rules: Rules) 
     }
 }
 
-/// Who led last, where that becomes another: known while nobody leads.
+/// The new last known leader, or `None` if it is unchanged. It is set only while the partition is leaderless.
 fn last_known(
     partition: &Partition,
     leader: Option<BrokerId>,
@@ -184,13 +188,13 @@ fn last_known(
         None if known.is_empty() => partition.leader.into_iter().collect(),
         None => known.clone(),
     };
-    // Whoever led last may have no replica any more. Another one that had everything will do.
+    // If the last leader is no longer a replica, an ELR member takes its place.
     let has_replica = last.iter().all(|id| replicas.contains(id));
     let last = if has_replica { last } else { elr.first().copied().into_iter().collect() };
     (last != *known).then(|| broker_ids(&last))
 }
 
-/// The replicas outside of `isr` that have everything committed, ascending.
+/// The replicas outside `isr` that have all committed records, in ascending order.
 fn eligible(
     partition: &Partition,
     isr: &[BrokerId],
@@ -210,7 +214,7 @@ fn sorted(mut ids: Vec<BrokerId>) -> Vec<BrokerId> {
     ids
 }
 
-/// Who leads, and whether it may lack what is committed.
+/// Returns the new leader, and whether it may lack committed records.
 fn elect(
     partition: &Partition,
     replicas: &[BrokerId],
@@ -241,7 +245,7 @@ fn elect(
     let Some(unclean) = last.or_else(anybody) else { return (None, true) };
     let is_rival = |id: &BrokerId| *id != unclean && (election != Election::Unclean || may_lead(*id));
     let leader = match compared {
-        // Without eligible replicas the ISR would go on saying of whoever has gone that it has everything.
+        // Without the ELR feature, waiting would leave an offline replica in the ISR as if it were complete.
         Compared::NotYet => Some(unclean).filter(|_| !rules.elr || !replicas.iter().any(is_rival)),
         Compared::Best(best) => best.filter(|id| replicas.contains(id) && may_lead(*id)).or(Some(unclean)),
     };

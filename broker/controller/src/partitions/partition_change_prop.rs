@@ -1,10 +1,10 @@
-//! Whoever is elected cleanly has everything that is committed, whatever brokers do and in which order, and wherever the
-//! partition is moved meanwhile; and when everybody lives, it arrives there.
+//! Property test: a cleanly elected leader has all committed records under any sequence of broker failures
+//! and reassignments, and a reassignment completes once all brokers are up.
 //!
-//! A model of one partition: each replica is a number of records, the leader commits what its whole ISR has while that
-//! is as large as it must be, and brokers go down with and without loss. What is elected while `recovery` says that
-//! nothing was lost must have all that was committed. Whoever loses its replica loses its records, and only if there are as
-//! many copies without it as `min.insync.replicas` promises, or were not before.
+//! The model has one partition, and each replica is a record count. The leader commits what the whole ISR
+//! has, provided that the ISR is large enough. Brokers fail with or without data loss. A leader that is not
+//! marked as recovering must have all committed records. A removed replica loses its records, and its removal
+//! must leave `min.insync.replicas` complete copies, or as many as there were before.
 
 use super::{Compared, Election, Rules, Target, change};
 use crate::image::ClusterImage;
@@ -19,27 +19,27 @@ use std::sync::Arc;
 
 #[derive(Clone, Copy, Debug)]
 enum Step {
-    /// The leader appends, and those of the ISR in the mask get it.
+    /// The leader appends a record, and the ISR members in the mask replicate it.
     Produce(u8),
-    /// Everybody in the ISR gets everything.
+    /// All ISR members catch up.
     Replicate,
-    /// The leader takes a replica out of the ISR, or one in that has everything.
+    /// The leader removes a replica from the ISR. `Expand` adds one that has caught up.
     Shrink(i32),
     Expand(i32),
-    /// A broker is fenced, with all its records.
+    /// A broker is fenced without losing records.
     Gone(i32),
-    /// Its next incarnation registers, having lost some of them.
+    /// A broker restarts after losing this number of records.
     Lost(i32, i64),
     Back(i32),
     Prefer,
-    /// The partition is to be on the brokers of this mask from now on, the first of them as given.
+    /// Reassigns the partition to the brokers in the mask, with the given broker first.
     Move(u8, i32),
     Cancel,
-    /// So many have to be in sync from now on.
+    /// Sets `min.insync.replicas`.
     Demand(usize),
 }
 
-/// All brokers. The partition begins on the first four of them.
+/// All brokers. The partition starts on the first four.
 const BROKERS: std::ops::Range<i32> = 0..6;
 const REPLICAS: std::ops::Range<i32> = 0..4;
 
@@ -50,7 +50,7 @@ struct Model {
     available: BTreeSet<BrokerId>,
     ends: [i64; 6],
     committed: i64,
-    /// Where the partition is to be in the end.
+    /// The replicas that the partition must have at the end.
     wanted: BTreeSet<BrokerId>,
 }
 
@@ -118,18 +118,18 @@ impl Model {
         } else {
             let known = before.isr.iter().chain(&before.elr).filter(|id| Some(**id) != lost);
             assert_eq!(known.count(), 0, "one is known to have everything: {before:?}");
-            // It was said that something may be lost, and from here on it is.
+            // The election was marked as unclean, so the model accepts the loss.
             self.committed = self.committed.min(self.end(leader));
             let mut target = Target::of(&after, Election::Online);
             target.recovery = LeaderRecovery::Recovered;
             self.change(target);
         }
-        // Followers truncate to what their leader has.
+        // Followers truncate to the leader's log end.
         let end = self.end(leader);
         self.ends.iter_mut().for_each(|other| *other = end.min(*other));
     }
 
-    /// Whoever has lost its replica is no reason to lose what is committed.
+    /// Checks that removing replicas leaves enough copies of the committed records.
     fn check_copies(&mut self, before: &Partition, after: &Partition) {
         let copies = |partition: &Partition| partition.isr.len() + partition.elr.len();
         let gone = before.replicas.iter().filter(|id| !after.is_replica(**id));
@@ -146,7 +146,7 @@ impl Model {
         self.change(target);
     }
 
-    /// Everybody is back, and the leader lets everybody into the ISR.
+    /// Brings all brokers back and adds all replicas to the ISR.
     fn settle(&mut self) {
         BROKERS.for_each(|id| self.take(Step::Back(id)));
         let replicas = self.partition().replicas.clone();

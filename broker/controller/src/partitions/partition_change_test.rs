@@ -1,4 +1,4 @@
-//! Changes of one partition as a table: what it was, who is available, and what becomes of it.
+//! Table tests of single partition changes, by previous state and available brokers.
 
 use super::*;
 use model::{DirectoryId, LeaderEpoch, PartitionEpoch, PartitionIndex, TopicId};
@@ -7,7 +7,7 @@ fn ids(ids: &[i32]) -> Vec<BrokerId> {
     ids.iter().copied().map(BrokerId).collect()
 }
 
-/// A partition on brokers 1 to 3, with this ISR, ELR and last leader, led by the first of the ISR.
+/// A partition on brokers 1 to 3 with this ISR, ELR and last leader. The first ISR member leads.
 fn partition(isr: &[i32], elr: &[i32], last: &[i32]) -> Partition {
     Partition {
         replicas: ids(&[1, 2, 3]),
@@ -26,7 +26,7 @@ fn partition(isr: &[i32], elr: &[i32], last: &[i32]) -> Partition {
 
 const ELR: Rules = Rules { elr: true, min_isr: 2, unclean: false };
 
-/// What is left of the ISR and what changes, as text.
+/// Describes the resulting change record as text.
 fn becomes(
     before: &Partition,
     rules: Rules,
@@ -162,12 +162,12 @@ fn the_preferred_leader_leads_when_it_is_in_sync() {
     assert_eq!(preferred(&[], &[3], &[1, 3]), "isr [3], elr [], leader 3");
 }
 
-/// Numbers between commas.
+/// Parses comma-separated numbers.
 fn numbers(text: &str) -> Vec<i32> {
     text.split(',').filter(|number| !number.is_empty()).map(|number| number.parse().unwrap()).collect()
 }
 
-/// The record of a line of `testdata/partition_changes.txt`, as its last field has it.
+/// Computes the change for one line of `testdata/partition_changes.txt`, in the format of its last field.
 fn answer(fields: &[&str]) -> String {
     let [
         replicas,
@@ -201,7 +201,7 @@ fn answer(fields: &[&str]) -> String {
         isr: ids(&numbers(target)),
         recovery: recovery(to_recover),
         lost: id(lost),
-        // Kafka compares no logs.
+        // Kafka does not compare logs.
         compared: Compared::Best(None),
         ..Target::of(&before, elections[election.parse::<usize>().unwrap()])
     };

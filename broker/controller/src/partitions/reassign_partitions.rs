@@ -1,7 +1,7 @@
-//! AlterPartitionReassignments (key 45): partitions get other replicas, or keep those that they had (KIP-455).
+//! AlterPartitionReassignments (key 45): starts and cancels partition reassignments (KIP-455).
 //!
-//! Each partition is decided by itself. What a move is, and when it is over, is in `reassignment`; that it is, is noticed with
-//! whatever changes a partition (`partition_change`).
+//! Each partition is handled independently. `reassignment` defines the states of a reassignment, and
+//! `partition_change` detects its completion on any change to the partition.
 
 use super::election::{TopicRules, may_lead};
 use super::partition_change;
@@ -16,28 +16,28 @@ use model::{BrokerId, DirectoryId, PartitionIndex};
 use records::metadata::{MetadataRecord, PartitionChangeRecord};
 use std::collections::BTreeSet;
 
-/// What a request asks for.
+/// An AlterPartitionReassignments request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReassignPartitions {
-    /// The partitions by topic, in the request's order.
+    /// The partitions by topic, in request order.
     pub topics: Vec<(String, Vec<ReassignedPartition>)>,
-    /// Whether partitions may get more or fewer replicas than they have (KIP-860).
+    /// Whether a partition's replication factor may change (KIP-860).
     pub allow_factor_change: bool,
 }
 
-/// Where one partition is to be.
+/// The request for one partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReassignedPartition {
-    /// Its number.
+    /// The partition index.
     pub index: i32,
-    /// The brokers, the preferred leader first; none for those that it had before the move that is going on.
+    /// The target replicas, preferred leader first, or `None` to cancel the ongoing reassignment.
     pub replicas: Option<Vec<i32>>,
 }
 
-/// What became of the partitions of one topic.
+/// A topic name and the result for each of its partitions.
 pub type ReassignmentOutcomes = (String, Vec<(i32, Result<(), Refusal>)>);
 
-/// Decides a request. The outcomes are in its order.
+/// Handles a request. The results are in request order.
 pub(crate) fn reassign(
     image: &ClusterImage,
     request: &ReassignPartitions,
@@ -75,7 +75,7 @@ pub(crate) fn reassign(
     Decision::prefixes(records, outcomes)
 }
 
-/// Sends a partition on its way to other replicas; it may be there at once. `strict`: to as many as it has.
+/// Starts a reassignment, which may complete immediately. `strict` forbids changing the replication factor.
 fn begin(
     image: &ClusterImage,
     topic: &Topic,
@@ -103,7 +103,7 @@ fn begin(
     Ok(partition_change::change(topic.key(PartitionIndex(index)), partition, target, rules, &may_lead))
 }
 
-/// Leaves a partition where it was before the move that is going on.
+/// Cancels the ongoing reassignment and restores the original replicas.
 fn cancel(
     image: &ClusterImage,
     topic: &Topic,
@@ -119,14 +119,14 @@ fn cancel(
     let election = if rules.unclean { Election::Unclean } else { Election::Online };
     let mut target = with(partition, before, election);
     if !enough {
-        // Nothing would be left that says whom to wait for.
+        // Elect immediately, because no state would remain that says which replica to wait for.
         target.compared = Compared::Best(None);
     }
     let may_lead = may_lead(image, &target.assignment);
     let change =
         partition_change::change(topic.key(PartitionIndex(index)), partition, target, rules, &may_lead);
-    // Kafka refuses it where nobody would be left who has what is committed. Where losing that is allowed, somebody has to
-    // lead afterwards.
+    // As in Kafka, reject a cancellation that would lose committed records, unless unclean election is
+    // allowed and yields a leader.
     let led = change.as_ref().is_some_and(|record| record.leader >= 0);
     if enough || rules.unclean && led {
         return Ok(change);
@@ -138,7 +138,7 @@ fn cancel(
     refuse(Reason::InvalidReplicaAssignment, message)
 }
 
-/// The partition with another assignment, and in its ISR who has a replica there.
+/// A target with a new assignment, and with the ISR restricted to its replicas.
 fn with(partition: &Partition, assignment: Assignment, election: Election) -> Target {
     let mut target = Target { assignment, ..Target::of(partition, election) };
     target.isr.retain(|id| target.assignment.replicas.contains(id));

@@ -1,10 +1,10 @@
-//! Reassignments as transcripts: what is asked, what leaders say of their replicas, and what becomes of the partition.
+//! Tests reassignment requests together with the ISR changes that complete them.
 
 use super::*;
 use crate::scene::Scene;
 use crate::{AlterPartition, AlterPartitions, LeaderRecovery, ReplicaAssignment};
 
-/// Brokers 1 to 5, and a partition on 1 and 2 with `min.insync.replicas` 2, led by 1.
+/// Brokers 1 to 5, and one partition on brokers 1 and 2 with `min.insync.replicas` 2, led by broker 1.
 fn crowd() -> Scene {
     let mut scene = Scene::with_brokers(&[1, 2, 3, 4, 5]);
     let mut topic = scene.topic("orders");
@@ -19,7 +19,7 @@ fn partition(scene: &Scene) -> Partition {
     Partition::clone(topic.partition(PartitionIndex(0)).unwrap())
 }
 
-/// Replicas, those that come and go, the ISR, who leads and since which epoch.
+/// Formats the replicas, the adding and removing replicas, the ISR, the leader and the leader epoch.
 fn state(scene: &Scene) -> String {
     let partition = partition(scene);
     let list = |ids: &[BrokerId]| ids.iter().map(|id| id.to_string()).collect::<Vec<_>>().join(" ");
@@ -46,7 +46,7 @@ fn cancel(scene: &mut Scene) -> String {
     ask(scene, 0, None, true)
 }
 
-/// The leader says who is in sync.
+/// The leader sets the ISR with AlterPartition.
 fn in_sync(scene: &mut Scene, isr: &[i32]) -> String {
     let before = partition(scene);
     let leader = before.leader.unwrap();
@@ -75,7 +75,7 @@ fn a_partition_moves_when_its_new_replicas_are_in_sync() {
     let mut scene = crowd();
     assert_eq!(reassign(&mut scene, &[3, 4]), "3 4 1 2 +3 4 -1 2, isr 1 2, 1 leads in 0");
     assert_eq!(in_sync(&mut scene, &[1, 2, 3]), "3 4 1 2 +3 4 -1 2, isr 1 2 3, 1 leads in 0");
-    // The leader has no replica any more.
+    // The leader is no longer a replica.
     assert_eq!(in_sync(&mut scene, &[1, 2, 3, 4]), "NewLeaderElected: 3 4 + -, isr 3 4, 3 leads in 1");
     assert_eq!(partition(&scene).elr, []);
 }

@@ -1,42 +1,43 @@
-//! Where a partition's replicas are, and where they are going (KIP-455).
+//! A partition's replica assignment and the state of its reassignment (KIP-455).
 //!
 //! ```text
-//!                 begin                                    every new one is in sync
+//!                 begin                                    all new replicas are in sync
 //!   replicas 1 2 ───────► replicas 3 2 1, adding 3, removing 1 ───────► replicas 3 2
 //!         ▲                              │
 //!         └─────────── cancel ───────────┘
 //! ```
 //!
-//! The replicas of a partition that moves are those that it is to have, in their order, and behind them those that it is to
-//! lose; all of them count until the move is over. So `replicas` without `adding` is always what it had before.
+//! During a reassignment, `replicas` lists the target replicas in order, followed by those being removed. All
+//! of them count until it completes. `replicas` minus `adding` is therefore always the original set.
 //!
-//! **When a move is over.** All new replicas are in sync, and of those that stay as many as `min.insync.replicas` asks for:
-//! whatever is committed has as many copies afterwards as it was promised. Kafka is content with the new ones alone, and can
-//! leave one copy of what had three. Where there are to be fewer replicas than before, all of them have to be in sync, as in
-//! Kafka.
+//! **Completion.** All new replicas must be in sync, and so must at least `min.insync.replicas` of the target
+//! replicas, so that committed records keep their guaranteed number of copies. Kafka requires only the new
+//! replicas, and can reduce three copies to one. If the replication factor decreases, all target replicas
+//! must be in sync, as in Kafka.
 //!
-//! **A move that is given another target** is cancelled, and another begins: what the first one was adding goes at once.
-//! Kafka keeps it until the end, and for ever where the new target is the old assignment. Only where that would leave too few
-//! copies of what is committed, the partition goes on from where it is.
+//! **A new target** cancels the ongoing reassignment and starts another, so the replicas that the first was
+//! adding are removed immediately. Kafka keeps them until the end, and forever if the new target is the
+//! original assignment. If removing them would leave too few copies of committed records, the new
+//! reassignment starts from the current replicas instead.
 
 use crate::image::topic::{Partition, directory_of};
 use model::{BrokerId, DirectoryId};
 
-/// The replicas of a partition, and what is to become of them.
+/// The replicas of a partition and its pending reassignment.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Assignment {
-    /// Who has one, the preferred leader first.
+    /// The replicas, with the preferred leader first.
     pub replicas: Vec<BrokerId>,
-    /// The directory of each, in the order of `replicas`.
+    /// The directory of each replica, in the order of `replicas`.
     pub directories: Vec<DirectoryId>,
-    /// Those that go when the move is over. Invariant: part of `replicas`, and not of `adding`.
+    /// The replicas to remove on completion. Invariant: a subset of `replicas`, disjoint from `adding`.
     pub removing: Vec<BrokerId>,
-    /// Those that it has for the move's sake. Invariant: part of `replicas`.
+    /// The replicas that the reassignment added. Invariant: a subset of `replicas`.
     pub adding: Vec<BrokerId>,
 }
 
 impl Assignment {
-    /// As it is.
+    /// The current assignment of a partition.
     pub(crate) fn of(partition: &Partition) -> Assignment {
         Assignment {
             replicas: partition.replicas.clone(),
@@ -46,17 +47,18 @@ impl Assignment {
         }
     }
 
-    /// Where a replica is; none for who has none.
+    /// The directory of a broker's replica, or `None` if it has no replica.
     pub(crate) fn directory(&self, id: BrokerId) -> Option<DirectoryId> {
         directory_of(id, &self.replicas, &self.directories)
     }
 
-    /// As it was before the move began.
+    /// The assignment before the reassignment started.
     pub(crate) fn cancelled(&self) -> Assignment {
         self.without(&self.adding)
     }
 
-    /// The partition on its way to these replicas, each with the directory that it gets if it has none yet.
+    /// The assignment that starts a reassignment to `target`. Each target has the directory to use if it is a
+    /// new replica.
     pub(crate) fn towards(
         partition: &Partition,
         target: &[(BrokerId, DirectoryId)],
@@ -67,8 +69,8 @@ impl Assignment {
         if begun.keeps_enough(partition, min_isr) { begun } else { now.moved(&now.replicas, target) }
     }
 
-    /// Whether the partition may have no other replicas than these from now on: nobody goes who may have what is committed,
-    /// or enough stay who have it.
+    /// Whether the partition can safely be reduced to these replicas: either no possibly complete replica is
+    /// removed, or enough complete ones remain.
     pub(crate) fn keeps_enough(&self, partition: &Partition, min_isr: usize) -> bool {
         let stays = |id: &&BrokerId| self.replicas.contains(id);
         let have_all = || partition.isr.iter().chain(&partition.elr);
@@ -76,7 +78,7 @@ impl Assignment {
         !goes || have_all().filter(stays).count() >= self.needed(min_isr)
     }
 
-    /// What is left when the move is over, if it is.
+    /// The final assignment, if `isr` completes the reassignment.
     pub(crate) fn completed(&self, isr: &[BrokerId], min_isr: usize) -> Option<Assignment> {
         if self.adding.is_empty() && self.removing.is_empty() {
             return None;
@@ -89,12 +91,12 @@ impl Assignment {
         (joined && in_sync >= needed).then_some(left)
     }
 
-    /// How many copies there must be of what is committed.
+    /// The required number of copies of committed records.
     fn needed(&self, min_isr: usize) -> usize {
         min_isr.min(self.replicas.len()).max(1)
     }
 
-    /// From `original` to `target`.
+    /// The assignment for a reassignment from `original` to `target`.
     fn moved(&self, original: &[BrokerId], target: &[(BrokerId, DirectoryId)]) -> Assignment {
         let wanted = |id: &BrokerId| target.iter().any(|(other, _)| other == id);
         let removing: Vec<BrokerId> = original.iter().copied().filter(|id| !wanted(id)).collect();
@@ -107,7 +109,7 @@ impl Assignment {
         Assignment { replicas, directories, removing, adding }
     }
 
-    /// At rest, without these.
+    /// The assignment without `removed` and with no reassignment in progress.
     fn without(&self, gone: &[BrokerId]) -> Assignment {
         let all = self.replicas.iter().copied().zip(self.directories.iter().copied());
         let (replicas, directories) = all.filter(|(id, _)| !gone.contains(id)).unzip();

@@ -1,4 +1,4 @@
-//! Moves as a table: where replicas are, where they go, and when they are there.
+//! Table tests of starting, completing and replacing reassignments.
 
 use super::*;
 use crate::image::topic::LeaderRecovery;
@@ -8,7 +8,7 @@ fn ids(ids: &[i32]) -> Vec<BrokerId> {
     ids.iter().copied().map(BrokerId).collect()
 }
 
-/// A partition of these replicas that has been at rest, with this ISR.
+/// A partition with these replicas and this ISR, and no reassignment.
 fn at_rest(replicas: &[i32], isr: &[i32]) -> Partition {
     Partition {
         replicas: ids(replicas),
@@ -30,13 +30,13 @@ fn towards(from: &Partition, target: &[i32]) -> Assignment {
     Assignment::towards(from, &target, 1)
 }
 
-/// The partition once it is on its way, with this ISR.
+/// The partition during its reassignment to `target`, with this ISR.
 fn moving(from: &Partition, target: &[i32], isr: &[i32]) -> Partition {
     let Assignment { replicas, directories, removing, adding } = towards(from, target);
     Partition { replicas, directories, removing, adding, isr: ids(isr), ..from.clone() }
 }
 
-/// Replicas, those that are added, those that are removed.
+/// Formats the replicas, the adding replicas and the removing replicas.
 fn told(assignment: &Assignment) -> String {
     let list = |ids: &[BrokerId]| ids.iter().map(|id| id.to_string()).collect::<Vec<_>>().join(" ");
     assert_eq!(assignment.replicas.len(), assignment.directories.len());

@@ -1,19 +1,21 @@
-//! Unclean recovery (KIP-966): where nobody is known to have everything that is committed, the replicas' logs say who leads.
+//! Unclean recovery (KIP-966): elects a leader by comparing logs when no replica is known to have all
+//! committed records.
 //!
 //! ```text
-//!   no leader, and somebody could be elected uncleanly ─► every available replica is asked where its log ends
-//!     the last leader is among them ─► it leads, or whoever has all that it has, and most besides
-//!     it is not                     ─► whoever has records of the latest epoch leads, and of these the most
+//!   no leader, and an unclean election is possible ─► query the log end of every available replica
+//!     the last leader is available ─► elect the best log that extends its log, or else the last leader
+//!     it is not                    ─► elect the log with the latest epoch, and among those the longest
 //! ```
 //!
-//! After a power cut of all that were in sync the last leader may have lost more than the others: of a page cache, or by a disk that
-//! lied. But it may as well have lost nothing, and the KIP's rule (the latest epoch, then the longest log) would do harm then: a leader
-//! commits records of earlier epochs without writing one of its own, and a replica that has been out of the ISR may have others in their
-//! place, of a later epoch (Raft, figure 8). The KIP asks only those that were in sync last; here all are asked, and nobody is preferred to
-//! the last leader whose log does not begin with the whole of the last leader's.
+//! After the whole ISR loses power, the last leader may have lost more than the others, from its page cache
+//! or because its disk ignored an fsync. But it may also have lost nothing, and then the KIP's rule (latest
+//! epoch, then longest log) is harmful. A leader can commit records of earlier epochs without writing any of
+//! its own, and a replica outside the ISR may have different records with a later epoch at those offsets
+//! (Raft, figure 8). The KIP queries only the last ISR members. This module queries all replicas, and prefers
+//! one to the last leader only if the last leader's whole log is a prefix of its own.
 //!
-//! Nothing is appended to any replica meanwhile: each answers in the epoch that has no leader. Who asks, and for how long, is the
-//! server's business.
+//! No replica appends during the comparison, because each responds in the leaderless epoch. The server sends
+//! the queries and sets their timeout.
 
 use super::election::{TopicRules, may_lead};
 use super::partition_change;
@@ -28,36 +30,37 @@ use model::{BrokerEpoch, BrokerId, EpochEnd, LeaderEpoch, Offset, PartitionEpoch
 use records::metadata::PartitionChangeRecord;
 use std::sync::Arc;
 
-/// The comparison of one partition's replicas, as far as it has come.
+/// The state of the log comparison for one partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Recovery {
     /// The partition.
     pub key: PartitionKey,
-    /// Its topic's name.
+    /// The topic name.
     pub topic: Arc<str>,
-    /// The epoch in which nobody leads it. A replica that has not heard of it may still be appending.
+    /// The leader epoch in which the partition is leaderless. A replica that has not seen it may still be
+    /// appending.
     pub epoch: LeaderEpoch,
-    /// Whether a replica that is not available is worth waiting for. Not where unclean elections are allowed: who allows them wants a
-    /// leader soon.
+    /// Whether to wait for unavailable replicas. It is false if unclean election is enabled, because that
+    /// favours availability.
     pub awaits_others: bool,
     partition_epoch: PartitionEpoch,
-    /// Who led last. Invariant: it is one of `candidates`.
+    /// The last leader, if it is available. Invariant: it is in `candidates`.
     last: Option<BrokerId>,
-    /// The replicas that are available, in the order of the assignment.
+    /// The available replicas, in assignment order.
     candidates: Vec<Candidate>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Candidate {
     broker: Arc<Broker>,
-    /// The epoch of its last record and the end of its log, once it has told.
+    /// The epoch of the replica's last record and its log end offset, once reported.
     tip: Option<EpochEnd>,
-    /// The same of its records up to the last leader's last epoch.
+    /// The same values for the replica's records up to the last leader's last epoch.
     shared: Option<EpochEnd>,
 }
 
 impl Recovery {
-    /// The comparison of a partition's available replicas; none if it has a leader.
+    /// Starts a comparison of a partition's available replicas. Returns `None` if it has a leader.
     pub(crate) fn of(image: &ClusterImage, key: PartitionKey) -> Option<Recovery> {
         let topic = image.topic(key.topic)?;
         let partition = topic.partition(key.index).filter(|partition| partition.leader.is_none())?;
@@ -76,8 +79,8 @@ impl Recovery {
         })
     }
 
-    /// Who is to be asked next, and up to which epoch it is to tell where its records end. Nobody, when all is known. An answer may
-    /// bring one further question to each replica.
+    /// The replicas to query next, each with the epoch whose end offset is needed. Empty when all are known.
+    /// A response may cause one more query to each replica.
     pub fn questions(&self) -> impl Iterator<Item = (&Arc<Broker>, LeaderEpoch)> {
         self.candidates.iter().filter_map(|candidate| Some((&candidate.broker, self.question(candidate)?)))
     }
@@ -91,20 +94,21 @@ impl Recovery {
         }
     }
 
-    /// A replica has answered the question for `up_to`: the last epoch up to that one of which it has records, and where they end.
-    /// [`LeaderEpoch::UNKNOWN`] and the start of its log, if it has none.
+    /// Records a replica's response for `up_to`: its last epoch up to that one, and that epoch's end offset.
+    /// A replica without such records reports [`LeaderEpoch::UNKNOWN`] and its log start offset.
     pub fn told(&mut self, replica: BrokerId, up_to: LeaderEpoch, end: EpochEnd) {
         let Some(candidate) = self.candidates.iter_mut().find(|it| it.broker.id == replica) else { return };
         let answer = if up_to == self.epoch { &mut candidate.tip } else { &mut candidate.shared };
         *answer = Some(end);
     }
 
-    /// Where the last leader's log ends.
+    /// The last leader's log end.
     fn floor(&self) -> Option<EpochEnd> {
         self.candidates.iter().find(|candidate| Some(candidate.broker.id) == self.last)?.tip
     }
 
-    /// Who should lead, by what has been told. Whoever would lead without a comparison is not passed over for having told nothing.
+    /// The best leader according to the responses so far. The default candidate is not skipped just because
+    /// it has not responded.
     fn best(&self) -> Option<BrokerId> {
         let floor = self.floor();
         let is_better = |candidate: &&Candidate| match (self.last, floor) {
@@ -112,15 +116,16 @@ impl Recovery {
             (Some(_), Some(floor)) => {
                 candidate.tip > Some(floor) && candidate.has_all_of(floor) == Some(true)
             }
-            // It may be the only one that has everything.
+            // The last leader has not responded and may be the only complete replica.
             (Some(_), None) => false,
         };
-        // Of equals the last one wins, which is the first of the assignment.
+        // `max_by_key` returns the last maximum, so the reversal favours assignment order in a tie.
         let best = self.candidates.iter().rev().filter(is_better).max_by_key(|candidate| candidate.tip);
         best.map(|candidate| candidate.broker.id).or(self.last)
     }
 
-    /// What an election is to go by: nothing, if the partition is another by now, or others are available than were asked.
+    /// The result for the election. It is pending if the partition or the set of available replicas has
+    /// changed since the queries.
     pub(crate) fn verdict(&self, image: &ClusterImage) -> Compared {
         let is_same = |now: &Recovery| {
             now.partition_epoch == self.partition_epoch && now.incarnations().eq(self.incarnations())
@@ -137,21 +142,21 @@ impl Recovery {
 }
 
 impl Candidate {
-    /// Whether its log begins with all of one that ends at `floor`; none if it has not told enough. Two logs that have records of an
-    /// epoch are alike up to the shorter one's end of it.
+    /// Whether the log that ends at `floor` is a prefix of this replica's log, or `None` if more data is
+    /// needed. Two logs with records of one epoch are identical up to the lower end offset of that epoch.
     fn has_all_of(&self, floor: EpochEnd) -> Option<bool> {
         let tip = self.tip?;
         if floor.epoch == LeaderEpoch::UNKNOWN {
-            // Where records were deleted, nothing is left to compare.
+            // The last leader's log is empty. If its records were deleted, they cannot be compared.
             return Some(floor.end == Offset::ZERO);
         }
         let shared = if tip.epoch <= floor.epoch { tip } else { self.shared? };
-        // A log that begins behind that one's end has deleted it, and nothing is deleted that was not committed.
+        // A log that starts after `floor` has deleted that prefix, and only committed records are deleted.
         Some([floor.epoch, LeaderEpoch::UNKNOWN].contains(&shared.epoch) && shared.end >= floor.end)
     }
 }
 
-/// The partitions that get a leader once their replicas have been compared.
+/// The partitions that can elect a leader after a log comparison.
 pub(crate) fn due(image: &ClusterImage, settings: &Settings) -> Vec<Recovery> {
     let mut rules = TopicRules::new(image, settings);
     let recovery = |key: PartitionKey| {
@@ -164,7 +169,8 @@ pub(crate) fn due(image: &ClusterImage, settings: &Settings) -> Vec<Recovery> {
     image.partitions_without_leader().filter_map(recovery).collect()
 }
 
-/// Elects by comparisons that are over, of different partitions. The reply has those partitions that another one leads than did last.
+/// Elects leaders from finished comparisons of distinct partitions. The reply lists those whose new leader is
+/// not the last leader.
 pub(crate) fn recover(
     image: &ClusterImage,
     recoveries: &[Recovery],
@@ -185,7 +191,7 @@ pub(crate) fn recover(
     Decision::prefixes(records, others)
 }
 
-/// The change that gives a leader to a partition without one.
+/// The change that elects a leader for a leaderless partition.
 fn elect(
     image: &ClusterImage,
     key: PartitionKey,

@@ -1,4 +1,4 @@
-//! Who is elected by which logs. A log is the epochs of its records, one after the other.
+//! Tests which replica unclean recovery elects. A log is written as the list of its records' epochs.
 
 use super::*;
 use crate::scene::Scene;
@@ -7,7 +7,8 @@ use crate::{ElectLeaders, ElectionKind};
 use model::PartitionIndex;
 use proptest::prelude::*;
 
-/// A partition on brokers 1 to 3, led by 1, whose leader's epoch is above those of all records here.
+/// A partition on brokers 1 to 3, led by broker 1. Its leader epoch ends up above all record epochs in these
+/// tests.
 fn scene(configs: &[(&str, &str)]) -> Scene {
     let mut scene = Scene::with_brokers(&[1, 2, 3]);
     let mut topic = scene.topic("t");
@@ -17,7 +18,8 @@ fn scene(configs: &[(&str, &str)]) -> Scene {
     scene
 }
 
-/// All have lost their power, 3 has led last, and these are available again.
+/// All brokers restart after a power loss, broker 3 is the last leader, and the brokers in `back` are
+/// available.
 fn after_a_power_cut(back: &[i32]) -> Scene {
     let mut scene = scene(&[]);
     [1, 2, 3].into_iter().for_each(|id| _ = scene.register(id));
@@ -30,7 +32,7 @@ fn leader(scene: &Scene) -> Option<i32> {
     topic.partition(PartitionIndex(0)).unwrap().leader.map(|id| id.0)
 }
 
-/// Those replicas answer all questions that have a log here, the first of which is that of broker 1.
+/// Responds to all queries for the replicas that have a log in `logs`, which starts with broker 1.
 fn ask(recovery: &mut Recovery, logs: [Option<&[i32]>; 3]) {
     for _ in 0..2 {
         let questions: Vec<_> = recovery.questions().map(|(broker, up_to)| (broker.id, up_to)).collect();
@@ -63,7 +65,8 @@ fn whoever_has_what_the_last_leader_has_lost_leads_in_its_place() {
     assert_eq!(elected([&[0, 1], &[0, 1], &[0, 1]]), 3, "it has lost nothing");
 }
 
-/// 3 has committed its second record as the leader of epoch 2, in which nobody wrote. 1 has led before it.
+/// Broker 3 committed its second record as the leader of epoch 2, which has no records. Broker 1 led before
+/// it.
 #[test]
 fn a_later_epoch_does_not_count_in_a_log_that_lacks_what_the_last_leader_has() {
     assert_eq!(elected([&[0, 1, 1], &[0, 0], &[0, 0]]), 3);
@@ -128,7 +131,7 @@ fn what_an_earlier_incarnation_has_told_elects_nobody() {
     assert_eq!(recover_by(&mut scene, [Some(&[]), Some(&[0]), Some(&[0])]), Some(3));
 }
 
-/// 2 and 3 are out of the ISR and available when 1 goes.
+/// Brokers 2 and 3 are available but outside the ISR when broker 1 is fenced.
 fn without_the_leader(configs: &[(&str, &str)]) -> Scene {
     let mut scene = scene(configs);
     for id in [2, 3] {
@@ -165,7 +168,8 @@ fn an_unclean_election_on_request_takes_whoever_has_most() {
     assert_eq!(leader(&scene), Some(3));
 }
 
-/// Logs as leaders make them: that of each epoch goes on from a part of an earlier one's, and every replica has a part of one of them.
+/// Generates realistic logs. Each epoch's leader extends a prefix of an earlier leader's log, and each
+/// replica has a prefix of one of those logs.
 fn logs() -> impl Strategy<Value = [Vec<i32>; 3]> {
     let part = || (any::<prop::sample::Index>(), any::<prop::sample::Index>());
     ([(part(), 0..4usize), (part(), 0..4usize), (part(), 0..4usize)], [part(), part(), part()]).prop_map(

@@ -1,11 +1,11 @@
-//! New partitions, of new topics and of old ones: the checks of where a request wants them, and their records.
+//! Validates manual replica assignments and builds the records of new partitions.
 
 use crate::decision::{Reason, Refusal};
 use crate::image::ClusterImage;
 use model::{BrokerId, DirectoryId, TopicId};
 use records::metadata::PartitionRecord;
 
-/// Checks one partition's replicas; `factor` is what the partitions before it have.
+/// Validates one partition's replicas. `factor` is the replication factor of the preceding partitions.
 pub(crate) fn check_assignment(
     image: &ClusterImage,
     replicas: &[BrokerId],
@@ -42,12 +42,12 @@ pub(crate) fn check_assignment(
     }
 }
 
-/// Whether a broker may lead and be in sync.
+/// Whether a broker may be a leader or an ISR member.
 pub(crate) fn is_active(image: &ClusterImage, id: BrokerId) -> bool {
     image.broker(id).is_some_and(|broker| broker.is_active())
 }
 
-/// A new partition, led by the first of its replicas that is available. One of them is.
+/// The record of a new partition, led by its first active replica. At least one replica must be active.
 pub(crate) fn partition_record(
     image: &ClusterImage,
     topic: TopicId,

@@ -1,7 +1,7 @@
-//! CreatePartitions (key 37): a topic that exists gets more partitions.
+//! CreatePartitions (key 37): adds partitions to existing topics.
 //!
-//! Each topic is decided by itself, and the records of all that are not refused are one batch. New partitions have as
-//! many replicas as the first one of their topic.
+//! Each topic is validated independently, and the records of all accepted topics form one batch. New
+//! partitions get the replication factor of the topic's first partition.
 
 use super::assignment::{check_assignment, is_active, partition_record};
 use super::create_topics::PARTITIONS_MAX;
@@ -15,35 +15,35 @@ use model::BrokerId;
 use records::metadata::MetadataRecord;
 use std::collections::BTreeMap;
 
-/// Bytes that a file's name may have on the file systems there are.
+/// Maximum length of a file name on common file systems, in bytes.
 const FILE_NAME_MAX: usize = 255;
 
-/// What a request asks for.
+/// A CreatePartitions request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CreatePartitions {
-    /// The topics, in the request's order.
+    /// The topics, in request order.
     pub topics: Vec<MorePartitions>,
-    /// Only say what would happen.
+    /// Whether to validate the request without applying it.
     pub validate_only: bool,
 }
 
-/// One topic that is to have more partitions.
+/// The request for one topic.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MorePartitions {
-    /// Its name.
+    /// The topic name.
     pub name: String,
-    /// How many partitions it is to have in all.
+    /// The new total number of partitions.
     pub count: i32,
-    /// The brokers of each new partition, the preferred leader first; none to leave it to the controller.
+    /// The replicas of each new partition, preferred leader first, or `None` for automatic placement.
     pub assignments: Option<Vec<Vec<i32>>>,
-    /// A draw, for the broker that the first of them is placed on.
+    /// A random value that selects the broker for the first new partition.
     pub start: u64,
 }
 
-/// What became of one topic, by name.
+/// A topic name and its result.
 pub type PartitionsOutcome = (String, Result<(), Refusal>);
 
-/// Decides a request. The outcomes of names that occur twice come first, once each, then the others in the request's
+/// Handles a request. The results list duplicate names first, once each, then the other topics in request
 /// order.
 pub(crate) fn create_partitions(
     image: &ClusterImage,
@@ -89,7 +89,7 @@ fn more_partitions(
         return Err(Refusal::new(Reason::UnknownTopicOrPartition, message));
     };
     if INTERNAL_TOPICS.contains(&request.name.as_str()) {
-        // Apache Kafka does it, and finds groups elsewhere from its next start on.
+        // Apache Kafka allows this, and then maps groups to different partitions after its next restart.
         let message = format!("Groups are found by how many partitions {} has: it keeps them.", request.name);
         return Err(Refusal::new(Reason::InvalidPartitions, message));
     }
@@ -123,7 +123,7 @@ fn more_partitions(
     Ok((first..).zip(replicas).map(record).collect())
 }
 
-/// Replicas where the request puts them; `first` is the first new partition's number.
+/// Validates a manual assignment. `first` is the index of the first new partition.
 fn assigned(
     image: &ClusterImage,
     assignments: &[Vec<i32>],
@@ -153,7 +153,7 @@ fn assigned(
     Ok(partitions)
 }
 
-/// Whether directories can be called by a topic and the numbers of so many partitions.
+/// Whether the directory names of `count` partitions of `topic` fit into a file name.
 fn have_names(topic: &str, count: i32) -> bool {
     topic.len() + 1 + (count - 1).to_string().len() <= FILE_NAME_MAX
 }

@@ -1,4 +1,4 @@
-//! CreatePartitions as transcripts: what is asked, and what is answered and written.
+//! Tests CreatePartitions requests, their responses and their records.
 
 use super::*;
 use crate::scene::Scene;
@@ -9,7 +9,7 @@ fn more(count: i32, assignments: Option<&[&[i32]]>) -> MorePartitions {
     MorePartitions { name: "orders".to_owned(), count, assignments, start: 0 }
 }
 
-/// Brokers 1 to 3, of which 3 is fenced, and a topic of two partitions with two replicas.
+/// Brokers 1 to 3, with broker 3 fenced, and a topic with two partitions and replication factor 2.
 fn crowd() -> Scene {
     let mut scene = Scene::with_brokers(&[1, 2, 3]);
     scene.fence(3);

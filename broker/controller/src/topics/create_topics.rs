@@ -1,8 +1,8 @@
-//! CreateTopics (key 19): which topics of a request come into being, and with which records.
+//! CreateTopics (key 19): validates new topics and generates their records.
 //!
-//! Each topic is decided by itself, after those before it in the request; the records of all that are not refused
-//! are one batch. `validate_only` decides the same and writes nothing. Creating a topic because somebody asked for
-//! its metadata is the same decision with default values.
+//! Topics are validated one by one in request order, and the records of all accepted topics form one batch.
+//! `validate_only` returns the same results and writes nothing. Automatic creation by a Metadata request uses
+//! the same code with default values.
 
 use super::assignment::{check_assignment, is_active, partition_record};
 use super::mutation_quota::Permits;
@@ -20,71 +20,71 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::image::configs::ResourceKind;
 use crate::settings::Settings;
 
-/// The most partitions that one request may create, Kafka's bound.
+/// Maximum number of partitions that one request may create, as in Kafka.
 pub const PARTITIONS_MAX: u64 = 10_000;
 
-/// What a request asks for.
+/// A CreateTopics request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CreateTopics {
-    /// The topics, in the request's order.
+    /// The topics, in request order.
     pub topics: Vec<NewTopic>,
-    /// Only say what would happen.
+    /// Whether to validate the request without applying it.
     pub validate_only: bool,
 }
 
 /// One topic to be created.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NewTopic {
-    /// Its name, not yet checked.
+    /// The topic name, not yet validated.
     pub name: String,
-    /// How many partitions; -1 for the default, or because `assignments` says.
+    /// The number of partitions, or -1 for the default or a manual assignment.
     pub partitions: i32,
-    /// How many replicas of each; -1 for the default, or because `assignments` says.
+    /// The replication factor, or -1 for the default or a manual assignment.
     pub replication_factor: i16,
-    /// Where the replicas go; empty to leave it to the controller.
+    /// The manual assignment, or empty for automatic placement.
     pub assignments: Vec<ReplicaAssignment>,
-    /// Overrides, by name; a null value is refused.
+    /// The config overrides by name. A null value is rejected.
     pub configs: Vec<(String, Option<String>)>,
-    /// The chance that creating it takes.
+    /// The random values needed to create the topic.
     pub draws: TopicDraws,
 }
 
-/// Where the replicas of one partition go.
+/// The manual assignment of one partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReplicaAssignment {
-    /// The partition's number.
+    /// The partition index.
     pub partition: i32,
     /// The brokers, the preferred leader first.
     pub brokers: Vec<i32>,
 }
 
-/// Random numbers for one topic.
+/// The random values for one new topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TopicDraws {
-    /// For its id.
+    /// The random bits of the topic ID.
     pub id: [u64; 2],
-    /// For the broker that its first partition is placed on.
+    /// A random value that selects the broker for the first partition.
     pub start: u64,
 }
 
 /// A topic that was, or would be, created.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CreatedTopic {
-    /// Its id.
+    /// The topic ID.
     pub id: TopicId,
-    /// How many partitions it has.
+    /// The number of partitions.
     pub partitions: i32,
-    /// How many replicas each of them has.
+    /// The replication factor.
     pub replication_factor: i16,
     /// All its configs, with their sources (KIP-525).
     pub configs: Vec<ConfigEntry>,
 }
 
-/// What became of one topic, by name.
+/// A topic name and its result.
 pub type TopicOutcome = (String, Result<CreatedTopic, Refusal>);
 
-/// Decides a request. The outcomes come in the request's order, then names that occur twice, once each, then the
-/// one that nobody may create. A refusal of the whole request concerns every topic of it.
+/// Handles a request. The results are in request order, followed by duplicate names (once each) and the
+/// metadata topic. A request-level error applies to every topic.
 pub(crate) fn create_topics(
     image: &ClusterImage,
     request: &CreateTopics,
@@ -118,7 +118,7 @@ pub(crate) fn create_topics(
     Ok(Decision::whole(records, outcomes))
 }
 
-/// The topics to decide, and the outcomes of those that are refused for their name alone.
+/// Separates the topics to process from those rejected for a duplicate or reserved name.
 fn set_aside(topics: &[NewTopic]) -> (Vec<&NewTopic>, Vec<TopicOutcome>) {
     let mut occurrences: BTreeMap<&str, usize> = BTreeMap::new();
     for topic in topics {
@@ -174,7 +174,7 @@ fn create_topic(
     Ok((created, records(image, topic, id, &overrides, &replicas)))
 }
 
-/// A name must be legal, new, and not be taken for another one where metrics are named.
+/// Checks that a name is legal, is unused, and does not collide with another in metric names.
 fn check_name(image: &ClusterImage, name: &str, folded: &BTreeSet<String>) -> Result<(), Refusal> {
     if image.topic_named(name).is_some() {
         return Err(Refusal::new(Reason::TopicExists, format!("Topic '{name}' already exists.")));
@@ -194,7 +194,7 @@ fn check_name(image: &ClusterImage, name: &str, folded: &BTreeSet<String>) -> Re
     }
 }
 
-/// Replicas where the controller puts them.
+/// Places the replicas automatically.
 fn placed(
     image: &ClusterImage,
     topic: &NewTopic,
@@ -220,7 +220,7 @@ fn placed(
     })
 }
 
-/// Replicas where the request puts them.
+/// Validates a manual assignment.
 fn assigned(image: &ClusterImage, topic: &NewTopic) -> Result<Vec<Vec<BrokerId>>, Refusal> {
     let invalid_request = |what| {
         let message = format!("A manual partition assignment was specified, but {what} was not set to -1.");
@@ -254,8 +254,8 @@ fn assigned(image: &ClusterImage, topic: &NewTopic) -> Result<Vec<Vec<BrokerId>>
     Ok(partitions.into_values().collect())
 }
 
-/// An id in Kafka's sense: random, and its text does not begin with a `-`, which command lines would take for an
-/// option (of the 64 digits, that one is given up for its neighbour).
+/// Generates a random topic ID. As in Kafka, its text never starts with `-`, which a command line would parse
+/// as an option. That leading base64 digit is replaced by clearing the top bit.
 fn topic_id(image: &ClusterImage, [high, low]: [u64; 2]) -> TopicId {
     let dashed = Uuid::from_draws(high, low).to_string().starts_with('-');
     let id = TopicId(Uuid::from_draws(if dashed { high & !(1 << 63) } else { high }, low));
@@ -263,7 +263,7 @@ fn topic_id(image: &ClusterImage, [high, low]: [u64; 2]) -> TopicId {
     id
 }
 
-/// The topic, then its configs, then its partitions.
+/// The topic's record, followed by its config records and its partition records.
 fn records(
     image: &ClusterImage,
     topic: &NewTopic,

@@ -1,11 +1,11 @@
-//! CreateTopics as transcripts: what is asked, and what is answered and written.
+//! Tests CreateTopics requests, their responses and their records.
 
 use super::*;
 use crate::scene::Scene;
 use model::PartitionIndex;
 use records::metadata::{METADATA_VERSION, PartitionRecord};
 
-/// What one topic's refusal says, after a request for it alone on brokers 1 to 3 of which 3 is fenced.
+/// The error for a single-topic request, on brokers 1 to 3 with broker 3 fenced.
 fn refusal(change: impl FnOnce(&mut NewTopic)) -> String {
     let mut scene = crowd();
     let mut topic = scene.topic("orders");

@@ -1,8 +1,8 @@
-//! DeleteTopics (key 20): topics go, by name or by id (KIP-516).
+//! DeleteTopics (key 20): deletes topics by name or by ID (KIP-516).
 //!
-//! A topic is deleted by one record, its partitions and configs with it. A topic created under the same name later
-//! has another id and is another topic. A request that means one topic twice deletes it not at all: it may have been
-//! meant differently.
+//! One record deletes a topic with its partitions and configs. A topic created later with the same name has a
+//! new ID and is a different topic. A topic that a request specifies twice is not deleted, because the
+//! request may be a mistake.
 
 use super::mutation_quota::Permits;
 use crate::decision::{Decision, RECORDS_MAX, Reason, Refusal};
@@ -12,21 +12,21 @@ use model::TopicId;
 use records::metadata::{MetadataRecord, RemoveTopicRecord};
 use std::collections::BTreeMap;
 
-/// Which topic is to go, as a request says it.
+/// A topic to delete, as the request specifies it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TopicToDelete {
-    /// Its name; none when it is given by its id.
+    /// The topic name, or `None` if it is specified by ID.
     pub name: Option<String>,
-    /// Its id; zero when it is given by its name.
+    /// The topic ID, or zero if it is specified by name.
     pub id: TopicId,
 }
 
-/// What became of it.
+/// The result for one topic.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DeletedTopic {
-    /// Its name, where it is known.
+    /// The topic name, if known.
     pub name: Option<String>,
-    /// Its id, where it is known, else zero.
+    /// The topic ID, or zero if unknown.
     pub id: TopicId,
     /// Whether it was deleted.
     pub outcome: Result<(), Refusal>,
@@ -34,8 +34,8 @@ pub struct DeletedTopic {
 
 const ZERO: TopicId = TopicId(model::Uuid::ZERO);
 
-/// Decides a request. The outcomes of what is no name and no id come first, then those of names and ids that occur
-/// twice, then the others, each kind in order.
+/// Handles a request. The results list malformed entries first, then duplicate names and IDs, then the rest.
+/// Each group is in order.
 pub(crate) fn delete_topics(
     image: &ClusterImage,
     request: &[TopicToDelete],
@@ -71,7 +71,7 @@ pub(crate) fn delete_topics(
     for (id, _) in ids.iter().filter(|(_, times)| **times > 1) {
         refuse(None, *id, Reason::InvalidRequest, "Duplicate topic id.");
     }
-    // What is left, by id; a topic that is meant by name and by id is meant twice.
+    // Resolve the remaining entries to IDs. A topic specified by both name and ID is a duplicate.
     let mut found: BTreeMap<TopicId, &str> = BTreeMap::new();
     for (id, _) in ids.iter().filter(|(_, times)| **times == 1) {
         match image.topic(*id) {

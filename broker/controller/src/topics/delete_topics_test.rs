@@ -1,4 +1,4 @@
-//! DeleteTopics as transcripts: what is asked, and what is answered and written.
+//! Tests DeleteTopics requests, their responses and their records.
 
 use super::*;
 use crate::ConfigResource;
@@ -19,7 +19,7 @@ fn create(scene: &mut Scene, name: &str) -> TopicId {
     scene.create(vec![topic]).unwrap().remove(0).1.unwrap().id
 }
 
-/// Names, ids and outcomes, as text.
+/// Deletes topics and returns each name, ID and result as text.
 fn delete(scene: &mut Scene, topics: &[TopicToDelete]) -> Vec<String> {
     let decision = scene.controller.delete_topics(topics, &mut Permits::unlimited()).unwrap();
     let outcomes = scene.append(decision);

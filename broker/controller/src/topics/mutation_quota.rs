@@ -1,41 +1,42 @@
-//! How many partitions a client may create and delete (KIP-599).
+//! The controller mutation quota: limits the partitions that a client may create and delete (KIP-599).
 //!
-//! The accounts are kept elsewhere: a decision is told what there is, and tells what it has taken. It takes them topic by topic: one may
-//! overdraw the account, however many partitions it has, and those after it are refused.
+//! The token buckets live in the server. A decision receives the available permits and reports how many it
+//! used. Permits are taken topic by topic: one topic of any size may overdraw the bucket, and later topics
+//! are rejected.
 
 use crate::decision::{Reason, Refusal};
 
-/// What a client may change, and what a decision has taken of it: a permit for each partition.
+/// A client's mutation quota for one request, at one permit per partition.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Permits {
-    /// Less than nothing where the account was overdrawn before.
+    /// The available permits. The value is negative if the bucket is already overdrawn.
     given: f64,
     taken: usize,
     refused: bool,
 }
 
 impl Permits {
-    /// Of somebody who may change whatever it likes, or has it done and waits afterwards.
+    /// Permits for a client that has no quota, or that is throttled afterwards instead of rejected.
     pub fn unlimited() -> Permits {
         Permits::of(f64::INFINITY)
     }
 
-    /// So many, of somebody who knows a refusal for want of them.
+    /// A limit of `available` permits, for a client that understands THROTTLING_QUOTA_EXCEEDED.
     pub fn of(given: f64) -> Permits {
         Permits { given, taken: 0, refused: false }
     }
 
-    /// How many partitions were changed with them.
+    /// The number of permits used.
     pub fn taken(&self) -> usize {
         self.taken
     }
 
-    /// Whether a topic was refused for want of them.
+    /// Whether a topic was rejected for lack of permits.
     pub fn have_run_out(&self) -> bool {
         self.refused
     }
 
-    /// Takes them for a topic that could be changed but for that.
+    /// Takes the permits for a topic that has passed all other checks.
     pub(crate) fn take(&mut self, partitions: usize) -> Result<(), Refusal> {
         if self.taken as f64 > self.given {
             self.refused = true;

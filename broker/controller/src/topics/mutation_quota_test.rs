@@ -1,11 +1,11 @@
-//! What a client may change with what it has, topic by topic.
+//! Tests that the mutation quota is applied topic by topic.
 
 use super::*;
 use crate::scene::Scene;
 use crate::{CreatePartitions, CreateTopics, MorePartitions, TopicToDelete};
 use model::TopicId;
 
-/// Names, and whether they were refused for want of permits.
+/// Formats each topic's name, followed by its error reason if it was rejected.
 fn told<T>(outcomes: Vec<(String, Result<T, Refusal>)>) -> Vec<String> {
     let text = |(name, outcome): (String, Result<T, Refusal>)| match outcome {
         Ok(_) => name,
@@ -14,7 +14,7 @@ fn told<T>(outcomes: Vec<(String, Result<T, Refusal>)>) -> Vec<String> {
     outcomes.into_iter().map(text).collect()
 }
 
-/// Topics of thirty partitions each, created by whoever has so many permits.
+/// Creates topics with thirty partitions each, using `permits`.
 fn create(scene: &mut Scene, names: &[&str], permits: &mut Permits) -> Vec<String> {
     let mut topics: Vec<_> = names.iter().map(|name| scene.topic(name)).collect();
     topics.iter_mut().for_each(|topic| topic.partitions = 30);

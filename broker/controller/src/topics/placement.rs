@@ -1,29 +1,32 @@
-//! Where the replicas of new partitions go: each on another broker, in another rack while there are racks, and all
-//! brokers with as many replicas and as many leaders as any other.
+//! Places the replicas of new partitions on distinct brokers, across as many racks as possible, with replicas
+//! and leaders balanced.
 //!
-//! **Brokers that are alike** (none is fenced, and all racks are of one size) are put into an order in which racks
-//! take turns, and the replicas of all partitions are dealt out in that order, without a gap between partitions. So no
-//! broker ever has more than one replica more than another, and neighbours are of different racks. With `n` brokers and
-//! `r` replicas, the partitions begin at every `g`-th broker, `g` the greatest common divisor of both; the leader is
-//! the first replica of each in the first round through the order, the second in the next round, and so on for `g`
-//! rounds: then all brokers have led once, and the order is shuffled.
+//! **Uniform clusters** (no fenced broker, and racks of equal size) use striping. Brokers are ordered with
+//! alternating racks, and the replicas of all partitions are assigned consecutively in that order. Replica
+//! counts therefore differ by at most one, and adjacent replicas are in different racks. With `n` brokers and
+//! `r` replicas, partitions start at every `g`-th broker, where `g` is the greatest common divisor of `n` and
+//! `r`. The leader is each partition's first replica in the first pass, its second in the next pass, and so
+//! on. After `g` passes every broker has led once, and the order is shuffled.
 //!
 //! ```text
 //!   4 brokers, 2 replicas:   A0 B0 | A1 B1 · then B0 A0 | B1 A1 · then shuffled
 //! ```
 //!
-//! **Others** are chosen one by one. The leader is not fenced, and leads least. A follower is in the rack that the
-//! partition has the fewest replicas in; there it is rather a broker that is not fenced, and one with few replicas.
+//! **Other clusters** use a greedy choice. The leader is the unfenced broker with the fewest leaderships.
+//! Each follower goes to the rack with the fewest replicas of the partition, preferring unfenced and then
+//! lightly loaded brokers.
 //!
-//! Fenced brokers are left out where the others are enough, and of enough racks. Everything follows from one drawn number: where the order begins, and how it is shuffled. What brokers hold already
-//! is not looked at, as in Kafka's StripedReplicaPlacer, whose goals these are.
+//! Fenced brokers are skipped if enough other brokers and racks remain. One random value determines the
+//! starting broker and all shuffles. Existing load is ignored, as in Kafka's StripedReplicaPlacer, which has
+//! the same goals.
 
 use crate::decision::{Reason, Refusal};
 use crate::image::ClusterImage;
 use model::BrokerId;
 use std::collections::BTreeMap;
 
-/// The replicas of `partitions` partitions, preferred leader first; that one is available. `start` is a draw.
+/// Returns the replicas of `partitions` partitions, each with an available preferred leader first. `start` is
+/// a random value.
 pub(crate) fn place(
     image: &ClusterImage,
     partitions: usize,
@@ -60,7 +63,7 @@ pub(crate) fn place(
     })
 }
 
-/// Without the fenced brokers, if the others are enough, and of enough racks.
+/// Drops the fenced brokers if enough other brokers and racks remain.
 fn needed(brokers: Vec<Candidate<'_>>, replicas: usize) -> Vec<Candidate<'_>> {
     let unfenced: Vec<_> = brokers.iter().filter(|broker| !broker.fenced).copied().collect();
     let racks = by_rack(&brokers).len().min(replicas);
@@ -82,7 +85,7 @@ struct Candidate<'a> {
     fenced: bool,
 }
 
-/// Deals replicas out to racks of one size.
+/// Stripes replicas across racks of equal size.
 fn deal(mut racks: Vec<Vec<BrokerId>>, partitions: usize, replicas: usize, start: u64) -> Vec<Vec<BrokerId>> {
     let brokers = racks.len() * racks[0].len();
     let rounds = greatest_common_divisor(brokers, replicas);
@@ -107,7 +110,7 @@ fn deal(mut racks: Vec<Vec<BrokerId>>, partitions: usize, replicas: usize, start
     placed
 }
 
-/// Chooses brokers one by one.
+/// Chooses brokers greedily, one replica at a time.
 fn choose(brokers: &[Candidate<'_>], partitions: usize, replicas: usize, start: u64) -> Vec<Vec<BrokerId>> {
     let first = (start % brokers.len() as u64) as usize;
     let position = |at: usize| (at + brokers.len() - first) % brokers.len();
@@ -137,7 +140,7 @@ fn greatest_common_divisor(a: usize, b: usize) -> usize {
     if b == 0 { a } else { greatest_common_divisor(b, a % b) }
 }
 
-/// Fisher and Yates, with numbers from splitmix64.
+/// A Fisher-Yates shuffle driven by splitmix64.
 fn shuffle<T>(items: &mut [T], draws: &mut u64) {
     for at in (1..items.len()).rev() {
         *draws = draws.wrapping_add(0x9e37_79b9_7f4a_7c15);

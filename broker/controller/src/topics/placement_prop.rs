@@ -1,4 +1,4 @@
-//! What holds of every placement, and what of placements on brokers that are alike.
+//! Property tests of replica placement in general, and of its balance in uniform clusters.
 
 use super::*;
 use crate::scene::{Scene, registration};
@@ -6,7 +6,7 @@ use model::Uuid;
 use proptest::prelude::*;
 use std::collections::BTreeSet;
 
-/// Brokers from 1 on: whether each is fenced, and its rack.
+/// A cluster with brokers numbered from 1, each given as (fenced, rack).
 fn cluster(brokers: &[(bool, Option<u8>)]) -> Scene {
     let mut scene = Scene::new();
     for (id, (fenced, rack)) in (1..).zip(brokers) {
@@ -21,7 +21,7 @@ fn cluster(brokers: &[(bool, Option<u8>)]) -> Scene {
     scene
 }
 
-/// How many of each broker's partitions it leads, and how many it has.
+/// The leader count and the replica count of each broker.
 fn loads(brokers: usize, placed: &[Vec<BrokerId>]) -> (Vec<usize>, Vec<usize>) {
     let (mut leads, mut holds) = (vec![0; brokers], vec![0; brokers]);
     for replicas in placed {

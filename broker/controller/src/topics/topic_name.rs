@@ -1,17 +1,17 @@
-//! Which names a topic may have.
+//! Validation of topic names.
 
 use crate::decision::{Reason, Refusal};
 
 /// The topic that the metadata quorum replicates. It is in no image and can't be created.
 pub const METADATA_TOPIC: &str = "__cluster_metadata";
 
-/// Topics that Metadata marks as internal: those that coordinators keep their state in.
+/// The topics that Metadata marks as internal. Coordinators store their state in them.
 pub const INTERNAL_TOPICS: &[&str] = &["__consumer_offsets", "__share_group_state", "__transaction_state"];
 
-/// The longest name: with a partition's number and a suffix it must fit a file name.
+/// Maximum name length. The name, a partition index and a suffix must fit into a file name.
 const LENGTH_MAX: usize = 249;
 
-/// Checks a name by itself, as Kafka does.
+/// Checks that a name is legal, with Kafka's rules. It does not check for collisions.
 pub fn check_topic_name(name: &str) -> Result<(), Refusal> {
     let legal = |b: u8| b.is_ascii_alphanumeric() || matches!(b, b'.' | b'_' | b'-');
     let why = if name.is_empty() {
@@ -28,8 +28,8 @@ pub fn check_topic_name(name: &str) -> Result<(), Refusal> {
     Err(Refusal::new(Reason::InvalidTopic, format!("Topic name is invalid: {why}")))
 }
 
-/// What a name becomes where metrics are named: two topics must not become one. None when the name holds neither
-/// of the two characters that are taken for each other.
+/// The name as it appears in metric names, where `.` and `_` are equivalent. Topics must not collide in this
+/// form. Returns `None` if the name contains neither character.
 pub(crate) fn folded(name: &str) -> Option<String> {
     name.contains(['.', '_']).then(|| name.replace('.', "_"))
 }

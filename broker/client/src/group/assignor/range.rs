@@ -1,4 +1,4 @@
-//! `range`: of every topic, neighbouring partitions for neighbouring members.
+//! The `range` assignor: splits each topic into contiguous ranges, one per member.
 
 use super::{Plan, Subscriber};
 use std::cmp::Ordering;
@@ -12,7 +12,7 @@ pub(super) fn assign(members: &[Subscriber], topics: &BTreeMap<String, i32>) -> 
         readers.sort_by(|one, other| by_name(one, other));
         let mut next = 0;
         for (at, reader) in readers.iter().enumerate() {
-            // What does not divide goes to the first ones.
+            // The first members take the remainder.
             let (share, rest) = (*partitions as usize / readers.len(), *partitions as usize % readers.len());
             let count = (share + usize::from(at < rest)) as i32;
             let mine = (next..next + count).map(|partition| (topic.clone(), partition));
@@ -23,7 +23,8 @@ pub(super) fn assign(members: &[Subscriber], topics: &BTreeMap<String, i32>) -> 
     plan
 }
 
-/// Static members go first, by the names that they keep: a restart, which gives them another id, moves nothing.
+/// Orders static members first, by instance ID, so that the new member ID after a restart moves no
+/// partitions.
 fn by_name(one: &Subscriber, other: &Subscriber) -> Ordering {
     match (&one.instance, &other.instance) {
         (Some(one), Some(other)) => one.cmp(other),

@@ -1,18 +1,18 @@
-//! `cooperative-sticky`: everybody keeps what they have, as far as that is fair.
+//! The `cooperative-sticky` assignor: members keep their partitions as far as balance allows.
 //!
-//! First each partition stays where it is, if one member alone has it. What nobody has goes to whoever has the least. Then
-//! partitions move from members with many to members with few, as long as that makes two of them more equal. Each such move
-//! makes the sum of the squares of their loads smaller, so it ends.
+//! First, each partition with a single owner stays with it. Unowned partitions go to the least loaded
+//! subscriber. Then partitions move from heavily to lightly loaded members while that improves the balance.
+//! Each move reduces the sum of the squared loads, so the loop terminates.
 
 use super::{Plan, Subscriber};
 use crate::group::config::Place;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Members by their place in the list.
+/// An index into the member list.
 type Member = usize;
 
 struct Shares<'a> {
-    /// Who wants to read a topic.
+    /// The subscribers of each topic.
     readers: BTreeMap<&'a str, Vec<Member>>,
     owners: BTreeMap<Place, Member>,
     /// How many partitions each member has.
@@ -32,13 +32,13 @@ pub(super) fn assign(members: &[Subscriber], topics: &BTreeMap<String, i32>) -> 
     plan
 }
 
-/// Whether somebody reads a partition whom it is to be taken from: it waits for the next generation.
+/// Whether a member other than `next` still owns the partition. If so, it is assigned in the next generation.
 fn is_in_use(members: &[Subscriber], place: &Place, next: Member) -> bool {
     !members[next].owned.contains(place) && members.iter().any(|member| member.owned.contains(place))
 }
 
 impl<'a> Shares<'a> {
-    /// What everybody has that still exists and that they still want.
+    /// Starts from the owned partitions that still exist and that their owners still subscribe to.
     fn kept(members: &[Subscriber], topics: &'a BTreeMap<String, i32>) -> Shares<'a> {
         let wants = |topic: &str, member: &Member| members[*member].topics.contains(topic);
         let readers = |topic: &'a String| {
@@ -56,10 +56,10 @@ impl<'a> Shares<'a> {
         shares
     }
 
-    /// Gives away what nobody has.
+    /// Assigns the partitions that have no owner.
     fn fill(&mut self, topics: &BTreeMap<String, i32>) {
         let mut topics: Vec<(&String, &i32)> = topics.iter().collect();
-        // Those with few readers first: the others can make up for it.
+        // Topics with few subscribers go first, so that the others can restore the balance.
         topics.sort_by_key(|(topic, _)| self.readers[topic.as_str()].len());
         for (topic, count) in topics {
             for partition in 0..*count {
@@ -73,7 +73,7 @@ impl<'a> Shares<'a> {
         }
     }
 
-    /// Moves what makes two members more equal. False when there is nothing.
+    /// Makes one pass of moves that improve the balance. Returns false if there was none.
     fn even_out(&mut self) -> bool {
         let places: Vec<(Place, Member)> =
             self.owners.iter().map(|(place, owner)| (place.clone(), *owner)).collect();
@@ -99,7 +99,8 @@ impl<'a> Shares<'a> {
     }
 }
 
-/// Who has what. Of several who say so, whoever was given it last; if nobody was, they all let go of it.
+/// Resolves ownership claims. The claim with the newest generation wins. In a tie, the partition has no
+/// owner.
 fn owners(members: &[Subscriber]) -> BTreeMap<Place, Member> {
     let mut claims: BTreeMap<&Place, Vec<Member>> = BTreeMap::new();
     for (at, member) in members.iter().enumerate() {

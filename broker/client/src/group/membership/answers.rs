@@ -1,8 +1,12 @@
-//! What the coordinator's answers mean for the member, and what it means that there is none.
+//! Applies the coordinator's responses, and missing responses, to the membership state.
 //!
-//! Refusals are Kafka's, and so is what follows from each: NOT_COORDINATOR and COORDINATOR_NOT_AVAILABLE have the member look
-//! for another coordinator, and it stays what it is; ILLEGAL_GENERATION leaves it its id and nothing else, UNKNOWN_MEMBER_ID not
-//! even that; FENCED_INSTANCE_ID ends it, because somebody else has its name. An answer to who it was before says nothing.
+//! Errors have the same effect as in Kafka's client:
+//!
+//! * NOT_COORDINATOR and COORDINATOR_NOT_AVAILABLE trigger a coordinator lookup and keep the membership.
+//! * ILLEGAL_GENERATION resets everything except the member ID. UNKNOWN_MEMBER_ID resets that too.
+//! * FENCED_INSTANCE_ID is fatal, because another member has the same instance ID.
+//!
+//! A membership error for an earlier member ID or generation is ignored.
 
 use super::{Beat, Handover, Joined, Membership, State, Told, Who, Why};
 use crate::consumer::Progress;
@@ -17,14 +21,14 @@ use records::consumer_protocol::{
 use std::collections::{BTreeMap, BTreeSet};
 
 impl Membership {
-    /// The coordinator is this broker.
+    /// Records the coordinator that a lookup returned.
     pub(in crate::group) fn coordinator_found(&mut self, node: i32, now: Instant) {
         if self.coordinator.found(node) {
             self.forget_questions(now);
         }
     }
 
-    /// Whoever was asked for the coordinator did not name one.
+    /// Records a failed coordinator lookup.
     pub(in crate::group) fn coordinator_not_found(
         &mut self,
         code: Option<ErrorCode>,
@@ -37,19 +41,19 @@ impl Membership {
         }
     }
 
-    /// The broker is not the coordinator, or can't be reached.
+    /// Drops the coordinator after it denied the role or became unreachable.
     pub(in crate::group) fn lose_coordinator(&mut self, now: Instant, draw: u64) {
         if self.coordinator.lost(now, self.config.backoff, draw) {
             self.forget_questions(now);
         }
     }
 
-    /// Nothing that is under way is waited for any more.
+    /// Abandons all in-flight requests.
     fn forget_questions(&mut self, now: Instant) {
         if self.entering.take().is_some() {
             (self.state, self.watched) = (State::Joining, None);
         }
-        // Whoever it is next hears of the member at once.
+        // Send a heartbeat to the next coordinator immediately.
         (self.beat, self.next_beat) = (None, now);
         (self.fetching, self.leaving) = (None, None);
         if let Some((_, why, _)) = self.committing.take() {
@@ -57,14 +61,14 @@ impl Membership {
         }
     }
 
-    /// An answer, or that there is none; `draw` is random.
+    /// Applies a response, or its absence. `random` selects the backoff jitter.
     pub(in crate::group) fn answered(&mut self, request: u64, told: Told, now: Instant, draw: u64) {
         let entering = self.entering.is_some_and(|(asked, _)| asked == request);
         let beating = self.beat.as_ref().is_some_and(|beat| beat.request == request);
         let committing = self.committing.as_ref().is_some_and(|(asked, ..)| *asked == request);
         let (fetching, leaving) = (self.fetching == Some(request), self.leaving == Some(request));
         if !(entering || beating || committing || fetching || leaving) {
-            // Of a coordinator that was given up.
+            // The request was abandoned when the coordinator changed.
             return;
         }
         if told == Told::Nothing {
@@ -88,14 +92,14 @@ impl Membership {
         self.assert_invariants();
     }
 
-    /// To a join or a sync. Whatever it says but success, the member joins again, if it may.
+    /// Applies a JoinGroup or SyncGroup response. After any non-fatal error, the member joins again.
     fn entered(&mut self, told: Told, now: Instant, draw: u64) {
         let asked = std::mem::replace(&mut self.state, State::Joining);
         match (asked, told) {
             (State::Joining, Told::Joined(joined)) => self.joined(joined, now),
             (State::Joining, Told::Named(member)) => self.who.member = member,
             (State::Syncing(_), Told::Synced(assignment)) => self.synced(assignment, now),
-            // The others are joining already.
+            // Another rebalance has started, so rejoin without a backoff.
             (State::Syncing(_), Told::Refused(ErrorCode::RebalanceInProgress)) => self.watched = None,
             (_, Told::Refused(ErrorCode::RebalanceInProgress)) => self.wait(now, draw),
             (_, Told::Refused(code)) => {
@@ -134,7 +138,7 @@ impl Membership {
         self.failures = 0;
         self.next_commit = now + self.config.auto_commit.unwrap_or_default();
         self.revoked = self.held.difference(&assigned).cloned().collect();
-        // Those who are to get it wait for the next generation.
+        // The revoked partitions can move to their new owners only in the next generation.
         self.rejoins = !self.revoked.is_empty();
         self.added = assigned.difference(&self.held).cloned().collect();
         if self.added.is_empty() {
@@ -142,7 +146,7 @@ impl Membership {
         }
     }
 
-    /// It is known where to begin: the owner can be told.
+    /// Prepares the assignment for the application, once the committed offsets are known.
     fn assigned(&mut self, offsets: &BTreeMap<Place, Option<Progress>>) {
         let added = std::mem::take(&mut self.added).into_iter();
         self.assignment = Some(Assignment {
@@ -188,7 +192,7 @@ impl Membership {
             told => unreachable!("{told:?} where offsets were committed"),
         };
         match code {
-            // It was written and not replicated in time, for one.
+            // For example, the commit was appended but not replicated in time.
             ErrorCode::RequestTimedOut => self.lose_coordinator(now, draw),
             ErrorCode::RebalanceInProgress => self.rejoins |= self.state == State::Stable,
             ErrorCode::NotCoordinator
@@ -197,14 +201,14 @@ impl Membership {
             | ErrorCode::IllegalGeneration
             | ErrorCode::FencedInstanceId => self.refused(code, who, now, draw),
             code if may_pass(code) => self.wait(now, draw),
-            // It says something about the offsets alone.
+            // The error concerns only the offsets, not the membership.
             _ => {}
         }
         self.done(why, Err(CommitError::Refused(code)));
     }
 
     pub(super) fn done(&mut self, why: Why, result: Result<(), CommitError>) {
-        // A topic that is gone takes along how far it was read. Nobody waits for that, and the rest is committed.
+        // A deleted topic has no offsets, so do not retry. The other partitions have been committed.
         let is_gone = result == Err(CommitError::Refused(ErrorCode::UnknownTopicOrPartition));
         let again = !is_gone && result.is_err_and(|error| error.is_retriable());
         match why {
@@ -217,7 +221,7 @@ impl Membership {
         }
     }
 
-    /// A refusal of what was asked as `who`.
+    /// Handles an error response to a request that was sent as `identity`.
     fn refused(&mut self, code: ErrorCode, who: &Who, now: Instant, draw: u64) {
         match code {
             ErrorCode::NotCoordinator | ErrorCode::CoordinatorNotAvailable => {
@@ -231,7 +235,8 @@ impl Membership {
         }
     }
 
-    /// The group will not have it. What it has asked before changes nothing about that: a join may be under way.
+    /// Fails the member permanently. An in-flight join is abandoned so that its response cannot clear the
+    /// error.
     fn give_up(&mut self, code: ErrorCode) {
         (self.state, self.entering) = (State::Refused(code), None);
     }
@@ -242,12 +247,12 @@ impl Membership {
     }
 }
 
-/// Whether it may be otherwise later. A broker that does not know itself may.
+/// Whether an error may be transient. This includes UNKNOWN_SERVER_ERROR.
 fn may_pass(code: ErrorCode) -> bool {
     code.is_retriable() || code == ErrorCode::UnknownServerError
 }
 
-/// What a member has told. One that can't be understood gets nothing.
+/// Decodes a member's subscription. A member with an invalid subscription is assigned nothing.
 fn subscriber((member, instance, subscription): (String, Option<String>, Bytes)) -> Subscriber {
     let told: ConsumerProtocolSubscription = consumer_protocol::decode(subscription).unwrap_or_default();
     let owned = told.owned_partitions.into_iter();
@@ -261,7 +266,7 @@ fn subscriber((member, instance, subscription): (String, Option<String>, Bytes))
     }
 }
 
-/// What everybody gets, as it goes over the wire.
+/// Encodes each member's assignment.
 pub(super) fn written(plan: Plan) -> Vec<(String, Bytes)> {
     let assignment = |places: BTreeSet<Place>| {
         let mut topics: Vec<AssignedTopicPartition> = Vec::new();
@@ -277,7 +282,8 @@ pub(super) fn written(plan: Plan) -> Vec<(String, Bytes)> {
     plan.into_iter().map(|(member, places)| (member, written(places))).collect()
 }
 
-/// What this member gets; none if it can't be understood. A leader that gives it nothing may say nothing.
+/// Decodes this member's assignment, or returns `None` if it is invalid. Empty bytes mean an empty
+/// assignment.
 fn read(assignment: Bytes) -> Option<BTreeSet<Place>> {
     if assignment.is_empty() {
         return Some(BTreeSet::new());
