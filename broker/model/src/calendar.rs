@@ -1,30 +1,33 @@
-//! What time it is for whoever deletes by age.
+//! The clock for time-based retention, which guards against forward jumps of the wall clock.
 //!
-//! A wall clock may be set wrong, and what was deleted meanwhile does not come back when it is set right. So a clock that has jumped ahead is
-//! believed only when it has stayed there; until then time goes on from where it was. One that has jumped back is believed at once: then
-//! things are kept for longer.
+//! Data deleted because of a wrong wall clock cannot be restored. A forward jump is therefore accepted only
+//! after it has persisted; until then, time advances with the monotonic clock. A backward jump is accepted
+//! immediately, because it only retains data for longer.
 //!
-//! The same holds of a clock that is wrong when a process starts, as after a power cut: it is held against the time when the last one was there.
+//! The wall clock can also be wrong at startup, for example after a power loss. It is then compared with the
+//! last time that the previous process recorded.
 
 use crate::time::{Duration, Instant, Timestamp};
 
-/// So long must a clock have been ahead before anything goes for it: time for somebody, or NTP, to set it right.
+/// Time for which a forward jump must persist before it is accepted. An operator or NTP can correct the clock
+/// in the meantime.
 const STAYS: Duration = Duration::from_secs(3600);
-/// By so many milliseconds clocks are set right now and then.
+/// Largest forward step, in milliseconds, that counts as a routine clock adjustment.
 const STEP_MS: i64 = 60_000;
 
-/// See the file's header.
+/// A wall clock that ignores a forward jump until the jump has persisted, for up to an hour.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Calendar {
-    /// By how many milliseconds the wall clock was ahead of the monotonic one when it was last believed; none before the first look.
+    /// The accepted difference between the wall clock and the monotonic clock, in milliseconds. `None` before
+    /// the first read.
     believed: Option<i64>,
-    /// By how many it is since, where that is too many more, and when that is believed if it stays so.
+    /// The difference after an unconfirmed forward jump, and the time at which it will be accepted.
     doubted: Option<(i64, Instant)>,
 }
 
 impl Calendar {
-    /// That of a process that starts when the clocks say `now` and `wall`; at `last` there was another one in its place. Most often there was
-    /// none for as long as the clock has it: so long it has to stay there, and an hour at most.
+    /// Creates the clock at startup, given the `last` time that the previous process recorded. The apparent
+    /// downtime is treated as a jump that must persist for its own length, or an hour at most.
     pub fn resume(last: Option<Timestamp>, now: Instant, wall: Timestamp) -> Calendar {
         let last = last.unwrap_or(wall);
         let away_ms = u64::try_from(wall.0.saturating_sub(last.0)).unwrap_or(0);
@@ -35,8 +38,8 @@ impl Calendar {
         calendar
     }
 
-    /// By what time to judge what is too old, when the clocks say `now` and `wall`. To be asked again and again: a jump counts from
-    /// when it was first seen.
+    /// Returns the time to use for retention. Call it periodically: the confirmation period starts when a
+    /// jump is first observed.
     pub fn read(&mut self, now: Instant, wall: Timestamp) -> Timestamp {
         let ahead = ahead(now, wall);
         let believed = *self.believed.get_or_insert(ahead);
@@ -47,7 +50,7 @@ impl Calendar {
         wall
     }
 
-    /// Whether the wall clock has jumped ahead, and is not believed yet.
+    /// Whether the wall clock has made a forward jump that is not accepted yet.
     pub fn is_in_doubt(&self) -> bool {
         self.doubted.is_some()
     }
@@ -66,7 +69,7 @@ fn ms(now: Instant) -> i64 {
     (now.0 / 1_000_000) as i64
 }
 
-/// By how many milliseconds a wall clock that says `wall` is ahead of the monotonic one.
+/// The wall clock minus the monotonic clock, in milliseconds.
 fn ahead(now: Instant, wall: Timestamp) -> i64 {
     wall.0.saturating_sub(ms(now))
 }

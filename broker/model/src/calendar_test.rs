@@ -1,4 +1,4 @@
-//! Which jumps are believed, and when.
+//! Tests which wall clock jumps the retention clock accepts, and when.
 
 use super::*;
 
@@ -6,8 +6,8 @@ const MINUTE: u64 = 60_000;
 const HOUR: u64 = 60 * MINUTE;
 const DAY: i64 = 24 * HOUR as i64;
 
-/// Reads a calendar after so many milliseconds, when the wall clock is this far ahead of what it would say by itself. How far ahead the
-/// calendar is.
+/// Reads the clock after `after_ms`, with the wall clock `ahead_ms` ahead of the true time. Returns how far
+/// the result is ahead of the true time.
 fn read(calendar: &mut Calendar, after_ms: u64, ahead_ms: i64) -> i64 {
     let right = 1_700_000_000_000 + after_ms as i64;
     let now = Instant::default() + Duration::from_millis(after_ms);
@@ -32,7 +32,7 @@ fn a_jump_ahead_that_stays_is_believed_after_an_hour() {
     assert_eq!(read(&mut calendar, MINUTE, DAY), 0);
     assert_eq!(read(&mut calendar, HOUR, DAY), 0);
     assert_eq!(read(&mut calendar, HOUR + MINUTE, DAY), DAY);
-    // From there it may jump once more.
+    // A further jump needs its own confirmation.
     assert_eq!(read(&mut calendar, 2 * HOUR, 2 * DAY), DAY);
 }
 
@@ -55,7 +55,7 @@ fn a_clock_that_is_set_right_is_believed_at_once() {
     assert_eq!(read(&mut calendar, 2 * MINUTE, 0), -DAY, "by now that is a jump ahead");
 }
 
-/// The calendar of a process that starts when the wall clock is this far ahead of where it was when the last one ended.
+/// The clock of a process that starts with the wall clock `ahead_ms` past the last recorded time.
 fn resumed(ahead_ms: i64) -> Calendar {
     let last = 1_700_000_000_000;
     Calendar::resume(Some(Timestamp(last)), Instant::default(), Timestamp(last + ahead_ms))

@@ -1,18 +1,17 @@
-//! Configuration: one table of every config that the broker knows, and what reads it.
+//! The table of all configs that the broker knows, and the code that parses and resolves them.
 //!
-//! Kafka's names, defaults and messages, as of Kafka 4.3, because the files, tools and habits of its users are
-//! the interface. A row of the table says what a config is called, how its text is read and checked, who may
-//! change it while the broker runs, and whether Tidemark *obeys* it or merely *accepts* it ([`Effect`]): what
-//! is accepted without effect can be listed for the operator instead of being silently ignored.
+//! Names, defaults and error messages follow Kafka 4.3, so that existing files and tools work. Each row gives
+//! a config's name, its type and validation, whether it can change at run time, and whether it has any
+//! [`Effect`]. Configs without effect are reported to the operator instead of being silently ignored.
 //!
 //! ```text
-//!   text of a file ──properties──► pairs ──BrokerSettings::from_pairs──► BrokerSettings (typed) + notices
-//!   topic overrides + broker's settings ──Layers──► TopicConfig (typed), ConfigEntry (as DescribeConfigs lists)
-//!   what is set while brokers run ──check_own, check_dynamic, TopicConfig::validate──► stored as it was given
+//!  file text ──properties──► pairs ──BrokerSettings::from_pairs──► BrokerSettings (typed) + notices
+//!  topic overrides + broker settings ──Layers──► TopicConfig (typed), ConfigEntry (for DescribeConfigs)
+//!  dynamic configs ──check_own, check_dynamic, TopicConfig::validate──► stored as given
 //! ```
 //!
-//! Deliberately different from Kafka: `flush.messages` is 1 by default (durable: docs/durability.md), the
-//! broker listens on loopback and stores below the working directory unless it is told otherwise.
+//! Deliberate differences from Kafka: `flush.messages` defaults to 1 (see docs/durability.md), and by default
+//! the broker listens on loopback and stores its data under the working directory.
 
 mod broker;
 mod broker_table;

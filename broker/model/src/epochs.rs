@@ -1,12 +1,12 @@
-//! Epochs: the counters by which Kafka tells the present from the past.
+//! Epochs: the counters that Kafka uses to detect stale state.
 //!
-//! Each kind is a type of its own because they are all small integers on the wire and mixing two of them up
-//! is how a stale leader comes to be obeyed.
+//! Each kind has its own type. They are all plain integers on the wire, and confusing two of them could let a
+//! stale leader go unfenced.
 
 use crate::Offset;
 use std::fmt;
 
-/// How many times a partition (or the metadata quorum) has had a leader elected. Written into every batch.
+/// The number of leader elections in a partition or the metadata quorum. Stored in every batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct LeaderEpoch(pub i32);
 
@@ -24,25 +24,25 @@ impl LeaderEpoch {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct BrokerEpoch(pub i64);
 
-/// How many times a partition's record in the metadata log has changed; the version for AlterPartition.
+/// The number of changes to a partition's metadata record. AlterPartition uses it as a version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct PartitionEpoch(pub i32);
 
-/// Where a log's records of an epoch begin.
+/// The start of a leader epoch in a log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct EpochStart {
     /// The epoch.
     pub epoch: LeaderEpoch,
-    /// Offset of its first record, or of where that would go.
+    /// The offset of the epoch's first record, or the offset that this record will get.
     pub start: Offset,
 }
 
-/// Where a log's records of an epoch end: what OffsetForLeaderEpoch answers (KIP-101).
+/// The end of a leader epoch in a log, as OffsetForLeaderEpoch returns it (KIP-101).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct EpochEnd {
-    /// The epoch. Compared first: of two logs the one with the later last epoch is ahead, then the longer one.
+    /// The epoch. It is compared first: the log with the higher last epoch is ahead, and `end` breaks ties.
     pub epoch: LeaderEpoch,
-    /// One past its last record: the start of the next epoch, or the end of the log.
+    /// One past the epoch's last record: the start of the next epoch, or the log end offset.
     pub end: Offset,
 }
 

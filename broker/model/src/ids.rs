@@ -1,4 +1,4 @@
-//! Names of things: brokers, topics, partitions, directories, clusters, producers.
+//! Identifiers of brokers, topics, partitions, log directories, clusters and producers.
 
 use std::cmp::Ordering;
 use std::fmt;
@@ -38,24 +38,24 @@ pub struct DirectoryId(pub Uuid);
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ClusterId(pub Arc<str>);
 
-/// One partition of one incarnation of a topic: what shards, logs, events and checkers key by.
+/// One partition of one incarnation of a topic. The key used by shards, logs, events and checkers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct PartitionKey {
-    /// The topic's id, not its name: a recreated topic is another partition.
+    /// The topic id. Unlike the name, it distinguishes a recreated topic from the original.
     pub topic: TopicId,
     /// The partition's number.
     pub index: PartitionIndex,
 }
 
 impl DirectoryId {
-    /// The directory of a replica that was placed before directories had ids (KIP-858).
+    /// The directory of a replica that was assigned before directories had ids (KIP-858).
     pub const MIGRATING: DirectoryId = DirectoryId(Uuid([0; 16]));
-    /// One of the broker's directories, which it has yet to choose.
+    /// The broker has not chosen a directory for the replica yet.
     pub const UNASSIGNED: DirectoryId = DirectoryId(Uuid([0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1]));
     /// A directory that is offline.
     pub const LOST: DirectoryId = DirectoryId(Uuid([0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 2]));
 
-    /// Whether this is one of the hundred ids that no directory may have.
+    /// Whether this is one of the 100 reserved ids, which no real directory may use.
     pub fn is_reserved(self) -> bool {
         u128::from_be_bytes(self.0.0) < 100
     }
@@ -67,8 +67,8 @@ impl Uuid {
     /// Kafka's `Uuid.METADATA_TOPIC_ID`, the id of `__cluster_metadata` (also called `ONE_UUID`).
     pub const METADATA_TOPIC: Uuid = Uuid([0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1]);
 
-    /// A random (version 4) UUID from 128 drawn bits. As in Kafka, the caller draws again when the text form
-    /// would begin with `-`, which command lines take for an option.
+    /// A version 4 UUID from 128 random bits. As in Kafka, the caller retries if the text form starts with
+    /// `-`, which command lines would parse as an option.
     pub fn from_draws(high: u64, low: u64) -> Uuid {
         let mut bytes = [0; 16];
         bytes[..8].copy_from_slice(&high.to_be_bytes());
@@ -79,7 +79,8 @@ impl Uuid {
     }
 }
 
-/// In the order of the bytes. As one number, because most maps are by topics' ids, and to compare bytes is a call each time.
+/// Orders by bytes. Compares them as one integer, because most maps are keyed by topic id and a slice
+/// comparison costs a function call.
 impl Ord for Uuid {
     #[inline]
     fn cmp(&self, other: &Uuid) -> Ordering {

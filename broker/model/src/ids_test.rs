@@ -1,4 +1,4 @@
-//! UUIDs in Kafka's text form, against values that Kafka's own sources state, and there and back for any.
+//! Tests Kafka's text form of UUIDs against known values from Kafka's source, and by round trip.
 
 use super::*;
 use proptest::prelude::*;

@@ -1,8 +1,7 @@
-//! The vocabulary of Tidemark: identifiers, offsets, epochs and time, as plain values.
+//! Value types shared by all Tidemark crates: identifiers, offsets, epochs and time.
 //!
-//! Everything here is `Copy` or cheap to clone, has no behaviour beyond its own arithmetic, and knows nothing
-//! of wire formats, disks or tasks. A fact that two crates must agree on is a type here, so that a leader
-//! epoch cannot be passed where a broker epoch is meant.
+//! Every type is `Copy` or cheap to clone and is independent of wire formats, disks and tasks. Each concept
+//! has its own type, so a leader epoch cannot be passed where a broker epoch is expected.
 
 mod calendar;
 pub mod config;

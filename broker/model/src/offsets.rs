@@ -1,7 +1,7 @@
-//! Offsets, and the two ends that a log has.
+//! Offsets, the log end offset and the durable end offset.
 //!
-//! A record is *appended* when a reader of the file would see it and *durable* when a power cut can't take it
-//! back. The two ends are different types: a watermark computed from the wrong one does not compile.
+//! A record is *appended* when a reader of the file can see it, and *durable* when it survives a power loss.
+//! The two ends have different types, so computing a high watermark from the wrong one does not compile.
 
 use std::fmt;
 
@@ -10,22 +10,22 @@ use std::fmt;
 pub struct Offset(pub i64);
 
 impl Offset {
-    /// The first offset of a log that never lost its beginning.
+    /// The first offset of a new log.
     pub const ZERO: Offset = Offset(0);
 
-    /// The offset `records` further on. Panics on overflow: offsets come from appends, never from a request.
+    /// This offset plus `records`. Panics on overflow: offsets come from appends, never from a request.
     pub fn plus(self, records: i64) -> Offset {
         Offset(self.0.checked_add(records).expect("offset overflow"))
     }
 }
 
-/// One past the last record appended: where the next one goes. What a kill (not a power cut) leaves.
+/// One past the last appended record. Records below it survive a process kill, but not always a power loss.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct LogEnd(pub Offset);
 
-/// One past the last record that was synced *in this incarnation of the process*. Never beyond `LogEnd`.
+/// One past the last record fsynced *in this incarnation of the process*. Never exceeds `LogEnd`.
 ///
-/// What recovery reads back after a kill may live in the page cache only, so it counts from its first sync.
+/// Records recovered after a kill may exist only in the page cache, so they count only after the next fsync.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct DurableEnd(pub Offset);
 

@@ -1,15 +1,15 @@
-//! Which snapshot of the metadata: what the quorum, its files and its messages call one.
+//! The identifier of a metadata snapshot, used by the quorum, in file names and in messages.
 
 use crate::{LeaderEpoch, Offset};
 use std::fmt;
 
-/// A snapshot by what it stands for: all records below `end`, the last of them of `epoch` (KIP-630). Later ones are
-/// greater.
+/// Identifies the snapshot of all records below `end`, the last of which has `epoch` (KIP-630). Later
+/// snapshots compare greater.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct SnapshotId {
-    /// One past the last record that it stands for.
+    /// One past the last record that the snapshot includes.
     pub end: Offset,
-    /// That record's epoch.
+    /// The leader epoch of that record.
     pub epoch: LeaderEpoch,
 }
 

@@ -1,4 +1,4 @@
-//! Time as values. Nobody below the adapters asks a clock: `now` is an argument.
+//! Time values. Only the adapters read a clock; all other code takes `now` as an argument.
 
 use std::fmt;
 use std::ops::{Add, Sub};
@@ -19,7 +19,7 @@ impl Instant {
 impl Add<Duration> for Instant {
     type Output = Instant;
 
-    /// Saturates at the far future, so that a client's absurd timeout means "never" and not a panic.
+    /// Saturates, so that a huge client timeout means "never" instead of causing a panic.
     fn add(self, by: Duration) -> Instant {
         Instant(self.0.saturating_add(u64::try_from(by.as_nanos()).unwrap_or(u64::MAX)))
     }

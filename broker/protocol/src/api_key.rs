@@ -1,4 +1,4 @@
-//! The names and numbers of Kafka's APIs, and the few that this broker offers.
+//! Kafka's API keys, and the APIs and versions that brokers and controllers support.
 
 use records::codec::ALLOCATION_FACTOR;
 use records::message::{Message, Versions};
@@ -20,7 +20,7 @@ use crate::messages::{
 
 macro_rules! api_keys {
     ($($name:ident = $key:literal),* $(,)?) => {
-        /// An API of Kafka's protocol. `ApiKey::X as i16` is its number. Keys 4 to 7 are gone since Kafka 4.0.
+        /// An API of the Kafka protocol. `ApiKey::X as i16` is its key. Kafka 4.0 removed keys 4 to 7.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
         #[repr(i16)]
         pub enum ApiKey {
@@ -31,7 +31,7 @@ macro_rules! api_keys {
             /// Every API, by ascending key.
             pub const ALL: &'static [ApiKey] = &[$(ApiKey::$name),*];
 
-            /// The API of a number, if there is one.
+            /// The API with this key, if any.
             pub fn from_key(key: i16) -> Option<ApiKey> {
                 match key {
                     $( $key => Some(ApiKey::$name), )*
@@ -149,9 +149,9 @@ impl ApiKey {
     }
 }
 
-/// Bytes that decoding a Produce request may allocate for each byte of its body. Batches are slices of the frame, and
-/// every partition that a producer names brings one, of 68 bytes at least: names and entries take less than their
-/// request is long twice over. What names partitions without batches is no producer.
+/// Bytes that decoding a Produce request may allocate per byte of its body. Batches are slices of the frame,
+/// and a real producer sends a batch of at least 68 bytes for every partition, so names and entries need less
+/// than twice the request size. Only a request that lists partitions without batches exceeds this.
 const PRODUCE_FACTOR: usize = 2;
 
 impl ApiKey {
@@ -164,23 +164,24 @@ impl ApiKey {
         }
     }
 
-    /// Most bytes that decoding a request's body allocates, [`records::codec::ALLOCATION_FREE`] not counted: what to
-    /// find room for before it is decoded. One that needs more is refused when it is.
+    /// The maximum bytes that decoding a request body may allocate, excluding
+    /// [`records::codec::ALLOCATION_FREE`]. The caller reserves this much before decoding. A request that
+    /// needs more fails to decode.
     pub fn decoding_bytes_max(self, body_len: usize) -> usize {
         body_len.saturating_mul(self.decoded_factor())
     }
 }
 
-/// The versions of one API that a broker offers.
+/// The supported version range of one API.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Supported {
     /// The API.
     pub key: ApiKey,
-    /// The lowest version to advertise in an ApiVersions answer.
+    /// The lowest version advertised in an ApiVersions response.
     pub min: i16,
     /// The highest version.
     pub max: i16,
-    /// The lowest version that is really served: `min`, but for Produce.
+    /// The lowest version that is actually served. Equals `min` except for Produce.
     pub served_min: i16,
 }
 
@@ -195,10 +196,10 @@ impl Supported {
     }
 }
 
-/// What this broker offers, by ascending key: every API that has a handler, and no other.
+/// The APIs of a broker listener, sorted by key: exactly those that have a handler.
 ///
-/// Produce is advertised from version 0 though versions below 3 are refused (KAFKA-18659): older librdkafka infers
-/// from the range which compression it may use.
+/// Produce is advertised from version 0 although versions below 3 are rejected (KAFKA-18659), because older
+/// librdkafka versions infer compression support from the range.
 pub fn supported() -> &'static [Supported] {
     const TABLE: &[Supported] = &[
         Supported { min: 0, ..Supported::of(ApiKey::Produce, produce::ProduceRequest::SCHEMA.versions) },
@@ -218,7 +219,7 @@ pub fn supported() -> &'static [Supported] {
         Supported::of(ApiKey::CreateTopics, create_topics::CreateTopicsRequest::SCHEMA.versions),
         Supported::of(ApiKey::DeleteTopics, delete_topics::DeleteTopicsRequest::SCHEMA.versions),
         Supported::of(ApiKey::DeleteRecords, delete_records::DeleteRecordsRequest::SCHEMA.versions),
-        // Version 6 is not stable in Kafka 4.3, which does not offer it unless told to.
+        // Version 6 is unstable in Kafka 4.3, which does not advertise it by default.
         Supported {
             max: 5,
             ..Supported::of(ApiKey::InitProducerId, init_producer_id::InitProducerIdRequest::SCHEMA.versions)
@@ -238,7 +239,7 @@ pub fn supported() -> &'static [Supported] {
         ),
         Supported::of(ApiKey::DescribeLogDirs, describe_log_dirs::DescribeLogDirsRequest::SCHEMA.versions),
         Supported::of(ApiKey::CreatePartitions, create_partitions::CreatePartitionsRequest::SCHEMA.versions),
-        // Version 3 came with Kafka 4.4.
+        // Version 3 was added in Kafka 4.4.
         Supported {
             max: 2,
             ..Supported::of(ApiKey::DeleteGroups, delete_groups::DeleteGroupsRequest::SCHEMA.versions)
@@ -289,8 +290,8 @@ pub fn supported() -> &'static [Supported] {
     TABLE
 }
 
-/// What a controller's listener offers, by ascending key: the quorum's own questions, those of brokers, and changes that
-/// a broker passes on. Fetch is of the metadata log only.
+/// The APIs of a controller listener, sorted by key: quorum requests, broker requests, and forwarded admin
+/// requests. Fetch serves only the metadata log.
 pub fn supported_by_controllers() -> &'static [Supported] {
     const TABLE: &[Supported] = &[
         Supported {

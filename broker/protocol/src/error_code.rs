@@ -1,8 +1,7 @@
-//! Kafka's error codes: numbers that clients act upon, so that a wrong one makes them retry what can't succeed or
-//! give up what would have.
+//! Kafka's error codes. Clients decide from the code whether to retry, so the exact code matters.
 //!
-//! Numbers, names and what may be retried are Kafka's (`Errors.java` and the exceptions it names, trunk of August
-//! 2026); the sentences are ours and travel in `error_message` fields.
+//! Numbers, names and retriability follow Kafka's `Errors.java` and its exception classes (trunk of August
+//! 2026). The descriptions are our own and are sent in `error_message` fields.
 
 use std::fmt;
 
@@ -19,21 +18,21 @@ macro_rules! error_codes {
             /// Every code, by ascending number.
             pub const ALL: &'static [ErrorCode] = &[$(ErrorCode::$name),*];
 
-            /// One sentence for people.
+            /// A one-sentence, human-readable description.
             pub fn description(self) -> &'static str {
                 match self {
                     $( ErrorCode::$name => $description, )*
                 }
             }
 
-            /// True when the same request may succeed later, perhaps after new metadata.
+            /// Whether the same request may succeed later, possibly after a metadata refresh.
             pub fn is_retriable(self) -> bool {
                 match self {
                     $( ErrorCode::$name => error_codes!(@retriable $($retriable)?), )*
                 }
             }
 
-            /// The code of a number; as in Kafka a number that is not known is an unknown server error.
+            /// The error with this number. As in Kafka, an unknown number maps to `UnknownServerError`.
             pub fn from_code(code: i16) -> ErrorCode {
                 match code {
                     $( $code => ErrorCode::$name, )*

@@ -1,4 +1,4 @@
-//! The numbers are whole and lead back to their codes.
+//! Tests that error code numbers are contiguous and round-trip.
 
 use super::ErrorCode;
 

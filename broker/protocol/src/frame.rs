@@ -1,4 +1,4 @@
-//! Whole frames: a length, a header, a body; and what makes a message a request or a response.
+//! Encoding and decoding of frames (length, header, body), and the `Request` and `Response` traits.
 
 use std::fmt;
 
@@ -15,14 +15,14 @@ pub const REQUEST_BYTES_MAX_DEFAULT: usize = 104_857_600;
 /// The shortest request frame: key, version and correlation id.
 pub const REQUEST_BYTES_MIN: usize = 8;
 
-/// Room that the gathered part of a frame starts with.
+/// Initial capacity of the buffer for the parts of a frame that are copied.
 const GATHERED_BYTES: usize = 256;
 
-/// What a client asks.
+/// A request message.
 pub trait Request: Message {
-    /// Its API.
+    /// The API of the request.
     const KEY: ApiKey;
-    /// What answers it.
+    /// The matching response type.
     type Response: Response;
 
     /// Reads the body of a request, in the memory that [`ApiKey::decoding_bytes_max`] allows. Bytes after the message
@@ -32,22 +32,22 @@ pub trait Request: Message {
     }
 }
 
-/// What a broker answers.
+/// A response message.
 pub trait Response: Message {
-    /// Its API.
+    /// The API of the response.
     const KEY: ApiKey;
 }
 
-/// A body that is not what its header says. The connection ends: the client speaks another protocol.
+/// A body that does not decode as the message that its header names. The connection must be closed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BodyError {
     /// The message, by its name in Kafka's schemas.
     pub message: &'static str,
-    /// The version that was read.
+    /// The version that was being decoded.
     pub version: i16,
-    /// The field whose reading began last; empty before any.
+    /// The field that was being decoded. Empty if decoding failed before the first field.
     pub field: &'static str,
-    /// What was wrong.
+    /// The underlying decoding error.
     pub cause: DecodeError,
 }
 
@@ -63,12 +63,12 @@ impl fmt::Display for BodyError {
 
 impl std::error::Error for BodyError {}
 
-/// A length prefix that no frame of the protocol has.
+/// A frame length prefix outside the allowed range.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FrameLengthError {
-    /// The length that was claimed.
+    /// The length in the prefix.
     pub claimed: i32,
-    /// The longest one allowed.
+    /// The maximum allowed length.
     pub max: usize,
 }
 
@@ -77,7 +77,7 @@ impl fmt::Display for FrameLengthError {
         let FrameLengthError { claimed, max } = self;
         write!(f, "a frame of {claimed} bytes, where {REQUEST_BYTES_MIN} to {max} are allowed")?;
         match claimed.to_be_bytes() {
-            // A handshake, and the version: what no request begins with.
+            // A TLS handshake record starts with 0x16 and major version 3.
             [0x16, 3, ..] => f.write_str(": it begins as TLS does"),
             _ => Ok(()),
         }
@@ -86,11 +86,11 @@ impl fmt::Display for FrameLengthError {
 
 impl std::error::Error for FrameLengthError {}
 
-/// Frames as they go over a connection. Nothing but a name for these functions.
+/// A namespace for the functions that encode and decode frames.
 pub struct Frame;
 
 impl Frame {
-    /// The length that a prefix gives to a request, within [`REQUEST_BYTES_MIN`] and `max`.
+    /// Parses a request's length prefix, which must be between [`REQUEST_BYTES_MIN`] and `max`.
     pub fn length(prefix: [u8; 4], max: usize) -> Result<usize, FrameLengthError> {
         let claimed = i32::from_be_bytes(prefix);
         usize::try_from(claimed)
@@ -99,11 +99,11 @@ impl Frame {
             .ok_or(FrameLengthError { claimed, max })
     }
 
-    /// An answer, its length included, as segments for one vectored write; records are not copied.
+    /// Encodes a response with its length prefix, as segments for one vectored write. Records are not copied.
     ///
-    /// An error says that the message can't be carried at this version: a field that the version lacks, or a text
-    /// beyond 32767 bytes (an error message that quotes what the client sent, say). It depends on data, so
-    /// it must not end the process; answering with fewer words or ending the connection are both honest.
+    /// Fails if the message cannot be encoded at this version: a set field does not exist in it, or a string
+    /// exceeds 32767 bytes (for example an error message that quotes client input). This depends on data, so
+    /// the caller must not panic. It can send a shorter message or close the connection.
     pub fn response<R: Response>(
         correlation_id: i32,
         version: i16,
@@ -118,7 +118,7 @@ impl Frame {
         writer.finish_frame()
     }
 
-    /// A request, its length included, as segments for one vectored write; records are not copied.
+    /// Encodes a request with its length prefix, as segments for one vectored write. Records are not copied.
     pub fn request<Q: Request>(
         correlation_id: i32,
         client_id: Option<&str>,
@@ -137,12 +137,12 @@ impl Frame {
         writer.finish_frame()
     }
 
-    /// The correlation id of an answer (without its length): which request it belongs to.
+    /// The correlation id of a response frame (without its length prefix).
     pub fn correlation_id(frame: &Bytes) -> Result<i32, DecodeError> {
         frame.first_chunk().map(|bytes| i32::from_be_bytes(*bytes)).ok_or(DecodeError::Truncated)
     }
 
-    /// Reads an answer (without its length) to a request of type `Q` at `version`.
+    /// Decodes a response frame (without its length prefix) to a request of type `Q` at `version`.
     pub fn decode_response<Q: Request>(frame: Bytes, version: i16) -> Result<(i32, Q::Response), BodyError> {
         let schema = Q::Response::SCHEMA;
         let error = |cause| BodyError { message: schema.name, version, field: "", cause };

@@ -1,4 +1,4 @@
-//! Frames: the bounds of their length, and that records pass through them uncopied.
+//! Tests frame length limits and zero-copy handling of records.
 
 use bytes::Bytes;
 
@@ -20,7 +20,7 @@ fn a_length_is_bounded_below_by_a_header_and_above_by_configuration() {
     }
 }
 
-/// Whoever reads 369,295,617 bytes in a log has to know that by heart.
+/// Without the hint, an operator would have to recognize a length of 369,295,617 bytes as TLS.
 #[test]
 fn tls_is_told_from_other_lengths_that_no_frame_has() {
     let told = |prefix| Frame::length(prefix, REQUEST_BYTES_MAX_DEFAULT).unwrap_err().to_string();
@@ -28,7 +28,7 @@ fn tls_is_told_from_other_lengths_that_no_frame_has() {
     assert!(told(*b"POST").ends_with("are allowed"));
 }
 
-/// Trap: Produce is advertised from 0 (KAFKA-18659) though what is below 3 is refused.
+/// Produce is advertised from version 0 (KAFKA-18659), although versions below 3 are rejected.
 #[test]
 fn produce_is_advertised_from_version_0_and_served_from_version_3() {
     let produce = supported().iter().find(|range| range.key == ApiKey::Produce).unwrap();
@@ -42,7 +42,8 @@ fn produce_is_advertised_from_version_0_and_served_from_version_3() {
     others.for_each(|range| assert_eq!(range.min, range.served_min, "{:?}", range.key));
 }
 
-/// Trap: an API without a handler is not advertised; telemetry above all, whose absence keeps librdkafka calm.
+/// An API without a handler must not be advertised. This matters most for telemetry, which librdkafka would
+/// then try to use.
 #[test]
 fn what_is_offered_is_what_is_served() {
     let keys: Vec<i16> = supported().iter().map(|range| range.key as i16).collect();
@@ -104,7 +105,7 @@ fn a_body_that_is_damaged_says_where() {
     assert_eq!(refused.to_string(), "MetadataRequest version 14: the message has no such version");
 }
 
-/// Kafka reads what it knows and ignores what follows; so do we.
+/// Kafka also ignores trailing bytes.
 #[test]
 fn bytes_after_a_body_are_ignored() {
     assert_eq!(

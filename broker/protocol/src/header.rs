@@ -1,15 +1,15 @@
-//! Request and response headers, and which version of them a message has.
+//! Request and response headers, and the header version of each message.
 //!
 //! ```text
-//! request header   0: key, version, correlation id          (ControlledShutdown 0 only, gone since Kafka 4.0)
-//!                  1: and client id                         fixed versions of an API
-//!                  2: and tagged fields                     flexible versions; the client id keeps its int16 length
-//! response header  0: correlation id                        fixed versions, and ApiVersions always
-//!                  1: and tagged fields                     flexible versions
+//! request header   0: key, version, correlation id   ControlledShutdown 0 only, removed in Kafka 4.0
+//!                  1: plus client id                 non-flexible versions
+//!                  2: plus tagged fields             flexible versions; the client id keeps its int16 length
+//! response header  0: correlation id                 non-flexible versions, and always for ApiVersions
+//!                  1: plus tagged fields             flexible versions
 //! ```
 //!
-//! An ApiVersions answer has header 0 at every version: the client that reads it does not know yet what the
-//! broker speaks (KIP-511).
+//! An ApiVersions response always has header version 0, because the client does not yet know which versions
+//! the broker supports (KIP-511).
 
 use std::fmt;
 
@@ -21,23 +21,23 @@ use crate::ApiKey;
 /// Key of ControlledShutdown, whose version 0 had no client id.
 const CONTROLLED_SHUTDOWN: i16 = 7;
 
-/// What precedes the body of every request.
+/// The header of a request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RequestHeader {
     /// The API, known or not: see [`ApiKey::from_key`].
     pub api_key: i16,
     /// The version of the body, supported or not.
     pub api_version: i16,
-    /// Chosen by the client, repeated in the answer.
+    /// An id that the client chooses and the response echoes.
     pub correlation_id: i32,
-    /// The client's name for itself.
+    /// The client id.
     pub client_id: Option<String>,
 }
 
-/// A request whose header can't be read. Nothing after it can be trusted: the connection ends.
+/// A request header that cannot be decoded. The connection must be closed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct HeaderError {
-    /// What was wrong.
+    /// The underlying decoding error.
     pub cause: DecodeError,
 }
 
@@ -50,9 +50,10 @@ impl fmt::Display for HeaderError {
 impl std::error::Error for HeaderError {}
 
 impl RequestHeader {
-    /// Splits a frame (without its length) into header and body; the body shares the frame's memory.
+    /// Splits a frame (without its length prefix) into header and body. The body shares the frame's memory.
     ///
-    /// The header of an API that is not declared is read as version 1, its common part: its body is of no use then.
+    /// For an undeclared API, only the common fields (header version 1) are read, and the returned body is
+    /// unusable.
     pub fn decode(frame: Bytes) -> Result<(RequestHeader, Bytes), HeaderError> {
         let mut reader = Reader::new(frame);
         let header = RequestHeader::read(&mut reader).map_err(|cause| HeaderError { cause })?;
@@ -90,8 +91,8 @@ impl RequestHeader {
     }
 }
 
-/// A client's name, which people choose in whatever encoding they have. As in Kafka, what is no UTF-8 is replaced; the name is cut where
-/// that makes it longer than a string can be.
+/// Reads the client id, which may be in any encoding. As in Kafka, invalid UTF-8 is replaced. The result is
+/// truncated if the replacements make it exceed the maximum string length.
 fn client_id(reader: &mut Reader) -> Result<Option<String>, DecodeError> {
     let Some(length) = reader.string_length(false)? else { return Ok(None) };
     let mut name = String::from_utf8_lossy(reader.raw(length)?).into_owned();
@@ -108,7 +109,7 @@ pub fn request_header_version(api_key: i16, api_version: i16) -> i16 {
     if flexible.is_some_and(|versions| versions.contains(api_version)) { 2 } else { 1 }
 }
 
-/// The header version of an answer.
+/// The header version of a response.
 pub fn response_header_version(api: ApiKey, api_version: i16) -> i16 {
     if api == ApiKey::ApiVersions {
         return 0;

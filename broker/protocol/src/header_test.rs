@@ -1,4 +1,4 @@
-//! Headers: their versions, and the traps around ApiVersions and the client id.
+//! Tests header versions, including the special cases of ApiVersions and the client id.
 
 use bytes::Bytes;
 use records::codec::Writer;
@@ -16,7 +16,7 @@ fn encode(header: &RequestHeader) -> Bytes {
     writer.into_bytes()
 }
 
-/// Trap: the client id keeps its int16 length in the flexible header, where every other string is compact.
+/// The client id keeps its int16 length in the flexible header, although all other strings are compact.
 #[test]
 fn the_client_id_has_an_int16_length_in_every_version() {
     let fixed = encode(&header(ApiKey::Metadata as i16, 8));
@@ -25,7 +25,7 @@ fn the_client_id_has_an_int16_length_in_every_version() {
     assert_eq!(&flexible[8..], &[0, 3, b'c', b'l', b'i', 0]);
 }
 
-/// Trap: an ApiVersions answer has header version 0 at every version, since its reader knows nothing yet.
+/// The client must be able to read the response before it knows the broker's versions.
 #[test]
 fn an_api_versions_answer_never_has_a_flexible_header() {
     for version in 0..=99 {
@@ -35,7 +35,7 @@ fn an_api_versions_answer_never_has_a_flexible_header() {
     assert_eq!(request_header_version(ApiKey::ApiVersions as i16, 3), 2);
 }
 
-/// Trap: a version of ApiVersions that does not exist yet still has a header that can be read.
+/// The broker needs the correlation id to respond to an unknown ApiVersions version.
 #[test]
 fn the_header_of_an_api_versions_request_from_the_future_is_read() {
     let header = header(ApiKey::ApiVersions as i16, 99);
@@ -55,7 +55,7 @@ fn every_header_version_survives() {
         (ApiKey::Vote as i16, 0, 2),
         (ApiKey::BeginQuorumEpoch as i16, 0, 1),
         (ApiKey::JoinGroup as i16, 0, 1),
-        // Not declared: read as far as all headers are the same.
+        // For an undeclared API, only the common fields are read.
         (ApiKey::ShareFetch as i16, 1, 1),
         (-5, -5, 1),
     ] {

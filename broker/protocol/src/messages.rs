@@ -1,7 +1,8 @@
-//! One file per request and response pair. Names, fields and versions are those of Kafka's JSON schemas.
+//! One module per request and response pair. Names, fields and versions follow Kafka's JSON schemas.
 //!
-//! Every declaration is compared with the schema, field by field, by the tests in `tests/wire`. A nullable field defaults
-//! to its empty value, not to null, unless it says `default_null`: Kafka's rule, so name such fields in answers.
+//! The tests in `tests/wire` compare every declaration with its schema, field by field. As in Kafka, a
+//! nullable field defaults to its empty value unless it is marked `default_null`, so set such fields
+//! explicitly when a response needs null.
 
 pub mod add_offsets_to_txn;
 pub mod add_partitions_to_txn;
@@ -67,7 +68,7 @@ pub mod update_features;
 pub mod vote;
 pub mod write_txn_markers;
 
-/// Makes two messages a pair.
+/// Implements `Request` and `Response` for the two messages of an API.
 macro_rules! pair {
     ($key:ident: $request:ident, $response:ident) => {
         impl crate::Request for $request {

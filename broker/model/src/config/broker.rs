@@ -1,4 +1,4 @@
-//! A node's settings, typed, from the pairs of its file and command line.
+//! A node's typed settings, parsed from its properties file and command line.
 
 use super::connections::ConnectionLimits;
 use super::entry::{Effect, Lookup, Scope, lookup, row};
@@ -13,100 +13,103 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-/// What a node is (`process.roles`).
+/// The roles of a node (`process.roles`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Roles {
-    /// It stores partitions and serves clients.
+    /// The node stores partitions and serves clients.
     pub broker: bool,
-    /// It votes in the metadata quorum.
+    /// The node votes in the metadata quorum.
     pub controller: bool,
 }
 
-/// How long the metadata quorum waits, and how much it asks for at once (KIP-595).
+/// Timeouts and fetch sizes of the metadata quorum (KIP-595).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct QuorumSettings {
-    /// `controller.quorum.election.timeout.ms`: without a leader for so long, a voter stands for election.
+    /// `controller.quorum.election.timeout.ms`: time without a leader after which a voter starts an election.
     pub election_timeout_ms: u64,
-    /// `controller.quorum.fetch.timeout.ms`: a voter that could not fetch for so long stands for election.
+    /// `controller.quorum.fetch.timeout.ms`: time without a successful fetch after which a voter starts an
+    /// election.
     pub fetch_timeout_ms: u64,
-    /// `controller.quorum.election.backoff.max.ms`: at most so long between a lost election and the next.
+    /// `controller.quorum.election.backoff.max.ms`: maximum backoff after a lost election.
     pub election_backoff_ms_max: u64,
-    /// `controller.quorum.request.timeout.ms`: a request that is not answered for so long has failed.
+    /// `controller.quorum.request.timeout.ms`: timeout of a quorum request.
     pub request_timeout_ms: u64,
-    /// `controller.quorum.retry.backoff.ms`: between a failed request and the next try.
+    /// `controller.quorum.retry.backoff.ms`: backoff before a failed request is retried.
     pub retry_backoff_ms: u64,
-    /// `controller.quorum.fetch.max.bytes`: so much of the log is asked for at once; a first batch comes whole.
+    /// `controller.quorum.fetch.max.bytes`: size limit of one fetch. The first batch may exceed it.
     pub fetch_bytes_max: u32,
-    /// `controller.quorum.fetch.snapshot.max.bytes`: so much of a snapshot is asked for at once.
+    /// `controller.quorum.fetch.snapshot.max.bytes`: size limit of one FetchSnapshot response.
     pub fetch_snapshot_bytes_max: u32,
 }
 
-/// Snapshots of the metadata (KIP-630).
+/// Settings for metadata snapshots (KIP-630).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SnapshotSettings {
-    /// `metadata.log.max.record.bytes.between.snapshots`: so much of the log makes the next one due.
+    /// `metadata.log.max.record.bytes.between.snapshots`: log growth that triggers a snapshot.
     pub log_bytes_max: u64,
-    /// `metadata.log.max.snapshot.interval.ms`: a change is so long without a snapshot at the most; none for never.
+    /// `metadata.log.max.snapshot.interval.ms`: maximum time from a change to a snapshot. `None` disables it.
     pub interval_ms: Option<u64>,
-    /// `metadata.max.retention.bytes`: log and snapshots together; none for no limit. The latest snapshot stays.
+    /// `metadata.max.retention.bytes`: limit on the log and snapshots together, if any. The latest snapshot
+    /// is always kept.
     pub retention_bytes: Option<u64>,
-    /// `metadata.max.retention.ms`: how old a snapshot gets; none for no limit. The latest one stays.
+    /// `metadata.max.retention.ms`: maximum snapshot age, if any. The latest snapshot is always kept.
     pub retention_ms: Option<u64>,
 }
 
-/// How followers copy partitions, and how long they may be behind.
+/// Settings for follower fetches and ISR membership.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ReplicationSettings {
-    /// `replica.lag.time.max.ms`: a follower that is behind for longer leaves the ISR.
+    /// `replica.lag.time.max.ms`: a follower that lags for longer is removed from the ISR.
     pub lag_ms_max: u64,
     /// `replica.fetch.wait.max.ms`: how long a follower's fetch waits for records.
     pub fetch_wait_ms: u32,
-    /// `replica.fetch.min.bytes`: how much it waits for.
+    /// `replica.fetch.min.bytes`: the amount of data that a follower's fetch waits for.
     pub fetch_bytes_min: u32,
-    /// `replica.fetch.max.bytes`: how much is asked of one partition at once; a first batch comes whole.
+    /// `replica.fetch.max.bytes`: fetch size limit per partition. The first batch may exceed it.
     pub fetch_bytes_max: u32,
-    /// `replica.fetch.response.max.bytes`: how much is asked of all partitions at once; a first batch comes whole.
+    /// `replica.fetch.response.max.bytes`: size limit of a whole response. The first batch may exceed it.
     pub fetch_response_bytes_max: u32,
-    /// `replica.high.watermark.checkpoint.interval.ms`: how often it is written down how far partitions are committed.
+    /// `replica.high.watermark.checkpoint.interval.ms`: interval between high watermark checkpoints.
     pub high_watermark_every_ms: u64,
-    /// `replica.selector.class` is RackAwareReplicaSelector: consumers are sent to a replica in their rack (KIP-392).
+    /// Whether `replica.selector.class` is RackAwareReplicaSelector, which redirects consumers to a replica
+    /// in their rack (KIP-392).
     pub by_rack: bool,
 }
 
-/// How long idempotent producers are known (KIP-98).
+/// Expiration of idempotent producer state (KIP-98).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ProducerSettings {
-    /// `producer.id.expiration.ms`: one whose last batch in a partition is so old is forgotten there.
+    /// `producer.id.expiration.ms`: a partition expires a producer whose last batch is this old.
     pub expiration_ms: u64,
-    /// `producer.id.expiration.check.interval.ms`: how often they are looked for.
+    /// `producer.id.expiration.check.interval.ms`: interval between checks for expired producers.
     pub check_interval_ms: u64,
 }
 
-/// Consumer groups, and what they commit.
+/// Settings for consumer groups and committed offsets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct GroupSettings {
-    /// `group.initial.rebalance.delay.ms`: so long a new group waits for more members.
+    /// `group.initial.rebalance.delay.ms`: time that a new group waits for more members.
     pub initial_delay_ms: u64,
     /// `group.min.session.timeout.ms`.
     pub session_timeout_ms_min: i32,
     /// `group.max.session.timeout.ms`.
     pub session_timeout_ms_max: i32,
-    /// `group.max.size`: members that a group may have.
+    /// `group.max.size`: maximum number of members in a group.
     pub members_max: u32,
-    /// `offset.metadata.max.bytes`: what a client may keep beside a committed offset.
+    /// `offset.metadata.max.bytes`: maximum size of the metadata stored with a committed offset.
     pub metadata_bytes_max: u32,
-    /// `offsets.commit.timeout.ms`: so long a commit waits until it is replicated.
+    /// `offsets.commit.timeout.ms`: maximum time that an offset commit waits for replication.
     pub commit_timeout_ms: u64,
-    /// `offsets.retention.minutes`: so long offsets are kept that nobody uses.
+    /// `offsets.retention.minutes`: retention time of unused committed offsets.
     pub retention_minutes: u64,
-    /// `offsets.retention.check.interval.ms`: how often they are looked for.
+    /// `offsets.retention.check.interval.ms`: interval between checks for expired offsets.
     pub retention_check_ms: u64,
-    /// `offsets.topic.compression.codec`: the number that batches have for how they are compressed, 0 to 4.
+    /// `offsets.topic.compression.codec`: the codec id used in batch attributes, 0 to 4.
     pub topic_compression: u8,
     /// `offsets.topic.num.partitions`.
     pub topic_partitions: u32,
-    /// `offsets.topic.replication.factor`; none where it is not set: then it is 3, or as many as there are brokers if those are
-    /// fewer.
+    /// `offsets.topic.replication.factor`. If unset, the factor is 3 or the number of brokers, whichever is
+    /// smaller.
     pub topic_replication_factor: Option<u16>,
     /// `offsets.topic.segment.bytes`.
     pub topic_segment_bytes: u32,
@@ -119,19 +122,20 @@ pub struct BrokerSettings {
     pub node_id: BrokerId,
     /// `process.roles`.
     pub roles: Roles,
-    /// `tidemark.cluster.id`: the id a new directory is formatted with; none to draw one.
+    /// `tidemark.cluster.id`: the cluster id for formatting a new directory. `None` generates a random one.
     pub cluster_id: Option<ClusterId>,
     /// `broker.rack`.
     pub rack: Option<String>,
     /// `listeners` that clients and brokers use, in the order given.
     pub listeners: Vec<Listener>,
-    /// `listeners` that are named in `controller.listener.names`. Empty in a quorum of one that nobody else joins.
+    /// `listeners` that are named in `controller.listener.names`. Empty in a single-node cluster that accepts
+    /// no other nodes.
     pub controller_listeners: Vec<Listener>,
-    /// `advertised.listeners`; empty when unset: then what is bound is advertised.
+    /// `advertised.listeners`. If empty, the bound addresses are advertised.
     pub advertised_listeners: Vec<Listener>,
-    /// `inter.broker.listener.name`; when unset the listener PLAINTEXT, or the first one where none is called so.
+    /// `inter.broker.listener.name`. Defaults to the listener named PLAINTEXT, or else the first listener.
     pub inter_broker_listener: String,
-    /// `controller.quorum.voters`; empty for a quorum of this node alone.
+    /// `controller.quorum.voters`. Empty if this node is the only voter.
     pub quorum_voters: Vec<Voter>,
     /// `controller.quorum.bootstrap.servers`.
     pub quorum_bootstrap_servers: Vec<Endpoint>,
@@ -141,7 +145,7 @@ pub struct BrokerSettings {
     pub metadata_log_dir: PathBuf,
     /// `metadata.log.segment.bytes`
     pub metadata_segment_bytes: u32,
-    /// `metadata.log.segment.ms`; none for never.
+    /// `metadata.log.segment.ms`. `None` disables time-based rolling.
     pub metadata_segment_ms: Option<u64>,
     /// `num.partitions`.
     pub num_partitions: u32,
@@ -149,64 +153,68 @@ pub struct BrokerSettings {
     pub default_replication_factor: u16,
     /// `auto.create.topics.enable`.
     pub auto_create_topics: bool,
-    /// `socket.request.max.bytes`: a longer frame ends its connection.
+    /// `socket.request.max.bytes`: a larger request closes its connection.
     pub request_bytes_max: u32,
-    /// `queued.max.request.bytes`: bytes of requests being served, over all connections; none
-    /// when it is left to the broker.
+    /// `queued.max.request.bytes`: limit on the bytes of in-flight requests over all connections. `None` lets
+    /// the broker choose.
     pub requests_bytes_max: Option<u64>,
-    /// For how long clients may save up what quotas allow them: `quota.window.num` less one, times `quota.window.size.seconds`.
+    /// The period over which unused client quota accumulates: (`quota.window.num` - 1) times
+    /// `quota.window.size.seconds`.
     pub quota_window_seconds: u64,
-    /// The same for throttled replicas: `replication.quota.window.num` and `replication.quota.window.size.seconds`.
+    /// The period over which unused replication quota accumulates: (`replication.quota.window.num` - 1) times
+    /// `replication.quota.window.size.seconds`.
     pub throttle_window_seconds: u64,
-    /// The same for what clients change of the cluster: `controller.quota.window.num` times `controller.quota.window.size.seconds`.
+    /// The period over which unused controller mutation quota accumulates: `controller.quota.window.num`
+    /// times `controller.quota.window.size.seconds`.
     pub mutation_window_seconds: u64,
-    /// `connections.max.idle.ms`; none for never.
+    /// `connections.max.idle.ms`. `None` never closes idle connections.
     pub connections_idle_ms_max: Option<u64>,
     /// `max.connections`.
     pub connections_max: u32,
-    /// `fetch.max.bytes`: the most one Fetch answer carries, whatever the client asks for.
+    /// `fetch.max.bytes`: size limit of a Fetch response, regardless of the limit in the request.
     pub fetch_bytes_max: u32,
-    /// `max.incremental.fetch.session.cache.slots`: consumers' fetch sessions that are kept at once.
+    /// `max.incremental.fetch.session.cache.slots`: maximum number of consumer fetch sessions.
     pub fetch_sessions_max: u32,
-    /// `leader.imbalance.check.interval.seconds`: how often the controller restores preferred leaders; none where
-    /// `auto.leader.rebalance.enable` is off.
+    /// `leader.imbalance.check.interval.seconds`: interval between preferred leader elections. `None` if
+    /// `auto.leader.rebalance.enable` is false.
     pub leader_balance_seconds: Option<u64>,
     /// `delete.topic.enable`.
     pub delete_topics: bool,
-    /// `broker.session.timeout.ms`: a broker that is not heard of for so long is fenced by the controller.
+    /// `broker.session.timeout.ms`: time without a heartbeat after which the controller fences a broker.
     pub session_timeout_ms: u64,
-    /// `broker.heartbeat.interval.ms`: how often a broker tells the controller that it is alive.
+    /// `broker.heartbeat.interval.ms`: interval between a broker's heartbeats to the controller.
     pub heartbeat_interval_ms: u64,
-    /// How long the metadata quorum waits for what.
+    /// Metadata quorum timeouts and fetch sizes.
     pub quorum: QuorumSettings,
-    /// How partitions are copied.
+    /// Partition replication settings.
     pub replication: ReplicationSettings,
-    /// When snapshots of the metadata are taken, and how long they are kept.
+    /// Metadata snapshot triggers and retention.
     pub snapshots: SnapshotSettings,
-    /// How long idempotent producers are known.
+    /// Expiration of idempotent producer state.
     pub producers: ProducerSettings,
     /// Consumer groups.
     pub groups: GroupSettings,
-    /// `log.retention.check.interval.ms`: how often segments are looked for that are over.
+    /// `log.retention.check.interval.ms`: interval between checks for expired segments.
     pub retention_check_ms: u64,
-    /// `tidemark.shards`: tasks that own partitions; 0 for as many as the machine has cores.
+    /// `tidemark.shards`: number of tasks that own partitions. 0 means one per core.
     pub shards: u32,
     /// `tidemark.tail.cache.bytes`: the budget of recently appended bytes kept for consumers.
     pub tail_cache_bytes: u64,
-    /// `tidemark.recovery.point.bytes`: what a shard syncs until its recovery points are written out of turn.
+    /// `tidemark.recovery.point.bytes`: bytes that a shard fsyncs before it checkpoints its recovery points
+    /// early.
     pub recovery_point_bytes: u64,
     /// `tidemark.response.memory.bytes`: memory for responses that clients have not read yet.
     pub response_memory_bytes: u64,
     /// `tidemark.group.metadata.max.bytes`: member metadata and assignments of all groups together.
     pub group_metadata_bytes_max: u64,
-    /// Every pair of a known config that was set, by name: the `Static` layer of topics' configs.
+    /// All known configs that were set, by name. This is the `Static` layer for topic configs.
     pub given: Overrides,
 }
 
 impl BrokerSettings {
-    /// Settings from pairs, of which later ones override earlier ones (the command line comes after the file).
-    /// Fails on invalid values, on contradictions, and on settings that ask for TLS, SASL or authorization.
-    /// The error names every refused setting.
+    /// Parses settings from key-value pairs. Later pairs override earlier ones, so pass the command line
+    /// after the file. Fails on invalid values, on conflicts, and on settings that require TLS, SASL or
+    /// authorization. The error names every rejected setting.
     pub fn from_pairs<K, V>(
         pairs: impl IntoIterator<Item = (K, V)>,
     ) -> Result<(BrokerSettings, Vec<Notice>), ConfigError>
@@ -221,7 +229,7 @@ impl BrokerSettings {
         })
     }
 
-    /// As [`BrokerSettings::from_pairs`], with a separate error for each fault.
+    /// Like [`BrokerSettings::from_pairs`], but returns a separate error for each problem.
     pub fn from_map(
         pairs: BTreeMap<String, String>,
     ) -> Result<(BrokerSettings, Vec<Notice>), Vec<ConfigError>> {
@@ -239,7 +247,7 @@ impl BrokerSettings {
                     Err(error) => errors.push(error),
                 },
                 _ if security::asks_for_protection(name, text) => protective.push(name.as_str()),
-                // Its only accepted value is PLAINTEXT, which brokers do use.
+                // Only PLAINTEXT reaches this arm, and brokers already use it.
                 _ if name == "security.inter.broker.protocol" => {}
                 _ if security::is_security_setting(name) => notices.push(Notice::KafkaOnly(name.clone())),
                 Lookup::KafkaOnly => notices.push(Notice::KafkaOnly(name.clone())),
@@ -249,7 +257,7 @@ impl BrokerSettings {
         if !protective.is_empty() {
             errors.push(security::unsupported(&protective));
         }
-        // Each of them stands for the other where that is not given.
+        // If only one of the two is set, copy it to the other.
         for (name, other) in [("node.id", "broker.id"), ("broker.id", "node.id")] {
             let id = given.get(other).filter(|id| !id.starts_with('-') && !given.contains_key(name));
             if let Some(id) = id.cloned() {
@@ -269,7 +277,7 @@ impl BrokerSettings {
         let log_dirs = given.optional("log.dirs").unwrap_or_else(|| given.value("log.dir")).list();
         let log_dirs: Vec<PathBuf> = log_dirs.into_iter().map(PathBuf::from).collect();
         let metadata_log_dir = given.optional("metadata.log.dir").map(|dir| PathBuf::from(dir.text()));
-        // Kafka's is the one that `security.inter.broker.protocol` names, by default this.
+        // Kafka defaults to the listener named by `security.inter.broker.protocol`, which is PLAINTEXT.
         let plaintext = listeners.iter().find(|listener| listener.name == "PLAINTEXT");
         let among_brokers = plaintext.or(listeners.first()).map(|listener| listener.name.clone());
         let inter_broker =
@@ -296,7 +304,7 @@ impl BrokerSettings {
             quota_window_seconds: given.window_seconds("quota.window.num", "quota.window.size.seconds"),
             throttle_window_seconds: given
                 .window_seconds("replication.quota.window.num", "replication.quota.window.size.seconds"),
-            // Kafka counts all of them here: these are tokens that were saved up, and not a rate over whole windows.
+            // Kafka counts all windows here, because this quota is a token bucket and not a sampled rate.
             mutation_window_seconds: given.number("controller.quota.window.num").unsigned_abs()
                 * given.number("controller.quota.window.size.seconds").unsigned_abs(),
             requests_bytes_max: given.limit("queued.max.request.bytes").filter(|max| *max > 0),
@@ -355,7 +363,7 @@ impl BrokerSettings {
         Ok(settings)
     }
 
-    /// Settings that are fine one by one and not together.
+    /// Rejects settings that are valid individually but conflict with each other.
     fn check(&self) -> Result<(), ConfigError> {
         let none = Overrides::new();
         let topics = TopicConfig::resolve(&Layers::fixed(&self.given, &none))?.consistent()?;
@@ -388,7 +396,7 @@ impl BrokerSettings {
     }
 }
 
-/// The pairs that were set, each of them already checked.
+/// The configs that were set, each already validated.
 struct Given(Overrides);
 
 impl Given {
@@ -410,7 +418,7 @@ impl Given {
         u64::try_from(self.number(name)).ok()
     }
 
-    /// How long so many windows are together, but for the one that has just begun.
+    /// The total length of the windows, excluding the current one.
     fn window_seconds(&self, count: &str, each: &str) -> u64 {
         (self.number(count) - 1).max(1).unsigned_abs() * self.number(each).unsigned_abs()
     }
@@ -478,7 +486,7 @@ impl Given {
         all.filter_map(|listener| plain_text(listener, &protocols).err()).collect()
     }
 
-    /// The listeners of brokers and those of controllers.
+    /// Returns the broker listeners and the controller listeners.
     fn split_listeners(&self) -> Result<(Vec<Listener>, Vec<Listener>), ConfigError> {
         let all = listener::listeners("listeners", &self.value("listeners").list())?;
         let controllers = self.value("controller.listener.names").list();
@@ -511,8 +519,8 @@ impl Given {
     }
 }
 
-/// Listeners are plain text until there is anything else. A name that the map lacks and that is no protocol's is
-/// taken for plain text only when Kafka would too: the controller's own in its default set-up.
+/// Rejects a listener whose protocol is not PLAINTEXT. As in Kafka's default setup, the CONTROLLER listener
+/// is plaintext if the map omits it; any other unmapped name is an error.
 fn plain_text(listener: &Listener, protocols: &str) -> Result<(), ConfigError> {
     let mut pairs = protocols.split(',').filter_map(|pair| pair.trim().split_once(':'));
     let mapped = pairs.rfind(|(name, _)| name.trim().eq_ignore_ascii_case(&listener.name));

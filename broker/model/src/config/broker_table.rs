@@ -1,16 +1,20 @@
-//! The broker configs that Tidemark knows, ordered by name: those of Kafka 4.3 that it obeys, those that a stock
-//! `server.properties` or a container image sets as a matter of course, and its own, which begin with `tidemark.`.
+//! The table of broker configs, sorted by name. It has the Kafka 4.3 configs that Tidemark implements, those
+//! that a stock `server.properties` or container image sets, and Tidemark's own `tidemark.*` configs.
 //!
-//! Four defaults differ from Kafka's on purpose: `listeners` is loopback only (there is no authentication yet),
-//! `log.dir` is not below /tmp (which systems empty), `log.flush.interval.messages` is 1 (durable), and
-//! `group.initial.rebalance.delay.ms` is 0, as in the `broker.properties` that Kafka ships: a first consumer reads at once.
+//! Four defaults deliberately differ from Kafka's:
+//!
+//! - `listeners` is loopback only, because there is no authentication.
+//! - `log.dir` is not under /tmp, which systems clear.
+//! - `log.flush.interval.messages` is 1, so acknowledged writes are durable.
+//! - `group.initial.rebalance.delay.ms` is 0, as in the `broker.properties` that Kafka ships, so the first
+//!   consumer starts immediately.
 
 use super::entry::{Change, Check, Entry, Kind};
 
 pub(super) const COMPRESSION_TYPES: &[&str] = &["uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"];
 pub(super) const TIMESTAMP_TYPES: &[&str] = &["CreateTime", "LogAppendTime"];
 
-/// Kafka's own: others would be code that runs in a broker.
+/// Only Kafka's built-in selectors are supported. The broker cannot load plugins.
 const SELECTORS: &[&str] = &[LEADER_SELECTOR, RACK_SELECTOR];
 const LEADER_SELECTOR: &str = "org.apache.kafka.common.replica.LeaderSelector";
 pub(super) const RACK_SELECTOR: &str = "org.apache.kafka.common.replica.RackAwareReplicaSelector";

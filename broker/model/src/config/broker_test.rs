@@ -1,4 +1,4 @@
-//! A node's settings from the files that Kafka's users have.
+//! Tests parsing node settings from typical Kafka properties files.
 
 use super::super::properties;
 use super::*;

@@ -1,4 +1,4 @@
-//! How a broker compacts logs (`cleanup.policy=compact`). All of this may change while it runs, but whether it does so at all.
+//! Log cleaner settings (`cleanup.policy=compact`). All except `log.cleaner.enable` can change at run time.
 
 use super::layers::Layers;
 
@@ -7,18 +7,19 @@ use super::layers::Layers;
 pub struct CleanerSettings {
     /// `log.cleaner.enable`.
     pub enabled: bool,
-    /// `log.cleaner.backoff.ms`: how often it is looked for logs to compact, while there are none.
+    /// `log.cleaner.backoff.ms`: interval between checks while no log needs compaction.
     pub backoff_ms: u64,
-    /// `log.cleaner.io.max.bytes.per.second`: read and written together.
+    /// `log.cleaner.io.max.bytes.per.second`: limit on reads and writes together.
     pub bytes_per_second: f64,
-    /// `log.cleaner.dedupe.buffer.size`: memory for the offsets of keys. With more keys, a log takes several rounds.
+    /// `log.cleaner.dedupe.buffer.size`: memory for the key-to-offset map. A log with more keys takes several
+    /// passes.
     pub memory_bytes: u64,
-    /// `log.cleaner.io.buffer.load.factor`: so much of that is used.
+    /// `log.cleaner.io.buffer.load.factor`: maximum load factor of that map.
     pub memory_load: f64,
 }
 
 impl CleanerSettings {
-    /// What the layers of a broker say.
+    /// Resolves the settings from a broker's config layers.
     pub fn resolve(layers: &Layers<'_>) -> CleanerSettings {
         let value = |name| layers.broker_value(name).expect("a config with a default");
         let number = |name| value(name).number().max(0) as u64;
@@ -26,7 +27,7 @@ impl CleanerSettings {
             enabled: value("log.cleaner.enable").bool(),
             backoff_ms: number("log.cleaner.backoff.ms"),
             bytes_per_second: value("log.cleaner.io.max.bytes.per.second").real(),
-            // As Kafka's: it has no larger buffers, and whoever sets a config must not ask for more memory than there is.
+            // Kafka has the same cap. It also keeps a config change from exhausting memory.
             memory_bytes: number("log.cleaner.dedupe.buffer.size").min(i32::MAX as u64),
             memory_load: value("log.cleaner.io.buffer.load.factor").real(),
         }

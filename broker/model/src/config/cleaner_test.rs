@@ -1,4 +1,4 @@
-//! Kafka's defaults, and what is set above them.
+//! Tests the log cleaner's defaults and overrides.
 
 use super::*;
 use crate::config::Overrides;

@@ -1,4 +1,4 @@
-//! How many connections a broker lets in, as that is while it runs (KIP-308, KIP-402, KIP-612).
+//! Connection limits, which can change at run time (KIP-308, KIP-402, KIP-612).
 
 use super::layers::Layers;
 use super::value::{ConfigError, trim};
@@ -8,18 +8,18 @@ const OVERRIDES: &str = "max.connections.per.ip.overrides";
 /// The limits on clients' connections.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ConnectionLimits {
-    /// `max.connections`: of all addresses together.
+    /// `max.connections`: limit over all addresses.
     pub max: usize,
     /// `max.connections.per.ip`.
     pub per_ip: usize,
-    /// `max.connections.per.ip.overrides`: hosts, by name or address, that have another number.
+    /// `max.connections.per.ip.overrides`: per-host limits, by host name or address.
     pub overrides: Vec<(String, usize)>,
-    /// `max.connection.creation.rate`: new ones a second, of all addresses together; none for no limit.
+    /// `max.connection.creation.rate`: limit on new connections per second over all addresses, if any.
     pub per_second: Option<u32>,
 }
 
 impl ConnectionLimits {
-    /// What these layers say.
+    /// Resolves the limits from a broker's config layers.
     pub fn of(layers: &Layers<'_>) -> ConnectionLimits {
         let value = |name| layers.broker_value(name).expect("a config with a default");
         let count = |name| value(name).number() as u32;
@@ -50,7 +50,7 @@ pub(super) fn check_hosts(text: &str) -> Result<(), ConfigError> {
     }
 }
 
-/// Reads `host:count,host:count`. An address of IPv6 has colons of its own, and may have brackets.
+/// Parses `host:count,host:count`. An IPv6 address contains colons and may be in brackets.
 pub(super) fn overrides(text: &str) -> Result<Vec<(String, usize)>, ConfigError> {
     let read = |pair: &str| {
         let (host, count) = pair.rsplit_once(':')?;

@@ -1,4 +1,4 @@
-//! Hosts and their numbers of connections, as operators write them.
+//! Tests parsing of `max.connections.per.ip.overrides`.
 
 use super::*;
 

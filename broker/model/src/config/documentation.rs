@@ -1,10 +1,11 @@
-//! What each config is for, in a sentence or two, as DescribeConfigs tells it to those who ask (KIP-569).
+//! The description of each config that DescribeConfigs returns (KIP-569).
 //!
-//! A broker's config that gives topics a default is described by that. One that is accepted without effect says so.
+//! A broker config that supplies a topic default reuses the topic config's description. The description of a
+//! config without effect says so.
 
 use super::entry::{Effect, Entry, Scope, Unit, table};
 
-/// What `entry` is for.
+/// The description of `entry`.
 pub fn documentation(entry: &Entry) -> String {
     let mut text = match entry.scope {
         Scope::Topic => sentence(TOPIC, entry.name).map(str::to_owned),
@@ -24,7 +25,7 @@ fn sentence(sentences: &[(&str, &'static str)], name: &str) -> Option<&'static s
     Some(sentences[at].1)
 }
 
-/// The sentence for a broker's config that gives a topic's config its default.
+/// The description of a broker config that supplies the default of a topic config.
 fn default_of(name: &str) -> Option<String> {
     let synonyms =
         table(Scope::Topic).iter().flat_map(|topic| topic.synonyms.iter().map(move |it| (topic, it)));

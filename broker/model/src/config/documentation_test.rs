@@ -1,4 +1,4 @@
-//! Every config is described, and no description is of something else.
+//! Tests that every config has a description and that every description belongs to a config.
 
 use super::*;
 use crate::config::{Lookup, lookup};

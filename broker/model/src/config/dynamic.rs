@@ -1,22 +1,21 @@
-//! What may be set through the protocol, while brokers run: on topics, groups and subscriptions, and on one broker or on all
-//! of them (KIP-226).
+//! Validation of dynamic configs for topics, groups, client metrics subscriptions and brokers (KIP-226).
 //!
-//! Kafka keeps a broker's config that it does not know for plugins that might. Here there are none, and a name that nobody
-//! knows is refused like one that is not supported: it would be a setting that does nothing, and says so nowhere.
+//! Kafka stores unknown broker configs because plugins may use them. Tidemark has no plugins, so it rejects
+//! unknown and unsupported names instead of storing a setting that silently does nothing.
 
 use super::entry::{Change, Entry, Lookup, Scope, lookup};
 use super::layers::Overrides;
 use super::security;
 use super::value::{ConfigError, Value};
 
-/// Whether a topic, a group or a subscription may have these configs, each by itself.
+/// Validates each config of a topic, group or client metrics subscription individually.
 pub fn check_own(scope: Scope, overrides: &Overrides) -> Result<(), ConfigError> {
     assert_ne!(scope, Scope::Broker, "brokers have names that are not theirs to change");
     let entry = |name: &str| match lookup(scope, name) {
         Lookup::Known(entry) => Ok(entry),
         Lookup::KafkaOnly | Lookup::Unknown => Err(ConfigError::Unknown { scope, name: name.to_owned() }),
     };
-    // All names before any value, as in Kafka.
+    // As in Kafka, validate all names before any value.
     let entries = overrides.iter().map(|(name, text)| Ok((entry(name)?, text)));
     for (entry, text) in entries.collect::<Result<Vec<_>, _>>()? {
         entry.parse(text)?;
@@ -24,7 +23,7 @@ pub fn check_own(scope: Scope, overrides: &Overrides) -> Result<(), ConfigError>
     Ok(())
 }
 
-/// Whether these configs can be changed while brokers run: those of one broker, or of all at once.
+/// Validates dynamic configs for one broker, or for all brokers if `cluster_wide` is set.
 pub fn check_dynamic(overrides: &Overrides, of_all: bool) -> Result<(), ConfigError> {
     let mut known: Vec<(&Entry, &str)> = Vec::new();
     let (mut protective, mut refused) = (Vec::new(), Vec::new());
@@ -53,7 +52,7 @@ pub fn check_dynamic(overrides: &Overrides, of_all: bool) -> Result<(), ConfigEr
     Ok(())
 }
 
-/// Refuses configs that change so, all of them by name.
+/// Rejects all configs with the update mode `change`, and lists their names in the error.
 fn refuse_any(known: &[(&Entry, &str)], change: Change, message: &str) -> Result<(), ConfigError> {
     let such = known.iter().filter(|(entry, _)| entry.change == change);
     let names: Vec<&str> = such.map(|(entry, _)| entry.name).collect();

@@ -1,4 +1,4 @@
-//! What may be set while brokers run, with Kafka's messages.
+//! Tests the validation of dynamic configs and its Kafka-compatible messages.
 
 use super::*;
 use crate::config::table;

@@ -1,22 +1,22 @@
-//! What a row of the config table says, and finding a row by name.
+//! The row type of the config table, and lookup by name.
 
 use super::value::{ConfigError, Value};
 use super::{broker_table, group_table, kafka_names, topic_table};
 
-/// What a config applies to.
+/// The kind of resource that a config applies to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Scope {
     /// One node: its file and command line, or a dynamic override for it or for all brokers.
     Broker,
-    /// One topic: an override, or the default that the broker's config of another name gives.
+    /// One topic: an override, or the default from the corresponding broker config.
     Topic,
-    /// One group, likewise (KIP-848).
+    /// One group: an override, or the default from the corresponding broker config (KIP-848).
     Group,
-    /// One subscription to clients' metrics (KIP-714).
+    /// One client metrics subscription (KIP-714).
     ClientMetrics,
 }
 
-/// How the text of a value is read, and what DescribeConfigs calls the type (KIP-569).
+/// The type of a config, which determines how it is parsed and is reported by DescribeConfigs (KIP-569).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
     /// `true` or `false`, in any case.
@@ -31,7 +31,7 @@ pub enum Kind {
     Double,
     /// Text, trimmed.
     Text,
-    /// Texts separated by commas; the empty text is the empty list.
+    /// Comma-separated strings. An empty string is the empty list.
     List,
 }
 
@@ -63,64 +63,64 @@ impl Kind {
     }
 }
 
-/// Which values of its type a config takes.
+/// The validation rule for a config's value.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Check {
-    /// All of them.
+    /// Any value of the type.
     Any,
-    /// Numbers from this one up.
+    /// An integer that is at least this value.
     AtLeast(i64),
-    /// Numbers from 1 up, or a negative number for no limit.
+    /// A positive integer, or a negative one for no limit.
     Limit,
-    /// Numbers from the first to the second, both included.
+    /// An integer in this inclusive range.
     Between(i64, i64),
-    /// Real numbers from the first to the second, both included.
+    /// A real number in this inclusive range.
     Within(f64, f64),
     /// 1 to 9, or -1 for zlib's own default.
     GzipLevel,
-    /// One of these texts, exactly.
+    /// Exactly one of these strings.
     OneOf(&'static [&'static str]),
-    /// A list without empty members, of these texts when there are any. Repeated members are dropped.
+    /// A list of non-empty strings. Duplicates are dropped.
     ListOf {
-        /// The members allowed; when there are none here, all are.
+        /// The allowed members. If empty, any member is allowed.
         of: &'static [&'static str],
         /// Whether the list may have no members.
         empty: bool,
     },
     /// `*`, or a list of `partition:broker`.
     ThrottledReplicas,
-    /// A list of `attribute=pattern`, which clients are chosen by.
+    /// A list of `attribute=pattern` pairs that select clients.
     ClientMatch,
-    /// `earliest`, `latest`, or `by_duration:` and a duration of ISO 8601 (KIP-1106).
+    /// `earliest`, `latest`, or `by_duration:` followed by an ISO 8601 duration (KIP-1106).
     OffsetReset,
-    /// `host:count`, divided by commas.
+    /// Comma-separated `host:count` pairs.
     HostCounts,
 }
 
-/// Whether a config may change while the broker runs, and where.
+/// The update mode of a config: whether it can change at run time, and for which resources.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Change {
-    /// Only by a restart.
+    /// Read-only: a change requires a restart.
     Restart,
-    /// For one broker.
+    /// Dynamic, for one broker.
     PerBroker,
-    /// For one broker, or for all of them at once.
+    /// Dynamic, for one broker or for all brokers.
     ClusterWide,
-    /// For the one topic, group or subscription that it is set on.
+    /// Dynamic, for the topic, group or subscription that it is set on.
     Own,
 }
 
 /// Whether setting a config does anything.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Effect {
-    /// The broker does what it says.
+    /// The broker implements the config.
     Obeyed,
-    /// It is parsed, checked, stored and described, and changes nothing: what it would govern does not exist here
-    /// (yet), or has nothing to be tuned.
+    /// The config is parsed, validated, stored and described, but has no effect, because Tidemark lacks the
+    /// feature or has nothing to tune.
     AcceptedWithoutEffect,
 }
 
-/// What a broker's config is measured in, as compared with the topic config that takes its default from it.
+/// The unit of a broker config relative to the topic config whose default it supplies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Unit {
     /// The same unit.
@@ -131,40 +131,40 @@ pub enum Unit {
     Hours,
 }
 
-/// A broker's config that gives a topic's config its default.
+/// A broker config that supplies the default of a topic or group config.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Synonym {
-    /// The broker's name for it.
+    /// The name of the broker config.
     pub name: &'static str,
-    /// What that one is measured in.
+    /// The unit of the broker config.
     pub unit: Unit,
 }
 
 /// One config: a row of the table.
 #[derive(Clone, Copy, Debug)]
 pub struct Entry {
-    /// Kafka's name for it, or one that begins with `tidemark.`.
+    /// The Kafka config name, or a name that starts with `tidemark.`.
     pub name: &'static str,
-    /// What it applies to.
+    /// The kind of resource that the config applies to.
     pub scope: Scope,
-    /// How its text is read.
+    /// The type of the value.
     pub kind: Kind,
-    /// The text that stands when nobody set it; none where being unset means something of its own.
+    /// The default value. `None` if being unset has its own meaning.
     pub default: Option<&'static str>,
-    /// Which values it takes.
+    /// The validation rule.
     pub check: Check,
-    /// Whether it may change while the broker runs.
+    /// The update mode.
     pub change: Change,
-    /// Whether it is obeyed.
+    /// Whether the broker implements the config.
     pub effect: Effect,
-    /// For topics and groups: the broker's configs that give the default, the first one set wins.
+    /// For topics and groups, the broker configs that supply the default, in order of precedence.
     pub synonyms: &'static [Synonym],
-    /// Left out of listings unless it was set.
+    /// Whether listings omit the config unless it is set.
     pub internal: bool,
 }
 
 impl Entry {
-    /// Reads and checks a value for this config, with Kafka's message when it is refused.
+    /// Parses and validates a value for this config. Errors use Kafka's messages.
     pub fn parse(&self, text: &str) -> Result<Value, ConfigError> {
         Value::parse(self, text)
     }
@@ -178,7 +178,7 @@ impl Entry {
         }
     }
 
-    /// The default's value. Panics for a config without one: the callers name configs of the table that have it.
+    /// The parsed default. Panics if the config has no default.
     pub fn default_value(&self) -> Value {
         let text = self.default.expect("a config with a default");
         self.parse(text).expect("defaults in the table satisfy their own checks")
@@ -245,14 +245,14 @@ pub fn table(scope: Scope) -> &'static [Entry] {
     }
 }
 
-/// What is known of a name.
+/// The result of looking up a config name.
 #[derive(Clone, Copy, Debug)]
 pub enum Lookup {
-    /// In the table.
+    /// The config is in the table.
     Known(&'static Entry),
-    /// Kafka 4.3 has it; Tidemark does not know what to do with it.
+    /// Kafka 4.3 has the config, but Tidemark does not support it.
     KafkaOnly,
-    /// Neither has it: most often a misspelling.
+    /// Neither Kafka nor Tidemark has the config. Usually a misspelling.
     Unknown,
 }
 
@@ -266,7 +266,7 @@ pub fn lookup(scope: Scope, name: &str) -> Lookup {
     }
 }
 
-/// A row that the code names itself. Panics when the table lacks it, which the tests of this module would show.
+/// Looks up a config whose name is a literal in the code. Panics if the table lacks it.
 pub(super) fn row(scope: Scope, name: &str) -> &'static Entry {
     match lookup(scope, name) {
         Lookup::Known(entry) => entry,

@@ -1,10 +1,10 @@
-//! The table beside what Apache Kafka 4.3.0 says of its own configs: scope, name, type and default, as its `ConfigDef`s have them.
+//! Compares the table with the scope, name, type and default in Apache Kafka 4.3.0's `ConfigDef`s.
 
 use super::*;
 
 const KAFKA: &str = include_str!("../../testdata/kafka-4.3.0-configs.tsv");
 
-/// Configs whose defaults are others on purpose, or that have none in Kafka, which does not start without a file.
+/// Configs whose default deliberately differs from Kafka's, or that Kafka requires and has no default for.
 const OWN_DEFAULTS: &[&str] = &[
     "controller.listener.names",
     "group.initial.rebalance.delay.ms",

@@ -1,6 +1,6 @@
-//! Every config of groups, and of subscriptions to clients' metrics, that Kafka 4.3 has, each ordered by name.
+//! The tables of Kafka 4.3's group configs and client metrics configs, each sorted by name.
 //!
-//! A broker's configs bound a group's values in Kafka; here the defaults of those do.
+//! In Kafka, broker configs set the bounds of group configs. Here the bounds are fixed at Kafka's defaults.
 
 use super::entry::{Check, Entry, Kind, Synonym, Unit};
 
@@ -8,11 +8,11 @@ const fn same(name: &'static str) -> Synonym {
     Synonym { name, unit: Unit::Same }
 }
 
-/// How long between two assignments, in milliseconds.
+/// Bounds of the assignment interval, in milliseconds.
 const ASSIGNMENT: Check = Check::Between(0, 15_000);
-/// Between two heartbeats.
+/// Bounds of the heartbeat interval, in milliseconds.
 const HEARTBEAT: Check = Check::Between(5_000, 15_000);
-/// How long a member may be silent.
+/// Bounds of the session timeout, in milliseconds.
 const SESSION: Check = Check::Between(45_000, 60_000);
 
 #[rustfmt::skip]
@@ -51,7 +51,7 @@ pub(super) static CLIENT_METRICS: &[Entry] = &[
     Entry::client_metrics("metrics", Kind::List, "").check(Check::ListOf { of: &[], empty: true }),
 ];
 
-/// What clients can be chosen by.
+/// The attributes by which a subscription can select clients.
 pub(super) const CLIENT_ATTRIBUTES: &[&str] = &[
     "client_id",
     "client_instance_id",

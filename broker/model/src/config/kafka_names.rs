@@ -1,5 +1,5 @@
-//! The names of Kafka 4.3's broker configs that are not in the table, and of those that earlier versions had, each ordered: so that
-//! "Kafka has this, Tidemark does not" and "Kafka had this" can be told from a misspelling.
+//! Sorted lists of the Kafka 4.3 broker configs that are not in the table, and of those that Kafka has
+//! removed. They distinguish unsupported and obsolete configs from misspellings.
 
 /// Whether Kafka 4.3 has a broker config of this name that the table lacks. A listener's own configs
 /// (`listener.name.{listener}.{config}`) count when Kafka has the config.
@@ -11,7 +11,7 @@ pub(super) fn has_broker_config(name: &str) -> bool {
     }
 }
 
-/// Whether an earlier Kafka had a broker config of this name, and 4.3 has not: files that have grown for years still set some.
+/// Whether Kafka removed this broker config before 4.3. Old properties files often still set these.
 pub(super) fn had_broker_config(name: &str) -> bool {
     name.starts_with("zookeeper.") || FORMER.binary_search(&name).is_ok()
 }

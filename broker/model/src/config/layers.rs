@@ -1,4 +1,4 @@
-//! Where a config comes from: the first of five layers that says something (KIP-226).
+//! Resolves a config from five layers: the first layer that sets it wins (KIP-226).
 
 use super::entry::{self, Change, Entry, Kind, Lookup, Scope, Unit};
 use super::java;
@@ -7,7 +7,7 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Configs that somebody set, by name: a topic's overrides, or a group's, a broker's dynamic ones, or those of its file.
+/// Explicitly set configs, by name: topic or group overrides, or a broker's dynamic or static configs.
 pub type Overrides = BTreeMap<Arc<str>, Arc<str>>;
 
 /// Which layer a value comes from.
@@ -15,15 +15,15 @@ pub type Overrides = BTreeMap<Arc<str>, Arc<str>>;
 pub enum Source {
     /// Set on the topic.
     Topic,
-    /// Set on this broker while it ran.
+    /// Set dynamically for this broker.
     Broker,
-    /// Set for all brokers while they ran.
+    /// Set dynamically for all brokers.
     Cluster,
     /// Set in the broker's file or on its command line.
     Static,
-    /// Set by nobody.
+    /// Not set: the default applies.
     Default,
-    /// Set on the subscription to clients' metrics.
+    /// Set on the client metrics subscription.
     ClientMetrics,
     /// Set on the group.
     Group,
@@ -44,16 +44,16 @@ impl Source {
     }
 }
 
-/// The layers above the table's own defaults, as one node sees them.
+/// The layers that override the table's defaults, as seen by one node.
 #[derive(Clone, Copy, Debug)]
 pub struct Layers<'a> {
-    /// What is set on the topic, group or subscription itself, by its own configs' names.
+    /// The overrides of the topic, group or subscription, keyed by its own config names.
     pub own: &'a Overrides,
-    /// The broker's dynamic configs, by broker config name, as are the following.
+    /// This broker's dynamic configs. This layer and the next two are keyed by broker config name.
     pub broker: &'a Overrides,
     /// The dynamic configs of all brokers.
     pub cluster: &'a Overrides,
-    /// The configs of the broker's file: `BrokerSettings::given`.
+    /// The broker's static configs: `BrokerSettings::given`.
     pub fixed: &'a Overrides,
 }
 
@@ -68,25 +68,25 @@ pub struct ConfigEntry {
     pub source: Source,
     /// Its type.
     pub kind: Kind,
-    /// Whether only a restart changes it. No topic config is.
+    /// Whether a change requires a restart. Always false for topic configs.
     pub read_only: bool,
     /// Whether the value must be hidden. Nothing in the table is a secret.
     pub sensitive: bool,
 }
 
-/// What a config falls back to, as DescribeConfigs lists it.
+/// One entry of a config's synonym list in a DescribeConfigs response.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ConfigSynonym {
-    /// The name under which it is set: the config's own, or that of a broker's config which gives its default.
+    /// The config's own name, or the name of a broker config that supplies its default.
     pub name: &'static str,
-    /// Its text there, in that one's own unit.
+    /// The value, in the unit of the config called `name`.
     pub value: String,
     /// The layer where it is set.
     pub source: Source,
 }
 
 impl<'a> Layers<'a> {
-    /// The layers of a topic that says nothing itself, on a broker that only has its file.
+    /// Layers with static broker configs only. `none` must be empty.
     pub fn fixed(fixed: &'a Overrides, none: &'a Overrides) -> Layers<'a> {
         Layers { own: none, broker: none, cluster: none, fixed }
     }
@@ -113,8 +113,8 @@ impl<'a> Layers<'a> {
         self.resolve(entry).0.map(|text| entry.parse(&text)).transpose()
     }
 
-    /// The same, of the first layer whose value the config takes: another software, or an older table, may have let others
-    /// into the log.
+    /// The value of a topic config from the first layer where it is valid. Kafka or an older version may have
+    /// stored invalid values in the metadata log.
     pub(super) fn valid(&self, name: &str) -> Option<Value> {
         let entry = entry::row(Scope::Topic, name);
         let below = self.broker_layers().into_iter().flat_map(|(layer, _)| {
@@ -128,8 +128,8 @@ impl<'a> Layers<'a> {
         texts.find_map(|text| entry.parse(&text).ok())
     }
 
-    /// What a broker's config is while the broker runs; none when it is unset and has no default. A value that it does
-    /// not take, which another software has let into the log, counts for nothing.
+    /// The current value of a broker config, or `None` if it is unset and has no default. Invalid values that
+    /// other software stored in the metadata log are skipped.
     pub fn broker_value(&self, name: &str) -> Option<Value> {
         let entry = entry::row(Scope::Broker, name);
         let set = self.broker_layers().into_iter().filter_map(|(layer, _)| layer.get(name));
@@ -138,9 +138,9 @@ impl<'a> Layers<'a> {
         values.next()
     }
 
-    /// Everything that says something about a config, what counts first. Below its topic or group a config goes by the
-    /// names of the broker's configs that give its default. As in Kafka the list begins with the first of those names:
-    /// hours or minutes of which a config is made are told behind it, and not where they stand alone.
+    /// Every setting that applies to a config, in order of precedence. Below the topic or group layer, the
+    /// entries use the names of the broker configs that supply the default. As in Kafka, these start at the
+    /// primary name: variants in hours or minutes are listed only after it, never on their own.
     pub fn synonyms(&self, entry: &'static Entry) -> Vec<ConfigSynonym> {
         let names = broker_names(entry);
         let set = self.broker_layers().into_iter().flat_map(|(layer, source)| {
@@ -183,7 +183,7 @@ impl<'a> Layers<'a> {
         entry::table(Scope::Broker).iter().filter(listed).map(describe).collect()
     }
 
-    /// The configs that are set for all brokers while they run, by name, as DescribeConfigs lists them.
+    /// The cluster-wide dynamic configs, sorted by name, as DescribeConfigs lists them.
     pub fn cluster_entries(&self) -> Vec<ConfigEntry> {
         let set = |entry: &'static Entry| Some((entry, self.cluster.get(entry.name)?.to_string()));
         let set = entry::table(Scope::Broker).iter().filter_map(set);
@@ -196,7 +196,8 @@ impl<'a> Layers<'a> {
         self.own_entries(Scope::Topic)
     }
 
-    /// Every config of a topic, a group or a subscription, likewise.
+    /// Every config of a topic, group or subscription, sorted by name. Internal configs are listed only if
+    /// set.
     pub fn own_entries(&self, scope: Scope) -> Vec<ConfigEntry> {
         let listed = |entry: &&Entry| !entry.internal || self.own.contains_key(entry.name);
         let describe = |entry: &'static Entry| {
@@ -215,13 +216,13 @@ impl<'a> Layers<'a> {
     }
 }
 
-/// What a topic says itself, if that config takes it: then nothing below counts.
+/// The topic's own override, if it is valid. It takes precedence over all other layers.
 pub(super) fn own_value(own: &Overrides, name: &str) -> Option<Value> {
     let text = own.get(name)?;
     entry::row(Scope::Topic, name).parse(text).ok()
 }
 
-/// Where a config comes from that is set on the thing itself.
+/// The source of a config that is set on the resource itself.
 fn own_source(scope: Scope) -> Source {
     match scope {
         Scope::Topic => Source::Topic,
@@ -231,7 +232,7 @@ fn own_source(scope: Scope) -> Source {
     }
 }
 
-/// The broker's configs that say something about `entry`: for one of them also those of other units.
+/// The names of the broker configs that apply to `entry`, including variants in other units.
 fn broker_names(entry: &'static Entry) -> Vec<&'static str> {
     let names = |of: &Entry| of.synonyms.iter().map(|synonym| synonym.name).collect::<Vec<_>>();
     match entry.scope {
@@ -239,7 +240,7 @@ fn broker_names(entry: &'static Entry) -> Vec<&'static str> {
             let mut families = entry::table(Scope::Topic).iter().map(names);
             families.find(|family| family.contains(&entry.name)).unwrap_or_else(|| vec![entry.name])
         }
-        // Kafka tells the default of a group's config under its own name where the broker has none for it.
+        // If there is no broker config, Kafka reports the default under the group config's own name.
         Scope::Group if entry.synonyms.is_empty() => vec![entry.name],
         Scope::Topic | Scope::Group | Scope::ClientMetrics => names(entry),
     }
@@ -250,8 +251,8 @@ fn broker_entry(entry: &'static Entry, value: Option<String>, source: Source) ->
     ConfigEntry { name: entry.name, value, source, kind: entry.kind, read_only, sensitive: false }
 }
 
-/// Hours and minutes as milliseconds. A text that is no number stays as it is, for the check to refuse; negative
-/// ones mean "no limit" whatever their size.
+/// Converts hours and minutes to milliseconds. Any negative value means "no limit". Non-numeric text is
+/// returned unchanged, so that validation rejects it.
 fn in_topic_unit<'a>(text: &'a str, synonym: &entry::Synonym) -> Cow<'a, str> {
     let is_negative = || java::integer::<i64>(trim(text)).is_some_and(|n| n < 0);
     let factor = match synonym.unit {

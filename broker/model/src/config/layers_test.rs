@@ -1,4 +1,4 @@
-//! What a config falls back to agrees with what it is.
+//! Tests that a config's synonym list is consistent with its resolved value.
 
 use super::*;
 use crate::config::{Lookup, lookup};
@@ -12,13 +12,14 @@ fn entry(scope: Scope, name: &str) -> &'static Entry {
     entry
 }
 
-/// For every config of every scope, whichever layers set it: what counts first is what the config is. Not so where hours or
-/// minutes may count: there the list begins with the milliseconds.
+/// Covers every config and every combination of layers. Configs with variants in hours or minutes are
+/// excluded, because their lists start with the milliseconds variant.
 #[test]
 fn the_first_synonym_is_where_the_value_comes_from() {
     for scope in [Scope::Topic, Scope::Broker, Scope::Group, Scope::ClientMetrics] {
         for entry in entry::table(scope).iter().filter(|entry| broker_names(entry).len() <= 1) {
-            // A group's config without a broker's behind it is told under its own name, which no broker's has.
+            // A group config with no broker default is listed under its own name, which is not a broker
+            // config.
             let own_name = scope == Scope::Group && entry.synonyms.is_empty();
             let names = if own_name { Vec::new() } else { broker_names(entry) };
             for which in 0..16u32 {

@@ -1,5 +1,4 @@
-//! Where a node listens and where others find it: the texts of `listeners`, `advertised.listeners` and
-//! `controller.quorum.voters`.
+//! Parsers for `listeners`, `advertised.listeners` and `controller.quorum.voters`.
 
 use super::value::ConfigError;
 use crate::BrokerId;
@@ -11,7 +10,7 @@ use std::net::IpAddr;
 pub struct Endpoint {
     /// A name or address; IPv6 addresses without their brackets. Empty for "every interface".
     pub host: String,
-    /// The port; 0 asks the system for a free one.
+    /// The port. With 0, the system picks a free one.
     pub port: u16,
 }
 
@@ -20,7 +19,7 @@ pub struct Endpoint {
 pub struct Listener {
     /// Its name, in capitals as Kafka normalizes it.
     pub name: String,
-    /// Where.
+    /// The listener's address.
     pub endpoint: Endpoint,
 }
 
@@ -29,7 +28,7 @@ pub struct Listener {
 pub struct Voter {
     /// Its `node.id`.
     pub id: BrokerId,
-    /// Where its controller listens.
+    /// The address of its controller listener.
     pub endpoint: Endpoint,
 }
 
@@ -47,7 +46,7 @@ impl Endpoint {
         Some(Endpoint { host: host.to_owned(), port: port.parse().ok()? })
     }
 
-    /// Whether only this machine reaches it.
+    /// Whether the host is a loopback address.
     pub fn is_loopback(&self) -> bool {
         self.host == "localhost" || self.host.parse().is_ok_and(|ip: IpAddr| ip.is_loopback())
     }
@@ -74,7 +73,8 @@ impl fmt::Display for Listener {
     }
 }
 
-/// The listeners of a config's members: names unique, and ports too unless they are 0 (`config` is for messages).
+/// Parses a list of listeners. Names must be unique, and so must nonzero ports in `listeners`. `config` is
+/// the config's name.
 pub(super) fn listeners(config: &str, members: &[String]) -> Result<Vec<Listener>, ConfigError> {
     let mut listeners: Vec<Listener> = Vec::with_capacity(members.len());
     for member in members {

@@ -1,31 +1,32 @@
-//! What the operator is to be told of settings that change nothing, and are no error.
+//! Notices for the operator about settings that are not errors but have no effect.
 
 use super::entry::{Lookup, Scope, lookup};
 use super::kafka_names;
 use std::fmt;
 
-/// A setting that changes nothing.
+/// A setting that has no effect.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Notice {
     /// Neither Kafka nor Tidemark has a config of this name.
     Unknown(String),
-    /// Kafka had it in earlier versions.
+    /// Kafka has removed the config.
     Former(String),
-    /// It is a topic's: whoever means all topics sets the broker's config that gives its default.
+    /// A topic config in the broker's settings. The operator should set the corresponding broker config
+    /// instead.
     OfTopics {
-        /// The topic's config.
+        /// The name of the topic config.
         name: String,
-        /// The broker's, if there is one.
+        /// The broker config that supplies its default, if any.
         default: Option<&'static str>,
     },
     /// Kafka has it, Tidemark does not; it is ignored.
     KafkaOnly(String),
-    /// It is known and changes nothing.
+    /// The config is accepted but has no effect.
     WithoutEffect(String),
 }
 
 impl Notice {
-    /// Of a name that no broker's config has.
+    /// The notice for a name that is not a broker config.
     pub(super) fn of_unknown(name: String) -> Notice {
         match lookup(Scope::Topic, &name) {
             Lookup::Known(entry) => {
@@ -37,7 +38,7 @@ impl Notice {
         }
     }
 
-    /// What is to be said of it, and of all others of its kind.
+    /// The log message for all notices of this kind.
     pub fn why(&self) -> &'static str {
         match self {
             Notice::Unknown(_) => "unknown settings, which are ignored",
@@ -49,7 +50,7 @@ impl Notice {
     }
 }
 
-/// The config's name, and in brackets the one to set in its place.
+/// Prints the config's name, followed in parentheses by the config to set instead, if any.
 impl fmt::Display for Notice {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

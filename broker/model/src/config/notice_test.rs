@@ -1,4 +1,4 @@
-//! Names that no broker's config has, and what is known of them all the same.
+//! Tests the notices for names that are not broker configs.
 
 use super::*;
 

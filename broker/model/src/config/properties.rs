@@ -1,22 +1,22 @@
-//! The text of a Java `.properties` file, which is what a Kafka user's `server.properties` is.
+//! A parser for Java `.properties` files such as Kafka's `server.properties`.
 //!
-//! As `java.util.Properties.load` reads it: comments with `#` or `!`, a key ended by `=`, `:` or white space, lines
-//! continued by a last backslash, the escapes `\t \n \r \f \uXXXX`, and a backslash before anything else that
-//! merely vanishes. Unlike Java the file is UTF-8.
+//! It follows `java.util.Properties.load`: `#` or `!` starts a comment; `=`, `:` or white space ends a key; a
+//! trailing backslash continues a line; the escapes are `\t \n \r \f \uXXXX`, and any other backslash is
+//! dropped. Unlike in Java, the file is UTF-8.
 
 use std::fmt;
 
-/// The longest file that is read, in bytes: far above any real one, far below what would matter.
+/// Maximum file size, in bytes. Real files are far smaller.
 pub const BYTES_MAX: usize = 1 << 20;
 
-/// Why a file can't be read as properties.
+/// An error in parsing a properties file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PropertiesError {
     /// Longer than [`BYTES_MAX`].
     TooLong,
-    /// `\u` without four hexadecimal digits, or with half of a surrogate pair, in this line (from 1).
+    /// A `\u` escape without four hexadecimal digits, or an unpaired surrogate.
     Unicode {
-        /// Where the logical line begins.
+        /// The number of the line where the logical line starts, counted from 1.
         line: usize,
     },
 }
@@ -32,7 +32,7 @@ impl fmt::Display for PropertiesError {
 
 impl std::error::Error for PropertiesError {}
 
-/// The pairs of the file, in its order; of two with the same key the later one counts.
+/// Returns the key-value pairs in file order. If a key repeats, the later pair takes precedence.
 pub fn parse(text: &str) -> Result<Vec<(String, String)>, PropertiesError> {
     if text.len() > BYTES_MAX {
         return Err(PropertiesError::TooLong);

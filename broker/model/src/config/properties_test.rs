@@ -1,4 +1,4 @@
-//! Properties files as Java reads them.
+//! Tests that properties files parse as they do in Java.
 
 use super::*;
 use proptest::prelude::*;
@@ -57,7 +57,7 @@ fn a_file_beyond_the_bound_is_refused() {
 proptest! {
     #[test]
     fn what_is_escaped_comes_back(key in "[ -~é😀\t\n\\\\]{1,20}", value in "[ -~é😀\t\n\\\\]{0,20}") {
-        // Letters stay bare, as some of them are escapes after a backslash.
+        // Letters are not escaped, because a backslash changes the meaning of some.
         let escape = |c| match c {
             '\n' => "\\n".to_owned(),
             '\t' => "\\t".to_owned(),

@@ -1,5 +1,7 @@
-//! What requests go by of the configs that may change while a broker runs. They are asked for thousands of times between two changes, and so
-//! read once for each image of the cluster: by name, layer by layer, they would cost as much as the rest of a small request.
+//! A cache of the dynamic configs that request handling reads.
+//!
+//! They are resolved once per metadata image. Looking them up by name in every layer would cost as much as
+//! the rest of a small request.
 
 use super::layers::{Layers, Overrides, own_value};
 use super::topic::{Cleanup, CompressionType};
@@ -11,23 +13,23 @@ const LEVELS: [(CompressionType, &str); 3] = [
     (CompressionType::Zstd, "compression.zstd.level"),
 ];
 
-/// The configs of a broker that clients' batches and followers' fetches are held against.
+/// The broker configs that apply to produced batches and follower fetches.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RequestSettings {
-    /// `compression.type`, for topics that say nothing themselves.
+    /// The default `compression.type` for topics.
     compression: CompressionType,
-    /// `compression.gzip.level`, `compression.lz4.level` and `compression.zstd.level`, likewise.
+    /// The default `compression.gzip.level`, `compression.lz4.level` and `compression.zstd.level` for topics.
     levels: [i32; 3],
-    /// `log.cleanup.policy`, likewise.
+    /// The default cleanup policy for topics (`log.cleanup.policy`).
     cleanup: Cleanup,
-    /// `leader.replication.throttled.rate`, in bytes; none without a limit.
+    /// `leader.replication.throttled.rate`, in bytes per second. `None` if unlimited.
     pub led_per_second: Option<u64>,
-    /// `follower.replication.throttled.rate`, likewise.
+    /// `follower.replication.throttled.rate`, in bytes per second. `None` if unlimited.
     pub followed_per_second: Option<u64>,
 }
 
 impl RequestSettings {
-    /// What the layers of a broker say, below those of any topic.
+    /// Resolves the settings from a broker's layers, without topic overrides.
     pub fn resolve(below: &Layers<'_>) -> RequestSettings {
         let of_topics = |name| below.valid(name).expect("a topic config with a default");
         let rate = |name| below.broker_value(name).map(|rate| rate.number().unsigned_abs());
@@ -40,7 +42,7 @@ impl RequestSettings {
         }
     }
 
-    /// How the batches of a topic are compressed that has these configs of its own: as [`super::TopicConfig::in_force`] has it.
+    /// The compression type of a topic with the overrides `own`. Matches [`super::TopicConfig::in_force`].
     pub fn compression(&self, own: &Overrides) -> CompressionType {
         own_value(own, "compression.type").map_or(self.compression, CompressionType::of)
     }
@@ -52,7 +54,7 @@ impl RequestSettings {
         Some(own_value(own, LEVELS[at].1).map_or(self.levels[at], |level| level.number() as i32))
     }
 
-    /// What becomes of its old segments, likewise.
+    /// The cleanup policy of a topic with the overrides `own`.
     pub fn cleanup(&self, own: &Overrides) -> Cleanup {
         own_value(own, "cleanup.policy").map_or(self.cleanup, Cleanup::of)
     }

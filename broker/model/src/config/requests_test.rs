@@ -1,4 +1,4 @@
-//! What requests go by is what the whole of a topic's configs says.
+//! Tests that the cached request settings match the fully resolved topic config.
 
 use super::*;
 use crate::config::TopicConfig;

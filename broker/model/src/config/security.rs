@@ -1,5 +1,5 @@
-//! Security settings. Tidemark has no TLS, SASL or authorizer, so it refuses a setting that asks for protection
-//! and accepts one that asks for none.
+//! Security settings. Tidemark has no TLS, SASL or authorizer, so it rejects settings that require one of
+//! them and accepts the harmless rest.
 
 use super::entry::{Lookup, Scope, lookup};
 use super::value::{ConfigError, trim};
@@ -19,8 +19,8 @@ const PREFIXES: &[&str] = &[
     "early.start.listeners",
 ];
 
-/// Prefixes of settings that only choose a format, an algorithm or a time for a mechanism that another setting
-/// turns on. Any value is harmless.
+/// Prefixes of settings that only choose a format, an algorithm or a timeout for a mechanism that another
+/// setting enables. Any value is harmless.
 const PARAMETERS: &[&str] = &[
     "allow.everyone.if.no.acl.found",
     "connections.max.reauth.ms",
@@ -59,7 +59,7 @@ const PARAMETERS: &[&str] = &[
     "ssl.truststore.type",
 ];
 
-/// Settings that are harmless with one value: Kafka's default, under which a plaintext listener is open.
+/// Settings that are harmless only at Kafka's default value, which leaves a plaintext listener open.
 const DEFAULTS: &[(&str, &str)] = &[
     (
         "principal.builder.class",
@@ -89,7 +89,7 @@ pub(super) fn is_security_setting(name: &str) -> bool {
     PREFIXES.iter().any(|prefix| name.starts_with(prefix))
 }
 
-/// Whether ignoring the setting would leave the node less protected than the operator asked for.
+/// Whether ignoring the setting would leave the node less secure than the operator intended.
 pub(super) fn asks_for_protection(name: &str, text: &str) -> bool {
     let of_listener = name.strip_prefix("listener.name.").and_then(|rest| rest.split_once('.'));
     let base = of_listener.map_or(name, |(_, base)| base);
@@ -102,7 +102,7 @@ pub(super) fn asks_for_protection(name: &str, text: &str) -> bool {
     is_security_setting(name) && !harmless
 }
 
-/// The error for settings that ask for protection. It names no value, because values may be passwords.
+/// The error for settings that require security. It omits the values, because they may be passwords.
 pub(super) fn unsupported(names: &[&str]) -> ConfigError {
     let (noun, verb) = if names.len() == 1 { ("Configuration", "is") } else { ("Configurations", "are") };
     ConfigError::Conflict(format!(

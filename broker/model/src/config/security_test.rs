@@ -1,4 +1,4 @@
-//! Which security settings stop a start, and which are only reported.
+//! Tests which security settings prevent startup and which are only reported.
 
 use super::*;
 use crate::config::{BrokerSettings, Notice};

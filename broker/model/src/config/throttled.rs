@@ -1,21 +1,21 @@
-//! The replicas of a topic that are throttled while they are behind (KIP-73): `*`, or `partition:broker` and others behind it.
+//! A topic's list of throttled replicas (KIP-73): `*`, or comma-separated `partition:broker` pairs.
 
 use super::entry::Entry;
 use super::value::{ConfigError, trim};
 use crate::{BrokerId, PartitionIndex};
 use std::collections::BTreeSet;
 
-/// Which partitions such a list names for one broker.
+/// The partitions that the list throttles on one broker.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ThrottledReplicas {
-    /// All of them.
+    /// All partitions.
     All,
-    /// Those.
+    /// Only the listed partitions.
     These(BTreeSet<PartitionIndex>),
 }
 
 impl ThrottledReplicas {
-    /// What `text` says of `broker`. What names no replica counts for nothing.
+    /// Parses the partitions that `text` lists for `broker`. Malformed members are ignored.
     pub fn of(text: &str, broker: BrokerId) -> ThrottledReplicas {
         if trim(text) == "*" {
             return ThrottledReplicas::All;
@@ -28,7 +28,7 @@ impl ThrottledReplicas {
         ThrottledReplicas::These(text.split(',').filter_map(replica).collect())
     }
 
-    /// Whether it names a partition.
+    /// Whether `partition` is throttled.
     pub fn contains(&self, partition: PartitionIndex) -> bool {
         match self {
             ThrottledReplicas::All => true,
@@ -37,7 +37,7 @@ impl ThrottledReplicas {
     }
 }
 
-/// Refuses a list that is none, as Kafka does.
+/// Rejects a malformed list, as Kafka does.
 pub(super) fn check(entry: &Entry, members: &[String]) -> Result<(), ConfigError> {
     let digits = |text: &str| !text.is_empty() && text.bytes().all(|b| b.is_ascii_digit());
     let replica = |text: &String| text.split_once(':').is_some_and(|(p, b)| digits(p) && digits(b));

@@ -1,4 +1,4 @@
-//! Whom a list of throttled replicas names.
+//! Tests parsing of throttled replica lists.
 
 use super::*;
 

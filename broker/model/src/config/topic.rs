@@ -1,30 +1,30 @@
-//! A topic's configs, typed: what `log`, `replica` and the server read.
+//! A topic's typed configs, as used by `log`, `replica` and the server.
 
 use super::dynamic::check_own;
 use super::entry::Scope;
 use super::layers::{Layers, Overrides};
 use super::value::{ConfigError, Value};
 
-/// What "stored" means for a topic's records.
+/// The guarantee that an acknowledgement gives for a topic's records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Durability {
     /// `flush.messages=1`: an acknowledged record is in stable storage.
     Durable,
-    /// Any other value: an acknowledged record is in the page caches of its replicas, as in Kafka. Each of them syncs its log
-    /// when it has taken so many records, and after `flush.ms`.
+    /// Any other value: an acknowledged record is in the page caches of its replicas, as in Kafka. Each
+    /// replica fsyncs after `flush.messages` records or `flush.ms`.
     PageCache,
 }
 
 /// Which timestamp a record keeps (`message.timestamp.type`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TimestampType {
-    /// The producer's.
+    /// The producer's timestamp.
     CreateTime,
-    /// The leader's when it appended the batch.
+    /// The time at which the leader appended the batch.
     LogAppendTime,
 }
 
-/// What becomes of old segments (`cleanup.policy`); neither means that they are kept for ever.
+/// `cleanup.policy`. With neither flag set, segments are kept forever.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Cleanup {
     /// The last record of every key is kept.
@@ -34,7 +34,7 @@ pub struct Cleanup {
 }
 
 impl Cleanup {
-    /// Of a value that passed the check of `cleanup.policy`.
+    /// Converts a validated `cleanup.policy` value.
     pub(super) fn of(value: Value) -> Cleanup {
         let policies = value.list();
         let has = |policy: &str| policies.iter().any(|given| given == policy);
@@ -47,7 +47,7 @@ impl Cleanup {
 pub enum CompressionType {
     /// As the producer sent them.
     Producer,
-    /// Not at all.
+    /// Without compression.
     Uncompressed,
     /// With gzip.
     Gzip,
@@ -60,7 +60,7 @@ pub enum CompressionType {
 }
 
 impl CompressionType {
-    /// Of a value that passed the check of `compression.type`.
+    /// Converts a validated `compression.type` value.
     pub(super) fn of(value: Value) -> CompressionType {
         match value.text().as_str() {
             "uncompressed" => CompressionType::Uncompressed,
@@ -74,7 +74,7 @@ impl CompressionType {
     }
 }
 
-/// All configs of one topic as they stand after every layer. Times are milliseconds, sizes are bytes.
+/// A topic's configs after all layers are resolved. Times are milliseconds, sizes are bytes.
 #[derive(Clone, Debug, PartialEq)]
 pub struct TopicConfig {
     /// `cleanup.policy`.
@@ -95,7 +95,7 @@ pub struct TopicConfig {
     pub flush_messages: u64,
     /// `flush.ms`.
     pub flush_ms: u64,
-    /// `index.interval.bytes`: an index entry at least this far from the last one.
+    /// `index.interval.bytes`: minimum distance between index entries.
     pub index_interval_bytes: u32,
     /// `max.compaction.lag.ms`.
     pub max_compaction_lag_ms: u64,
@@ -103,13 +103,13 @@ pub struct TopicConfig {
     pub min_compaction_lag_ms: u64,
     /// `min.cleanable.dirty.ratio`.
     pub min_cleanable_dirty_ratio: f64,
-    /// `max.message.bytes`: the largest batch taken, as it was sent.
+    /// `max.message.bytes`: maximum size of a batch as the producer sent it.
     pub max_message_bytes: u32,
     /// `message.timestamp.type`.
     pub timestamp_type: TimestampType,
-    /// `message.timestamp.before.max.ms`: how much older than the broker's clock a record may claim to be.
+    /// `message.timestamp.before.max.ms`: how far a record's timestamp may be behind the broker's clock.
     pub timestamp_before_max_ms: u64,
-    /// `message.timestamp.after.max.ms`: how much younger.
+    /// `message.timestamp.after.max.ms`: how far a record's timestamp may be ahead of the broker's clock.
     pub timestamp_after_max_ms: u64,
     /// `min.insync.replicas`.
     pub min_insync_replicas: u32,
@@ -121,7 +121,7 @@ pub struct TopicConfig {
     pub retention_ms: Option<u64>,
     /// `segment.bytes`, or `internal.segment.bytes` where that is set.
     pub segment_bytes: u32,
-    /// `segment.index.bytes`: the most an index may hold.
+    /// `segment.index.bytes`: maximum size of an index.
     pub segment_index_bytes: u32,
     /// `segment.jitter.ms`.
     pub segment_jitter_ms: u64,
@@ -131,7 +131,7 @@ pub struct TopicConfig {
     pub unclean_leader_election: bool,
 }
 
-/// The configs that the election of a leader obeys.
+/// The topic configs that affect leader election.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ElectionConfig {
     /// `min.insync.replicas`.
@@ -141,8 +141,8 @@ pub struct ElectionConfig {
 }
 
 impl ElectionConfig {
-    /// What the layers say: as [`TopicConfig::in_force`] has it, at a fraction of the cost. Leaders and controllers have to be
-    /// of one mind.
+    /// Resolves the same values as [`TopicConfig::in_force`] at a fraction of the cost. The two must match,
+    /// so that leaders and the controller agree.
     pub fn resolve(layers: &Layers<'_>) -> ElectionConfig {
         let value = |name| layers.valid(name);
         ElectionConfig {
@@ -153,19 +153,19 @@ impl ElectionConfig {
 }
 
 impl TopicConfig {
-    /// What the layers say. Fails when one of them holds a value that its config does not take.
+    /// Resolves the configs from `layers`. Fails if a resolved value is invalid.
     pub(super) fn resolve(layers: &Layers<'_>) -> Result<TopicConfig, ConfigError> {
         TopicConfig::read(&|name| layers.value(name))
     }
 
-    /// What holds for a topic: a value that its config does not take counts for nothing, and the next layer's holds. So no
-    /// topic loses what it says itself for what brokers are told. Whether values contradict each other is asked where they are
-    /// set.
+    /// The effective configs of a topic. An invalid value is skipped in favor of the next layer, so a bad
+    /// broker default does not discard the topic's own overrides. Conflicts between values are checked when
+    /// they are set, not here.
     pub fn in_force(layers: &Layers<'_>) -> TopicConfig {
         TopicConfig::read(&|name| Ok(layers.valid(name))).expect("nothing is refused")
     }
 
-    /// Itself, unless it contradicts itself.
+    /// Returns `self`, or an error if its values conflict.
     pub(super) fn consistent(self) -> Result<TopicConfig, ConfigError> {
         if self.min_compaction_lag_ms > self.max_compaction_lag_ms {
             return Err(ConfigError::Conflict(format!(
@@ -176,8 +176,7 @@ impl TopicConfig {
         Ok(self)
     }
 
-    /// Whether a topic may be created with these overrides, or altered to have them, on a broker whose other
-    /// layers are `below`.
+    /// Validates the overrides for creating or altering a topic. `below` holds the broker's layers.
     pub fn validate(overrides: &Overrides, below: Layers<'_>) -> Result<TopicConfig, ConfigError> {
         check_own(Scope::Topic, overrides)?;
         let layers = Layers { own: overrides, ..below };
@@ -189,13 +188,13 @@ impl TopicConfig {
         TopicConfig::in_force(&layers).consistent()
     }
 
-    /// What every topic has on a broker without any settings.
+    /// The topic configs on a broker with no settings.
     pub fn defaults() -> TopicConfig {
         let none = Overrides::new();
         TopicConfig::resolve(&Layers::fixed(&none, &none)).expect("the defaults are consistent")
     }
 
-    /// The topic's mode.
+    /// The durability mode that `flush.messages` selects.
     pub fn durability(&self) -> Durability {
         if self.flush_messages == 1 { Durability::Durable } else { Durability::PageCache }
     }
@@ -243,7 +242,7 @@ impl TopicConfig {
     }
 }
 
-/// Of a text that passed the check of `message.timestamp.type`.
+/// Converts a validated `message.timestamp.type` value.
 fn timestamp_type(text: &str) -> TimestampType {
     match text {
         "CreateTime" => TimestampType::CreateTime,

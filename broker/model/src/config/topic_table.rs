@@ -1,5 +1,5 @@
-//! Every topic config of Kafka 4.3 (KIP-226's dynamic topic configs; names, types, defaults and checks as its
-//! `LogConfig` defines them), ordered by name.
+//! The table of Kafka 4.3's topic configs (KIP-226), sorted by name. Names, types, defaults and validation
+//! follow Kafka's `LogConfig`.
 
 use super::entry::{Check, Entry, Kind, Synonym, Unit};
 
@@ -18,7 +18,7 @@ const fn hours(name: &'static str) -> Synonym {
 const MAX: &str = "9223372036854775807";
 const WEEK_MS: &str = "604800000";
 
-/// The segment size that the tests of a log can bear; the public config begins at 1 MiB.
+/// Minimum `segment.bytes`. Tests that need smaller segments set `internal.segment.bytes`.
 const SEGMENT_BYTES_MIN: i64 = 1 << 20;
 
 #[rustfmt::skip]
@@ -59,7 +59,7 @@ pub(super) static TOPIC: &[Entry] = &[
     Entry::topic("preallocate", Kind::Bool, "false").from(&[same("log.preallocate")]),
     Entry::topic("remote.log.copy.disable", Kind::Bool, "false"),
     Entry::topic("remote.log.delete.on.disable", Kind::Bool, "false"),
-    // Obeyed in the one way open to a broker without tiered storage: `true` is refused, as Kafka refuses it.
+    // Implemented as in a Kafka broker without tiered storage: `true` is rejected.
     Entry::topic("remote.storage.enable", Kind::Bool, "false").obeyed(),
     Entry::topic("retention.bytes", Kind::Long, "-1").obeyed().from(&[same("log.retention.bytes")]),
     Entry::topic("retention.ms", Kind::Long, WEEK_MS).check(Check::AtLeast(-1)).obeyed()

@@ -1,4 +1,4 @@
-//! The table against Kafka's own numbers, and topics' configs from their layers.
+//! Tests the config table against Kafka's values, and the resolution of topic configs from layers.
 
 use super::super::layers::Source;
 use super::super::{Kind, Lookup, lookup, table};

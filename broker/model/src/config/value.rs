@@ -1,4 +1,4 @@
-//! Reading and checking the text of a config, with the messages that Kafka's users know.
+//! Parsing and validation of config values, with Kafka's error messages.
 
 use super::connections;
 use super::entry::{Check, Entry, Kind, Scope};
@@ -7,41 +7,42 @@ use super::{java, throttled};
 use std::collections::BTreeSet;
 use std::fmt;
 
-/// A config's value, read by its type.
+/// A parsed config value.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Value {
-    /// Of a [`Kind::Bool`].
+    /// A [`Kind::Bool`] value.
     Bool(bool),
-    /// Of a [`Kind::Int`], [`Kind::Long`] or [`Kind::Short`], within that type's range.
+    /// A [`Kind::Int`], [`Kind::Long`] or [`Kind::Short`] value, within that type's range.
     Number(i64),
-    /// Of a [`Kind::Double`]; never NaN.
+    /// A [`Kind::Double`] value; never NaN.
     Real(f64),
-    /// Of a [`Kind::Text`], trimmed.
+    /// A [`Kind::Text`] value, trimmed.
     Text(String),
-    /// Of a [`Kind::List`], members trimmed.
+    /// A [`Kind::List`] value, with each member trimmed.
     List(Vec<String>),
 }
 
-/// Why a config was refused. `Display` is the message for the user, in Kafka's words where it has them.
+/// The reason that a config was rejected. `Display` gives the user-facing message, using Kafka's text where
+/// it exists.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ConfigError {
     /// The table has no config of that name.
     Unknown {
-        /// For topics, groups or subscriptions.
+        /// The scope in which the name was looked up.
         scope: Scope,
         /// The name.
         name: String,
     },
-    /// A value that its config does not take.
+    /// The value is invalid for its config.
     Invalid {
         /// The config.
         name: String,
-        /// The value as given (a single member, when it is a list's member that was refused).
+        /// The value as given, or the invalid member of a list.
         value: String,
-        /// What was wrong with it.
+        /// The reason that the value is invalid.
         reason: String,
     },
-    /// A list that breaks a rule of lists, or settings that contradict each other: the whole message.
+    /// An invalid list, or conflicting settings. Holds the complete message.
     Conflict(String),
 }
 
@@ -70,13 +71,13 @@ impl ConfigError {
     }
 }
 
-/// Java's `String.trim`: everything up to and including the space character goes, at both ends.
+/// Java's `String.trim`: removes characters up to and including U+0020 from both ends.
 pub(super) fn trim(text: &str) -> &str {
     text.trim_matches(|c| c <= ' ')
 }
 
 impl Value {
-    /// Reads `text` as `entry` has it and checks it.
+    /// Parses and validates `text` as a value of `entry`.
     pub(super) fn parse(entry: &Entry, text: &str) -> Result<Value, ConfigError> {
         let trimmed = trim(text);
         let not_a_number = || not_a_number(entry, text);

@@ -1,12 +1,13 @@
-//! AddPartitionsToTxn (key 24), versions 0 to 5: a producer's transaction is to include partitions (KIP-98).
+//! AddPartitionsToTxn (key 24), versions 0 to 5: adds partitions to a producer's transaction (KIP-98).
 //!
-//! Version 2 knows PRODUCER_FENCED (KIP-588), 3 is the first flexible one and the last one for producers. 4 is for
-//! brokers: many transactions at once, and whether partitions are in them. 5 knows TRANSACTION_ABORTABLE (both KIP-890).
+//! Version 2 adds PRODUCER_FENCED (KIP-588). Version 3 is the first flexible one and the last that producers
+//! use. Version 4 lets brokers batch and verify transactions, and 5 adds TRANSACTION_ABORTABLE (both
+//! KIP-890).
 
 use super::pair;
 
 records::message! {
-    /// Which partitions of which transaction: the fields that say so before version 4, `transactions` from then on.
+    /// The request. It uses the `v3_and_below_*` fields before version 4 and `transactions` from then on.
     pub struct AddPartitionsToTxnRequest("0-5", flexible "3+") {
         /// The transactions.
         transactions: Vec<AddPartitionsToTxnTransaction>, "4+";
@@ -14,7 +15,7 @@ records::message! {
         v3_and_below_transactional_id: String, "0-3";
         /// The producer's id.
         v3_and_below_producer_id: i64, "0-3";
-        /// Its epoch.
+        /// Producer epoch.
         v3_and_below_producer_epoch: i16, "0-3";
         /// The topics.
         v3_and_below_topics: Vec<AddPartitionsToTxnTopic>, "0-3";
@@ -26,27 +27,28 @@ records::message! {
         transactional_id: String, "4+";
         /// The producer's id.
         producer_id: i64, "4+";
-        /// Its epoch.
+        /// Producer epoch.
         producer_epoch: i16, "4+";
-        /// Only tell whether the partitions are in the transaction.
+        /// Whether to only verify that the partitions are in the transaction, without adding them.
         verify_only: bool, "4+";
         /// The topics.
         topics: Vec<AddPartitionsToTxnTopic>, "4+";
     }
 
-    /// One topic of a request.
+    /// One topic in the request.
     pub struct AddPartitionsToTxnTopic {
-        /// Its name.
+        /// Topic name.
         name: String, "0+";
-        /// Its partitions.
+        /// The partitions of this topic.
         partitions: Vec<i32>, "0+";
     }
 
-    /// What became of them: `results_by_topic_v3_and_below` before version 4, `results_by_transaction` from then on.
+    /// The response. It uses `results_by_topic_v3_and_below` before version 4 and `results_by_transaction`
+    /// from then on.
     pub struct AddPartitionsToTxnResponse("0-5", flexible "3+") {
-        /// Milliseconds for which a quota held the answer back.
+        /// Quota throttle time, in milliseconds.
         throttle_time_ms: i32, "0+";
-        /// Zero, or what was wrong with the whole request.
+        /// Top-level error code; 0 on success.
         error_code: i16, "4+", ignorable;
         /// The transactions.
         results_by_transaction: Vec<AddPartitionsToTxnResult>, "4+";
@@ -54,7 +56,7 @@ records::message! {
         results_by_topic_v3_and_below: Vec<AddPartitionsToTxnTopicResult>, "0-3";
     }
 
-    /// One transaction of an answer.
+    /// One transaction in the response.
     pub struct AddPartitionsToTxnResult {
         /// The producer's transactional id.
         transactional_id: String, "4+";
@@ -62,19 +64,19 @@ records::message! {
         topic_results: Vec<AddPartitionsToTxnTopicResult>, "4+";
     }
 
-    /// One topic of an answer.
+    /// One topic in the response.
     pub struct AddPartitionsToTxnTopicResult {
-        /// Its name.
+        /// Topic name.
         name: String, "0+";
-        /// Its partitions.
+        /// The partitions of this topic.
         results_by_partition: Vec<AddPartitionsToTxnPartitionResult>, "0+";
     }
 
-    /// One partition of an answer.
+    /// One partition in the response.
     pub struct AddPartitionsToTxnPartitionResult {
-        /// Its number.
+        /// Partition index.
         partition_index: i32, "0+";
-        /// Zero, or why it is not in the transaction.
+        /// Error code; 0 on success.
         partition_error_code: i16, "0+";
     }
 }

@@ -1,27 +1,26 @@
-//! AllocateProducerIds (key 67), version 0.
-//!
-//! A broker asks the controller for a block of producer ids of its own (KIP-730).
+//! AllocateProducerIds (key 67), version 0: a broker requests a block of producer ids from the controller
+//! (KIP-730).
 
 use super::pair;
 
 records::message! {
-    /// Who needs one.
+    /// The AllocateProducerIds request.
     pub struct AllocateProducerIdsRequest("0", flexible "0+") {
-        /// The broker.
+        /// Broker id.
         broker_id: i32, "0+";
-        /// The incarnation of the broker: the epoch that its registration was answered with; -1 for none.
+        /// The broker epoch assigned at registration; -1 for none.
         broker_epoch: i64, "0+", default(-1);
     }
 
-    /// The block.
+    /// The AllocateProducerIds response.
     pub struct AllocateProducerIdsResponse("0", flexible "0+") {
-        /// Milliseconds for which a quota held the answer back.
+        /// Quota throttle time, in milliseconds.
         throttle_time_ms: i32, "0+";
-        /// Zero, or what went wrong.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
         /// The first id of the block.
         producer_id_start: i64, "0+";
-        /// How many ids there are in it.
+        /// Number of ids in the block.
         producer_id_len: i32, "0+";
     }
 }

@@ -1,59 +1,59 @@
-//! AlterClientQuotas (key 49), versions 0 to 1: sets quotas and takes them away (KIP-546).
+//! AlterClientQuotas (key 49), versions 0 to 1: sets and removes quotas (KIP-546).
 //!
 //! Version 1 is the first flexible one.
 
 use super::pair;
 
 records::message! {
-    /// Which quotas.
+    /// The AlterClientQuotas request.
     pub struct AlterClientQuotasRequest("0-1", flexible "1+") {
-        /// Whose.
+        /// The changes, grouped by entity.
         entries: Vec<RequestedEntryData>, "0+";
-        /// Only check that they could be changed.
+        /// Whether to validate the request without applying it.
         validate_only: bool, "0+";
     }
 
-    /// Somebody whose quotas change.
+    /// The quota changes for one entity.
     pub struct RequestedEntryData {
-        /// Who it is: one name of each kind that matters.
+        /// The entity, with one name per entity type.
         entity: Vec<EntityData>, "0+";
         /// The changes.
         ops: Vec<OpData>, "0+";
     }
 
-    /// One name.
+    /// One component of a quota entity.
     pub struct EntityData {
-        /// Its kind: `user`, `client-id` or `ip`.
+        /// Entity type: `user`, `client-id` or `ip`.
         entity_type: String, "0+";
-        /// The name; null for the default, which holds for all that have no quota of their own.
+        /// Entity name; null for the default, which applies to entities without their own quota.
         entity_name: Option<String>, "0+", nullable("0+");
     }
 
     /// One change.
     pub struct OpData {
-        /// The name of the quota, `producer_byte_rate` for one.
+        /// Quota name, such as `producer_byte_rate`.
         key: String, "0+";
-        /// Its value, if it stays.
+        /// The new value. Ignored if `remove` is set.
         value: f64, "0+";
-        /// It goes.
+        /// Whether to remove the quota.
         remove: bool, "0+";
     }
 
-    /// What became of them.
+    /// The AlterClientQuotas response.
     pub struct AlterClientQuotasResponse("0-1", flexible "1+") {
-        /// Milliseconds for which a quota held the answer back.
+        /// Quota throttle time, in milliseconds.
         throttle_time_ms: i32, "0+";
-        /// Everybody whose quotas were to change.
+        /// One result per entity.
         entries: Vec<AnsweredEntryData>, "0+";
     }
 
-    /// One of them.
+    /// The result for one entity.
     pub struct AnsweredEntryData {
-        /// Zero, or why nothing was changed.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
-        /// What went wrong, in words; null when nothing did.
+        /// Human-readable error details, or null.
         error_message: Option<String>, "0+", nullable("0+"), abridged;
-        /// Who it is.
+        /// The entity, as in the request.
         entity: Vec<EntityData>, "0+";
     }
 }

@@ -1,54 +1,54 @@
-//! AlterConfigs (key 33), versions 0 to 2: replaces configurations as a whole (KIP-133).
+//! AlterConfigs (key 33), versions 0 to 2: replaces all configs of a resource (KIP-133).
 //!
-//! What is not named goes back to its default: two who change different settings undo each other's work, which is what
-//! IncrementalAlterConfigs is for. Version 2 is the first flexible one.
+//! Omitted configs revert to their defaults, so two clients that change different configs overwrite each
+//! other. IncrementalAlterConfigs avoids this. Version 2 is the first flexible one.
 
 use super::pair;
 
 records::message! {
-    /// What to configure.
+    /// The AlterConfigs request.
     pub struct AlterConfigsRequest("0-2", flexible "2+") {
-        /// The things configured.
+        /// The resources.
         resources: Vec<AlterConfigsResource>, "0+";
-        /// Only check that it could be changed.
+        /// Whether to validate the request without applying it.
         validate_only: bool, "0+";
     }
 
-    /// One thing configured.
+    /// One resource.
     pub struct AlterConfigsResource {
-        /// Its kind, as a number of `ConfigResource.Type`: 2 a topic, 4 a broker.
+        /// A `ConfigResource.Type` id: 2 for a topic, 4 for a broker.
         resource_type: i8, "0+";
-        /// Its name.
+        /// Resource name.
         resource_name: String, "0+";
-        /// All that is to differ from the defaults.
+        /// The complete set of overrides.
         configs: Vec<AlterableConfig>, "0+";
     }
 
     /// One configuration.
     pub struct AlterableConfig {
-        /// Its name.
+        /// Config name.
         name: String, "0+";
-        /// Its value.
+        /// Config value.
         value: Option<String>, "0+", nullable("0+");
     }
 
-    /// What became of it.
+    /// The AlterConfigs response.
     pub struct AlterConfigsResponse("0-2", flexible "2+") {
-        /// Milliseconds for which a quota held the answer back.
+        /// Quota throttle time, in milliseconds.
         throttle_time_ms: i32, "0+";
-        /// The things configured.
+        /// The resources.
         responses: Vec<AlterConfigsResourceResponse>, "0+";
     }
 
-    /// One thing configured.
+    /// One resource.
     pub struct AlterConfigsResourceResponse {
-        /// Zero, or why nothing of it was changed.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
-        /// What went wrong, in words; null when nothing did.
+        /// Human-readable error details, or null.
         error_message: Option<String>, "0+", nullable("0+"), abridged;
-        /// Its kind.
+        /// Resource type.
         resource_type: i8, "0+";
-        /// Its name.
+        /// Resource name.
         resource_name: String, "0+";
     }
 }

@@ -1,17 +1,16 @@
-//! AlterPartition (key 56), versions 2 to 3.
+//! AlterPartition (key 56), versions 2 to 3: a leader proposes an ISR change to the controller (KIP-497).
 //!
-//! A leader asks the controller for another in-sync set (KIP-497).
-//! Version 2 names topics by id (KIP-841), 3 tells the epochs of the brokers in the set (KIP-903).
+//! Version 2 identifies topics by id (KIP-841), and 3 adds the broker epochs of the ISR members (KIP-903).
 
 use super::pair;
 use model::Uuid;
 
 records::message! {
-    /// The sets that a broker wants for the partitions that it leads.
+    /// The AlterPartition request.
     pub struct AlterPartitionRequest("2-3", flexible "0+") {
-        /// The broker.
+        /// Broker id.
         broker_id: i32, "0+";
-        /// The incarnation of the broker: the epoch that its registration was answered with; -1 for none.
+        /// The broker epoch assigned at registration; -1 for none.
         broker_epoch: i64, "0+", default(-1);
         /// The topics.
         topics: Vec<RequestedTopicData>, "0+";
@@ -19,41 +18,41 @@ records::message! {
 
     /// One topic.
     pub struct RequestedTopicData {
-        /// Its id.
+        /// Topic id.
         topic_id: Uuid, "2+", ignorable;
-        /// Its partitions.
+        /// The partitions of this topic.
         partitions: Vec<RequestedPartitionData>, "0+";
     }
 
     /// One partition.
     pub struct RequestedPartitionData {
-        /// Its number.
+        /// Partition index.
         partition_index: i32, "0+";
-        /// The epoch in which the sender leads it.
+        /// The sender's leader epoch.
         leader_epoch: i32, "0+";
-        /// The set, before version 3.
+        /// The proposed ISR, before version 3.
         new_isr: Vec<i32>, "0-2";
-        /// The set.
+        /// The proposed ISR, with broker epochs.
         new_isr_with_epochs: Vec<BrokerState>, "3+";
         /// 1 while the partition recovers from an unclean election.
         leader_recovery_state: i8, "1+";
-        /// The epoch of the partition that the sender knows: it must not have changed since.
+        /// The partition epoch that the proposal is based on. It must still be current.
         partition_epoch: i32, "0+";
     }
 
-    /// One broker of the set.
+    /// One member of the proposed ISR.
     pub struct BrokerState {
-        /// The broker.
+        /// Broker id.
         broker_id: i32, "3+";
-        /// Its epoch; -1 when it is not known.
+        /// Broker epoch; -1 if unknown.
         broker_epoch: i64, "3+", default(-1);
     }
 
-    /// What they are now.
+    /// The AlterPartition response.
     pub struct AlterPartitionResponse("2-3", flexible "0+") {
-        /// Milliseconds for which a quota held the answer back.
+        /// Quota throttle time, in milliseconds.
         throttle_time_ms: i32, "0+";
-        /// Zero, or what went wrong.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
         /// The topics.
         topics: Vec<AnsweredTopicData>, "0+";
@@ -61,23 +60,23 @@ records::message! {
 
     /// One topic.
     pub struct AnsweredTopicData {
-        /// Its id.
+        /// Topic id.
         topic_id: Uuid, "2+", ignorable;
-        /// Its partitions.
+        /// The partitions of this topic.
         partitions: Vec<AnsweredPartitionData>, "0+";
     }
 
     /// One partition.
     pub struct AnsweredPartitionData {
-        /// Its number.
+        /// Partition index.
         partition_index: i32, "0+";
-        /// Zero, or what went wrong.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
-        /// The leader; -1 when there is none.
+        /// Leader id; -1 for none.
         leader_id: i32, "0+";
-        /// Its epoch.
+        /// Leader epoch.
         leader_epoch: i32, "0+";
-        /// The set.
+        /// The ISR after the request.
         isr: Vec<i32>, "0+";
         /// 1 while the partition recovers from an unclean election.
         leader_recovery_state: i8, "1+", ignorable;

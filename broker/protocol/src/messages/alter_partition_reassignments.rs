@@ -1,66 +1,66 @@
-//! AlterPartitionReassignments (key 45), versions 0 to 1: gives partitions to other brokers, or leaves them where they
-//! are after all (KIP-455).
+//! AlterPartitionReassignments (key 45), versions 0 to 1: starts or cancels partition reassignments
+//! (KIP-455).
 //!
-//! Version 1 can insist that each keeps its number of replicas (KIP-860).
+//! Version 1 can forbid changes to the replication factor (KIP-860).
 
 use super::pair;
 
 records::message! {
-    /// Who is to hold what.
+    /// The AlterPartitionReassignments request.
     pub struct AlterPartitionReassignmentsRequest("0-1", flexible "0+") {
-        /// Milliseconds to wait until it is decided; moving takes longer.
+        /// Timeout for accepting the reassignment, in milliseconds. It does not cover moving the data.
         timeout_ms: i32, "0+", default(60_000);
-        /// A partition may get more or fewer replicas than it has.
+        /// Whether a reassignment may change the replication factor.
         allow_replication_factor_change: bool, "1+", default_true;
         /// The topics.
         topics: Vec<ReassignableTopic>, "0+";
     }
 
-    /// One topic of a request.
+    /// One topic in the request.
     pub struct ReassignableTopic {
-        /// Its name.
+        /// Topic name.
         name: String, "0+";
-        /// Its partitions.
+        /// The partitions of this topic.
         partitions: Vec<ReassignablePartition>, "0+";
     }
 
-    /// One partition of a request.
+    /// One partition in the request.
     pub struct ReassignablePartition {
-        /// Its number.
+        /// Partition index.
         partition_index: i32, "0+";
-        /// The brokers, the preferred leader first; null to end a move that is going on.
+        /// The target replicas, preferred leader first; null to cancel an ongoing reassignment.
         replicas: Option<Vec<i32>>, "0+", nullable("0+"), default_null;
     }
 
-    /// What became of it.
+    /// The AlterPartitionReassignments response.
     pub struct AlterPartitionReassignmentsResponse("0-1", flexible "0+") {
-        /// Milliseconds for which a quota held the answer back.
+        /// Quota throttle time, in milliseconds.
         throttle_time_ms: i32, "0+";
-        /// As in the request.
+        /// The value from the request.
         allow_replication_factor_change: bool, "1+", default_true, ignorable;
-        /// Zero, or what went wrong.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
-        /// What went wrong, in words; null when nothing did.
+        /// Human-readable error details, or null.
         error_message: Option<String>, "0+", nullable("0+"), abridged;
         /// The topics.
         responses: Vec<ReassignableTopicResponse>, "0+";
     }
 
-    /// One topic of an answer.
+    /// One topic in the response.
     pub struct ReassignableTopicResponse {
-        /// Its name.
+        /// Topic name.
         name: String, "0+";
-        /// Its partitions.
+        /// The partitions of this topic.
         partitions: Vec<ReassignablePartitionResponse>, "0+";
     }
 
-    /// One partition of an answer.
+    /// One partition in the response.
     pub struct ReassignablePartitionResponse {
-        /// Its number.
+        /// Partition index.
         partition_index: i32, "0+";
-        /// Zero, or why it does not move.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
-        /// What went wrong, in words; null when nothing did.
+        /// Human-readable error details, or null.
         error_message: Option<String>, "0+", nullable("0+"), abridged;
     }
 }

@@ -5,7 +5,7 @@
 use super::pair;
 
 records::message! {
-    /// Which replicas are to be where.
+    /// The AlterReplicaLogDirs request.
     pub struct AlterReplicaLogDirsRequest("1-2", flexible "2+") {
         /// The directories.
         dirs: Vec<AlterReplicaLogDir>, "0+";
@@ -13,41 +13,41 @@ records::message! {
 
     /// One directory.
     pub struct AlterReplicaLogDir {
-        /// Its absolute path.
+        /// Absolute path of the directory.
         path: String, "0+";
-        /// The topics that it is to get.
+        /// The topics with replicas to move to this directory.
         topics: Vec<AlterReplicaLogDirTopic>, "0+";
     }
 
     /// One topic of a directory.
     pub struct AlterReplicaLogDirTopic {
-        /// Its name.
+        /// Topic name.
         name: String, "0+";
-        /// Its partitions.
+        /// The partitions of this topic.
         partitions: Vec<i32>, "0+";
     }
 
-    /// What became of it.
+    /// The AlterReplicaLogDirs response.
     pub struct AlterReplicaLogDirsResponse("1-2", flexible "2+") {
-        /// Milliseconds for which a quota held the answer back.
+        /// Quota throttle time, in milliseconds.
         throttle_time_ms: i32, "0+";
         /// The topics.
         results: Vec<AlterReplicaLogDirTopicResult>, "0+";
     }
 
-    /// One topic of an answer.
+    /// One topic in the response.
     pub struct AlterReplicaLogDirTopicResult {
-        /// Its name.
+        /// Topic name.
         topic_name: String, "0+";
-        /// Its partitions.
+        /// The partitions of this topic.
         partitions: Vec<AlterReplicaLogDirPartitionResult>, "0+";
     }
 
     /// One partition.
     pub struct AlterReplicaLogDirPartitionResult {
-        /// Its number.
+        /// Partition index.
         partition_index: i32, "0+";
-        /// Zero, or why it does not move.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
     }
 }

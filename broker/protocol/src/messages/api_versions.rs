@@ -1,9 +1,11 @@
-//! ApiVersions (key 18), versions 0 to 5: what a broker offers. The first request on most connections.
+//! ApiVersions (key 18), versions 0 to 5: the APIs and features that a broker supports. It is the first
+//! request on most connections.
 //!
-//! The client does not know yet what the broker speaks, so the answer's header is always version 0, and a request of
-//! an unknown version is answered in version 0 without reading its body (KIP-511): [`ApiVersionsResponse::unsupported`].
-//! Version 3 added features (KIP-584) and is the first flexible one, 4 lets a feature begin at 0 (KAFKA-17011), 5 lets
-//! a client say whom it means to talk to (KIP-1242).
+//! The client does not yet know the broker's versions, so the response header is always version 0. A request
+//! with an unknown version gets a version 0 response, and its body is not read (KIP-511): see
+//! [`ApiVersionsResponse::unsupported`]. Version 3 adds features (KIP-584) and is the first flexible one, 4
+//! allows a minimum feature level of 0 (KAFKA-17011), and 5 lets the client name the cluster and node that it
+//! expects (KIP-1242).
 
 use super::pair;
 use crate::{ApiKey, ErrorCode, Supported};
@@ -12,63 +14,63 @@ use records::codec::{DecodeError, Reader};
 use records::message::Message;
 
 records::message! {
-    /// Asks what the broker offers.
+    /// The ApiVersions request.
     pub struct ApiVersionsRequest("0-5", flexible "3+") {
         /// The name of the client's library.
         client_software_name: String, "3+", ignorable;
-        /// Its version.
+        /// The version of the client's library.
         client_software_version: String, "3+", ignorable;
-        /// The cluster that the client means.
+        /// The cluster id that the client expects.
         cluster_id: Option<String>, "5+", nullable("5+"), default_null, ignorable;
-        /// The node that the client means; -1 for any.
+        /// The node id that the client expects; -1 for any.
         node_id: i32, "5+", default(-1), ignorable;
     }
 
-    /// What the broker offers.
+    /// The ApiVersions response.
     pub struct ApiVersionsResponse("0-5", flexible "3+") {
-        /// Zero, or what was wrong with the request.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
         /// The APIs.
         api_keys: Vec<ApiVersion>, "0+";
-        /// Milliseconds for which a quota held the answer back.
+        /// Quota throttle time, in milliseconds.
         throttle_time_ms: i32, "1+", ignorable;
-        /// The features that the broker knows.
+        /// The features that the broker supports.
         supported_features: Vec<SupportedFeatureKey>, "3+", tag(0, "3+"), ignorable;
         /// The epoch of the finalized features; -1 when it is not known.
         finalized_features_epoch: i64, "3+", default(-1), tag(1, "3+"), ignorable;
-        /// The features that the whole cluster has agreed on.
+        /// The feature levels finalized for the whole cluster.
         finalized_features: Vec<FinalizedFeatureKey>, "3+", tag(2, "3+"), ignorable;
-        /// Of the migration from ZooKeeper; never set.
+        /// Used in ZooKeeper migration. Tidemark never sets it.
         zk_migration_ready: bool, "3+", tag(3, "3+"), ignorable;
     }
 
     /// An API and its versions.
     pub struct ApiVersion {
-        /// The API.
+        /// API key.
         api_key: i16, "0+";
-        /// Its lowest version.
+        /// Lowest supported version.
         min_version: i16, "0+";
-        /// Its highest version.
+        /// Highest supported version.
         max_version: i16, "0+";
     }
 
-    /// A feature that the broker knows.
+    /// A feature that the broker supports.
     pub struct SupportedFeatureKey {
-        /// Its name.
+        /// Feature name.
         name: String, "3+";
-        /// Its lowest level.
+        /// Lowest supported level.
         min_version: i16, "3+";
-        /// Its highest level.
+        /// Highest supported level.
         max_version: i16, "3+";
     }
 
-    /// A feature that the cluster has agreed on.
+    /// A finalized feature.
     pub struct FinalizedFeatureKey {
-        /// Its name.
+        /// Feature name.
         name: String, "3+";
-        /// Its highest level.
+        /// Highest finalized level.
         max_version_level: i16, "3+";
-        /// Its lowest level.
+        /// Lowest finalized level.
         min_version_level: i16, "3+";
     }
 }
@@ -82,13 +84,13 @@ impl From<&Supported> for ApiVersion {
 }
 
 impl ApiVersionsResponse {
-    /// The APIs of `table` and no features.
+    /// A response with the APIs of `table` and no features.
     pub fn offering(table: &[Supported]) -> ApiVersionsResponse {
         ApiVersionsResponse { api_keys: table.iter().map(ApiVersion::from).collect(), ..Default::default() }
     }
 
-    /// The answer, to be encoded as version 0, to a request of a version that is not known: an error, and the versions
-    /// of ApiVersions alone, so that the client can ask again.
+    /// The response to a request with an unknown version, to be encoded as version 0. It has an error and the
+    /// version range of ApiVersions only, so that the client can retry.
     pub fn unsupported(table: &[Supported]) -> ApiVersionsResponse {
         let own = table.iter().filter(|supported| supported.key == ApiKey::ApiVersions);
         ApiVersionsResponse {
@@ -98,8 +100,8 @@ impl ApiVersionsResponse {
         }
     }
 
-    /// Leaves out what clients of `version` can't read: before version 4, features whose lowest level is 0
-    /// (KAFKA-17492).
+    /// Removes the features with a minimum level of 0 if `version` is below 4, because such clients cannot
+    /// read them (KAFKA-17492).
     pub fn suited_to(mut self, version: i16) -> ApiVersionsResponse {
         if version < 4 {
             self.supported_features.retain(|feature| feature.min_version != 0);
@@ -107,8 +109,8 @@ impl ApiVersionsResponse {
         self
     }
 
-    /// Reads an answer (without its length) to a request of `version`. The broker may not know that version and have
-    /// answered in version 0.
+    /// Decodes a response frame (without its length prefix) to a request of `version`. Falls back to version
+    /// 0, which a broker uses if it does not support `version`.
     pub fn decode_frame(frame: Bytes, version: i16) -> Result<(i32, ApiVersionsResponse), DecodeError> {
         let mut reader = Reader::new(frame);
         let correlation_id = reader.i32()?;

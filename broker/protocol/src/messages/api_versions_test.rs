@@ -1,11 +1,11 @@
-//! ApiVersions: a client that speaks a version from the future, and features that begin at 0.
+//! Tests ApiVersions with unknown request versions and with features whose minimum level is 0.
 
 use bytes::Bytes;
 
 use super::*;
 use crate::{Frame, supported};
 
-/// Trap: an unknown version is answered in version 0 with error 35 and the range of ApiVersions alone (KIP-511).
+/// The response has error 35 and lists only ApiVersions (KIP-511).
 #[test]
 fn an_unknown_version_is_answered_in_version_0_with_the_own_range() {
     let frame = Frame::response(3, 0, &ApiVersionsResponse::unsupported(supported())).unwrap().concat();
@@ -17,7 +17,7 @@ fn an_unknown_version_is_answered_in_version_0_with_the_own_range() {
     assert_eq!(response.api_keys, [ApiVersion { api_key: 18, min_version: 0, max_version: 5 }]);
 }
 
-/// Trap: the flexible answer has no flexible header: its body follows the correlation id at once.
+/// Even in flexible versions, the body directly follows the correlation id.
 #[test]
 fn a_flexible_answer_has_a_header_without_tagged_fields() {
     let frame = Frame::response(3, 3, &ApiVersionsResponse::default()).unwrap().concat();
@@ -27,7 +27,7 @@ fn a_flexible_answer_has_a_header_without_tagged_fields() {
     assert_eq!(ApiVersionsResponse::decode_frame(frame, 3), Ok((3, ApiVersionsResponse::default())));
 }
 
-/// Trap: before version 4 clients can't read a feature whose lowest level is 0 (KAFKA-17492).
+/// Before version 4, clients cannot read a feature whose minimum level is 0 (KAFKA-17492).
 #[test]
 fn features_that_begin_at_0_are_told_from_version_4_on() {
     let feature =
@@ -49,7 +49,7 @@ fn features_that_begin_at_0_are_told_from_version_4_on() {
     assert_eq!(names(4), ["group.version", "metadata.version"]);
 }
 
-/// Versions 0 to 2 have no features at all, so that they may be set regardless.
+/// Versions 0 to 2 have no feature fields, and the encoder drops them instead of failing.
 #[test]
 fn features_are_dropped_where_there_are_none() {
     let feature = SupportedFeatureKey { name: "metadata.version".into(), min_version: 7, max_version: 30 };

@@ -1,16 +1,15 @@
-//! AssignReplicasToDirs (key 73), version 0.
-//!
-//! A broker tells the controller in which of its directories replicas are, or that they are in none any more (KIP-858).
+//! AssignReplicasToDirs (key 73), version 0: a broker reports to the controller which log directory holds
+//! each replica, or that a replica is lost (KIP-858).
 
 use super::pair;
 use model::Uuid;
 
 records::message! {
-    /// Where replicas are.
+    /// The AssignReplicasToDirs request.
     pub struct AssignReplicasToDirsRequest("0", flexible "0+") {
-        /// The broker that has them.
+        /// The broker that hosts the replicas.
         broker_id: i32, "0+";
-        /// The incarnation of the broker: the epoch that its registration was answered with; -1 for none.
+        /// The broker epoch assigned at registration; -1 for none.
         broker_epoch: i64, "0+", default(-1);
         /// The directories.
         directories: Vec<RequestedDirectoryData>, "0+";
@@ -18,31 +17,31 @@ records::message! {
 
     /// One directory.
     pub struct RequestedDirectoryData {
-        /// Its id, or one of those that stand for none.
+        /// Directory id, or a reserved id such as `LOST`.
         id: Uuid, "0+";
-        /// The topics of which something is there.
+        /// The topics with replicas in this directory.
         topics: Vec<RequestedTopicData>, "0+";
     }
 
     /// One topic.
     pub struct RequestedTopicData {
-        /// Its id.
+        /// Topic id.
         topic_id: Uuid, "0+";
-        /// Its partitions.
+        /// The partitions of this topic.
         partitions: Vec<RequestedPartitionData>, "0+";
     }
 
     /// One partition.
     pub struct RequestedPartitionData {
-        /// Its number.
+        /// Partition index.
         partition_index: i32, "0+";
     }
 
-    /// What became of it.
+    /// The AssignReplicasToDirs response.
     pub struct AssignReplicasToDirsResponse("0", flexible "0+") {
-        /// Milliseconds for which a quota held the answer back.
+        /// Quota throttle time, in milliseconds.
         throttle_time_ms: i32, "0+";
-        /// Zero, or what went wrong.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
         /// The directories.
         directories: Vec<AnsweredDirectoryData>, "0+";
@@ -50,7 +49,7 @@ records::message! {
 
     /// One directory.
     pub struct AnsweredDirectoryData {
-        /// Its id.
+        /// Directory id.
         id: Uuid, "0+";
         /// The topics.
         topics: Vec<AnsweredTopicData>, "0+";
@@ -58,17 +57,17 @@ records::message! {
 
     /// One topic.
     pub struct AnsweredTopicData {
-        /// Its id.
+        /// Topic id.
         topic_id: Uuid, "0+";
-        /// Its partitions.
+        /// The partitions of this topic.
         partitions: Vec<AnsweredPartitionData>, "0+";
     }
 
     /// One partition.
     pub struct AnsweredPartitionData {
-        /// Its number.
+        /// Partition index.
         partition_index: i32, "0+";
-        /// Zero, or what went wrong.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
     }
 }

@@ -1,91 +1,90 @@
-//! BeginQuorumEpoch (key 53), versions 0 to 1.
+//! BeginQuorumEpoch (key 53), versions 0 to 1: a new leader announces its epoch to the voters (KIP-595).
 //!
-//! A leader tells the voters that its epoch has begun (KIP-595).
-//! Version 1 is flexible, and tells where the leader listens (KIP-853).
+//! Version 1 is flexible and adds the leader's endpoints (KIP-853).
 
 use super::pair;
 use model::Uuid;
 
 records::message! {
-    /// I lead.
+    /// The BeginQuorumEpoch request.
     pub struct BeginQuorumEpochRequest("0-1", flexible "1+") {
-        /// The cluster that the sender means, if it knows.
+        /// The cluster id that the sender expects, if known.
         cluster_id: Option<String>, "0+", nullable("0+"), default_null;
-        /// Who is asked, so that a wrong address is noticed; -1 when the sender does not say.
+        /// The intended receiver, used to detect a wrong address; -1 if not given.
         voter_id: i32, "1+", default(-1), ignorable;
-        /// One topic: the metadata log.
+        /// A single entry: the metadata topic.
         topics: Vec<RequestedTopicData>, "0+";
-        /// Where the leader listens.
+        /// The leader's endpoints.
         leader_endpoints: Vec<LeaderEndpoint>, "1+", ignorable;
     }
 
-    /// The topic.
+    /// The metadata topic.
     pub struct RequestedTopicData {
-        /// Its name.
+        /// Topic name.
         topic_name: String, "0+";
-        /// Its one partition.
+        /// A single entry: the metadata partition.
         partitions: Vec<RequestedPartitionData>, "0+";
     }
 
-    /// The partition.
+    /// The metadata partition.
     pub struct RequestedPartitionData {
-        /// Its number.
+        /// Partition index.
         partition_index: i32, "0+";
-        /// The receiver's metadata directory.
+        /// The id of the receiver's metadata directory.
         voter_directory_id: Uuid, "1+", ignorable;
-        /// The leader; -1 when it is not known.
+        /// Leader id; -1 if unknown.
         leader_id: i32, "0+";
-        /// Its epoch.
+        /// Leader epoch.
         leader_epoch: i32, "0+";
     }
 
     /// One listener of the leader.
     pub struct LeaderEndpoint {
-        /// Its name.
+        /// Listener name.
         name: String, "1+";
-        /// Its host.
+        /// Host name.
         host: String, "1+";
-        /// Its port.
+        /// Port number.
         port: u16, "1+";
     }
 
-    /// What the voter knows of the leader.
+    /// The BeginQuorumEpoch response.
     pub struct BeginQuorumEpochResponse("0-1", flexible "1+") {
-        /// Zero, or what went wrong.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
-        /// One topic: the metadata log.
+        /// A single entry: the metadata topic.
         topics: Vec<AnsweredTopicData>, "0+";
-        /// Where the leader named above listens.
+        /// The endpoints of the leader named in `topics`.
         node_endpoints: Vec<NodeEndpoint>, "1+", tag(0, "1+");
     }
 
-    /// The topic.
+    /// The metadata topic.
     pub struct AnsweredTopicData {
-        /// Its name.
+        /// Topic name.
         topic_name: String, "0+";
-        /// Its one partition.
+        /// A single entry: the metadata partition.
         partitions: Vec<AnsweredPartitionData>, "0+";
     }
 
-    /// The partition.
+    /// The metadata partition.
     pub struct AnsweredPartitionData {
-        /// Its number.
+        /// Partition index.
         partition_index: i32, "0+";
-        /// Zero, or what went wrong.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
-        /// The leader; -1 when it is not known.
+        /// Leader id; -1 if unknown.
         leader_id: i32, "0+";
-        /// Its epoch.
+        /// Leader epoch.
         leader_epoch: i32, "0+";
     }
 
-    /// Where a node listens.
+    /// The endpoint of a node.
     pub struct NodeEndpoint {
-        /// The node.
+        /// Node id.
         node_id: i32, "1+";
-        /// Its host.
+        /// Host name.
         host: String, "1+";
-        /// Its port.
+        /// Port number.
         port: u16, "1+";
     }
 }

@@ -1,41 +1,41 @@
-//! BrokerHeartbeat (key 63), versions 0 to 2.
+//! BrokerHeartbeat (key 63), versions 0 to 2: a broker renews its session with the controller, and reports
+//! its metadata offset and desired state (KIP-631).
 //!
-//! A broker tells the controller that it lives, how far it has read the metadata, and whether it wants to serve (KIP-631).
-//! Version 1 tells which log directories failed (KIP-858), 2 which are cordoned (KIP-1066).
+//! Version 1 adds failed log directories (KIP-858), and 2 adds cordoned ones (KIP-1066).
 
 use super::pair;
 use model::Uuid;
 
 records::message! {
-    /// I live.
+    /// The BrokerHeartbeat request.
     pub struct BrokerHeartbeatRequest("0-2", flexible "0+") {
-        /// The broker.
+        /// Broker id.
         broker_id: i32, "0+";
-        /// The incarnation of the broker: the epoch that its registration was answered with; -1 for none.
+        /// The broker epoch assigned at registration; -1 for none.
         broker_epoch: i64, "0+", default(-1);
-        /// The highest offset of the metadata log that it has applied.
+        /// The highest metadata log offset that the broker has applied.
         current_metadata_offset: i64, "0+";
-        /// It does not want to serve.
+        /// Whether the broker requests to be fenced.
         want_fence: bool, "0+";
-        /// It wants to stop, and its partitions to be led by others before.
+        /// Whether the broker requests a controlled shutdown.
         want_shut_down: bool, "0+";
-        /// Its log directories that have failed.
+        /// The broker's failed log directories.
         offline_log_dirs: Vec<Uuid>, "1+", tag(0, "1+");
-        /// Its log directories that get no new partitions; null when it has not told yet.
+        /// The log directories that accept no new partitions; null if not reported yet.
         cordoned_log_dirs: Option<Vec<Uuid>>, "2+", nullable("2+"), default_null, tag(1, "2+");
     }
 
-    /// What the controller makes of it.
+    /// The BrokerHeartbeat response.
     pub struct BrokerHeartbeatResponse("0-2", flexible "0+") {
-        /// Milliseconds for which a quota held the answer back.
+        /// Quota throttle time, in milliseconds.
         throttle_time_ms: i32, "0+";
-        /// Zero, or what went wrong.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
-        /// It knows about all of the metadata.
+        /// Whether the broker has caught up with the metadata log.
         is_caught_up: bool, "0+";
-        /// It must not serve.
+        /// Whether the broker is fenced and must not serve clients.
         is_fenced: bool, "0+", default_true;
-        /// It may stop now.
+        /// Whether the broker may now shut down.
         should_shut_down: bool, "0+";
     }
 }

@@ -1,50 +1,49 @@
-//! BrokerRegistration (key 62), versions 0 to 4.
+//! BrokerRegistration (key 62), versions 0 to 4: a broker registers with the controller at startup (KIP-631).
 //!
-//! A broker makes itself known to the controller when it starts (KIP-631).
-//! Version 1 was for brokers that came from ZooKeeper, 2 names log directories (KIP-858), 3 the epoch before a clean shutdown
-//! (KIP-966), 4 allows features whose lowest level is 0 (KAFKA-17011).
+//! Version 1 supports migration from ZooKeeper, 2 adds log directories (KIP-858), 3 adds the broker epoch
+//! before a clean shutdown (KIP-966), and 4 allows features with a minimum level of 0 (KAFKA-17011).
 
 use super::pair;
 use model::Uuid;
 
 records::message! {
-    /// Who has started.
+    /// The BrokerRegistration request.
     pub struct BrokerRegistrationRequest("0-4", flexible "0+") {
-        /// The broker.
+        /// Broker id.
         broker_id: i32, "0+";
-        /// The cluster that it belongs to.
+        /// The broker's cluster id.
         cluster_id: String, "0+";
-        /// Names this process: another one in its place has another.
+        /// A unique id of this process. It changes on every restart.
         incarnation_id: Uuid, "0+";
-        /// Where clients reach it.
+        /// The broker's advertised listeners.
         listeners: Vec<Listener>, "0+";
-        /// What it supports; before version 4, those whose lowest level is 0 are left out.
+        /// The supported features. Before version 4, those with a minimum level of 0 are omitted.
         features: Vec<Feature>, "0+";
-        /// Its rack, if it has one.
+        /// Rack, if any.
         rack: Option<String>, "0+", nullable("0+");
-        /// It comes from ZooKeeper.
+        /// Whether the broker is migrating from ZooKeeper.
         is_migrating_zk_broker: bool, "1+";
-        /// Its log directories that work.
+        /// The broker's online log directories.
         log_dirs: Vec<Uuid>, "2+", ignorable;
-        /// Its epoch before it was shut down cleanly; -1 when it was not.
+        /// The broker epoch at the last clean shutdown; -1 after an unclean one.
         previous_broker_epoch: i64, "3+", default(-1), ignorable;
     }
 
     /// One listener.
     pub struct Listener {
-        /// Its name.
+        /// Listener name.
         name: String, "0+";
-        /// Its host.
+        /// Host name.
         host: String, "0+";
-        /// Its port.
+        /// Port number.
         port: u16, "0+";
-        /// How to speak to it, as a number of `SecurityProtocol`: 0 plaintext, 1 TLS, 2 SASL, 3 both.
+        /// A `SecurityProtocol` id: 0 plaintext, 1 TLS, 2 SASL, 3 SASL over TLS.
         security_protocol: i16, "0+";
     }
 
     /// One feature.
     pub struct Feature {
-        /// Its name.
+        /// Feature name.
         name: String, "0+";
         /// The lowest level supported.
         min_supported_version: i16, "0+";
@@ -52,13 +51,13 @@ records::message! {
         max_supported_version: i16, "0+";
     }
 
-    /// Under which epoch it is known.
+    /// The BrokerRegistration response.
     pub struct BrokerRegistrationResponse("0-4", flexible "0+") {
-        /// Milliseconds for which a quota held the answer back.
+        /// Quota throttle time, in milliseconds.
         throttle_time_ms: i32, "0+";
-        /// Zero, or what went wrong.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
-        /// Its epoch; -1 when it is not registered.
+        /// The assigned broker epoch; -1 if registration failed.
         broker_epoch: i64, "0+", default(-1);
     }
 }

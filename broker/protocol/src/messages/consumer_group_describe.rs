@@ -1,22 +1,22 @@
-//! ConsumerGroupDescribe (key 69), versions 0 to 1: groups whose coordinator assigns, and their members (KIP-848).
+//! ConsumerGroupDescribe (key 69), versions 0 to 1: describes KIP-848 consumer groups and their members.
 //!
-//! Version 1 tells members that speak the classic protocol from others (KIP-1099).
+//! Version 1 reports whether a member uses the classic protocol (KIP-1099).
 
 use super::pair;
 use model::Uuid;
 
 records::message! {
-    /// Which groups.
+    /// The ConsumerGroupDescribe request.
     pub struct ConsumerGroupDescribeRequest("0-1", flexible "0+") {
-        /// Their ids.
+        /// Group ids.
         group_ids: Vec<String>, "0+";
-        /// Tell what the sender may do to them.
+        /// Whether to return the client's authorized operations on the group.
         include_authorized_operations: bool, "0+";
     }
 
-    /// The groups.
+    /// The ConsumerGroupDescribe response.
     pub struct ConsumerGroupDescribeResponse("0-1", flexible "0+") {
-        /// Milliseconds for which a quota held the answer back.
+        /// Quota throttle time, in milliseconds.
         throttle_time_ms: i32, "0+";
         /// The groups.
         groups: Vec<DescribedGroup>, "0+";
@@ -24,53 +24,53 @@ records::message! {
 
     /// One group.
     pub struct DescribedGroup {
-        /// Zero, or why there is nothing to tell.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
-        /// What went wrong, in words; null when nothing did.
+        /// Human-readable error details, or null.
         error_message: Option<String>, "0+", nullable("0+"), default_null, abridged;
-        /// Its id.
+        /// Group id.
         group_id: String, "0+";
         /// `Empty`, `Assigning`, `Reconciling`, `Stable` or `Dead`; empty where it is not known.
         group_state: String, "0+";
-        /// Grows when its members change, or what they want to read.
+        /// Group epoch. It increases when the members or their subscriptions change.
         group_epoch: i32, "0+";
         /// The group epoch that the target assignment was made for.
         assignment_epoch: i32, "0+";
-        /// The coordinator's assignor that it uses.
+        /// The server-side assignor in use.
         assignor_name: String, "0+";
-        /// Its members.
+        /// The group's members.
         members: Vec<Member>, "0+";
-        /// What the sender may do to it, as a bit field; the least number when that is not told.
+        /// The client's authorized operations on the group, as a bit field; `i32::MIN` if omitted.
         authorized_operations: i32, "0+", default(-2_147_483_648);
     }
 
     /// One member.
     pub struct Member {
-        /// Its id.
+        /// Member id.
         member_id: String, "0+";
-        /// The name that a static member keeps across restarts; null for others.
+        /// Instance id of a static member, stable across restarts; otherwise null.
         instance_id: Option<String>, "0+", nullable("0+"), default_null;
-        /// Its rack, if it has one.
+        /// Rack, if any.
         rack_id: Option<String>, "0+", nullable("0+"), default_null;
-        /// The epoch that it is in.
+        /// Member epoch.
         member_epoch: i32, "0+";
-        /// Its client's id.
+        /// The member's client id.
         client_id: String, "0+";
-        /// Its client's address.
+        /// The member's client address.
         client_host: String, "0+";
-        /// The topics that it reads, by name.
+        /// Subscribed topic names.
         subscribed_topic_names: Vec<String>, "0+";
-        /// The topics that it reads, as a regular expression; null for none.
+        /// Subscription regular expression; null for none.
         subscribed_topic_regex: Option<String>, "0+", nullable("0+"), default_null;
-        /// What it reads.
+        /// The member's current assignment.
         assignment: Assignment, "0+";
-        /// What it is to read when all have given up what they are to give up.
+        /// The assignment that the member will have after reconciliation.
         target_assignment: Assignment, "0+";
-        /// 0 for one that speaks the classic protocol, 1 for one that speaks this one, -1 when it is not known.
+        /// 0 for the classic protocol, 1 for the consumer protocol, -1 if unknown.
         member_type: i8, "1+", default(-1), ignorable;
     }
 
-    /// What a member reads.
+    /// The partitions assigned to a member.
     pub struct Assignment {
         /// The partitions.
         topic_partitions: Vec<TopicPartitions>, "0+";
@@ -78,11 +78,11 @@ records::message! {
 
     /// The partitions of one topic.
     pub struct TopicPartitions {
-        /// Its id.
+        /// Topic id.
         topic_id: Uuid, "0+";
-        /// Its name.
+        /// Topic name.
         topic_name: String, "0+";
-        /// Their numbers.
+        /// Partition indexes.
         partitions: Vec<i32>, "0+";
     }
 }

@@ -1,65 +1,66 @@
-//! ConsumerGroupHeartbeat (key 68), versions 0 to 1: all that members of a group say whose coordinator assigns (KIP-848).
+//! ConsumerGroupHeartbeat (key 68), versions 0 to 1: the membership request of KIP-848 consumer groups.
 //!
-//! To join, to leave, to change what is read and to give partitions up are one request, which tells what has changed
-//! since the last one. Version 1 selects topics by a pattern, and has members bring an id of their own (KIP-1082).
+//! A member uses it to join, leave, change its subscription and release partitions. Each request carries only
+//! the changes since the previous one. Version 1 adds regular expression subscriptions and client-generated
+//! member ids (KIP-1082).
 
 use super::pair;
 use model::Uuid;
 
 records::message! {
-    /// Who lives, and what is new. Null is for what has not changed.
+    /// The request. A null field means that the value is unchanged.
     pub struct ConsumerGroupHeartbeatRequest("0-1", flexible "0+") {
-        /// The group.
+        /// Group id.
         group_id: String, "0+";
-        /// The member, from its first request to its last.
+        /// Member id. It stays the same for the member's lifetime.
         member_id: String, "0+";
-        /// The epoch that it is in; 0 to join, -1 to leave, -2 for a static member that leaves and will be back.
+        /// Member epoch; 0 to join, -1 to leave, -2 for a static member that leaves temporarily.
         member_epoch: i32, "0+";
-        /// The name that a static member keeps across restarts.
+        /// Instance id of a static member.
         instance_id: Option<String>, "0+", nullable("0+"), default_null;
-        /// Its rack.
+        /// The member's rack.
         rack_id: Option<String>, "0+", nullable("0+"), default_null;
-        /// Milliseconds that it may take to give partitions up; -1 when that has not changed.
+        /// Time allowed for revoking partitions, in milliseconds; -1 if unchanged.
         rebalance_timeout_ms: i32, "0+", default(-1);
-        /// The topics that it reads, by name.
+        /// Subscribed topic names.
         subscribed_topic_names: Option<Vec<String>>, "0+", nullable("0+"), default_null;
-        /// The topics that it reads, as a regular expression.
+        /// Subscription regular expression.
         subscribed_topic_regex: Option<String>, "1+", nullable("1+"), default_null;
-        /// The coordinator's assignor that it would like.
+        /// The preferred server-side assignor.
         server_assignor: Option<String>, "0+", nullable("0+"), default_null;
-        /// The partitions that it has.
+        /// The partitions that the member currently owns.
         topic_partitions: Option<Vec<TopicPartitions>>, "0+", nullable("0+"), default_null;
     }
 
     /// The partitions of one topic.
     pub struct TopicPartitions {
-        /// Its id.
+        /// Topic id.
         topic_id: Uuid, "0+";
-        /// Their numbers.
+        /// Partition indexes.
         partitions: Vec<i32>, "0+";
     }
 
-    /// How the member goes on.
+    /// The ConsumerGroupHeartbeat response.
     pub struct ConsumerGroupHeartbeatResponse("0-1", flexible "0+") {
-        /// Milliseconds for which a quota held the answer back.
+        /// Quota throttle time, in milliseconds.
         throttle_time_ms: i32, "0+";
-        /// Zero, or what went wrong.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
-        /// What went wrong, in words; null when nothing did.
+        /// Human-readable error details, or null.
         error_message: Option<String>, "0+", nullable("0+"), default_null, abridged;
-        /// The member's id, which version 0 may have from the coordinator.
+        /// Member id. In version 0, the coordinator may generate it.
         member_id: Option<String>, "0+", nullable("0+"), default_null;
-        /// The epoch that it is in.
+        /// Member epoch.
         member_epoch: i32, "0+";
-        /// Milliseconds until its next heartbeat.
+        /// Time until the next heartbeat, in milliseconds.
         heartbeat_interval_ms: i32, "0+";
-        /// What it may read from now on; null when that has not changed.
+        /// The member's new assignment; null if unchanged.
         assignment: Option<Assignment>, "0+", nullable("0+"), default_null;
     }
 
-    /// What a member may read.
+    /// The partitions assigned to a member.
     pub struct Assignment {
-        /// The partitions. None of them has another reader any more.
+        /// The assigned partitions. Their previous owners have released them.
         topic_partitions: Vec<TopicPartitions>, "0+";
     }
 }

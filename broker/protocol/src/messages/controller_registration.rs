@@ -1,40 +1,38 @@
-//! ControllerRegistration (key 70), version 0.
-//!
-//! A controller makes itself known to the active one (KIP-919).
+//! ControllerRegistration (key 70), version 0: a controller registers with the active controller (KIP-919).
 
 use super::pair;
 use model::Uuid;
 
 records::message! {
-    /// Who has started.
+    /// The ControllerRegistration request.
     pub struct ControllerRegistrationRequest("0", flexible "0+") {
-        /// The controller.
+        /// Controller id.
         controller_id: i32, "0+";
-        /// Names this process: another one in its place has another.
+        /// A unique id of this process. It changes on every restart.
         incarnation_id: Uuid, "0+";
-        /// It could take over from ZooKeeper.
+        /// Whether the controller is ready for a migration from ZooKeeper.
         zk_migration_ready: bool, "0+";
-        /// Where it is reached.
+        /// The controller's listeners.
         listeners: Vec<Listener>, "0+";
-        /// What it supports.
+        /// The supported features.
         features: Vec<Feature>, "0+";
     }
 
     /// One listener.
     pub struct Listener {
-        /// Its name.
+        /// Listener name.
         name: String, "0+";
-        /// Its host.
+        /// Host name.
         host: String, "0+";
-        /// Its port.
+        /// Port number.
         port: u16, "0+";
-        /// How to speak to it, as a number of `SecurityProtocol`: 0 plaintext, 1 TLS, 2 SASL, 3 both.
+        /// A `SecurityProtocol` id: 0 plaintext, 1 TLS, 2 SASL, 3 SASL over TLS.
         security_protocol: i16, "0+";
     }
 
     /// One feature.
     pub struct Feature {
-        /// Its name.
+        /// Feature name.
         name: String, "0+";
         /// The lowest level supported.
         min_supported_version: i16, "0+";
@@ -42,13 +40,13 @@ records::message! {
         max_supported_version: i16, "0+";
     }
 
-    /// Whether it is known now.
+    /// The ControllerRegistration response.
     pub struct ControllerRegistrationResponse("0", flexible "0+") {
-        /// Milliseconds for which a quota held the answer back.
+        /// Quota throttle time, in milliseconds.
         throttle_time_ms: i32, "0+";
-        /// Zero, or what went wrong.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
-        /// What went wrong, in words; null when nothing did.
+        /// Human-readable error details, or null.
         error_message: Option<String>, "0+", nullable("0+"), abridged;
     }
 }

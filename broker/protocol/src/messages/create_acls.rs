@@ -1,45 +1,45 @@
-//! CreateAcls (key 30), versions 1 to 3: who may do what.
+//! CreateAcls (key 30), versions 1 to 3: creates access control rules.
 
 use super::pair;
 
 records::message! {
-    /// What is to be allowed or denied.
+    /// The CreateAcls request.
     pub struct CreateAclsRequest("1-3", flexible "2+") {
-        /// Each rule.
+        /// The ACLs to create.
         creations: Vec<AclCreation>, "0+";
     }
 
-    /// One rule.
+    /// One ACL.
     pub struct AclCreation {
-        /// The kind of what it protects.
+        /// Resource type.
         resource_type: i8, "0+";
-        /// Its name.
+        /// Resource name.
         resource_name: String, "0+";
-        /// Whether that is the name itself, or how names begin.
+        /// How the resource name is matched, such as literally or as a prefix.
         resource_pattern_type: i8, "1+", default(3);
-        /// Whom it concerns.
+        /// The principal that the ACL applies to.
         principal: String, "0+";
-        /// From where.
+        /// The client host that the ACL applies to.
         host: String, "0+";
-        /// What they want to do.
+        /// The operation, as an `AclOperation` id.
         operation: i8, "0+";
-        /// Whether they may.
+        /// Allow or deny, as an `AclPermissionType` id.
         permission_type: i8, "0+";
     }
 
-    /// What has become of the rules.
+    /// The CreateAcls response.
     pub struct CreateAclsResponse("1-3", flexible "2+") {
-        /// Milliseconds for which a quota held the answer back.
+        /// Quota throttle time, in milliseconds.
         throttle_time_ms: i32, "0+";
-        /// Of each, in the order in which they were asked for.
+        /// One result per ACL, in request order.
         results: Vec<AclCreationResult>, "0+";
     }
 
-    /// What has become of one.
+    /// The result for one ACL.
     pub struct AclCreationResult {
-        /// Zero, or why there is no such rule.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
-        /// The same for people.
+        /// Human-readable error details, or null.
         error_message: Option<String>, "0+", nullable("0+"), abridged;
     }
 }

@@ -1,28 +1,27 @@
-//! CreatePartitions (key 37), versions 0 to 3.
+//! CreatePartitions (key 37), versions 0 to 3: adds partitions to topics (KIP-195).
 //!
-//! Gives topics more partitions (KIP-195).
-//! Version 2 is the first flexible one, 3 may be answered with THROTTLING_QUOTA_EXCEEDED (KIP-599).
+//! Version 2 is the first flexible one, and 3 adds THROTTLING_QUOTA_EXCEEDED (KIP-599).
 
 use super::pair;
 
 records::message! {
-    /// The topics to give more partitions.
+    /// The CreatePartitions request.
     pub struct CreatePartitionsRequest("0-3", flexible "2+") {
         /// The topics.
         topics: Vec<CreatePartitionsTopic>, "0+";
-        /// Milliseconds to wait until they exist.
+        /// Request timeout, in milliseconds.
         timeout_ms: i32, "0+";
-        /// Only check that they could be created.
+        /// Whether to validate the request without applying it.
         validate_only: bool, "0+";
     }
 
-    /// One topic of a request.
+    /// One topic in the request.
     pub struct CreatePartitionsTopic {
-        /// Its name.
+        /// Topic name.
         name: String, "0+";
-        /// How many partitions it is to have, those that it has included.
+        /// Total partition count, including existing partitions.
         count: i32, "0+";
-        /// Who holds the new ones, in order; null when the controller decides that.
+        /// The replicas of each new partition, in order; null to let the controller choose.
         assignments: Option<Vec<CreatePartitionsAssignment>>, "0+", nullable("0+");
     }
 
@@ -32,21 +31,21 @@ records::message! {
         broker_ids: Vec<i32>, "0+";
     }
 
-    /// What became of them.
+    /// The CreatePartitions response.
     pub struct CreatePartitionsResponse("0-3", flexible "2+") {
-        /// Milliseconds for which a quota held the answer back.
+        /// Quota throttle time, in milliseconds.
         throttle_time_ms: i32, "0+";
         /// The topics.
         results: Vec<CreatePartitionsTopicResult>, "0+";
     }
 
-    /// One topic of an answer.
+    /// One topic in the response.
     pub struct CreatePartitionsTopicResult {
-        /// Its name.
+        /// Topic name.
         name: String, "0+";
-        /// Zero, or why it has no more partitions.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
-        /// What went wrong, in words; null when nothing did.
+        /// Human-readable error details, or null.
         error_message: Option<String>, "0+", nullable("0+"), default_null, abridged;
     }
 }

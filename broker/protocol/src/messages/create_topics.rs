@@ -1,91 +1,91 @@
-//! CreateTopics (key 19), versions 2 to 7.
+//! CreateTopics (key 19), versions 2 to 7: creates topics.
 //!
-//! Version 4 lets the broker choose partitions and replication (-1, KIP-464), 5 is the first flexible one and answers with
-//! the topic's configuration (KIP-525), 7 with its id (KIP-516).
+//! Version 4 accepts -1 for the default partition count and replication factor (KIP-464). Version 5 is the
+//! first flexible one and returns the topic's configs (KIP-525), and 7 returns its id (KIP-516).
 
 use super::pair;
 use model::Uuid;
 
 records::message! {
-    /// The topics to create.
+    /// The CreateTopics request.
     pub struct CreateTopicsRequest("2-7", flexible "5+") {
         /// The topics.
         topics: Vec<CreatableTopic>, "0+";
-        /// Milliseconds to wait until they exist.
+        /// Request timeout, in milliseconds.
         timeout_ms: i32, "0+", default(60_000);
-        /// Only check that they could be created.
+        /// Whether to validate the request without applying it.
         validate_only: bool, "1+";
     }
 
-    /// One topic of a request.
+    /// One topic in the request.
     pub struct CreatableTopic {
-        /// Its name.
+        /// Topic name.
         name: String, "0+";
-        /// How many partitions; -1 for the broker's default, or when `assignments` says.
+        /// Partition count; -1 for the broker's default or if `assignments` is set.
         num_partitions: i32, "0+";
-        /// How many replicas of each; -1 for the broker's default, or when `assignments` says.
+        /// Replication factor; -1 for the broker's default or if `assignments` is set.
         replication_factor: i16, "0+";
-        /// Who holds which partition, when the client decides that.
+        /// An explicit replica assignment; empty to let the controller choose.
         assignments: Vec<CreatableReplicaAssignment>, "0+";
-        /// Its configuration, where it differs from the defaults.
+        /// The topic's config overrides.
         configs: Vec<CreatableTopicConfig>, "0+";
     }
 
     /// The replicas of one partition.
     pub struct CreatableReplicaAssignment {
-        /// The partition.
+        /// Partition index.
         partition_index: i32, "0+";
         /// The brokers, the preferred leader first.
         broker_ids: Vec<i32>, "0+";
     }
 
-    /// One configuration of a request.
+    /// One configuration in the request.
     pub struct CreatableTopicConfig {
-        /// Its name.
+        /// Config name.
         name: String, "0+";
-        /// Its value.
+        /// Config value.
         value: Option<String>, "0+", nullable("0+");
     }
 
-    /// What became of them.
+    /// The CreateTopics response.
     pub struct CreateTopicsResponse("2-7", flexible "5+") {
-        /// Milliseconds for which a quota held the answer back.
+        /// Quota throttle time, in milliseconds.
         throttle_time_ms: i32, "2+", ignorable;
         /// The topics.
         topics: Vec<CreatableTopicResult>, "0+";
     }
 
-    /// One topic of an answer.
+    /// One topic in the response.
     pub struct CreatableTopicResult {
-        /// Its name.
+        /// Topic name.
         name: String, "0+";
-        /// The id that it got.
+        /// The id of the new topic.
         topic_id: Uuid, "7+", ignorable;
-        /// Zero, or why it was not created.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
-        /// What was wrong, in words; null when nothing was.
+        /// Human-readable error details, or null.
         error_message: Option<String>, "1+", nullable("0+"), ignorable, abridged;
-        /// Why the configuration is not told.
+        /// The error code if the configs cannot be returned.
         topic_config_error_code: i16, "5+", tag(0, "5+"), ignorable;
-        /// How many partitions it got.
+        /// The partition count of the new topic.
         num_partitions: i32, "5+", default(-1), ignorable;
-        /// How many replicas of each.
+        /// The replication factor of the new topic.
         replication_factor: i16, "5+", default(-1), ignorable;
-        /// Its configuration; null when it is not told.
+        /// The topic's configs; null if not returned.
         configs: Option<Vec<CreatableTopicConfigs>>, "5+", nullable("5+"), ignorable;
     }
 
-    /// One configuration of an answer.
+    /// One configuration in the response.
     pub struct CreatableTopicConfigs {
-        /// Its name.
+        /// Config name.
         name: String, "5+";
-        /// Its value; null when it is not told.
+        /// Config value; null if unset or hidden.
         value: Option<String>, "5+", nullable("5+");
-        /// It can't be changed.
+        /// Whether the config is read-only.
         read_only: bool, "5+";
-        /// Where it comes from, as a number of `ConfigSource`.
+        /// The origin of the value, as a `ConfigSource` id.
         config_source: i8, "5+", default(-1), ignorable;
-        /// Its value is a secret.
+        /// Whether the value is a secret.
         is_sensitive: bool, "5+";
     }
 }

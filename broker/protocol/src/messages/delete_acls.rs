@@ -1,69 +1,69 @@
-//! DeleteAcls (key 31), versions 1 to 3: rules that are to hold no more.
+//! DeleteAcls (key 31), versions 1 to 3: deletes access control rules.
 
 use super::pair;
 
 records::message! {
-    /// Which rules.
+    /// The DeleteAcls request.
     pub struct DeleteAclsRequest("1-3", flexible "2+") {
-        /// What they are like: those that match any of these go.
+        /// The filters. An ACL that matches any of them is deleted.
         filters: Vec<DeleteAclsFilter>, "0+";
     }
 
-    /// What some rules have in common.
+    /// A filter that selects ACLs.
     pub struct DeleteAclsFilter {
-        /// The kind of what they protect.
+        /// The resource type to match.
         resource_type_filter: i8, "0+";
-        /// Its name; null for any.
+        /// Resource name; null for any.
         resource_name_filter: Option<String>, "0+", nullable("0+");
-        /// How that name is meant.
+        /// How the resource name is matched, such as literally or as a prefix.
         pattern_type_filter: i8, "1+", default(3);
-        /// Whom they concern; null for anybody.
+        /// Principal; null for any.
         principal_filter: Option<String>, "0+", nullable("0+");
-        /// From where; null for anywhere.
+        /// Client host; null for any.
         host_filter: Option<String>, "0+", nullable("0+");
-        /// What they are about.
+        /// The operation, as an `AclOperation` id.
         operation: i8, "0+";
-        /// Whether they allow it.
+        /// Allow or deny, as an `AclPermissionType` id.
         permission_type: i8, "0+";
     }
 
-    /// What has gone.
+    /// The DeleteAcls response.
     pub struct DeleteAclsResponse("1-3", flexible "2+") {
-        /// Milliseconds for which a quota held the answer back.
+        /// Quota throttle time, in milliseconds.
         throttle_time_ms: i32, "0+";
-        /// Of each filter, in the order in which they were asked for.
+        /// One result per filter, in request order.
         filter_results: Vec<DeleteAclsFilterResult>, "0+";
     }
 
-    /// What one filter has found.
+    /// The result for one filter.
     pub struct DeleteAclsFilterResult {
-        /// Zero, or why nothing was looked for.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
-        /// The same for people.
+        /// Human-readable error details, or null.
         error_message: Option<String>, "0+", nullable("0+"), abridged;
-        /// The rules that match it.
+        /// The ACLs that match the filter.
         matching_acls: Vec<DeleteAclsMatchingAcl>, "0+";
     }
 
-    /// One of them.
+    /// One matching ACL.
     pub struct DeleteAclsMatchingAcl {
-        /// Zero, or why it stays.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
-        /// The same for people.
+        /// Human-readable error details, or null.
         error_message: Option<String>, "0+", nullable("0+"), abridged;
-        /// The kind of what it protects.
+        /// Resource type.
         resource_type: i8, "0+";
-        /// Its name.
+        /// Resource name.
         resource_name: String, "0+";
-        /// How that name is meant.
+        /// How the resource name is matched, such as literally or as a prefix.
         pattern_type: i8, "1+", default(3);
-        /// Whom it concerns.
+        /// The principal that the ACL applies to.
         principal: String, "0+";
-        /// From where.
+        /// The client host that the ACL applies to.
         host: String, "0+";
-        /// What it is about.
+        /// The operation, as an `AclOperation` id.
         operation: i8, "0+";
-        /// Whether it allows that.
+        /// Allow or deny, as an `AclPermissionType` id.
         permission_type: i8, "0+";
     }
 }

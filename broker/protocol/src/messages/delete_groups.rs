@@ -1,19 +1,20 @@
-//! DeleteGroups (key 42), versions 0 to 3: forgets groups without members, and what they have committed (KIP-229).
+//! DeleteGroups (key 42), versions 0 to 3: deletes empty groups and their committed offsets (KIP-229).
 //!
-//! Version 2 is the first flexible one, 3 answers in words (KIP-1331); Kafka offers that since 4.4.
+//! Version 2 is the first flexible one. Version 3 adds error messages (KIP-1331) and is available from Kafka
+//! 4.4.
 
 use super::pair;
 
 records::message! {
-    /// Which groups.
+    /// The DeleteGroups request.
     pub struct DeleteGroupsRequest("0-3", flexible "2+") {
-        /// Their ids.
+        /// Group ids.
         groups_names: Vec<String>, "0+";
     }
 
-    /// What became of them.
+    /// The DeleteGroups response.
     pub struct DeleteGroupsResponse("0-3", flexible "2+") {
-        /// Milliseconds for which a quota held the answer back.
+        /// Quota throttle time, in milliseconds.
         throttle_time_ms: i32, "0+";
         /// The groups.
         results: Vec<DeletableGroupResult>, "0+";
@@ -21,11 +22,11 @@ records::message! {
 
     /// One group.
     pub struct DeletableGroupResult {
-        /// Its id.
+        /// Group id.
         group_id: String, "0+";
-        /// Zero, or why it was not deleted.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
-        /// What went wrong, in words; null when nothing did.
+        /// Human-readable error details, or null.
         error_message: Option<String>, "3+", nullable("3+"), default_null, ignorable, abridged;
     }
 }

@@ -1,57 +1,57 @@
-//! DeleteRecords (key 21), versions 0 to 2: a partition's log begins later from now on (KIP-107).
+//! DeleteRecords (key 21), versions 0 to 2: advances the log start offset of partitions (KIP-107).
 //!
 //! Version 2 is the first flexible one.
 
 use super::pair;
 
 records::message! {
-    /// Where the logs are to begin.
+    /// The DeleteRecords request.
     pub struct DeleteRecordsRequest("0-2", flexible "2+") {
         /// The topics.
         topics: Vec<DeleteRecordsTopic>, "0+";
-        /// Milliseconds to wait until every replica has followed.
+        /// Time to wait for all replicas to advance their log start offset, in milliseconds.
         timeout_ms: i32, "0+";
     }
 
-    /// One topic of a request.
+    /// One topic in the request.
     pub struct DeleteRecordsTopic {
-        /// Its name.
+        /// Topic name.
         name: String, "0+";
-        /// Its partitions.
+        /// The partitions of this topic.
         partitions: Vec<DeleteRecordsPartition>, "0+";
     }
 
-    /// One partition of a request.
+    /// One partition in the request.
     pub struct DeleteRecordsPartition {
-        /// Its number.
+        /// Partition index.
         partition_index: i32, "0+";
-        /// The first offset to keep; -1 for the high watermark, which keeps nothing that can be read.
+        /// The first offset to keep; -1 for the high watermark, which deletes all readable records.
         offset: i64, "0+";
     }
 
-    /// Where they begin.
+    /// The DeleteRecords response.
     pub struct DeleteRecordsResponse("0-2", flexible "2+") {
-        /// Milliseconds for which a quota held the answer back.
+        /// Quota throttle time, in milliseconds.
         throttle_time_ms: i32, "0+";
         /// The topics.
         topics: Vec<DeleteRecordsTopicResult>, "0+";
     }
 
-    /// One topic of an answer.
+    /// One topic in the response.
     pub struct DeleteRecordsTopicResult {
-        /// Its name.
+        /// Topic name.
         name: String, "0+";
-        /// Its partitions.
+        /// The partitions of this topic.
         partitions: Vec<DeleteRecordsPartitionResult>, "0+";
     }
 
-    /// One partition of an answer.
+    /// One partition in the response.
     pub struct DeleteRecordsPartitionResult {
-        /// Its number.
+        /// Partition index.
         partition_index: i32, "0+";
-        /// The lowest first offset among its live replicas; -1 with an error.
+        /// The lowest log start offset among the live replicas; -1 on error.
         low_watermark: i64, "0+";
-        /// Zero, or why nothing was deleted.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
     }
 }

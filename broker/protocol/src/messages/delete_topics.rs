@@ -1,6 +1,6 @@
-//! DeleteTopics (key 20), versions 1 to 6.
+//! DeleteTopics (key 20), versions 1 to 6: deletes topics.
 //!
-//! Version 4 is the first flexible one, 5 answers in words, 6 names topics by id as well (KIP-516).
+//! Version 4 is the first flexible one, 5 adds error messages, and 6 also accepts topic ids (KIP-516).
 
 use super::pair;
 use model::Uuid;
@@ -12,35 +12,35 @@ records::message! {
         topics: Vec<DeleteTopicState>, "6+";
         /// Topics by name.
         topic_names: Vec<String>, "0-5", ignorable;
-        /// Milliseconds to wait until they are gone.
+        /// Request timeout, in milliseconds.
         timeout_ms: i32, "0+";
     }
 
-    /// One topic of a request.
+    /// One topic in the request.
     pub struct DeleteTopicState {
-        /// Its name, null to delete by id.
+        /// Topic name; null to delete by id.
         name: Option<String>, "6+", nullable("6+"), default_null;
-        /// Its id, zero to delete by name.
+        /// Topic id; zero to delete by name.
         topic_id: Uuid, "6+";
     }
 
-    /// What became of them.
+    /// The DeleteTopics response.
     pub struct DeleteTopicsResponse("1-6", flexible "4+") {
-        /// Milliseconds for which a quota held the answer back.
+        /// Quota throttle time, in milliseconds.
         throttle_time_ms: i32, "1+", ignorable;
         /// The topics.
         responses: Vec<DeletableTopicResult>, "0+";
     }
 
-    /// One topic of an answer.
+    /// One topic in the response.
     pub struct DeletableTopicResult {
-        /// Its name; null when it was to be deleted by an id that is not known.
+        /// Topic name; null if the request gave an unknown topic id.
         name: Option<String>, "0+", nullable("6+");
-        /// Its id.
+        /// Topic id.
         topic_id: Uuid, "6+", ignorable;
-        /// Zero, or why it was not deleted.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
-        /// What was wrong, in words.
+        /// Human-readable error details, or null.
         error_message: Option<String>, "5+", nullable("5+"), default_null, ignorable, abridged;
     }
 }

@@ -1,59 +1,59 @@
-//! DescribeAcls (key 29), versions 1 to 3: which rules there are.
+//! DescribeAcls (key 29), versions 1 to 3: lists access control rules.
 
 use super::pair;
 
 records::message! {
-    /// What those are like that are asked for.
+    /// The DescribeAcls request.
     pub struct DescribeAclsRequest("1-3", flexible "2+") {
-        /// The kind of what they protect.
+        /// The resource type to match.
         resource_type_filter: i8, "0+";
-        /// Its name; null for any.
+        /// Resource name; null for any.
         resource_name_filter: Option<String>, "0+", nullable("0+");
-        /// How that name is meant.
+        /// How the resource name is matched, such as literally or as a prefix.
         pattern_type_filter: i8, "1+", default(3);
-        /// Whom they concern; null for anybody.
+        /// Principal; null for any.
         principal_filter: Option<String>, "0+", nullable("0+");
-        /// From where; null for anywhere.
+        /// Client host; null for any.
         host_filter: Option<String>, "0+", nullable("0+");
-        /// What they are about.
+        /// The operation, as an `AclOperation` id.
         operation: i8, "0+";
-        /// Whether they allow it.
+        /// Allow or deny, as an `AclPermissionType` id.
         permission_type: i8, "0+";
     }
 
-    /// The rules.
+    /// The DescribeAcls response.
     pub struct DescribeAclsResponse("1-3", flexible "2+") {
-        /// Milliseconds for which a quota held the answer back.
+        /// Quota throttle time, in milliseconds.
         throttle_time_ms: i32, "0+";
-        /// Zero, or why there is nothing to tell.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
-        /// The same for people.
+        /// Human-readable error details, or null.
         error_message: Option<String>, "0+", nullable("0+"), abridged;
-        /// What is protected.
+        /// The resources with matching ACLs.
         resources: Vec<DescribeAclsResource>, "0+";
     }
 
-    /// One thing that is protected, or several whose names begin alike.
+    /// A resource name or prefix, with its ACLs.
     pub struct DescribeAclsResource {
-        /// Its kind.
+        /// Resource type.
         resource_type: i8, "0+";
-        /// Its name.
+        /// Resource name.
         resource_name: String, "0+";
-        /// How that name is meant.
+        /// How the resource name is matched, such as literally or as a prefix.
         pattern_type: i8, "1+", default(3);
-        /// The rules for it.
+        /// The ACLs of this resource.
         acls: Vec<AclDescription>, "0+";
     }
 
-    /// One rule.
+    /// One ACL.
     pub struct AclDescription {
-        /// Whom it concerns.
+        /// The principal that the ACL applies to.
         principal: String, "0+";
-        /// From where.
+        /// The client host that the ACL applies to.
         host: String, "0+";
-        /// What it is about.
+        /// The operation, as an `AclOperation` id.
         operation: i8, "0+";
-        /// Whether it allows that.
+        /// Allow or deny, as an `AclPermissionType` id.
         permission_type: i8, "0+";
     }
 }

@@ -1,61 +1,61 @@
-//! DescribeClientQuotas (key 48), versions 0 to 1: which quotas hold for whom (KIP-546).
+//! DescribeClientQuotas (key 48), versions 0 to 1: lists quotas by entity (KIP-546).
 //!
 //! Version 1 is the first flexible one.
 
 use super::pair;
 
 records::message! {
-    /// Whose quotas.
+    /// The DescribeClientQuotas request.
     pub struct DescribeClientQuotasRequest("0-1", flexible "1+") {
-        /// What they are to match, all at once.
+        /// The filter. An entity must match all components.
         components: Vec<ComponentData>, "0+";
-        /// Only quotas that name none but these kinds.
+        /// Whether to exclude entities that have types not in the filter.
         strict: bool, "0+";
     }
 
-    /// One condition.
+    /// One component of the filter.
     pub struct ComponentData {
-        /// The kind of name: `user`, `client-id` or `ip`.
+        /// Entity type: `user`, `client-id` or `ip`.
         entity_type: String, "0+";
         /// 0 for the name in `match_`, 1 for the default, 2 for any name.
         match_type: i8, "0+";
-        /// The name; null when none is wanted.
+        /// The name to match; null unless `match_type` is 0.
         match_: Option<String>, "0+", nullable("0+");
     }
 
-    /// The quotas.
+    /// The DescribeClientQuotas response.
     pub struct DescribeClientQuotasResponse("0-1", flexible "1+") {
-        /// Milliseconds for which a quota held the answer back.
+        /// Quota throttle time, in milliseconds.
         throttle_time_ms: i32, "0+";
-        /// Zero, or why there is nothing to tell.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
-        /// What went wrong, in words; null when nothing did.
+        /// Human-readable error details, or null.
         error_message: Option<String>, "0+", nullable("0+"), abridged;
-        /// Who has quotas; null with an error.
+        /// The matching entities; null on error.
         entries: Option<Vec<EntryData>>, "0+", nullable("0+");
     }
 
-    /// Somebody who has quotas.
+    /// One entity and its quotas.
     pub struct EntryData {
-        /// Who it is: one name of each kind that matters.
+        /// The entity, with one name per entity type.
         entity: Vec<EntityData>, "0+";
         /// The quotas.
         values: Vec<ValueData>, "0+";
     }
 
-    /// One name.
+    /// One component of a quota entity.
     pub struct EntityData {
-        /// Its kind.
+        /// Entity type.
         entity_type: String, "0+";
-        /// The name; null for the default, which holds for all that have no quota of their own.
+        /// Entity name; null for the default, which applies to entities without their own quota.
         entity_name: Option<String>, "0+", nullable("0+");
     }
 
     /// One quota.
     pub struct ValueData {
-        /// Its name, `producer_byte_rate` for one.
+        /// Quota name, such as `producer_byte_rate`.
         key: String, "0+";
-        /// Its value.
+        /// Quota value.
         value: f64, "0+";
     }
 }

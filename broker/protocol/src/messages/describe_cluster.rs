@@ -1,52 +1,51 @@
-//! DescribeCluster (key 60), versions 0 to 2.
+//! DescribeCluster (key 60), versions 0 to 2: lists the nodes of the cluster (KIP-700).
 //!
-//! Who is in the cluster (KIP-700).
-//! Version 1 asks for controllers as well (KIP-919), 2 for fenced brokers (KIP-1073).
+//! Version 1 can list controllers (KIP-919), and 2 can include fenced brokers (KIP-1073).
 
 use super::pair;
 
 records::message! {
-    /// What to tell.
+    /// The DescribeCluster request.
     pub struct DescribeClusterRequest("0-2", flexible "0+") {
-        /// Tell what the sender may do to the cluster.
+        /// Whether to return the client's authorized operations on the cluster.
         include_cluster_authorized_operations: bool, "0+";
-        /// Who to tell of: 1 for brokers, 2 for controllers.
+        /// The node type to list: 1 for brokers, 2 for controllers.
         endpoint_type: i8, "1+", default(1);
-        /// Fenced brokers as well.
+        /// Whether to include fenced brokers.
         include_fenced_brokers: bool, "2+";
     }
 
-    /// The cluster.
+    /// The DescribeCluster response.
     pub struct DescribeClusterResponse("0-2", flexible "0+") {
-        /// Milliseconds for which a quota held the answer back.
+        /// Quota throttle time, in milliseconds.
         throttle_time_ms: i32, "0+";
-        /// Zero, or what went wrong.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
-        /// What went wrong, in words; null when nothing did.
+        /// Human-readable error details, or null.
         error_message: Option<String>, "0+", nullable("0+"), default_null, abridged;
-        /// Who is told of: 1 for brokers, 2 for controllers.
+        /// The node type that is listed: 1 for brokers, 2 for controllers.
         endpoint_type: i8, "1+", default(1);
         /// The id of the cluster.
         cluster_id: String, "0+";
-        /// A node to send requests to that are meant for the controller; -1 when there is none.
+        /// The node to which clients send controller requests; -1 for none.
         controller_id: i32, "0+", default(-1);
-        /// Its nodes.
+        /// The nodes.
         brokers: Vec<DescribeClusterBroker>, "0+";
-        /// What the sender may do to the cluster, as a bit field; the least number when that is not told.
+        /// The client's authorized operations on the cluster, as a bit field; `i32::MIN` if omitted.
         cluster_authorized_operations: i32, "0+", default(-2_147_483_648);
     }
 
     /// One node.
     pub struct DescribeClusterBroker {
-        /// The node.
+        /// Broker id.
         broker_id: i32, "0+";
-        /// Its host.
+        /// Host name.
         host: String, "0+";
-        /// Its port.
+        /// Port number.
         port: i32, "0+";
-        /// Its rack, if it has one.
+        /// Rack, if any.
         rack: Option<String>, "0+", nullable("0+"), default_null;
-        /// It is fenced.
+        /// Whether the broker is fenced.
         is_fenced: bool, "2+";
     }
 }

@@ -1,79 +1,79 @@
-//! DescribeConfigs (key 32), versions 1 to 4.
+//! DescribeConfigs (key 32), versions 1 to 4: lists the configs of resources.
 //!
-//! Version 3 added types and documentation (KIP-569), 4 is the first flexible one.
+//! Version 3 adds types and documentation (KIP-569), and 4 is the first flexible one.
 
 use super::pair;
 
 records::message! {
-    /// Whose configuration is wanted.
+    /// The DescribeConfigs request.
     pub struct DescribeConfigsRequest("1-4", flexible "4+") {
-        /// The things configured.
+        /// The resources.
         resources: Vec<DescribeConfigsResource>, "0+";
-        /// Tell what each configuration would fall back to.
+        /// Whether to return each config's synonyms.
         include_synonyms: bool, "1+";
-        /// Tell what each configuration is for.
+        /// Whether to return each config's documentation.
         include_documentation: bool, "3+";
     }
 
-    /// One thing configured.
+    /// One resource.
     pub struct DescribeConfigsResource {
-        /// Its kind, as a number of `ConfigResource.Type`: 2 a topic, 4 a broker.
+        /// A `ConfigResource.Type` id: 2 for a topic, 4 for a broker.
         resource_type: i8, "0+";
-        /// Its name.
+        /// Resource name.
         resource_name: String, "0+";
-        /// The configurations wanted; null for all.
+        /// The config names to describe; null for all.
         configuration_keys: Option<Vec<String>>, "0+", nullable("0+");
     }
 
-    /// The configurations.
+    /// The DescribeConfigs response.
     pub struct DescribeConfigsResponse("1-4", flexible "4+") {
-        /// Milliseconds for which a quota held the answer back.
+        /// Quota throttle time, in milliseconds.
         throttle_time_ms: i32, "0+";
-        /// The things configured.
+        /// The resources.
         results: Vec<DescribeConfigsResult>, "0+";
     }
 
-    /// One thing configured.
+    /// One resource.
     pub struct DescribeConfigsResult {
-        /// Zero, or why there is nothing to tell.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
-        /// What was wrong, in words; null when nothing was.
+        /// Human-readable error details, or null.
         error_message: Option<String>, "0+", nullable("0+"), abridged;
-        /// Its kind.
+        /// Resource type.
         resource_type: i8, "0+";
-        /// Its name.
+        /// Resource name.
         resource_name: String, "0+";
-        /// Its configurations.
+        /// The resource's configs.
         configs: Vec<DescribeConfigsResourceResult>, "0+";
     }
 
     /// One configuration.
     pub struct DescribeConfigsResourceResult {
-        /// Its name.
+        /// Config name.
         name: String, "0+";
-        /// Its value; null when it is not told.
+        /// Config value; null if unset or hidden.
         value: Option<String>, "0+", nullable("0+");
-        /// It can't be changed.
+        /// Whether the config is read-only.
         read_only: bool, "0+";
-        /// Where it comes from, as a number of `ConfigSource`.
+        /// The origin of the value, as a `ConfigSource` id.
         config_source: i8, "1+", default(-1), ignorable;
-        /// Its value is a secret.
+        /// Whether the value is a secret.
         is_sensitive: bool, "0+";
-        /// What it falls back to, nearest first, itself included.
+        /// The settings that apply to this config, including its own, in order of precedence.
         synonyms: Vec<DescribeConfigsSynonym>, "1+", ignorable;
-        /// Its type, as a number of `ConfigType`.
+        /// Config type, as a `ConfigType` id.
         config_type: i8, "3+", ignorable;
-        /// What it is for.
+        /// A description of the config.
         documentation: Option<String>, "3+", nullable("0+"), ignorable;
     }
 
-    /// What a configuration falls back to.
+    /// One setting that applies to a config.
     pub struct DescribeConfigsSynonym {
-        /// Its name.
+        /// Config name.
         name: String, "1+";
-        /// Its value; null when it is not told.
+        /// Config value; null if unset or hidden.
         value: Option<String>, "1+", nullable("0+");
-        /// Where it comes from.
+        /// The origin of the value, as a `ConfigSource` id.
         source: i8, "1+";
     }
 }

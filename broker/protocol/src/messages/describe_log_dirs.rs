@@ -1,30 +1,31 @@
-//! DescribeLogDirs (key 35), versions 1 to 5: a broker's log directories, and how large the logs in them are (KIP-113).
+//! DescribeLogDirs (key 35), versions 1 to 5: lists a broker's log directories and the sizes of their logs
+//! (KIP-113).
 //!
-//! Version 2 is the first flexible one, 3 has an error of the whole answer (KIP-784), 4 tells how large the disks are
-//! (KIP-827), 5 which directories get no new partitions (KIP-1066).
+//! Version 2 is the first flexible one, 3 adds a top-level error (KIP-784), 4 adds disk sizes (KIP-827), and
+//! 5 reports cordoned directories (KIP-1066).
 
 use super::pair;
 
 records::message! {
-    /// Which partitions.
+    /// The DescribeLogDirs request.
     pub struct DescribeLogDirsRequest("1-5", flexible "2+") {
         /// The topics; null for all.
         topics: Option<Vec<DescribableLogDirTopic>>, "0+", nullable("0+");
     }
 
-    /// One topic of a request.
+    /// One topic in the request.
     pub struct DescribableLogDirTopic {
-        /// Its name.
+        /// Topic name.
         topic: String, "0+";
-        /// Its partitions.
+        /// The partitions of this topic.
         partitions: Vec<i32>, "0+";
     }
 
-    /// The directories.
+    /// The DescribeLogDirs response.
     pub struct DescribeLogDirsResponse("1-5", flexible "2+") {
-        /// Milliseconds for which a quota held the answer back.
+        /// Quota throttle time, in milliseconds.
         throttle_time_ms: i32, "0+";
-        /// Zero, or why there is nothing to tell.
+        /// Error code; 0 on success.
         error_code: i16, "3+", ignorable;
         /// The directories.
         results: Vec<DescribeLogDirsResult>, "0+";
@@ -32,38 +33,39 @@ records::message! {
 
     /// One directory.
     pub struct DescribeLogDirsResult {
-        /// Zero, or what is wrong with it.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
-        /// Its absolute path.
+        /// Absolute path of the directory.
         log_dir: String, "0+";
-        /// The topics that it has logs of.
+        /// The topics with logs in this directory.
         topics: Vec<DescribeLogDirsTopic>, "0+";
-        /// Bytes of its disk; -1 when that is not known.
+        /// Size of the volume, in bytes; -1 if unknown.
         total_bytes: i64, "4+", default(-1), ignorable;
-        /// Bytes of its disk that can still be written; -1 when that is not known.
+        /// Free space on the volume, in bytes; -1 if unknown.
         usable_bytes: i64, "4+", default(-1), ignorable;
-        /// It gets no new partitions.
+        /// Whether the directory is closed to new partitions.
         is_cordoned: bool, "5+", ignorable;
     }
 
     /// One topic of a directory.
     pub struct DescribeLogDirsTopic {
-        /// Its name.
+        /// Topic name.
         name: String, "0+";
-        /// Its partitions.
+        /// The partitions of this topic.
         partitions: Vec<DescribeLogDirsPartition>, "0+";
     }
 
     /// One log.
     pub struct DescribeLogDirsPartition {
-        /// The number of its partition.
+        /// Partition index.
         partition_index: i32, "0+";
-        /// Bytes of its segments.
+        /// Total size of the log's segments, in bytes.
         partition_size: i64, "0+";
-        /// How far its end is behind the high watermark; of a future log, behind the end of the one that it replaces. -1 for
-        /// a log that is not open.
+        /// How far the log end offset is behind the high watermark, or for a future log, behind the end of
+        /// the current log. -1 if the log is not open.
         offset_lag: i64, "0+";
-        /// It is a future log: AlterReplicaLogDirs has it filled, to replace the one in another directory.
+        /// Whether this is a future log, which AlterReplicaLogDirs created to replace the log in another
+        /// directory.
         is_future_key: bool, "0+";
     }
 }

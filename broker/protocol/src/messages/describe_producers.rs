@@ -1,64 +1,64 @@
-//! DescribeProducers (key 61), version 0: who has written to a partition with a producer id, and which transactions are
-//! open there (KIP-664).
+//! DescribeProducers (key 61), version 0: lists the active producers and open transactions of partitions
+//! (KIP-664).
 
 use super::pair;
 
 records::message! {
-    /// Which partitions.
+    /// The DescribeProducers request.
     pub struct DescribeProducersRequest("0", flexible "0+") {
         /// The topics.
         topics: Vec<TopicRequest>, "0+";
     }
 
-    /// One topic of a request.
+    /// One topic in the request.
     pub struct TopicRequest {
-        /// Its name.
+        /// Topic name.
         name: String, "0+";
-        /// Its partitions.
+        /// The partitions of this topic.
         partition_indexes: Vec<i32>, "0+";
     }
 
-    /// Their producers.
+    /// The DescribeProducers response.
     pub struct DescribeProducersResponse("0", flexible "0+") {
-        /// Milliseconds for which a quota held the answer back.
+        /// Quota throttle time, in milliseconds.
         throttle_time_ms: i32, "0+";
         /// The topics.
         topics: Vec<TopicResponse>, "0+";
     }
 
-    /// One topic of an answer.
+    /// One topic in the response.
     pub struct TopicResponse {
-        /// Its name.
+        /// Topic name.
         name: String, "0+";
-        /// Its partitions.
+        /// The partitions of this topic.
         partitions: Vec<PartitionResponse>, "0+";
     }
 
     /// One partition.
     pub struct PartitionResponse {
-        /// Its number.
+        /// Partition index.
         partition_index: i32, "0+";
-        /// Zero, or why there is nothing to tell.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
-        /// What went wrong, in words; null when there is no more to say.
+        /// Human-readable error details, or null.
         error_message: Option<String>, "0+", nullable("0+"), default_null, abridged;
-        /// Its producers.
+        /// The partition's active producers.
         active_producers: Vec<ProducerState>, "0+";
     }
 
     /// One producer.
     pub struct ProducerState {
-        /// Its id.
+        /// Producer id.
         producer_id: i64, "0+";
-        /// Its epoch, which is 16 bits wide everywhere else.
+        /// Producer epoch. It is 16 bits wide in all other messages.
         producer_epoch: i32, "0+";
-        /// The sequence number of its last record; -1 for none.
+        /// The sequence number of the producer's last record; -1 for none.
         last_sequence: i32, "0+", default(-1);
-        /// The time of its last batch, in milliseconds; -1 for none.
+        /// The timestamp of the producer's last batch, in milliseconds; -1 for none.
         last_timestamp: i64, "0+", default(-1);
-        /// The epoch of the transaction coordinator that ended its last transaction.
+        /// The epoch of the coordinator that ended the producer's last transaction.
         coordinator_epoch: i32, "0+";
-        /// Where its open transaction begins; -1 for none.
+        /// The first offset of the producer's open transaction; -1 for none.
         current_txn_start_offset: i64, "0+", default(-1);
     }
 }

@@ -1,101 +1,101 @@
-//! DescribeQuorum (key 55), versions 0 to 2.
+//! DescribeQuorum (key 55), versions 0 to 2: the replication state of the metadata log (KIP-595).
 //!
-//! How far the replicas of the metadata log are (KIP-595).
-//! Version 1 tells when they fetched and caught up (KIP-836), 2 their directories and listeners (KIP-853).
+//! Version 1 adds fetch and caught-up times (KIP-836), and 2 adds directory ids and listeners (KIP-853).
 
 use super::pair;
 use model::Uuid;
 
 records::message! {
-    /// Which log: there is one.
+    /// The DescribeQuorum request.
     pub struct DescribeQuorumRequest("0-2", flexible "0+") {
-        /// One topic: the metadata log.
+        /// A single entry: the metadata topic.
         topics: Vec<RequestedTopicData>, "0+";
     }
 
-    /// The topic.
+    /// The metadata topic.
     pub struct RequestedTopicData {
-        /// Its name.
+        /// Topic name.
         topic_name: String, "0+";
-        /// Its one partition.
+        /// A single entry: the metadata partition.
         partitions: Vec<RequestedPartitionData>, "0+";
     }
 
-    /// The partition.
+    /// The metadata partition.
     pub struct RequestedPartitionData {
-        /// Its number.
+        /// Partition index.
         partition_index: i32, "0+";
     }
 
-    /// How far its replicas are.
+    /// The DescribeQuorum response.
     pub struct DescribeQuorumResponse("0-2", flexible "0+") {
-        /// Zero, or what went wrong.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
-        /// What went wrong, in words.
+        /// Human-readable error details, or null.
         error_message: Option<String>, "2+", nullable("2+"), ignorable, abridged;
-        /// One topic: the metadata log.
+        /// A single entry: the metadata topic.
         topics: Vec<AnsweredTopicData>, "0+";
-        /// The voters as nodes.
+        /// The endpoints of the voters.
         nodes: Vec<Node>, "2+";
     }
 
-    /// The topic.
+    /// The metadata topic.
     pub struct AnsweredTopicData {
-        /// Its name.
+        /// Topic name.
         topic_name: String, "0+";
-        /// Its one partition.
+        /// A single entry: the metadata partition.
         partitions: Vec<AnsweredPartitionData>, "0+";
     }
 
-    /// The partition.
+    /// The metadata partition.
     pub struct AnsweredPartitionData {
-        /// Its number.
+        /// Partition index.
         partition_index: i32, "0+";
-        /// Zero, or what went wrong.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
-        /// What went wrong, in words.
+        /// Human-readable error details, or null.
         error_message: Option<String>, "2+", nullable("2+"), ignorable, abridged;
-        /// The leader; -1 when it is not known.
+        /// Leader id; -1 if unknown.
         leader_id: i32, "0+";
-        /// Its epoch.
+        /// Leader epoch.
         leader_epoch: i32, "0+";
         /// One past the last committed record.
         high_watermark: i64, "0+";
         /// The voters.
         current_voters: Vec<ReplicaState>, "0+";
-        /// Those who follow without a vote.
+        /// The non-voting replicas.
         observers: Vec<ReplicaState>, "0+";
     }
 
-    /// How far a replica is.
+    /// The progress of one replica.
     pub struct ReplicaState {
-        /// Who asks.
+        /// The replica's node id.
         replica_id: i32, "0+";
-        /// The replica's metadata directory.
+        /// The id of the replica's metadata directory.
         replica_directory_id: Uuid, "2+";
-        /// One past the last record that it is known to have; -1 when nothing is known.
+        /// The replica's last known log end offset; -1 if unknown.
         log_end_offset: i64, "0+";
-        /// When it fetched last, in milliseconds by the leader's clock; -1 for the leader itself, or when it is not known.
+        /// Time of the last fetch, in milliseconds on the leader's clock; -1 for the leader or if unknown.
         last_fetch_timestamp: i64, "1+", default(-1), ignorable;
-        /// When it last had all that the leader had, in milliseconds by the leader's clock; -1 when it is not known.
+        /// The last time that the replica was caught up, in milliseconds on the leader's clock; -1 if
+        /// unknown.
         last_caught_up_timestamp: i64, "1+", default(-1), ignorable;
     }
 
-    /// A voter as a node.
+    /// The endpoints of one voter.
     pub struct Node {
-        /// The node.
+        /// Node id.
         node_id: i32, "2+";
-        /// Where it listens.
+        /// The node's listeners.
         listeners: Vec<Listener>, "2+";
     }
 
     /// One listener of a node.
     pub struct Listener {
-        /// Its name.
+        /// Listener name.
         name: String, "2+";
-        /// Its host.
+        /// Host name.
         host: String, "2+";
-        /// Its port.
+        /// Port number.
         port: u16, "2+";
     }
 }

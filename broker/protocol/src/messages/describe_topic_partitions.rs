@@ -1,88 +1,86 @@
-//! DescribeTopicPartitions (key 75), version 0.
-//!
-//! Topics and their partitions, page by page (KIP-966).
+//! DescribeTopicPartitions (key 75), version 0: lists topics and their partitions, with pagination (KIP-966).
 
 use super::pair;
 use model::Uuid;
 
 records::message! {
-    /// Which topics, and where the page begins.
+    /// The DescribeTopicPartitions request.
     pub struct DescribeTopicPartitionsRequest("0", flexible "0+") {
-        /// The topics; none for all.
+        /// The topics; empty for all.
         topics: Vec<TopicRequest>, "0+";
-        /// Most partitions of the answer.
+        /// Maximum number of partitions in the response.
         response_partition_limit: i32, "0+", default(2000);
         /// Where the page begins; null for the first one.
         cursor: Option<RequestedCursor>, "0+", nullable("0+"), default_null;
     }
 
-    /// One topic of a request.
+    /// One topic in the request.
     pub struct TopicRequest {
-        /// Its name.
+        /// Topic name.
         name: String, "0+";
     }
 
-    /// A place between pages.
+    /// The position at which a page starts.
     pub struct RequestedCursor {
-        /// The topic.
+        /// Topic name.
         topic_name: String, "0+";
-        /// Its partition.
+        /// Partition index.
         partition_index: i32, "0+";
     }
 
-    /// The page.
+    /// The DescribeTopicPartitions response.
     pub struct DescribeTopicPartitionsResponse("0", flexible "0+") {
-        /// Milliseconds for which a quota held the answer back.
+        /// Quota throttle time, in milliseconds.
         throttle_time_ms: i32, "0+", ignorable;
-        /// The topics, by name.
+        /// The topics, sorted by name.
         topics: Vec<DescribeTopicPartitionsResponseTopic>, "0+";
         /// Where the next page begins; null when this is the last one.
         next_cursor: Option<AnsweredCursor>, "0+", nullable("0+"), default_null;
     }
 
-    /// One topic of an answer.
+    /// One topic in the response.
     pub struct DescribeTopicPartitionsResponseTopic {
-        /// Zero, or why there is nothing to tell.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
-        /// Its name.
+        /// Topic name.
         name: Option<String>, "0+", nullable("0+");
-        /// Its id.
+        /// Topic id.
         topic_id: Uuid, "0+", ignorable;
-        /// It is one of the cluster's own.
+        /// Whether this is an internal topic, such as `__consumer_offsets`.
         is_internal: bool, "0+", ignorable;
-        /// Its partitions.
+        /// The partitions of this topic.
         partitions: Vec<DescribeTopicPartitionsResponsePartition>, "0+";
-        /// What the sender may do to it, as a bit field; the least number when that is not told.
+        /// The client's authorized operations on the topic, as a bit field; `i32::MIN` if omitted.
         topic_authorized_operations: i32, "0+", default(-2_147_483_648);
     }
 
     /// One partition.
     pub struct DescribeTopicPartitionsResponsePartition {
-        /// Zero, or why it can't be used.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
-        /// Its number.
+        /// Partition index.
         partition_index: i32, "0+";
-        /// The leader; -1 when there is none.
+        /// Leader id; -1 for none.
         leader_id: i32, "0+";
-        /// Its epoch.
+        /// Leader epoch.
         leader_epoch: i32, "0+", default(-1), ignorable;
-        /// Who holds it.
+        /// The assigned replicas.
         replica_nodes: Vec<i32>, "0+";
-        /// Who is in sync.
+        /// The in-sync replicas.
         isr_nodes: Vec<i32>, "0+";
-        /// Who could lead it though out of sync; null when that is not told.
+        /// Replicas outside the ISR that can safely become leader (the ELR); null if not reported.
         eligible_leader_replicas: Option<Vec<i32>>, "0+", nullable("0+"), default_null;
-        /// Who could last; null when that is not told.
+        /// The last known members of the ELR; null if not reported.
         last_known_elr: Option<Vec<i32>>, "0+", nullable("0+"), default_null;
-        /// Who holds it and is not there.
+        /// The replicas that are offline.
         offline_replicas: Vec<i32>, "0+", ignorable;
     }
 
-    /// A place between pages.
+    /// The position at which a page starts.
     pub struct AnsweredCursor {
-        /// The topic.
+        /// Topic name.
         topic_name: String, "0+";
-        /// Its partition.
+        /// Partition index.
         partition_index: i32, "0+";
     }
 }

@@ -1,47 +1,47 @@
-//! DescribeTransactions (key 65), version 0: how far the transactions of given producers are (KIP-664).
+//! DescribeTransactions (key 65), version 0: the transaction state of given transactional ids (KIP-664).
 
 use super::pair;
 
 records::message! {
-    /// Whose transactions.
+    /// The DescribeTransactions request.
     pub struct DescribeTransactionsRequest("0", flexible "0+") {
-        /// The transactional ids; none for none.
+        /// The transactional ids to describe. An empty list describes none.
         transactional_ids: Vec<String>, "0+";
     }
 
-    /// The transactions.
+    /// The DescribeTransactions response.
     pub struct DescribeTransactionsResponse("0", flexible "0+") {
-        /// Milliseconds for which a quota held the answer back.
+        /// Quota throttle time, in milliseconds.
         throttle_time_ms: i32, "0+";
-        /// One for each transactional id.
+        /// One entry per transactional id.
         transaction_states: Vec<TransactionState>, "0+";
     }
 
-    /// The present transaction of one transactional id, or its last one.
+    /// The current or most recent transaction of one transactional id.
     pub struct TransactionState {
-        /// Zero, or why there is nothing to tell.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
         /// The transactional id.
         transactional_id: String, "0+";
         /// `Empty`, `Ongoing`, `PrepareCommit`, `PrepareAbort`, `CompleteCommit`, `CompleteAbort` and the like.
         transaction_state: String, "0+";
-        /// Milliseconds after which it is aborted.
+        /// Transaction timeout, in milliseconds.
         transaction_timeout_ms: i32, "0+";
-        /// When it began, in milliseconds since the epoch; -1 for none.
+        /// Start time, in milliseconds since the Unix epoch; -1 for none.
         transaction_start_time_ms: i64, "0+";
         /// The producer's id.
         producer_id: i64, "0+";
-        /// Its epoch.
+        /// Producer epoch.
         producer_epoch: i16, "0+";
-        /// The topics that it includes; once it ends, those in which that is still to be written.
+        /// The topics in the transaction. While it completes, only those that still need a marker.
         topics: Vec<TopicData>, "0+";
     }
 
     /// One topic of a transaction.
     pub struct TopicData {
-        /// Its name.
+        /// Topic name.
         topic: String, "0+";
-        /// Its partitions.
+        /// The partitions of this topic.
         partitions: Vec<i32>, "0+";
     }
 }

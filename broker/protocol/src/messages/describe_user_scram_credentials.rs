@@ -1,49 +1,50 @@
-//! DescribeUserScramCredentials (key 50), version 0: which users have passwords, and how those are kept (KIP-554).
+//! DescribeUserScramCredentials (key 50), version 0: lists users' SCRAM mechanisms and iteration counts
+//! (KIP-554).
 
 use super::pair;
 
 records::message! {
-    /// Whom to tell about.
+    /// The DescribeUserScramCredentials request.
     pub struct DescribeUserScramCredentialsRequest("0", flexible "0+") {
-        /// These; null or none for all.
+        /// The users to describe; null or empty for all.
         users: Option<Vec<UserName>>, "0+", nullable("0+");
     }
 
     /// A user.
     pub struct UserName {
-        /// The name.
+        /// User name.
         name: String, "0+";
     }
 
-    /// What there is.
+    /// The DescribeUserScramCredentials response.
     pub struct DescribeUserScramCredentialsResponse("0", flexible "0+") {
-        /// Milliseconds for which a quota held the answer back.
+        /// Quota throttle time, in milliseconds.
         throttle_time_ms: i32, "0+";
-        /// Zero, or why there is nothing to tell.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
-        /// The same for people.
+        /// Human-readable error details, or null.
         error_message: Option<String>, "0+", nullable("0+"), abridged;
-        /// Each user.
+        /// One result per user.
         results: Vec<DescribeUserScramCredentialsResult>, "0+";
     }
 
-    /// What one user has.
+    /// The credentials of one user.
     pub struct DescribeUserScramCredentialsResult {
-        /// The name.
+        /// User name.
         user: String, "0+";
-        /// Zero, or why there is nothing to tell.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
-        /// The same for people.
+        /// Human-readable error details, or null.
         error_message: Option<String>, "0+", nullable("0+"), abridged;
         /// One entry for each mechanism.
         credential_infos: Vec<CredentialInfo>, "0+";
     }
 
-    /// How a password is kept.
+    /// The parameters of one SCRAM credential.
     pub struct CredentialInfo {
-        /// For which mechanism.
+        /// SCRAM mechanism id.
         mechanism: i8, "0+";
-        /// How often it is hashed.
+        /// Hash iteration count.
         iterations: i32, "0+";
     }
 }

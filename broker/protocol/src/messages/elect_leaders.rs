@@ -1,34 +1,33 @@
-//! ElectLeaders (key 43), versions 0 to 2.
+//! ElectLeaders (key 43), versions 0 to 2: triggers preferred or unclean leader elections (KIP-183).
 //!
-//! Elects the leaders of partitions anew: the preferred replica, or one out of sync (KIP-183).
-//! Version 1 tells which of the two (KIP-460), 2 is the first flexible one.
+//! Version 1 adds the election type (KIP-460), and 2 is the first flexible one.
 
 use super::pair;
 
 records::message! {
-    /// Which partitions.
+    /// The ElectLeaders request.
     pub struct ElectLeadersRequest("0-2", flexible "2+") {
-        /// 0 for the preferred replica; 1 for any that lives, though records may be lost.
+        /// 0 for a preferred election; 1 for an unclean election, which may lose records.
         election_type: i8, "1+";
         /// The topics; null for all partitions.
         topic_partitions: Option<Vec<TopicPartitions>>, "0+", nullable("0+");
-        /// Milliseconds to wait until it is done.
+        /// Request timeout, in milliseconds.
         timeout_ms: i32, "0+", default(60_000);
     }
 
     /// The partitions of one topic.
     pub struct TopicPartitions {
-        /// Its name.
+        /// Topic name.
         topic: String, "0+";
-        /// Their numbers.
+        /// Partition indexes.
         partitions: Vec<i32>, "0+";
     }
 
-    /// What became of them.
+    /// The ElectLeaders response.
     pub struct ElectLeadersResponse("0-2", flexible "2+") {
-        /// Milliseconds for which a quota held the answer back.
+        /// Quota throttle time, in milliseconds.
         throttle_time_ms: i32, "0+";
-        /// Zero, or what went wrong.
+        /// Error code; 0 on success.
         error_code: i16, "1+";
         /// The topics.
         replica_election_results: Vec<ReplicaElectionResult>, "0+";
@@ -36,19 +35,19 @@ records::message! {
 
     /// One topic.
     pub struct ReplicaElectionResult {
-        /// Its name.
+        /// Topic name.
         topic: String, "0+";
-        /// Its partitions.
+        /// The partitions of this topic.
         partition_result: Vec<PartitionResult>, "0+";
     }
 
     /// One partition.
     pub struct PartitionResult {
-        /// Its number.
+        /// Partition index.
         partition_id: i32, "0+";
-        /// Zero, or why its leader is who it was.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
-        /// What went wrong, in words; null when nothing did.
+        /// Human-readable error details, or null.
         error_message: Option<String>, "0+", nullable("0+"), abridged;
     }
 }

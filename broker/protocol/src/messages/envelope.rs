@@ -1,26 +1,24 @@
-//! Envelope (key 58), version 0.
-//!
-//! A request that a broker passes on to the controller, in the name of its client (KIP-590).
+//! Envelope (key 58), version 0: a broker forwards a client's request to the controller (KIP-590).
 
 use super::pair;
 use bytes::Bytes;
 
 records::message! {
-    /// The request.
+    /// The Envelope request.
     pub struct EnvelopeRequest("0", flexible "0+") {
-        /// The request with its header.
+        /// The forwarded request, including its header.
         request_data: Bytes, "0+";
-        /// Who sent it, serialized; null when nobody was authenticated.
+        /// The serialized principal of the client; null if unauthenticated.
         request_principal: Option<Bytes>, "0+", nullable("0+");
         /// The client's address, 4 or 16 bytes.
         client_host_address: Bytes, "0+";
     }
 
-    /// Its answer.
+    /// The Envelope response.
     pub struct EnvelopeResponse("0", flexible "0+") {
-        /// The answer with its header; null when there is none.
+        /// The response to the forwarded request, including its header; null if there is none.
         response_data: Option<Bytes>, "0+", nullable("0+"), default_null;
-        /// Zero, or what went wrong.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
     }
 }

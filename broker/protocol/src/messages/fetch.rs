@@ -1,137 +1,138 @@
-//! Fetch (key 1), versions 4 to 18: record batches for consumers and for followers.
+//! Fetch (key 1), versions 4 to 18: reads record batches for consumers and followers.
 //!
-//! Version 7 brought sessions (KIP-227), 9 leader epochs (KIP-320), 11 the rack (KIP-392), 12 divergence (KIP-595)
-//! and flexible fields, 13 topic ids (KIP-516), 15 the replica's epoch (KIP-903), 16 endpoints (KIP-951),
-//! 17 the replica's directory (KIP-853), 18 its high watermark (KIP-1166).
+//! Version 7 adds sessions (KIP-227), 9 leader epochs (KIP-320), 11 the rack (KIP-392), 12 the diverging
+//! epoch (KIP-595) and flexible fields, 13 topic ids (KIP-516), 15 the follower's broker epoch (KIP-903), 16
+//! leader endpoints (KIP-951), 17 the follower's directory id (KIP-853), and 18 its high watermark
+//! (KIP-1166).
 
 use super::pair;
 use model::Uuid;
 use records::RecordBytes;
 
 records::message! {
-    /// What to fetch, and how long to wait for it.
+    /// The Fetch request.
     pub struct FetchRequest("4-18", flexible "12+") {
-        /// The cluster that the sender means, if it knows.
+        /// The cluster id that the sender expects, if known.
         cluster_id: Option<String>, "12+", nullable("12+"), default_null, tag(0, "12+"), ignorable;
-        /// The follower that asks, before version 15; -1 for a consumer.
+        /// The follower's broker id, before version 15; -1 for a consumer.
         replica_id: i32, "0-14", default(-1);
-        /// The follower that asks, from version 15 on.
+        /// The follower's id and broker epoch, from version 15 on.
         replica_state: ReplicaState, "15+", tag(1, "15+");
         /// Milliseconds to wait for `min_bytes`.
         max_wait_ms: i32, "0+";
-        /// Bytes worth answering for.
+        /// The amount of data to wait for, in bytes.
         min_bytes: i32, "0+";
-        /// Most bytes of the whole answer, though its first batch comes whole (KIP-74).
+        /// Size limit of the whole response, in bytes. The first batch may exceed it (KIP-74).
         max_bytes: i32, "3+", default(0x7fff_ffff), ignorable;
-        /// 0 for every record, 1 for committed transactions only.
+        /// 0 for read-uncommitted, 1 for read-committed.
         isolation_level: i8, "4+", ignorable;
-        /// The fetch session, 0 for none.
+        /// Fetch session id; 0 for none.
         session_id: i32, "7+", ignorable;
-        /// The place of this request in its session; -1 for none.
+        /// The sequence number of this request in its session; -1 for no session.
         session_epoch: i32, "7+", default(-1), ignorable;
         /// The topics; with a session, those that changed.
         topics: Vec<FetchTopic>, "0+";
-        /// The partitions that the session no longer wants.
+        /// The partitions to remove from the session.
         forgotten_topics_data: Vec<ForgottenTopic>, "7+";
-        /// The consumer's rack, to be served from near it.
+        /// The consumer's rack, used to select a nearby replica.
         rack_id: String, "11+", ignorable;
     }
 
-    /// A follower.
+    /// The identity of a follower.
     pub struct ReplicaState {
-        /// Its broker id; -1 for a consumer.
+        /// Broker id; -1 for a consumer.
         replica_id: i32, "15+", default(-1);
-        /// Its broker epoch; -1 when it has none.
+        /// Broker epoch; -1 for none.
         replica_epoch: i64, "15+", default(-1);
     }
 
-    /// One topic of a request.
+    /// One topic in the request.
     pub struct FetchTopic {
-        /// Its name, before version 13.
+        /// Topic name, before version 13.
         topic: String, "0-12", ignorable;
-        /// Its id, from version 13 on.
+        /// Topic id, from version 13 on.
         topic_id: Uuid, "13+", ignorable;
-        /// Its partitions.
+        /// The partitions of this topic.
         partitions: Vec<FetchPartition>, "0+";
     }
 
-    /// One partition of a request.
+    /// One partition in the request.
     pub struct FetchPartition {
-        /// Its number.
+        /// Partition index.
         partition: i32, "0+";
-        /// The leader epoch that the sender knows; -1 for none.
+        /// The sender's latest known leader epoch; -1 for none.
         current_leader_epoch: i32, "9+", default(-1), ignorable;
-        /// The first offset wanted.
+        /// The first offset to fetch.
         fetch_offset: i64, "0+";
         /// The epoch of the last record that the sender has; -1 for none.
         last_fetched_epoch: i32, "12+", default(-1);
-        /// The first offset of the follower's log; -1 from a consumer.
+        /// The follower's log start offset; -1 for a consumer.
         log_start_offset: i64, "5+", default(-1), ignorable;
-        /// Most bytes of this partition; see `max_bytes`.
+        /// Size limit for this partition, in bytes; see `max_bytes`.
         partition_max_bytes: i32, "0+";
-        /// The follower's log directory.
+        /// The id of the follower's log directory.
         replica_directory_id: Uuid, "17+", tag(0, "17+"), ignorable;
-        /// The high watermark that the follower knows: -1 none, the maximum when it does not tell.
+        /// The follower's high watermark; -1 if unknown, `i64::MAX` if not reported.
         high_watermark: i64, "18+", default(i64::MAX), tag(1, "18+"), ignorable;
     }
 
-    /// A topic of which partitions are no longer wanted.
+    /// A topic with partitions to remove from the session.
     pub struct ForgottenTopic {
-        /// Its name, before version 13.
+        /// Topic name, before version 13.
         topic: String, "7-12", ignorable;
-        /// Its id, from version 13 on.
+        /// Topic id, from version 13 on.
         topic_id: Uuid, "13+", ignorable;
         /// The partitions.
         partitions: Vec<i32>, "7+";
     }
 
-    /// What there was.
+    /// The Fetch response.
     pub struct FetchResponse("4-18", flexible "12+") {
-        /// Milliseconds for which a quota held the answer back.
+        /// Quota throttle time, in milliseconds.
         throttle_time_ms: i32, "1+", ignorable;
-        /// Zero, or what was wrong with the whole request.
+        /// Top-level error code; 0 on success.
         error_code: i16, "7+", ignorable;
-        /// The fetch session, 0 for none.
+        /// Fetch session id; 0 for none.
         session_id: i32, "7+";
         /// The topics.
         responses: Vec<FetchableTopicResponse>, "0+";
-        /// Where the leaders live that partitions name as their current one.
+        /// The endpoints of the leaders named in `current_leader` fields.
         node_endpoints: Vec<NodeEndpoint>, "16+", tag(0, "16+");
     }
 
-    /// One topic of an answer.
+    /// One topic in the response.
     pub struct FetchableTopicResponse {
-        /// Its name, before version 13.
+        /// Topic name, before version 13.
         topic: String, "0-12", ignorable;
-        /// Its id, from version 13 on.
+        /// Topic id, from version 13 on.
         topic_id: Uuid, "13+", ignorable;
-        /// Its partitions.
+        /// The partitions of this topic.
         partitions: Vec<PartitionData>, "0+";
     }
 
-    /// One partition of an answer.
+    /// One partition in the response.
     pub struct PartitionData {
-        /// Its number.
+        /// Partition index.
         partition_index: i32, "0+";
-        /// Zero, or why there are no records.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
         /// The high watermark.
         high_watermark: i64, "0+";
-        /// The end of what no open transaction holds back.
+        /// Last stable offset: no open transaction has records below it.
         last_stable_offset: i64, "4+", default(-1), ignorable;
-        /// The first offset of the log.
+        /// Log start offset.
         log_start_offset: i64, "5+", default(-1), ignorable;
-        /// Where the follower's log leaves the leader's, when it does.
+        /// The point where the follower's log diverges from the leader's, if it does.
         diverging_epoch: EpochEndOffset, "12+", tag(0, "12+");
-        /// Who leads now, when it is not this broker.
+        /// The current leader, if it is not this broker.
         current_leader: LeaderIdAndEpoch, "12+", tag(1, "12+");
-        /// The snapshot to fetch instead of records that are gone.
+        /// The snapshot to fetch if the requested records have been deleted.
         snapshot_id: SnapshotId, "12+", tag(2, "12+");
-        /// The aborted transactions among the records; null unless committed ones only were asked for.
+        /// The aborted transactions among the returned records; null unless the fetch is read-committed.
         aborted_transactions: Option<Vec<AbortedTransaction>>, "4+", nullable("4+"), ignorable;
-        /// The replica that the consumer had better ask; -1 for this one.
+        /// The replica that the consumer should fetch from; -1 for this one.
         preferred_read_replica: i32, "11+", default(-1);
-        /// The batches. Never written as null: that broke a client.
+        /// The record batches. Never encoded as null, which some clients cannot handle.
         records: RecordBytes, "0+", nullable("0+"), default_null;
     }
 
@@ -139,43 +140,43 @@ records::message! {
     pub struct EpochEndOffset {
         /// The epoch.
         epoch: i32, "12+", default(-1);
-        /// One past its last offset.
+        /// One past the epoch's last offset.
         end_offset: i64, "12+", default(-1);
     }
 
     /// A leader and its epoch.
     pub struct LeaderIdAndEpoch {
-        /// The broker; -1 when it is not known.
+        /// Leader id; -1 if unknown.
         leader_id: i32, "12+", default(-1);
-        /// Its epoch.
+        /// Leader epoch.
         leader_epoch: i32, "12+", default(-1);
     }
 
     /// A snapshot of the metadata log.
     pub struct SnapshotId {
-        /// One past the last offset that it holds.
+        /// One past the last offset in the snapshot.
         end_offset: i64, "0+", default(-1);
-        /// The epoch of that offset.
+        /// The epoch of the last record in the snapshot.
         epoch: i32, "0+", default(-1);
     }
 
     /// An aborted transaction.
     pub struct AbortedTransaction {
-        /// Its producer.
+        /// Producer id.
         producer_id: i64, "4+";
-        /// Its first offset.
+        /// The offset of the transaction's first record.
         first_offset: i64, "4+";
     }
 
-    /// Where a broker lives.
+    /// The endpoint of a broker.
     pub struct NodeEndpoint {
-        /// The broker.
+        /// Node id.
         node_id: i32, "16+";
-        /// Its host name.
+        /// Host name.
         host: String, "16+";
-        /// Its port.
+        /// Port number.
         port: i32, "16+";
-        /// Its rack, if it has one.
+        /// Rack, if any.
         rack: Option<String>, "16+", nullable("16+"), default_null;
     }
 }

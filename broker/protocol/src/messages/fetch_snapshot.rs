@@ -1,116 +1,115 @@
-//! FetchSnapshot (key 59), versions 0 to 1.
+//! FetchSnapshot (key 59), versions 0 to 1: a follower fetches a chunk of a metadata snapshot (KIP-630).
 //!
-//! A follower asks the leader for a piece of a snapshot (KIP-630).
-//! Version 1 tells the follower's directory, and where the leader listens (KIP-853).
+//! Version 1 adds the follower's directory id and the leader's endpoints (KIP-853).
 
 use super::pair;
 use bytes::Bytes;
 use model::Uuid;
 
 records::message! {
-    /// Which piece.
+    /// The FetchSnapshot request.
     pub struct FetchSnapshotRequest("0-1", flexible "0+") {
-        /// The cluster that the sender means, if it knows.
+        /// The cluster id that the sender expects, if known.
         cluster_id: Option<String>, "0+", nullable("0+"), default_null, tag(0, "0+");
-        /// Who asks.
+        /// The sender's node id.
         replica_id: i32, "0+", default(-1);
-        /// Most bytes of the answer.
+        /// Size limit of the response, in bytes.
         max_bytes: i32, "0+", default(0x7fff_ffff);
-        /// One topic: the metadata log.
+        /// A single entry: the metadata topic.
         topics: Vec<RequestedTopicSnapshot>, "0+";
     }
 
-    /// The topic.
+    /// The metadata topic.
     pub struct RequestedTopicSnapshot {
-        /// Its name.
+        /// Topic name.
         name: String, "0+";
-        /// Its one partition.
+        /// A single entry: the metadata partition.
         partitions: Vec<RequestedPartitionSnapshot>, "0+";
     }
 
-    /// The partition.
+    /// The metadata partition.
     pub struct RequestedPartitionSnapshot {
-        /// Its number.
+        /// Partition index.
         partition: i32, "0+";
-        /// The epoch that the sender is in; -1 when it knows none.
+        /// The sender's current epoch; -1 if unknown.
         current_leader_epoch: i32, "0+";
-        /// Which snapshot.
+        /// Snapshot id.
         snapshot_id: RequestedSnapshotId, "0+";
-        /// The first byte, within the whole snapshot.
+        /// Byte position of the chunk in the snapshot.
         position: i64, "0+";
-        /// The replica's metadata directory.
+        /// The id of the replica's metadata directory.
         replica_directory_id: Uuid, "1+", tag(0, "1+"), ignorable;
     }
 
-    /// A snapshot by what it stands for.
+    /// The id of a snapshot.
     pub struct RequestedSnapshotId {
-        /// One past the last record that it stands for.
+        /// One past the last offset in the snapshot.
         end_offset: i64, "0+";
-        /// That record's epoch.
+        /// The epoch of the last record in the snapshot.
         epoch: i32, "0+";
     }
 
-    /// The piece.
+    /// The FetchSnapshot response.
     pub struct FetchSnapshotResponse("0-1", flexible "0+") {
-        /// Milliseconds for which a quota held the answer back.
+        /// Quota throttle time, in milliseconds.
         throttle_time_ms: i32, "0+", ignorable;
-        /// Zero, or what went wrong.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
-        /// One topic: the metadata log.
+        /// A single entry: the metadata topic.
         topics: Vec<AnsweredTopicSnapshot>, "0+";
-        /// Where the leader named above listens.
+        /// The endpoints of the leader named in `topics`.
         node_endpoints: Vec<NodeEndpoint>, "1+", tag(0, "1+");
     }
 
-    /// The topic.
+    /// The metadata topic.
     pub struct AnsweredTopicSnapshot {
-        /// Its name.
+        /// Topic name.
         name: String, "0+";
-        /// Its one partition.
+        /// A single entry: the metadata partition.
         partitions: Vec<AnsweredPartitionSnapshot>, "0+";
     }
 
-    /// The partition.
+    /// The metadata partition.
     pub struct AnsweredPartitionSnapshot {
-        /// Its number.
+        /// Partition index.
         index: i32, "0+";
-        /// Zero, or what went wrong.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
-        /// Which snapshot.
+        /// Snapshot id.
         snapshot_id: AnsweredSnapshotId, "0+";
-        /// Who leads now.
+        /// The current leader and its epoch.
         current_leader: LeaderIdAndEpoch, "0+", tag(0, "0+");
-        /// Bytes of the whole snapshot.
+        /// Size of the whole snapshot, in bytes.
         size: i64, "0+";
-        /// The first byte, within the whole snapshot.
+        /// Byte position of the chunk in the snapshot.
         position: i64, "0+";
-        /// The piece: it may begin and end within a batch.
+        /// The chunk. It may start and end inside a batch.
         unaligned_records: Bytes, "0+", records;
     }
 
-    /// A snapshot by what it stands for.
+    /// The id of a snapshot.
     pub struct AnsweredSnapshotId {
-        /// One past the last record that it stands for.
+        /// One past the last offset in the snapshot.
         end_offset: i64, "0+";
-        /// That record's epoch.
+        /// The epoch of the last record in the snapshot.
         epoch: i32, "0+";
     }
 
     /// A leader and its epoch.
     pub struct LeaderIdAndEpoch {
-        /// The leader; -1 when it is not known.
+        /// Leader id; -1 if unknown.
         leader_id: i32, "0+";
-        /// Its epoch.
+        /// Leader epoch.
         leader_epoch: i32, "0+";
     }
 
-    /// Where a node listens.
+    /// The endpoint of a node.
     pub struct NodeEndpoint {
-        /// The node.
+        /// Node id.
         node_id: i32, "1+";
-        /// Its host.
+        /// Host name.
         host: String, "1+";
-        /// Its port.
+        /// Port number.
         port: u16, "1+";
     }
 }

@@ -1,4 +1,4 @@
-//! Fetch: records are never null, and who asks moves between versions.
+//! Tests that Fetch never encodes null records, and the fields that differ between versions.
 
 use records::codec::{EncodeError, Reader, Writer};
 use records::message::Message;
@@ -10,21 +10,22 @@ fn answer(data: PartitionData) -> FetchResponse {
     FetchResponse { responses: vec![topic], ..FetchResponse::default() }
 }
 
-/// Trap: null records broke a client (estuary/flow#1693). No records is an empty stretch of bytes at every version.
+/// Null records break some clients (estuary/flow#1693), so every version encodes an empty byte string.
 #[test]
 fn an_answer_without_records_carries_empty_ones_not_null() {
     for version in 4..=18 {
         let mut writer = Writer::new();
         answer(PartitionData::default()).encode(&mut writer, version).unwrap();
         let bytes = writer.into_bytes();
-        // From the end: tagged fields of answer, topic and partition, where there are any; then the length of records.
+        // From the end: the tagged fields of response, topic and partition (if flexible), then the records
+        // length.
         let end = bytes.len() - if version >= 12 { 3 } else { 0 };
         let length = if version >= 12 { &bytes[end - 1..end] } else { &bytes[end - 4..end] };
         assert_eq!(length, if version >= 12 { &[1][..] } else { &[0; 4] }, "version {version}");
     }
 }
 
-/// Another broker may send null; to us it is the same.
+/// Other brokers may send null.
 #[test]
 fn null_records_are_read_as_none() {
     let mut writer = Writer::new();
@@ -36,7 +37,7 @@ fn null_records_are_read_as_none() {
     assert_eq!(decoded, answer(PartitionData::default()));
 }
 
-/// Trap: from version 13 on topics have ids and no names; both may be set, and the version takes its own.
+/// The caller may set both name and id. The encoder uses the one that the version has.
 #[test]
 fn a_topic_is_named_before_version_13_and_identified_from_then_on() {
     let topic = FetchTopic { topic: "t".into(), topic_id: Uuid([5; 16]), ..FetchTopic::default() };
@@ -51,7 +52,7 @@ fn a_topic_is_named_before_version_13_and_identified_from_then_on() {
     assert_eq!(read(13), (String::new(), Uuid([5; 16])));
 }
 
-/// A follower that would be taken for a consumer, because its version has no place for its id, is refused.
+/// Dropping the replica id would make the leader treat the follower as a consumer, so encoding fails instead.
 #[test]
 fn a_follower_says_who_it_is_in_the_field_of_its_version() {
     let old = FetchRequest { replica_id: 3, ..FetchRequest::default() };

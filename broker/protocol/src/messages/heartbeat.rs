@@ -1,27 +1,27 @@
-//! Heartbeat (key 12), versions 0 to 4: a member lives, and learns that its group rebalances.
+//! Heartbeat (key 12), versions 0 to 4: a member renews its session and learns of rebalances.
 //!
-//! Version 3 knows static members (KIP-345), 4 is the first flexible one.
+//! Version 3 adds static members (KIP-345), and 4 is the first flexible one.
 
 use super::pair;
 
 records::message! {
-    /// Who lives.
+    /// The Heartbeat request.
     pub struct HeartbeatRequest("0-4", flexible "4+") {
-        /// The group.
+        /// Group id.
         group_id: String, "0+";
-        /// The generation that the member is in.
+        /// The member's current generation.
         generation_id: i32, "0+";
-        /// The member.
+        /// Member id.
         member_id: String, "0+";
-        /// The name that a static member keeps across restarts; null for others.
+        /// Instance id of a static member, stable across restarts; otherwise null.
         group_instance_id: Option<String>, "3+", nullable("3+"), default_null;
     }
 
-    /// Whether it may go on.
+    /// The Heartbeat response.
     pub struct HeartbeatResponse("0-4", flexible "4+") {
-        /// Milliseconds for which a quota held the answer back.
+        /// Quota throttle time, in milliseconds.
         throttle_time_ms: i32, "1+", ignorable;
-        /// Zero to go on as before; REBALANCE_IN_PROGRESS to join again.
+        /// Error code; 0 on success, REBALANCE_IN_PROGRESS if the member must rejoin.
         error_code: i16, "0+";
     }
 }

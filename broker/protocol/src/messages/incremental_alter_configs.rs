@@ -1,26 +1,26 @@
-//! IncrementalAlterConfigs (key 44), versions 0 to 1.
+//! IncrementalAlterConfigs (key 44), versions 0 to 1: changes the given configs and keeps all others
+//! (KIP-339).
 //!
-//! Changes some configurations and leaves the others as they are (KIP-339).
 //! Version 1 is the first flexible one.
 
 use super::pair;
 
 records::message! {
-    /// What to change.
+    /// The IncrementalAlterConfigs request.
     pub struct IncrementalAlterConfigsRequest("0-1", flexible "1+") {
-        /// The things configured.
+        /// The resources.
         resources: Vec<AlterConfigsResource>, "0+";
-        /// Only check that it could be changed.
+        /// Whether to validate the request without applying it.
         validate_only: bool, "0+";
     }
 
-    /// One thing configured.
+    /// One resource.
     pub struct AlterConfigsResource {
-        /// Its kind, as a number of `ConfigResource.Type`: 2 a topic, 4 a broker.
+        /// A `ConfigResource.Type` id: 2 for a topic, 4 for a broker.
         resource_type: i8, "0+";
-        /// Its name.
+        /// Resource name.
         resource_name: String, "0+";
-        /// What to change of it.
+        /// The config changes.
         configs: Vec<AlterableConfig>, "0+";
     }
 
@@ -28,29 +28,29 @@ records::message! {
     pub struct AlterableConfig {
         /// The name of the configuration.
         name: String, "0+";
-        /// 0 sets the value, 1 takes it away, 2 appends to a list, 3 takes out of a list.
+        /// Operation: 0 set, 1 delete, 2 append to a list, 3 subtract from a list.
         config_operation: i8, "0+";
         /// The value; null for none.
         value: Option<String>, "0+", nullable("0+");
     }
 
-    /// What became of it.
+    /// The IncrementalAlterConfigs response.
     pub struct IncrementalAlterConfigsResponse("0-1", flexible "1+") {
-        /// Milliseconds for which a quota held the answer back.
+        /// Quota throttle time, in milliseconds.
         throttle_time_ms: i32, "0+";
-        /// The things configured.
+        /// The resources.
         responses: Vec<AlterConfigsResourceResponse>, "0+";
     }
 
-    /// One thing configured.
+    /// One resource.
     pub struct AlterConfigsResourceResponse {
-        /// Zero, or why nothing of it was changed.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
-        /// What went wrong, in words; null when nothing did.
+        /// Human-readable error details, or null.
         error_message: Option<String>, "0+", nullable("0+"), abridged;
-        /// Its kind.
+        /// Resource type.
         resource_type: i8, "0+";
-        /// Its name.
+        /// Resource name.
         resource_name: String, "0+";
     }
 }

@@ -1,70 +1,71 @@
-//! JoinGroup (key 11), versions 0 to 9: becomes a member of a group's next generation, and learns who leads it.
+//! JoinGroup (key 11), versions 0 to 9: joins the next generation of a classic group.
 //!
-//! Version 1 tells the time to join again apart from the session's (KIP-62), 4 has a new member come again with the id that
-//! it was given (KIP-394), 5 knows static members (KIP-345), 6 is the first flexible one, 7 answers with the kind of the
-//! group (KIP-559), 8 tells why a member joins (KIP-800), 9 may tell the leader to assign nothing (KIP-814).
+//! Version 1 adds the rebalance timeout (KIP-62), 4 requires a new member to rejoin with its assigned id
+//! (KIP-394), 5 adds static members (KIP-345), 6 is the first flexible one, 7 returns the protocol type
+//! (KIP-559), 8 adds a reason (KIP-800), and 9 can make the leader skip the assignment (KIP-814).
 
 use super::pair;
 use bytes::Bytes;
 
 records::message! {
-    /// Who joins which group.
+    /// The JoinGroup request.
     pub struct JoinGroupRequest("0-9", flexible "6+") {
-        /// The group.
+        /// Group id.
         group_id: String, "0+";
-        /// Milliseconds without a heartbeat after which the member is dead.
+        /// Time without a heartbeat after which the member is removed, in milliseconds.
         session_timeout_ms: i32, "0+";
-        /// Milliseconds to join again when the group rebalances; -1, which is version 0, for the session's timeout.
+        /// Time allowed to rejoin in a rebalance, in milliseconds. -1, as in version 0, means the session
+        /// timeout.
         rebalance_timeout_ms: i32, "1+", default(-1), ignorable;
-        /// The id that the coordinator gave the member; empty for one that has none.
+        /// The id that the coordinator assigned; empty for a new member.
         member_id: String, "0+";
-        /// The name that a static member keeps across restarts; null for others.
+        /// Instance id of a static member, stable across restarts; otherwise null.
         group_instance_id: Option<String>, "5+", nullable("5+"), default_null;
-        /// What kind of group the member takes it for: `consumer`, `connect` or whatever its clients agree upon.
+        /// Protocol type, such as `consumer` or `connect`.
         protocol_type: String, "0+";
-        /// The assignors that the member knows, the best first.
+        /// The assignors that the member supports, in order of preference.
         protocols: Vec<JoinGroupRequestProtocol>, "0+";
-        /// Why it joins, in words.
+        /// A human-readable reason for joining.
         reason: Option<String>, "8+", nullable("8+"), default_null, ignorable;
     }
 
     /// One assignor.
     pub struct JoinGroupRequestProtocol {
-        /// Its name.
+        /// Assignor name.
         name: String, "0+";
-        /// What it is to know of the member, its topics above all.
+        /// The member's input to the assignor, mainly its subscription.
         metadata: Bytes, "0+";
     }
 
-    /// The generation.
+    /// The JoinGroup response.
     pub struct JoinGroupResponse("0-9", flexible "6+") {
-        /// Milliseconds for which a quota held the answer back.
+        /// Quota throttle time, in milliseconds.
         throttle_time_ms: i32, "2+", ignorable;
-        /// Zero, or why the member is not in it.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
-        /// Its number; -1 for none.
+        /// Generation id; -1 for none.
         generation_id: i32, "0+", default(-1);
-        /// What kind of group it is.
+        /// Protocol type of the group.
         protocol_type: Option<String>, "7+", nullable("7+"), default_null, ignorable;
-        /// The assignor that all members know. Null for none, which before version 7 is empty.
+        /// The selected assignor, which all members support. Null for none, or empty before version 7.
         protocol_name: Option<String>, "0+", nullable("7+");
-        /// The member that assigns.
+        /// The member id of the group leader, which computes the assignment.
         leader: String, "0+";
-        /// The leader is to keep the assignment that there is.
+        /// Whether the leader must keep the existing assignment.
         skip_assignment: bool, "9+";
-        /// The member's own id.
+        /// The receiver's member id.
         member_id: String, "0+";
-        /// All members, if this one leads; else nobody.
+        /// All members if the receiver is the group leader; otherwise empty.
         members: Vec<JoinGroupResponseMember>, "0+";
     }
 
     /// One member.
     pub struct JoinGroupResponseMember {
-        /// Its id.
+        /// Member id.
         member_id: String, "0+";
-        /// The name that a static member keeps across restarts; null for others.
+        /// Instance id of a static member, stable across restarts; otherwise null.
         group_instance_id: Option<String>, "5+", nullable("5+"), default_null, ignorable;
-        /// What the assignor is to know of it.
+        /// The member's input to the assignor.
         metadata: Bytes, "0+";
     }
 }

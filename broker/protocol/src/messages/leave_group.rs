@@ -1,16 +1,16 @@
-//! LeaveGroup (key 13), versions 0 to 5: members leave at once, and nobody waits for their sessions to end.
+//! LeaveGroup (key 13), versions 0 to 5: removes members without waiting for their sessions to expire.
 //!
-//! Version 3 names many, also static ones by their instance alone, as an administrator does (KIP-345), 4 is the first
-//! flexible one, 5 tells why they leave (KIP-800).
+//! Version 3 batches members and lets an administrator remove static members by instance id (KIP-345), 4 is
+//! the first flexible one, and 5 adds a reason (KIP-800).
 
 use super::pair;
 
 records::message! {
-    /// Who leaves: `member_id` before version 3, `members` from then on.
+    /// The request. It uses `member_id` before version 3 and `members` from then on.
     pub struct LeaveGroupRequest("0-5", flexible "4+") {
-        /// The group.
+        /// Group id.
         group_id: String, "0+";
-        /// The member.
+        /// Member id.
         member_id: String, "0-2";
         /// The members.
         members: Vec<MemberIdentity>, "3+";
@@ -18,31 +18,31 @@ records::message! {
 
     /// One member.
     pub struct MemberIdentity {
-        /// Its id; empty when only its instance is known.
+        /// Member id; empty if only the instance id is known.
         member_id: String, "3+";
-        /// The name that a static member keeps across restarts; null for others.
+        /// Instance id of a static member, stable across restarts; otherwise null.
         group_instance_id: Option<String>, "3+", nullable("3+"), default_null;
-        /// Why it leaves, in words.
+        /// A human-readable reason for leaving.
         reason: Option<String>, "5+", nullable("5+"), default_null, ignorable;
     }
 
-    /// What became of them.
+    /// The LeaveGroup response.
     pub struct LeaveGroupResponse("0-5", flexible "4+") {
-        /// Milliseconds for which a quota held the answer back.
+        /// Quota throttle time, in milliseconds.
         throttle_time_ms: i32, "1+", ignorable;
-        /// Zero, or why nobody left. Before version 3 the member's own error.
+        /// Top-level error code; 0 on success. Before version 3, it carries the member's error.
         error_code: i16, "0+";
         /// The members, in the order of the request.
         members: Vec<MemberResponse>, "3+";
     }
 
-    /// One member of an answer.
+    /// One member in the response.
     pub struct MemberResponse {
-        /// Its id.
+        /// Member id.
         member_id: String, "3+";
-        /// Its instance; null for a member that is not static.
+        /// Instance id of a static member; otherwise null.
         group_instance_id: Option<String>, "3+", nullable("3+");
-        /// Zero, or why it did not leave.
+        /// Error code; 0 on success.
         error_code: i16, "3+";
     }
 }

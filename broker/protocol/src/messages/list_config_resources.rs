@@ -1,31 +1,31 @@
-//! ListConfigResources (key 74), versions 0 to 1: what there is to configure.
+//! ListConfigResources (key 74), versions 0 to 1: lists the resources that have configs.
 //!
-//! Version 0 lists subscriptions to clients' metrics only (KIP-714), 1 any kind (KIP-1142).
+//! Version 0 lists only client metrics subscriptions (KIP-714). Version 1 lists any resource type (KIP-1142).
 
 use super::pair;
 
 records::message! {
-    /// What to list.
+    /// The ListConfigResources request.
     pub struct ListConfigResourcesRequest("0-1", flexible "0+") {
-        /// The kinds, as numbers of `ConfigResource.Type`; none for all.
+        /// The `ConfigResource.Type` ids to list; empty for all.
         resource_types: Vec<i8>, "1+";
     }
 
-    /// The list.
+    /// The ListConfigResources response.
     pub struct ListConfigResourcesResponse("0-1", flexible "0+") {
-        /// Milliseconds for which a quota held the answer back.
+        /// Quota throttle time, in milliseconds.
         throttle_time_ms: i32, "0+";
-        /// Zero, or why there is nothing to tell.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
-        /// The things that can be configured.
+        /// The resources.
         config_resources: Vec<ConfigResource>, "0+";
     }
 
-    /// One of them.
+    /// One resource.
     pub struct ConfigResource {
-        /// Its name.
+        /// Resource name.
         resource_name: String, "0+";
-        /// Its kind; 16 for a subscription to metrics.
+        /// Resource type; 16 for a client metrics subscription.
         resource_type: i8, "1+", default(16), ignorable;
     }
 }

@@ -1,23 +1,25 @@
-//! ListGroups (key 16), versions 0 to 5: the groups that a broker coordinates. For a whole cluster's, ask every broker.
+//! ListGroups (key 16), versions 0 to 5: lists the groups that one broker coordinates. A client queries every
+//! broker for the full list.
 //!
-//! Version 3 is the first flexible one, 4 selects by state and tells it (KIP-518), 5 does so by type (KIP-848).
+//! Version 3 is the first flexible one, 4 adds the group state and its filter (KIP-518), and 5 adds the group
+//! type and its filter (KIP-848).
 
 use super::pair;
 
 records::message! {
-    /// Which groups.
+    /// The ListGroups request.
     pub struct ListGroupsRequest("0-5", flexible "3+") {
-        /// Only those in one of these states; none for all.
+        /// The group states to include; empty for all.
         states_filter: Vec<String>, "4+";
-        /// Only those of one of these types; none for all.
+        /// The group types to include; empty for all.
         types_filter: Vec<String>, "5+";
     }
 
-    /// The groups.
+    /// The ListGroups response.
     pub struct ListGroupsResponse("0-5", flexible "3+") {
-        /// Milliseconds for which a quota held the answer back.
+        /// Quota throttle time, in milliseconds.
         throttle_time_ms: i32, "1+", ignorable;
-        /// Zero, or why there is nothing to tell.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
         /// The groups.
         groups: Vec<ListedGroup>, "0+";
@@ -25,13 +27,13 @@ records::message! {
 
     /// One group.
     pub struct ListedGroup {
-        /// Its id.
+        /// Group id.
         group_id: String, "0+";
-        /// What its members agree upon: `consumer`, `connect`; empty for one that only commits offsets.
+        /// Protocol type, such as `consumer` or `connect`; empty for a group that only commits offsets.
         protocol_type: String, "0+";
-        /// Its state, as DescribeGroups names it.
+        /// Group state, named as in DescribeGroups.
         group_state: String, "4+", ignorable;
-        /// `classic` where members assign, `consumer`, `share` or `streams` where the coordinator does.
+        /// Group type: `classic` (client-side assignment), `consumer`, `share` or `streams`.
         group_type: String, "5+", ignorable;
     }
 }

@@ -1,17 +1,17 @@
-//! ListOffsets (key 2), versions 1 to 11: offsets by time, and the ends of the log.
+//! ListOffsets (key 2), versions 1 to 11: looks up offsets by timestamp.
 //!
-//! Timestamps below zero are names, and each came with a version: -1 the end, -2 the beginning, -3 the largest
-//! timestamp (7, KIP-734), -4 the local beginning (8, KIP-405), -5 the end of what is tiered (9, KIP-1005), -6 the
-//! beginning of what is not uploaded yet (11, KIP-1023). Version 6 is the first flexible one.
+//! Negative timestamps have special meanings: -1 the latest offset, -2 the earliest, -3 the maximum timestamp
+//! (version 7, KIP-734), -4 the earliest local offset (8, KIP-405), -5 the latest tiered offset (9,
+//! KIP-1005), and -6 the earliest offset pending upload (11, KIP-1023). Version 6 is the first flexible one.
 
 use super::pair;
 
 records::message! {
-    /// Which offsets are wanted.
+    /// The ListOffsets request.
     pub struct ListOffsetsRequest("1-11", flexible "6+") {
-        /// The follower that asks; -1 for a consumer.
+        /// The follower's broker id; -1 for a consumer.
         replica_id: i32, "0+";
-        /// 0 for every record, 1 for committed transactions only.
+        /// 0 for read-uncommitted, 1 for read-committed.
         isolation_level: i8, "2+";
         /// The topics.
         topics: Vec<ListOffsetsTopic>, "0+";
@@ -19,49 +19,49 @@ records::message! {
         timeout_ms: i32, "10+", ignorable;
     }
 
-    /// One topic of a request.
+    /// One topic in the request.
     pub struct ListOffsetsTopic {
-        /// Its name.
+        /// Topic name.
         name: String, "0+";
-        /// Its partitions.
+        /// The partitions of this topic.
         partitions: Vec<ListOffsetsPartition>, "0+";
     }
 
-    /// One partition of a request.
+    /// One partition in the request.
     pub struct ListOffsetsPartition {
-        /// Its number.
+        /// Partition index.
         partition_index: i32, "0+";
-        /// The leader epoch that the client knows; -1 for none.
+        /// The sender's latest known leader epoch; -1 for none.
         current_leader_epoch: i32, "4+", default(-1), ignorable;
-        /// Milliseconds since the epoch, or one of the names above.
+        /// Milliseconds since the Unix epoch, or a special negative value (see the module documentation).
         timestamp: i64, "0+";
     }
 
-    /// The offsets.
+    /// The ListOffsets response.
     pub struct ListOffsetsResponse("1-11", flexible "6+") {
-        /// Milliseconds for which a quota held the answer back.
+        /// Quota throttle time, in milliseconds.
         throttle_time_ms: i32, "2+", ignorable;
         /// The topics.
         topics: Vec<ListOffsetsTopicResponse>, "0+";
     }
 
-    /// One topic of an answer.
+    /// One topic in the response.
     pub struct ListOffsetsTopicResponse {
-        /// Its name.
+        /// Topic name.
         name: String, "0+";
-        /// Its partitions.
+        /// The partitions of this topic.
         partitions: Vec<ListOffsetsPartitionResponse>, "0+";
     }
 
-    /// One partition of an answer.
+    /// One partition in the response.
     pub struct ListOffsetsPartitionResponse {
-        /// Its number.
+        /// Partition index.
         partition_index: i32, "0+";
-        /// Zero, or why there is no offset.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
-        /// The timestamp of the record found; -1 for the ends of the log.
+        /// The timestamp of the matching record; -1 for earliest and latest queries.
         timestamp: i64, "1+", default(-1);
-        /// The offset; -1 when no record is that late.
+        /// The offset; -1 if all records are older than the timestamp.
         offset: i64, "1+", default(-1);
         /// The leader epoch of that offset; -1 when it is not known.
         leader_epoch: i32, "4+", default(-1);

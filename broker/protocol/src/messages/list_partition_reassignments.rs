@@ -1,55 +1,53 @@
-//! ListPartitionReassignments (key 46), version 0.
-//!
-//! Which partitions are being moved (KIP-455).
+//! ListPartitionReassignments (key 46), version 0: lists ongoing reassignments (KIP-455).
 
 use super::pair;
 
 records::message! {
-    /// Which partitions to look at.
+    /// The ListPartitionReassignments request.
     pub struct ListPartitionReassignmentsRequest("0", flexible "0+") {
-        /// Milliseconds to wait for the answer.
+        /// Request timeout, in milliseconds.
         timeout_ms: i32, "0+", default(60_000);
         /// The topics; null for all.
         topics: Option<Vec<ListPartitionReassignmentsTopics>>, "0+", nullable("0+"), default_null;
     }
 
-    /// One topic of a request.
+    /// One topic in the request.
     pub struct ListPartitionReassignmentsTopics {
-        /// Its name.
+        /// Topic name.
         name: String, "0+";
-        /// Its partitions.
+        /// The partitions of this topic.
         partition_indexes: Vec<i32>, "0+";
     }
 
-    /// Those that are being moved.
+    /// The ListPartitionReassignments response.
     pub struct ListPartitionReassignmentsResponse("0", flexible "0+") {
-        /// Milliseconds for which a quota held the answer back.
+        /// Quota throttle time, in milliseconds.
         throttle_time_ms: i32, "0+";
-        /// Zero, or what went wrong.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
-        /// What went wrong, in words; null when nothing did.
+        /// Human-readable error details, or null.
         error_message: Option<String>, "0+", nullable("0+"), abridged;
         /// The topics.
         topics: Vec<OngoingTopicReassignment>, "0+";
     }
 
-    /// One topic of an answer.
+    /// One topic in the response.
     pub struct OngoingTopicReassignment {
-        /// Its name.
+        /// Topic name.
         name: String, "0+";
-        /// Its partitions that are being moved.
+        /// The partitions that are being reassigned.
         partitions: Vec<OngoingPartitionReassignment>, "0+";
     }
 
     /// One partition.
     pub struct OngoingPartitionReassignment {
-        /// Its number.
+        /// Partition index.
         partition_index: i32, "0+";
-        /// Who holds it now, old and new.
+        /// All current replicas, including those being added or removed.
         replicas: Vec<i32>, "0+";
-        /// Who is to hold it and does not yet.
+        /// The replicas being added.
         adding_replicas: Vec<i32>, "0+";
-        /// Who is not to hold it any more.
+        /// The replicas being removed.
         removing_replicas: Vec<i32>, "0+";
     }
 }

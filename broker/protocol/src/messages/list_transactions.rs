@@ -1,29 +1,30 @@
-//! ListTransactions (key 66), versions 0 to 2: the transactions that a broker coordinates (KIP-664).
+//! ListTransactions (key 66), versions 0 to 2: lists the transactions that one broker coordinates (KIP-664).
 //!
-//! For a whole cluster's, ask every broker. Version 1 selects those that take long (KIP-994), 2 by a pattern (KIP-1152).
+//! A client queries every broker for the full list. Version 1 adds a duration filter (KIP-994), and 2 adds a
+//! transactional id pattern (KIP-1152).
 
 use super::pair;
 
 records::message! {
-    /// Which transactions. Every condition has to hold.
+    /// The request. A transaction must match all filters.
     pub struct ListTransactionsRequest("0-2", flexible "0+") {
-        /// Only those in one of these states, as DescribeTransactions names them; none for all.
+        /// The states to include, named as in DescribeTransactions; empty for all.
         state_filters: Vec<String>, "0+";
-        /// Only those of one of these producers; none for all.
+        /// The producer ids to include; empty for all.
         producer_id_filters: Vec<i64>, "0+";
-        /// Only those that have been going on for more milliseconds than this; below zero for all.
+        /// Includes only transactions open for longer than this, in milliseconds; negative for all.
         duration_filter: i64, "1+", default(-1);
-        /// Only those whose transactional id matches this regular expression; null or empty for all.
+        /// A regular expression for the transactional id; null or empty for all.
         transactional_id_pattern: Option<String>, "2+", nullable("2+"), default_null;
     }
 
-    /// The transactions.
+    /// The ListTransactions response.
     pub struct ListTransactionsResponse("0-2", flexible "0+") {
-        /// Milliseconds for which a quota held the answer back.
+        /// Quota throttle time, in milliseconds.
         throttle_time_ms: i32, "0+";
-        /// Zero, or why there is nothing to tell.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
-        /// States in the request that the coordinator does not know.
+        /// The requested states that the coordinator does not recognize.
         unknown_state_filters: Vec<String>, "0+";
         /// The transactions.
         transaction_states: Vec<TransactionState>, "0+";
@@ -35,7 +36,7 @@ records::message! {
         transactional_id: String, "0+";
         /// The producer's id.
         producer_id: i64, "0+";
-        /// How far it is.
+        /// Transaction state.
         transaction_state: String, "0+";
     }
 }

@@ -1,74 +1,74 @@
-//! OffsetCommit (key 8), versions 2 to 10: how far a group has read.
+//! OffsetCommit (key 8), versions 2 to 10: commits a group's offsets.
 //!
-//! From version 5 on the broker alone says how long offsets are kept (KIP-211), 6 names the leader epoch of what was read
-//! (KIP-320), 7 knows static members (KIP-345), 8 is the first flexible one, 9 is the first for groups whose coordinator
-//! assigns, 10 names topics by id (both KIP-848).
+//! Version 5 removes the per-request retention time (KIP-211), 6 adds the leader epoch (KIP-320), 7 adds
+//! static members (KIP-345), and 8 is the first flexible one. Version 9 supports the new consumer protocol,
+//! and 10 identifies topics by id (both KIP-848).
 
 use super::pair;
 use model::Uuid;
 
 records::message! {
-    /// Whose offsets, and which.
+    /// The OffsetCommit request.
     pub struct OffsetCommitRequest("2-10", flexible "8+") {
-        /// The group.
+        /// Group id.
         group_id: String, "0+";
-        /// The generation that the member is in, or its epoch where the coordinator assigns; -1 from whoever is no member.
+        /// The generation (classic protocol) or member epoch (consumer protocol); -1 from a non-member.
         generation_id_or_member_epoch: i32, "1+", default(-1), ignorable;
-        /// The member; empty for none.
+        /// Member id; empty from a non-member.
         member_id: String, "1+", ignorable;
-        /// The name that a static member keeps across restarts; null for others.
+        /// Instance id of a static member, stable across restarts; otherwise null.
         group_instance_id: Option<String>, "7+", nullable("7+"), default_null;
-        /// Milliseconds to keep the offsets; -1 for as long as the broker does.
+        /// Retention time of the offsets, in milliseconds; -1 for the broker's setting.
         retention_time_ms: i64, "2-4", default(-1), ignorable;
         /// The topics.
         topics: Vec<OffsetCommitRequestTopic>, "0+";
     }
 
-    /// One topic of a request.
+    /// One topic in the request.
     pub struct OffsetCommitRequestTopic {
-        /// Its name, before version 10.
+        /// Topic name, before version 10.
         name: String, "0-9", ignorable;
-        /// Its id, from version 10 on.
+        /// Topic id, from version 10 on.
         topic_id: Uuid, "10+", ignorable;
-        /// Its partitions.
+        /// The partitions of this topic.
         partitions: Vec<OffsetCommitRequestPartition>, "0+";
     }
 
-    /// One partition of a request.
+    /// One partition in the request.
     pub struct OffsetCommitRequestPartition {
-        /// Its number.
+        /// Partition index.
         partition_index: i32, "0+";
         /// The next offset to read.
         committed_offset: i64, "0+";
         /// The leader epoch of the last record that was read; -1 when it is not known.
         committed_leader_epoch: i32, "6+", default(-1), ignorable;
-        /// What the client wants to keep with the offset; null for nothing.
+        /// Client metadata to store with the offset; null for none.
         committed_metadata: Option<String>, "0+", nullable("0+");
     }
 
-    /// What became of them.
+    /// The OffsetCommit response.
     pub struct OffsetCommitResponse("2-10", flexible "8+") {
-        /// Milliseconds for which a quota held the answer back.
+        /// Quota throttle time, in milliseconds.
         throttle_time_ms: i32, "3+", ignorable;
         /// The topics.
         topics: Vec<OffsetCommitResponseTopic>, "0+";
     }
 
-    /// One topic of an answer.
+    /// One topic in the response.
     pub struct OffsetCommitResponseTopic {
-        /// Its name, before version 10.
+        /// Topic name, before version 10.
         name: String, "0-9", ignorable;
-        /// Its id, from version 10 on.
+        /// Topic id, from version 10 on.
         topic_id: Uuid, "10+", ignorable;
-        /// Its partitions.
+        /// The partitions of this topic.
         partitions: Vec<OffsetCommitResponsePartition>, "0+";
     }
 
-    /// One partition of an answer.
+    /// One partition in the response.
     pub struct OffsetCommitResponsePartition {
-        /// Its number.
+        /// Partition index.
         partition_index: i32, "0+";
-        /// Zero, or why its offset was not committed.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
     }
 }

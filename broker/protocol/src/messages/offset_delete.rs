@@ -1,55 +1,56 @@
-//! OffsetDelete (key 47), version 0: forgets what a group has committed for partitions that it no longer reads (KIP-496).
+//! OffsetDelete (key 47), version 0: deletes a group's committed offsets for partitions that it no longer
+//! subscribes to (KIP-496).
 //!
 //! No version is flexible.
 
 use super::pair;
 
 records::message! {
-    /// Which offsets.
+    /// The OffsetDelete request.
     pub struct OffsetDeleteRequest("0") {
-        /// The group.
+        /// Group id.
         group_id: String, "0+";
         /// The topics.
         topics: Vec<OffsetDeleteRequestTopic>, "0+";
     }
 
-    /// One topic of a request.
+    /// One topic in the request.
     pub struct OffsetDeleteRequestTopic {
-        /// Its name.
+        /// Topic name.
         name: String, "0+";
-        /// Its partitions.
+        /// The partitions of this topic.
         partitions: Vec<OffsetDeleteRequestPartition>, "0+";
     }
 
-    /// One partition of a request.
+    /// One partition in the request.
     pub struct OffsetDeleteRequestPartition {
-        /// Its number.
+        /// Partition index.
         partition_index: i32, "0+";
     }
 
-    /// What became of them.
+    /// The OffsetDelete response.
     pub struct OffsetDeleteResponse("0") {
-        /// Zero, or why nothing was forgotten.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
-        /// Milliseconds for which a quota held the answer back.
+        /// Quota throttle time, in milliseconds.
         throttle_time_ms: i32, "0+", ignorable;
         /// The topics.
         topics: Vec<OffsetDeleteResponseTopic>, "0+";
     }
 
-    /// One topic of an answer.
+    /// One topic in the response.
     pub struct OffsetDeleteResponseTopic {
-        /// Its name.
+        /// Topic name.
         name: String, "0+";
-        /// Its partitions.
+        /// The partitions of this topic.
         partitions: Vec<OffsetDeleteResponsePartition>, "0+";
     }
 
-    /// One partition of an answer.
+    /// One partition in the response.
     pub struct OffsetDeleteResponsePartition {
-        /// Its number.
+        /// Partition index.
         partition_index: i32, "0+";
-        /// Zero, or why its offset was not forgotten.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
     }
 }

@@ -1,64 +1,66 @@
-//! OffsetForLeaderEpoch (key 23), versions 2 to 4: where an epoch ends in the leader's log (KIP-101, KIP-279, KIP-320).
+//! OffsetForLeaderEpoch (key 23), versions 2 to 4: finds the end offset of an epoch in the leader's log
+//! (KIP-101, KIP-279, KIP-320).
 //!
-//! Version 2 names the epoch in which the sender takes the receiver for the leader, 3 who asks, 4 is the first flexible one.
+//! Version 2 adds the current leader epoch, 3 adds the replica id, and 4 is the first flexible one.
 
 use super::pair;
 
-/// The `replica_id` of whoever looks at a replica's own log: Kafka's `DEBUGGING_REPLICA_ID`.
+/// The `replica_id` of a debugging tool that inspects a replica's log: Kafka's `DEBUGGING_REPLICA_ID`.
 pub const DEBUGGER: i32 = -2;
 
 records::message! {
-    /// Where do these epochs end?
+    /// The OffsetForLeaderEpoch request.
     pub struct OffsetForLeaderEpochRequest("2-4", flexible "4+") {
-        /// The follower that asks; -1 for a consumer, -2 for whoever may look beyond the high watermark.
+        /// The follower's broker id; -1 for a consumer, -2 for a tool that may read beyond the high
+        /// watermark.
         replica_id: i32, "3+", default(-2), ignorable;
         /// The topics.
         topics: Vec<OffsetForLeaderTopic>, "0+";
     }
 
-    /// One topic of a request.
+    /// One topic in the request.
     pub struct OffsetForLeaderTopic {
-        /// Its name.
+        /// Topic name.
         topic: String, "0+";
-        /// Its partitions.
+        /// The partitions of this topic.
         partitions: Vec<OffsetForLeaderPartition>, "0+";
     }
 
-    /// One partition of a request.
+    /// One partition in the request.
     pub struct OffsetForLeaderPartition {
-        /// Its number.
+        /// Partition index.
         partition: i32, "0+";
-        /// The leader epoch that the sender knows; -1 for none.
+        /// The sender's latest known leader epoch; -1 for none.
         current_leader_epoch: i32, "2+", default(-1), ignorable;
-        /// The epoch whose end is wanted.
+        /// The epoch to look up.
         leader_epoch: i32, "0+";
     }
 
-    /// There.
+    /// The OffsetForLeaderEpoch response.
     pub struct OffsetForLeaderEpochResponse("2-4", flexible "4+") {
-        /// Milliseconds for which a quota held the answer back.
+        /// Quota throttle time, in milliseconds.
         throttle_time_ms: i32, "2+", ignorable;
         /// The topics.
         topics: Vec<OffsetForLeaderTopicResult>, "0+";
     }
 
-    /// One topic of an answer.
+    /// One topic in the response.
     pub struct OffsetForLeaderTopicResult {
-        /// Its name.
+        /// Topic name.
         topic: String, "0+";
-        /// Its partitions.
+        /// The partitions of this topic.
         partitions: Vec<EpochEndOffset>, "0+";
     }
 
-    /// One partition of an answer.
+    /// One partition in the response.
     pub struct EpochEndOffset {
-        /// Zero, or why there is nothing to tell.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
-        /// Its number.
+        /// Partition index.
         partition: i32, "0+";
-        /// The last epoch of the log up to the one that was asked for; -1 when there is none.
+        /// The log's highest epoch that does not exceed the requested one; -1 for none.
         leader_epoch: i32, "1+", default(-1), ignorable;
-        /// One past its last offset; -1 when there is none.
+        /// One past that epoch's last offset; -1 for none.
         end_offset: i64, "0+", default(-1);
     }
 }

@@ -1,108 +1,109 @@
 //! Produce (key 0), versions 3 to 13: appends record batches to partitions.
 //!
-//! Version 13 names topics by id (KIP-516); 10 tells clients who leads now (KIP-951); 9 is the first flexible one.
-//! With acks=0 there is no answer at all. Versions 0 to 2 are advertised and refused: see [`crate::supported`].
+//! Version 9 is the first flexible one, 10 returns the current leader (KIP-951), and 13 identifies topics by
+//! id (KIP-516). A request with acks=0 gets no response. Versions 0 to 2 are advertised but rejected: see
+//! [`crate::supported`].
 
 use super::pair;
 use bytes::Bytes;
 use model::Uuid;
 
 records::message! {
-    /// Batches for partitions.
+    /// The Produce request.
     pub struct ProduceRequest("3-13", flexible "9+") {
         /// The producer's transactional id, if it has one.
         transactional_id: Option<String>, "3+", nullable("3+"), default_null;
-        /// Who must have the records before the answer: 0 nobody, 1 the leader, -1 every replica in sync.
+        /// Required acknowledgements: 0 none, 1 the leader, -1 all in-sync replicas.
         acks: i16, "0+";
-        /// Milliseconds to wait for that.
+        /// Time to wait for the acknowledgements, in milliseconds.
         timeout_ms: i32, "0+";
         /// The topics.
         topic_data: Vec<TopicProduceData>, "0+";
     }
 
-    /// One topic of a request.
+    /// One topic in the request.
     pub struct TopicProduceData {
-        /// Its name, before version 13.
+        /// Topic name, before version 13.
         name: String, "0-12", ignorable;
-        /// Its id, from version 13 on.
+        /// Topic id, from version 13 on.
         topic_id: Uuid, "13+", ignorable;
-        /// Its partitions.
+        /// The partitions of this topic.
         partition_data: Vec<PartitionProduceData>, "0+";
     }
 
-    /// One partition of a request.
+    /// One partition in the request.
     pub struct PartitionProduceData {
-        /// Its number.
+        /// Partition index.
         index: i32, "0+";
         /// The batch, a slice of the frame.
         records: Option<Bytes>, "0+", records, nullable("0+");
     }
 
-    /// Where the batches went.
+    /// The Produce response.
     pub struct ProduceResponse("3-13", flexible "9+") {
         /// The topics, in the order of the request.
         responses: Vec<TopicProduceResponse>, "0+";
-        /// Milliseconds for which a quota held the answer back.
+        /// Quota throttle time, in milliseconds.
         throttle_time_ms: i32, "1+", ignorable;
-        /// Where the leaders live that partitions name as their current one.
+        /// The endpoints of the leaders named in `current_leader` fields.
         node_endpoints: Vec<NodeEndpoint>, "10+", tag(0, "10+");
     }
 
-    /// One topic of an answer.
+    /// One topic in the response.
     pub struct TopicProduceResponse {
-        /// Its name, before version 13.
+        /// Topic name, before version 13.
         name: String, "0-12", ignorable;
-        /// Its id, from version 13 on.
+        /// Topic id, from version 13 on.
         topic_id: Uuid, "13+", ignorable;
-        /// Its partitions.
+        /// The partitions of this topic.
         partition_responses: Vec<PartitionProduceResponse>, "0+";
     }
 
-    /// One partition of an answer.
+    /// One partition in the response.
     pub struct PartitionProduceResponse {
-        /// Its number.
+        /// Partition index.
         index: i32, "0+";
-        /// Zero, or why nothing was appended.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
-        /// The offset that the first record got.
+        /// The offset assigned to the first record.
         base_offset: i64, "0+";
-        /// The time that the broker gave the records, in milliseconds; -1 when they kept their own.
+        /// The append time that the broker set, in milliseconds; -1 if the records keep their own timestamps.
         log_append_time_ms: i64, "2+", default(-1), ignorable;
-        /// The first offset of the log.
+        /// Log start offset.
         log_start_offset: i64, "5+", default(-1), ignorable;
-        /// The records for whose sake the batch was refused.
+        /// The invalid records for which the batch was rejected.
         record_errors: Vec<BatchIndexAndErrorMessage>, "8+", ignorable;
-        /// What was wrong, in words.
+        /// Human-readable error details, or null.
         error_message: Option<String>, "8+", nullable("8+"), default_null, ignorable, abridged;
-        /// Who leads now, when it is not this broker.
+        /// The current leader, if it is not this broker.
         current_leader: LeaderIdAndEpoch, "10+", tag(0, "10+");
     }
 
-    /// A record that was refused.
+    /// One invalid record.
     pub struct BatchIndexAndErrorMessage {
-        /// Its place in the batch.
+        /// The record's index in the batch.
         batch_index: i32, "8+";
-        /// What was wrong, in words.
+        /// Human-readable error details, or null.
         batch_index_error_message: Option<String>, "8+", nullable("8+"), default_null, abridged;
     }
 
     /// A leader and its epoch.
     pub struct LeaderIdAndEpoch {
-        /// The broker; -1 when it is not known.
+        /// Leader id; -1 if unknown.
         leader_id: i32, "10+", default(-1);
-        /// Its epoch.
+        /// Leader epoch.
         leader_epoch: i32, "10+", default(-1);
     }
 
-    /// Where a broker lives.
+    /// The endpoint of a broker.
     pub struct NodeEndpoint {
-        /// The broker.
+        /// Node id.
         node_id: i32, "10+";
-        /// Its host name.
+        /// Host name.
         host: String, "10+";
-        /// Its port.
+        /// Port number.
         port: i32, "10+";
-        /// Its rack, if it has one.
+        /// Rack, if any.
         rack: Option<String>, "10+", nullable("10+"), default_null;
     }
 }

@@ -1,4 +1,4 @@
-//! Produce: what a broker of today says to a client of yesterday.
+//! Tests how newer Produce response fields are encoded for older versions.
 
 use records::codec::{EncodeError, Reader, Writer};
 use records::message::Message;
@@ -14,7 +14,7 @@ fn answer(partition: PartitionProduceResponse) -> ProduceResponse {
     ProduceResponse { responses: vec![topic], ..ProduceResponse::default() }
 }
 
-/// An explanation goes to clients that can read it, and the answer to all.
+/// Older clients still get the error code.
 #[test]
 fn an_explanation_is_dropped_before_version_8() {
     let partition = PartitionProduceResponse {
@@ -33,7 +33,8 @@ fn an_explanation_is_dropped_before_version_8() {
     assert_eq!((read(8).error_message.as_deref(), read(8).record_errors.len()), (Some("why"), 1));
 }
 
-/// Trap: the current leader (KIP-951) is a tag of version 10; a server that sets it before has not looked at the version.
+/// The current leader (KIP-951) is a tagged field from version 10. Setting it for an older version is a
+/// server bug.
 #[test]
 fn the_current_leader_is_told_from_version_10_on() {
     let current_leader = LeaderIdAndEpoch { leader_id: 2, leader_epoch: 4 };

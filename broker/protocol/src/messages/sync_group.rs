@@ -1,49 +1,50 @@
-//! SyncGroup (key 14), versions 0 to 5: the leader hands in what each member gets, and every member learns its part.
+//! SyncGroup (key 14), versions 0 to 5: the group leader submits the assignment, and each member receives its
+//! part.
 //!
-//! Version 3 knows static members (KIP-345), 4 is the first flexible one, 5 names kind and assignor, so that a member that
-//! takes the group for another is refused (KIP-559).
+//! Version 3 adds static members (KIP-345), and 4 is the first flexible one. Version 5 adds the protocol type
+//! and name, so that the coordinator can reject a mismatch (KIP-559).
 
 use super::pair;
 use bytes::Bytes;
 
 records::message! {
-    /// Who asks for its part.
+    /// The SyncGroup request.
     pub struct SyncGroupRequest("0-5", flexible "4+") {
-        /// The group.
+        /// Group id.
         group_id: String, "0+";
-        /// The generation that the member is in.
+        /// The member's current generation.
         generation_id: i32, "0+";
-        /// The member.
+        /// Member id.
         member_id: String, "0+";
-        /// The name that a static member keeps across restarts; null for others.
+        /// Instance id of a static member, stable across restarts; otherwise null.
         group_instance_id: Option<String>, "3+", nullable("3+"), default_null;
-        /// What kind of group the member takes it for. Required from version 5 on.
+        /// The protocol type that the member expects. Required from version 5 on.
         protocol_type: Option<String>, "5+", nullable("5+"), default_null, ignorable;
-        /// The assignor that the member knows it by. Required from version 5 on.
+        /// The assignor that the member expects. Required from version 5 on.
         protocol_name: Option<String>, "5+", nullable("5+"), default_null, ignorable;
-        /// From the leader, what each member gets; from others nothing.
+        /// Each member's assignment if the sender is the group leader; otherwise empty.
         assignments: Vec<SyncGroupRequestAssignment>, "0+";
     }
 
-    /// What one member gets.
+    /// The assignment of one member.
     pub struct SyncGroupRequestAssignment {
-        /// The member.
+        /// Member id.
         member_id: String, "0+";
-        /// Its part, which only members understand.
+        /// The encoded assignment. It is opaque to the coordinator.
         assignment: Bytes, "0+";
     }
 
-    /// The member's part.
+    /// The SyncGroup response.
     pub struct SyncGroupResponse("0-5", flexible "4+") {
-        /// Milliseconds for which a quota held the answer back.
+        /// Quota throttle time, in milliseconds.
         throttle_time_ms: i32, "1+", ignorable;
-        /// Zero, or why it gets none.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
-        /// What kind of group it is.
+        /// Protocol type of the group.
         protocol_type: Option<String>, "5+", nullable("5+"), default_null, ignorable;
         /// The assignor.
         protocol_name: Option<String>, "5+", nullable("5+"), default_null, ignorable;
-        /// The part, as the leader handed it in.
+        /// The member's assignment, as the group leader encoded it.
         assignment: Bytes, "0+";
     }
 }

@@ -1,23 +1,22 @@
-//! UnregisterBroker (key 64), version 0.
-//!
-//! An administrator takes the registration of a broker back that will not return (KIP-631).
+//! UnregisterBroker (key 64), version 0: an administrator removes the registration of a decommissioned broker
+//! (KIP-631).
 
 use super::pair;
 
 records::message! {
-    /// Which broker.
+    /// The UnregisterBroker request.
     pub struct UnregisterBrokerRequest("0", flexible "0+") {
-        /// The broker.
+        /// Broker id.
         broker_id: i32, "0+";
     }
 
-    /// Whether that was done.
+    /// The UnregisterBroker response.
     pub struct UnregisterBrokerResponse("0", flexible "0+") {
-        /// Milliseconds for which a quota held the answer back.
+        /// Quota throttle time, in milliseconds.
         throttle_time_ms: i32, "0+";
-        /// Zero, or what went wrong.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
-        /// What went wrong, in words; null when nothing did.
+        /// Human-readable error details, or null.
         error_message: Option<String>, "0+", nullable("0+"), abridged;
     }
 }

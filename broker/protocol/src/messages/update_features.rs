@@ -1,52 +1,52 @@
-//! UpdateFeatures (key 57), versions 0 to 2: the levels of features that the whole cluster agrees on (KIP-584).
+//! UpdateFeatures (key 57), versions 0 to 2: changes the cluster's finalized feature levels (KIP-584).
 //!
-//! Version 1 tells a safe downgrade from one that loses metadata, and can only check (KIP-778). 2 changes all features or
-//! none, and so has one result.
+//! Version 1 distinguishes safe from lossy downgrades and adds validate-only mode (KIP-778). Version 2
+//! updates all features atomically and has a single result.
 
 use super::pair;
 
 records::message! {
-    /// Which features.
+    /// The UpdateFeatures request.
     pub struct UpdateFeaturesRequest("0-2", flexible "0+") {
-        /// Milliseconds to wait until it is done.
+        /// Request timeout, in milliseconds.
         timeout_ms: i32, "0+", default(60_000);
         /// The features.
         feature_updates: Vec<FeatureUpdateKey>, "0+";
-        /// Only check that they could be changed.
+        /// Whether to validate the request without applying it.
         validate_only: bool, "1+";
     }
 
     /// One feature.
     pub struct FeatureUpdateKey {
-        /// Its name, `metadata.version` for one.
+        /// Feature name, such as `metadata.version`.
         feature: String, "0+";
-        /// The level that it is to have; below 1 to take it away.
+        /// The new level; below 1 to disable the feature.
         max_version_level: i16, "0+";
-        /// The level may be lower than before.
+        /// Whether the new level may be lower than the current one.
         allow_downgrade: bool, "0";
-        /// 1 to go up, 2 to go down if nothing is lost, 3 to go down in any case.
+        /// 1 for an upgrade, 2 for a lossless downgrade, 3 for a downgrade that may lose metadata.
         upgrade_type: i8, "1+", default(1);
     }
 
-    /// What became of them.
+    /// The UpdateFeatures response.
     pub struct UpdateFeaturesResponse("0-2", flexible "0+") {
-        /// Milliseconds for which a quota held the answer back.
+        /// Quota throttle time, in milliseconds.
         throttle_time_ms: i32, "0+";
-        /// Zero, or what went wrong.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
-        /// What went wrong, in words; null when nothing did.
+        /// Human-readable error details, or null.
         error_message: Option<String>, "0+", nullable("0+"), abridged;
         /// The features, before version 2.
         results: Vec<UpdatableFeatureResult>, "0-1", ignorable;
     }
 
-    /// One feature of an answer.
+    /// One feature in the response.
     pub struct UpdatableFeatureResult {
-        /// Its name.
+        /// Feature name.
         feature: String, "0+";
-        /// Zero, or why its level is what it was.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
-        /// What went wrong, in words; null when nothing did.
+        /// Human-readable error details, or null.
         error_message: Option<String>, "0+", nullable("0+"), abridged;
     }
 }

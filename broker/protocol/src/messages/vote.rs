@@ -1,89 +1,88 @@
-//! Vote (key 52), versions 0 to 2.
+//! Vote (key 52), versions 0 to 2: a candidate requests a vote (KIP-595).
 //!
-//! A voter asks another for its vote (KIP-595).
-//! Version 1 names voters by directory as well (KIP-853), 2 brought pre-votes (KIP-996).
+//! Version 1 adds directory ids (KIP-853), and 2 adds pre-votes (KIP-996).
 
 use super::pair;
 use model::Uuid;
 
 records::message! {
-    /// Will you vote for me?
+    /// The Vote request.
     pub struct VoteRequest("0-2", flexible "0+") {
-        /// The cluster that the sender means, if it knows.
+        /// The cluster id that the sender expects, if known.
         cluster_id: Option<String>, "0+", nullable("0+"), default_null;
-        /// Who is asked, so that a wrong address is noticed; -1 when the sender does not say.
+        /// The intended receiver, used to detect a wrong address; -1 if not given.
         voter_id: i32, "1+", default(-1), ignorable;
-        /// One topic: the metadata log.
+        /// A single entry: the metadata topic.
         topics: Vec<RequestedTopicData>, "0+";
     }
 
-    /// The topic.
+    /// The metadata topic.
     pub struct RequestedTopicData {
-        /// Its name.
+        /// Topic name.
         topic_name: String, "0+";
-        /// Its one partition.
+        /// A single entry: the metadata partition.
         partitions: Vec<RequestedPartitionData>, "0+";
     }
 
-    /// The partition.
+    /// The metadata partition.
     pub struct RequestedPartitionData {
-        /// Its number.
+        /// Partition index.
         partition_index: i32, "0+";
-        /// The epoch of the election; of a pre-vote, the epoch that the sender is in.
+        /// The epoch of the election, or the sender's current epoch in a pre-vote.
         replica_epoch: i32, "0+";
-        /// Who asks.
+        /// The sender's node id.
         replica_id: i32, "0+";
-        /// The replica's metadata directory.
+        /// The id of the replica's metadata directory.
         replica_directory_id: Uuid, "1+", ignorable;
-        /// The receiver's metadata directory.
+        /// The id of the receiver's metadata directory.
         voter_directory_id: Uuid, "1+", ignorable;
         /// The epoch of the last record of the sender's log.
         last_offset_epoch: i32, "0+";
         /// One past the last record of the sender's log.
         last_offset: i64, "0+";
-        /// Whether it only asks if it would be elected.
+        /// Whether this is a pre-vote, which only tests if the sender could win.
         pre_vote: bool, "2+";
     }
 
-    /// Whether it does.
+    /// The Vote response.
     pub struct VoteResponse("0-2", flexible "0+") {
-        /// Zero, or what went wrong.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
-        /// One topic: the metadata log.
+        /// A single entry: the metadata topic.
         topics: Vec<AnsweredTopicData>, "0+";
-        /// Where the leader named above listens.
+        /// The endpoints of the leader named in `topics`.
         node_endpoints: Vec<NodeEndpoint>, "1+", tag(0, "1+");
     }
 
-    /// The topic.
+    /// The metadata topic.
     pub struct AnsweredTopicData {
-        /// Its name.
+        /// Topic name.
         topic_name: String, "0+";
-        /// Its one partition.
+        /// A single entry: the metadata partition.
         partitions: Vec<AnsweredPartitionData>, "0+";
     }
 
-    /// The partition.
+    /// The metadata partition.
     pub struct AnsweredPartitionData {
-        /// Its number.
+        /// Partition index.
         partition_index: i32, "0+";
-        /// Zero, or what went wrong.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
-        /// The leader; -1 when it is not known.
+        /// Leader id; -1 if unknown.
         leader_id: i32, "0+";
-        /// Its epoch.
+        /// Leader epoch.
         leader_epoch: i32, "0+";
-        /// Whether the vote is given.
+        /// Whether the voter grants its vote.
         vote_granted: bool, "0+";
     }
 
-    /// Where a node listens.
+    /// The endpoint of a node.
     pub struct NodeEndpoint {
-        /// The node.
+        /// Node id.
         node_id: i32, "1+";
-        /// Its host.
+        /// Host name.
         host: String, "1+";
-        /// Its port.
+        /// Port number.
         port: u16, "1+";
     }
 }

@@ -1,67 +1,70 @@
-//! WriteTxnMarkers (key 27), versions 1 to 2: a transaction's coordinator has its end written into its partitions (KIP-98).
+//! WriteTxnMarkers (key 27), versions 1 to 2: a transaction coordinator has commit or abort markers written
+//! to partitions (KIP-98).
 //!
-//! Only brokers ask this. All versions are flexible; 2 says by which rules the epoch is judged (KIP-1228).
+//! Only brokers send it. All versions are flexible. Version 2 adds the transaction version, which selects the
+//! epoch validation rules (KIP-1228).
 
 use super::pair;
 
 records::message! {
-    /// Which transactions have ended.
+    /// The WriteTxnMarkers request.
     pub struct WriteTxnMarkersRequest("1-2", flexible "1+") {
-        /// One marker for each.
+        /// One marker per transaction.
         markers: Vec<WritableTxnMarker>, "0+";
     }
 
-    /// The end of one transaction.
+    /// The commit or abort marker of one transaction.
     pub struct WritableTxnMarker {
-        /// The producer.
+        /// Producer id.
         producer_id: i64, "0+";
-        /// Its epoch.
+        /// Producer epoch.
         producer_epoch: i16, "0+";
-        /// It is committed; else it is aborted.
+        /// True for a commit, false for an abort.
         transaction_result: bool, "0+";
-        /// The topics that it includes.
+        /// The topics in the transaction.
         topics: Vec<WritableTxnMarkerTopic>, "0+";
-        /// The epoch of the coordinator: an older one than the partition has seen is refused.
+        /// The coordinator epoch. A partition rejects an epoch older than the latest that it has seen.
         coordinator_epoch: i32, "0+";
-        /// The `transaction.version` that it was made under: from 2 on its epoch is above that of the records.
+        /// The `transaction.version` of the transaction. From 2 on, the marker's producer epoch is higher
+        /// than that of the records.
         transaction_version: i8, "2+", ignorable;
     }
 
     /// One topic of a marker.
     pub struct WritableTxnMarkerTopic {
-        /// Its name.
+        /// Topic name.
         name: String, "0+";
-        /// Its partitions.
+        /// The partitions of this topic.
         partition_indexes: Vec<i32>, "0+";
     }
 
-    /// Where it is written.
+    /// The WriteTxnMarkers response.
     pub struct WriteTxnMarkersResponse("1-2", flexible "1+") {
         /// The markers.
         markers: Vec<WritableTxnMarkerResult>, "0+";
     }
 
-    /// What became of one marker.
+    /// The result for one marker.
     pub struct WritableTxnMarkerResult {
-        /// The producer.
+        /// Producer id.
         producer_id: i64, "0+";
         /// The topics.
         topics: Vec<WritableTxnMarkerTopicResult>, "0+";
     }
 
-    /// One topic of an answer.
+    /// One topic in the response.
     pub struct WritableTxnMarkerTopicResult {
-        /// Its name.
+        /// Topic name.
         name: String, "0+";
-        /// Its partitions.
+        /// The partitions of this topic.
         partitions: Vec<WritableTxnMarkerPartitionResult>, "0+";
     }
 
-    /// One partition of an answer.
+    /// One partition in the response.
     pub struct WritableTxnMarkerPartitionResult {
-        /// Its number.
+        /// Partition index.
         partition_index: i32, "0+";
-        /// Zero, or why it is not written there.
+        /// Error code; 0 on success.
         error_code: i16, "0+";
     }
 }
