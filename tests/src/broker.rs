@@ -1,4 +1,4 @@
-//! The process under test: one binary on a free loopback port and in a directory of its own.
+//! Runs the broker under test as a child process, on a free loopback port and in its own directory.
 
 use crate::tools::root;
 use std::fs::File;
@@ -10,12 +10,12 @@ use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 use tempfile::TempDir;
 
-/// How long anything may take before it counts as stuck. Generous: a hang is to be noticed, not slowness.
+/// Timeout for every wait. It is long because it should detect hangs, not slowness.
 const DEADLINE: Duration = Duration::from_secs(60);
 
-/// A broker, its port and its directory. Dropped, it is killed and its directory removed.
+/// A broker process with its port and directory. Dropping it kills the process and removes the directory.
 pub struct Broker {
-    /// None for a peer that somebody else runs, and between two lives.
+    /// The process. None for an external Apache Kafka (`TIDEMARK_PEER`) and while the broker is stopped.
     child: Option<Child>,
     port: u16,
     settings: Vec<String>,
@@ -23,7 +23,8 @@ pub struct Broker {
 }
 
 impl Broker {
-    /// Starts the binary with these settings (`key=value`, `{port}` for where it listens) on top of its address and directory.
+    /// Starts the binary with these settings (`key=value`) in addition to its address and directory. `{port}`
+    /// is replaced by its listener port.
     pub fn start(settings: &[&str]) -> Broker {
         let directory = directory();
         let settings = settings.iter().map(|setting| setting.to_string()).collect();
@@ -37,14 +38,14 @@ impl Broker {
         broker
     }
 
-    /// Starts the binary on a directory that has data already.
+    /// Starts the binary on an existing data directory.
     pub(crate) fn start_on(directory: TempDir, port: u16, settings: Vec<String>) -> Broker {
         let mut broker = Broker { child: None, port, settings, directory };
         broker.start_again();
         broker
     }
 
-    /// As [`Broker::start`], or None where the broker is a peer's: for what needs a process of its own.
+    /// Like [`Broker::start`], for tests that control the process. Returns None if `TIDEMARK_PEER` is set.
     pub fn start_own(settings: &[&str]) -> Option<Broker> {
         if peer().is_some() {
             eprintln!("skipped: the peer's process is not ours to handle");
@@ -53,8 +54,8 @@ impl Broker {
         Some(Broker::start(settings))
     }
 
-    /// Starts a cluster of so many nodes, each of them broker and controller, or None where the broker is a peer's. Their
-    /// ids are 1 and up, in order; in settings `{id}` stands for a node's own.
+    /// Starts a cluster of combined broker and controller nodes, with IDs from 1. `{id}` in a setting is
+    /// replaced by the node ID. Returns None if `TIDEMARK_PEER` is set.
     pub fn start_cluster(nodes: usize, settings: &[&str]) -> Option<Vec<Broker>> {
         if peer().is_some() {
             eprintln!("skipped: the peer's process is not ours to handle");
@@ -84,7 +85,7 @@ impl Broker {
         Some(nodes)
     }
 
-    /// Starts it again, on the same port and directory, and waits until it serves.
+    /// Restarts the broker on the same port and directory, and waits until it serves requests.
     pub fn start_again(&mut self) {
         self.spawn();
         self.wait_until_it_serves();
@@ -105,14 +106,14 @@ impl Broker {
         }
     }
 
-    /// Runs a second process with the same settings, which is expected to end by itself; `settings` come last.
+    /// Runs a second process with the same settings, overridden by `settings`, and waits for it to exit.
     pub fn second(&self, settings: &[&str]) -> (ExitStatus, String) {
         let mut child = self.command(settings).spawn().expect("starting the binary under test");
         let status = wait(&mut child, "a process that can't start");
         (status, self.printed())
     }
 
-    /// SIGKILL: the process is gone, what it wrote is in the page cache.
+    /// Sends SIGKILL. Unsynced writes survive in the page cache.
     pub fn kill(&mut self) {
         let mut child = self.child.take().expect("it runs");
         let ended = child.try_wait().expect("the child is ours");
@@ -121,12 +122,12 @@ impl Broker {
         child.wait().expect("the child is ours");
     }
 
-    /// SIGSTOP: it does nothing any more, but its connections stay.
+    /// Sends SIGSTOP. The process is suspended, but its connections stay open.
     pub fn pause(&self) {
         self.signal("-STOP");
     }
 
-    /// SIGCONT.
+    /// Sends SIGCONT.
     pub fn resume(&self) {
         self.signal("-CONT");
     }
@@ -137,7 +138,7 @@ impl Broker {
         assert!(sent.is_ok_and(|status| status.success()), "{signal} to the child");
     }
 
-    /// SIGTERM, and waits for the end, which must be an orderly one.
+    /// Sends SIGTERM and waits for a clean shutdown.
     pub fn stop(&mut self) {
         let mut child = self.child.take().expect("it runs");
         let sent = Command::new("kill").args(["-TERM", &child.id().to_string()]).status();
@@ -146,7 +147,7 @@ impl Broker {
         assert!(status.success(), "SIGTERM ended it with {status}:\n{}", self.printed());
     }
 
-    /// Whether it is a process of ours, which may be stopped.
+    /// Whether the broker is a running child process, which the test may stop.
     pub fn is_own(&self) -> bool {
         self.child.is_some()
     }
@@ -156,7 +157,7 @@ impl Broker {
         format!("127.0.0.1:{}", self.port)
     }
 
-    /// The port alone.
+    /// The listener port.
     pub fn port(&self) -> u16 {
         self.port
     }
@@ -166,12 +167,12 @@ impl Broker {
         self.directory.path().join("data")
     }
 
-    /// A place for files of the test's own.
+    /// A directory for the test's own files.
     pub fn scratch(&self) -> &Path {
         self.directory.path()
     }
 
-    /// What all of its lives printed, both streams.
+    /// The broker's stdout and stderr, across all restarts.
     pub fn printed(&self) -> String {
         std::fs::read_to_string(self.directory.path().join("printed")).unwrap_or_default()
     }
@@ -205,14 +206,14 @@ impl Drop for Broker {
     }
 }
 
-/// A directory for a broker, on the file system that the build is on, and no temporary one: that may be memory, where a sync
-/// has nothing to prove. Removed when dropped.
+/// Creates a directory for a broker, which is removed on drop. It is on the build's file system because the
+/// system's temporary directory may be in memory, where fsync does nothing.
 pub fn directory() -> TempDir {
     let test = std::env::current_exe().expect("the test's own path");
     tempfile::tempdir_in(test.parent().expect("cargo's folder of tests")).expect("a directory for the broker")
 }
 
-/// The binary under test: `TIDEMARK_BIN`, else the development build, made first.
+/// The binary under test: `TIDEMARK_BIN` if set, otherwise the debug build, which is built first.
 pub fn binary() -> &'static Path {
     static BINARY: OnceLock<PathBuf> = OnceLock::new();
     BINARY.get_or_init(|| {
@@ -235,13 +236,13 @@ fn peer() -> Option<String> {
     std::env::var("TIDEMARK_PEER").ok()
 }
 
-/// A port that nobody listens on now. Somebody else may take it before the broker does; then it says so and ends.
+/// Returns a port that is free now. If another process binds it first, the broker reports that and exits.
 pub(crate) fn free_port() -> u16 {
     let listener = TcpListener::bind(("127.0.0.1", 0)).expect("a free port");
     listener.local_addr().expect("it is bound").port()
 }
 
-/// Waits until somebody answers on this port.
+/// Waits until a broker responds on this port.
 pub(crate) fn wait_until_served(port: u16) {
     let end = Instant::now() + DEADLINE;
     while !serves(port) {
@@ -250,7 +251,8 @@ pub(crate) fn wait_until_served(port: u16) {
     }
 }
 
-/// Whether a broker answers on this port. The port is bound early in a start and answers at its end.
+/// Whether a broker responds on this port. A broker binds the port early in startup and responds only once
+/// startup is complete.
 fn serves(port: u16) -> bool {
     // ApiVersions (18) version 0, correlation id 1, no client id.
     const REQUEST: [u8; 14] = [0, 0, 0, 10, 0, 18, 0, 0, 0, 0, 0, 1, 0xff, 0xff];
@@ -265,7 +267,7 @@ fn serves(port: u16) -> bool {
     answer().is_ok()
 }
 
-/// How it has ended, which must be soon.
+/// Waits for the process to exit and returns its status. Panics on timeout.
 pub(crate) fn wait(child: &mut Child, what: &str) -> ExitStatus {
     let end = Instant::now() + DEADLINE;
     loop {

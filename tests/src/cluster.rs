@@ -1,4 +1,4 @@
-//! Three nodes under test, and Apache Kafka's own tools for administrators on those that are up.
+//! A three-node cluster under test, with helpers that run Apache Kafka's admin tools against the live nodes.
 
 use crate::broker::Broker;
 use crate::tools::{Output, kafka_tools, run};
@@ -16,18 +16,18 @@ pub const ELECTION: &str = "org.apache.kafka.tools.LeaderElectionCommand";
 pub const REASSIGN: &str = "org.apache.kafka.tools.reassign.ReassignPartitionsCommand";
 const CLUSTER: &str = "org.apache.kafka.tools.ClusterTool";
 
-/// How long anything may take before it counts as stuck.
+/// Timeout for every wait.
 const DEADLINE: Duration = Duration::from_secs(60);
 
-/// Three nodes, each of them broker and controller, some of which may be down. Their ids are 1, 2 and 3.
+/// Three combined broker and controller nodes with IDs 1, 2 and 3. Some may be down.
 pub struct Three {
     nodes: Vec<Broker>,
-    /// The ids of those that are.
+    /// The IDs of the nodes that are down.
     down: BTreeSet<usize>,
 }
 
 impl Three {
-    /// Starts them, or None where the broker is a peer's, or there is no Java.
+    /// Starts the nodes. Returns None if `TIDEMARK_PEER` is set or Java is missing.
     pub fn start(settings: &[&str]) -> Option<Three> {
         kafka_tools()?;
         Some(Three { nodes: Broker::start_cluster(3, settings)?, down: BTreeSet::new() })
@@ -38,29 +38,29 @@ impl Three {
         &self.nodes[id - 1]
     }
 
-    /// The ids of those that are up.
+    /// The IDs of the nodes that are up.
     pub fn up(&self) -> impl Iterator<Item = usize> {
         (1..=self.nodes.len()).filter(|id| !self.down.contains(id))
     }
 
-    /// SIGKILL; the others stay up.
+    /// Sends SIGKILL to one node.
     pub fn kill(&mut self, id: usize) {
         assert!(self.down.insert(id), "it is down");
         self.nodes[id - 1].kill();
     }
 
-    /// SIGTERM; the others stay up.
+    /// Sends SIGTERM to one node.
     pub fn stop(&mut self, id: usize) {
         assert!(self.down.insert(id), "it is down");
         self.nodes[id - 1].stop();
     }
 
-    /// SIGTERM to all, one after the other.
+    /// Sends SIGTERM to each node in order.
     pub fn stop_all(&mut self) {
         self.nodes.iter_mut().for_each(Broker::stop);
     }
 
-    /// Starts those that are down, one after the other.
+    /// Restarts the nodes that are down, one at a time.
     pub fn start_again(&mut self) {
         assert!(!self.down.is_empty(), "all are up");
         while let Some(id) = self.down.first().copied() {
@@ -68,13 +68,13 @@ impl Three {
         }
     }
 
-    /// Starts one of those that are down.
+    /// Restarts one node that is down.
     pub fn start_one(&mut self, id: usize) {
         assert!(self.down.remove(&id), "it is up");
         self.nodes[id - 1].start_again();
     }
 
-    /// What a tool has to say about the nodes that are up.
+    /// Runs a Kafka tool against the nodes that are up.
     pub fn tool(&self, class: &str, arguments: &[&str]) -> Output {
         let addresses: Vec<String> = self.up().map(|id| self.node(id).address()).collect();
         let mut java = kafka_tools().expect("looked for before");
@@ -82,7 +82,7 @@ impl Three {
         run(&mut java, b"")
     }
 
-    /// As [`Three::tool`] of a tool that has a command of its own before everything else.
+    /// Like [`Three::tool`], for kafka-cluster, which takes its subcommand as the first argument.
     pub fn cluster_tool(&self, command: &str, arguments: &[&str]) -> Output {
         let address = self.node(self.up().next().expect("one is up")).address();
         let mut java = kafka_tools().expect("looked for before");
@@ -90,7 +90,7 @@ impl Three {
         run(&mut java, b"")
     }
 
-    /// The leader of each partition of a topic, and its preferred one; none as 0.
+    /// The current and preferred leader of each partition of a topic. 0 means no leader.
     pub fn leaders(&self, topic: &str) -> BTreeMap<i32, (i32, i32)> {
         let described = self.tool(TOPICS, &["--describe", "--topic", topic]).expect("describing").text();
         let lines = described.lines().filter(|line| line.contains("Partition: "));
@@ -117,18 +117,18 @@ impl Three {
         assert!(created.expect("creating").text().contains(&format!("Created topic {topic}.")));
     }
 
-    /// The names of all topics, in order.
+    /// The sorted names of all topics.
     pub fn topics(&self) -> Vec<String> {
         let listed = self.tool(TOPICS, &["--list"]).expect("listing").text();
         listed.lines().filter(|line| !line.is_empty()).map(str::to_owned).collect()
     }
 
-    /// The directory of a node's replica of the metadata.
+    /// The directory of a node's metadata log.
     pub fn metadata(&self, id: usize) -> PathBuf {
         self.node(id).data().join("__cluster_metadata-0")
     }
 
-    /// The directories of a topic's partitions on a node, whatever they are called by now.
+    /// The names of a topic's partition directories on a node, including those renamed for deletion.
     pub fn dirs(&self, id: usize, topic: &str) -> Vec<String> {
         let entries = std::fs::read_dir(self.node(id).data()).expect("the data directory");
         let names = entries.map(|entry| entry.expect("an entry").file_name().into_string().expect("UTF-8"));
@@ -136,7 +136,7 @@ impl Three {
     }
 }
 
-/// Waits for something to come true.
+/// Polls until `done` returns true. Panics on timeout.
 pub fn until(what: &str, mut done: impl FnMut() -> bool) {
     let end = Instant::now() + DEADLINE;
     while !done() {

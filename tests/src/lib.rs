@@ -1,18 +1,19 @@
-//! The real binary, driven by clients that others wrote: over real sockets, on a real file system.
+//! Integration tests that run the real binary with third-party clients, over real sockets and on a real file
+//! system.
 //!
-//! What the simulator can't show is that the world agrees with us: that kcat, confluent-kafka and kafka-python get
-//! along with the broker unmodified, that Apache Kafka's own tools read its files, and that a process that is
-//! killed for good comes back with what it acknowledged. Each file of `tests/tests` is one such party; the Python
-//! scripts that they run are in `tests/clients`.
+//! They cover what the simulator cannot: kcat, confluent-kafka and kafka-python work with the broker
+//! unmodified, Apache Kafka's tools read its files, and acknowledged records survive SIGKILL. Each file in
+//! `tests/tests` covers one client or tool. The Python scripts that they run are in `tests/clients`.
 //!
-//! * `TIDEMARK_BIN` names the binary under test; without it, the development build is built and used.
-//! * `TIDEMARK_SIM` names the simulator's binary, whose checkers judge what clients saw; without it, one is built.
-//! * `TIDEMARK_PEER` (`127.0.0.1:19092`) names a running Apache Kafka that is tested instead, to show that a check
-//!   asks for nothing that Kafka doesn't do. What needs a process of its own is skipped then.
-//! * `TIDEMARK_FULL=1` makes it a gigabyte and a long loop of kills, instead of megabytes and three.
-//! * `CI=true` turns what is skipped for want of a tool into a failure.
+//! * `TIDEMARK_BIN` is the binary under test. By default the debug build is built and used.
+//! * `TIDEMARK_SIM` is the simulator binary, whose checkers validate client histories. By default it is
+//!   built.
+//! * `TIDEMARK_PEER` (`127.0.0.1:19092`) is a running Apache Kafka to test instead, to confirm that a test
+//!   expects only Kafka's behaviour. Tests that control the broker process are then skipped.
+//! * `TIDEMARK_FULL=1` uses a gigabyte of data and many kills, instead of megabytes and three kills.
+//! * `CI=true` fails a test that would otherwise be skipped because a tool is missing.
 
-// Tests of the real binary: processes, files, sockets and the wall clock.
+// These tests use real processes, files, sockets and the wall clock.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
 
 mod broker;

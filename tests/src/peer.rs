@@ -1,31 +1,31 @@
-//! Apache Kafka itself, started from its jars: what it says of the same questions is what Tidemark is to say.
+//! Runs one Apache Kafka node from its jars, as the reference for Tidemark's responses.
 
 use crate::broker::{Broker, directory, free_port, wait, wait_until_served};
 use crate::tools::{kafka_tools, run};
 use std::process::{Child, Command, Stdio};
 use tempfile::TempDir;
 
-/// One node of Apache Kafka, a broker and a controller. Dropped, it is killed.
+/// One combined broker and controller node of Apache Kafka. Dropping it kills the process.
 pub struct Peer {
     child: Child,
     port: u16,
-    /// Where it is a controller.
+    /// The controller listener port.
     quorum: u16,
     directory: TempDir,
 }
 
 impl Peer {
-    /// Starts it with its own defaults, or tells that there is no JDK or no Maven.
+    /// Starts Kafka with its default settings. Returns None if the JDK or Maven is missing.
     pub fn start() -> Option<Peer> {
         Peer::start_with(&[])
     }
 
-    /// The same with features (`name=level`) at other levels than its own.
+    /// Like [`Peer::start`], with feature levels (`name=level`) overridden.
     pub fn start_with(features: &[&str]) -> Option<Peer> {
         Peer::start_configured(features, &[])
     }
 
-    /// The same with additional broker settings (`key=value`).
+    /// Like [`Peer::start_with`], with additional broker settings (`key=value`).
     pub fn start_configured(features: &[&str], settings: &[&str]) -> Option<Peer> {
         let (port, quorum, directory) = (free_port(), free_port(), directory());
         let (data, file) = (directory.path().join("data"), directory.path().join("server.properties"));
@@ -56,7 +56,7 @@ impl Peer {
         format!("127.0.0.1:{}", self.port)
     }
 
-    /// Ends it, in order or by SIGKILL, and starts Tidemark in its place: the same address, the same directory.
+    /// Stops Kafka, with a clean shutdown or SIGKILL, and starts Tidemark on the same address and directory.
     pub fn succeeded(mut self, in_order: bool) -> Broker {
         if in_order {
             let sent = Command::new("kill").args(["-TERM", &self.child.id().to_string()]).status();
@@ -88,7 +88,7 @@ impl Peer {
         Broker::start_on(directory(), free_port(), settings.to_vec())
     }
 
-    /// Its data directory.
+    /// The data directory.
     pub fn data(&self) -> std::path::PathBuf {
         self.directory.path().join("data")
     }

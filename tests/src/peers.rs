@@ -1,5 +1,5 @@
-//! A cluster of Apache Kafka as the tests of clients want one: rules are kept once somebody sets them, and one listener asks for
-//! a password. The brokers have a name among each other that is above all rules, because a test may forbid everybody everything.
+//! Runs an Apache Kafka cluster for the clients' own test suites, with an authorizer and a SASL listener. The
+//! brokers authenticate as a super user, because a test may set ACLs that deny everything.
 
 use crate::broker::{directory, free_port, wait_until_served};
 use crate::tools::{kafka_tools, run};
@@ -7,7 +7,7 @@ use std::path::Path;
 use std::process::{Child, Stdio};
 use tempfile::TempDir;
 
-/// Settings that all nodes share. `admin` is the brokers' name, and that of clients that say so.
+/// Settings common to all nodes. The brokers, and clients that log in as `admin`, are super users.
 const SETTINGS: &str = r#"process.roles=broker,controller
 controller.listener.names=CONTROLLER
 inter.broker.listener.name=SASL_PLAINTEXT
@@ -26,29 +26,29 @@ super.users=User:admin
 
 const PLAIN_LOGIN: &str = r#"org.apache.kafka.common.security.plain.PlainLoginModule required username="admin" password="admin-secret" user_admin="admin-secret";"#;
 
-/// Who may log in with SCRAM-SHA-256, as `kafka-storage format` wants it.
+/// The SCRAM-SHA-256 user, in the syntax of `kafka-storage format`.
 const SCRAM_USER: &str = "SCRAM-SHA-256=[name=tester,password=tester-secret]";
 
-/// Nodes of Apache Kafka, each of them broker and controller. Their ids are 1 and up; one that is alone is 0, as those who test with a
-/// single node take for granted. Dropped, they are killed.
+/// Combined broker and controller nodes of Apache Kafka. IDs start at 1, but a single node has ID 0, which
+/// single-node suites assume. Dropping this kills the processes.
 pub struct Peers {
     nodes: Vec<Child>,
     ports: Vec<Ports>,
     directory: TempDir,
 }
 
-/// Where a node listens.
+/// The listener ports of a node.
 struct Ports {
-    /// For anybody.
+    /// The PLAINTEXT listener.
     open: u16,
-    /// For those with a password, other brokers among them.
+    /// The SASL listener, also used between brokers.
     secured: u16,
     quorum: u16,
 }
 
 impl Peers {
-    /// Starts so many nodes with settings (`key=value`, `{id}` for a node's own id) on top of Kafka's defaults, or tells that
-    /// there is no JDK or no Maven.
+    /// Starts the nodes with settings (`key=value`) that override Kafka's defaults. `{id}` is replaced by the
+    /// node ID. Returns None if the JDK or Maven is missing.
     pub fn start(nodes: usize, settings: &[&str]) -> Option<Peers> {
         let draw = |_| Ports { open: free_port(), secured: free_port(), quorum: free_port() };
         let ports: Vec<Ports> = (0..nodes).map(draw).collect();
@@ -77,8 +77,8 @@ impl Peers {
         self.ports.iter().map(|ports| format!("127.0.0.1:{}", ports.open)).collect()
     }
 
-    /// The same of the listeners that ask for a password: `admin` and `admin-secret` with PLAIN, `tester` and `tester-secret` with
-    /// SCRAM-SHA-256.
+    /// The addresses of the SASL listeners. The credentials are `admin` and `admin-secret` for PLAIN, and
+    /// `tester` and `tester-secret` for SCRAM-SHA-256.
     pub fn secured_addresses(&self) -> Vec<String> {
         self.ports.iter().map(|ports| format!("127.0.0.1:{}", ports.secured)).collect()
     }
@@ -93,7 +93,7 @@ impl Drop for Peers {
     }
 }
 
-/// The id of one of so many nodes.
+/// The ID of the node with this index in a cluster of `nodes` nodes.
 fn id(at: usize, nodes: usize) -> usize {
     if nodes == 1 { 0 } else { at + 1 }
 }

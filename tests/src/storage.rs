@@ -1,17 +1,19 @@
-//! What nodes have stored: by Apache Kafka's DumpLogSegments, and byte for byte.
+//! Reads a node's log files, with Apache Kafka's DumpLogSegments or as raw bytes.
 
 use crate::tools::{kafka_tools, run};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-/// What DumpLogSegments prints about these files. Its own findings are printed too, with exit code 0.
+/// Returns the output of DumpLogSegments for these files. Panics if the tool reports a problem, which it does
+/// with exit code 0.
 pub fn dump(options: &[&str], files: &[PathBuf]) -> Option<String> {
     let mut java = kafka_tools()?;
     let files: Vec<String> = files.iter().map(|file| file.display().to_string()).collect();
     java.arg("org.apache.kafka.tools.DumpLogSegments").args(options).args(["--files", &files.join(",")]);
     let output = run(&mut java, b"").expect("DumpLogSegments");
     let text = format!("{}{}", output.text(), output.stderr);
-    // Where compaction has left a batch's header alone there is no record whose timestamp could be the index's: it says -1.
+    // A batch that compaction has emptied has no record to match the time index entry, so the tool reports a
+    // log timestamp of -1.
     let header_alone =
         |line: &str| line.contains("Index timestamp: ") && line.ends_with(", log timestamp: -1");
     let mismatches = text.lines().filter(|line| line.contains("Index timestamp: "));
@@ -26,7 +28,7 @@ pub fn dump(options: &[&str], files: &[PathBuf]) -> Option<String> {
     Some(text)
 }
 
-/// The files of a directory whose names end so, sorted: oldest segment first.
+/// The files in a directory with this suffix, oldest segment first.
 pub fn files(directory: &Path, end: &str) -> Vec<PathBuf> {
     let entries = std::fs::read_dir(directory).unwrap_or_else(|why| panic!("{}: {why}", directory.display()));
     let mut files: Vec<PathBuf> = entries.map(|entry| entry.expect("an entry").path()).collect();
@@ -35,14 +37,14 @@ pub fn files(directory: &Path, end: &str) -> Vec<PathBuf> {
     files
 }
 
-/// The batches of a partition that has ended, by their first offsets.
+/// The batches of a partition whose broker has stopped, by base offset.
 pub fn batches(directory: &Path) -> BTreeMap<u64, Vec<u8>> {
     let mut batches = BTreeMap::new();
     for segment in files(directory, ".log") {
         let bytes = std::fs::read(&segment).unwrap_or_else(|why| panic!("{}: {why}", segment.display()));
         let mut rest = &bytes[..];
         while !rest.is_empty() {
-            // The first offset, and the length of what follows it.
+            // The base offset and the batch length.
             let (head, _) =
                 rest.split_at_checked(12).unwrap_or_else(|| panic!("half a batch in {segment:?}"));
             let offset = u64::from_be_bytes(head[..8].try_into().expect("eight bytes"));

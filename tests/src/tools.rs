@@ -1,16 +1,16 @@
-//! Programs that others wrote, and what to do where they are missing.
+//! Locates and runs third-party programs.
 //!
-//! A missing tool skips its tests with a notice, except where `CI=true`: there nothing may be left out.
+//! If a tool is missing, its tests are skipped with a notice. With `CI=true` they fail instead.
 
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::OnceLock;
 
-/// What a program printed, and whether it was content.
+/// The output and exit status of a program.
 #[derive(Debug)]
 pub struct Output {
-    /// Exit code 0.
+    /// Whether the exit code was 0.
     pub success: bool,
     /// Standard output, byte for byte.
     pub stdout: Vec<u8>,
@@ -24,7 +24,7 @@ impl Output {
         String::from_utf8_lossy(&self.stdout).into_owned()
     }
 
-    /// Itself, after a check that the program was content.
+    /// Asserts that the program succeeded and returns its output.
     pub fn expect(self, what: &str) -> Output {
         assert!(self.success, "{what} failed:\n{}\n{}", self.text(), self.stderr);
         self
@@ -39,19 +39,19 @@ pub fn root() -> PathBuf {
         .to_path_buf()
 }
 
-/// Whether the sizes are those of a thorough run.
+/// Whether `TIDEMARK_FULL=1` selects the large test sizes.
 pub fn full() -> bool {
     std::env::var("TIDEMARK_FULL").is_ok_and(|value| value == "1")
 }
 
-/// Runs a program to its end with `input` on its standard input.
+/// Runs a program to completion with `input` on its standard input.
 pub fn run(command: &mut Command, input: &[u8]) -> Output {
     let spawned = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn();
     let mut child = spawned.unwrap_or_else(|why| panic!("{command:?}: {why}"));
     let mut stdin = child.stdin.take().expect("piped above");
     let input = input.to_vec();
-    // Fed from the side: a program that prints while it reads must not wait for us, nor we for it. One that ends
-    // without reading everything is judged by its exit code.
+    // Write from another thread, so a program that prints while it reads cannot deadlock with this one. A
+    // write error is ignored: the exit code shows whether the program failed.
     let feeder = std::thread::spawn(move || drop(stdin.write_all(&input)));
     let output = child.wait_with_output().expect("the child is ours");
     feeder.join().expect("feeding does not panic");
@@ -59,7 +59,7 @@ pub fn run(command: &mut Command, input: &[u8]) -> Output {
     Output { success: output.status.success(), stdout: output.stdout, stderr }
 }
 
-/// A kcat command against a broker, quiet about everything but errors.
+/// A kcat command for the broker at `address`.
 pub fn kcat(address: &str, arguments: &[&str]) -> Option<Command> {
     if !answers("kcat", &["-V"]) {
         return missing("kcat");
@@ -69,7 +69,8 @@ pub fn kcat(address: &str, arguments: &[&str]) -> Option<Command> {
     Some(command)
 }
 
-/// A Python that has the pinned clients: `TIDEMARK_PYTHON`, the one that `cargo xtask ci` sets up, or the machine's own.
+/// Finds a Python with the pinned clients: `TIDEMARK_PYTHON`, the one that `cargo xtask ci` sets up, or the
+/// system's.
 pub fn python() -> Option<PathBuf> {
     let ours = root().join("target").join("ci-venv").join("bin").join("python3");
     let named = std::env::var_os("TIDEMARK_PYTHON").map(PathBuf::from);
@@ -84,7 +85,7 @@ pub fn python() -> Option<PathBuf> {
     })
 }
 
-/// Runs a script of `tests/clients` and passes its report on.
+/// Runs a script from `tests/clients` and prints its report.
 pub fn script(python: &Path, name: &str, arguments: &[&str]) -> Output {
     let script = root().join("tests").join("clients").join(name);
     let output = run(Command::new(python).arg("-B").arg(script).args(arguments), b"");
@@ -92,10 +93,10 @@ pub fn script(python: &Path, name: &str, arguments: &[&str]) -> Output {
     output
 }
 
-/// A Java with Apache Kafka's tools on its class path. They are fetched once, through Maven.
+/// A `java` command with Apache Kafka's tools on the class path. Maven fetches them on first use.
 pub fn kafka_tools() -> Option<Command> {
     let mut command = java()?;
-    // Tests run side by side: one of them fetches, the others wait.
+    // Tests run in parallel: one fetches while the others wait.
     static FETCHED: OnceLock<bool> = OnceLock::new();
     if !FETCHED.get_or_init(fetch_kafka_tools) {
         return missing("Maven");
@@ -105,15 +106,16 @@ pub fn kafka_tools() -> Option<Command> {
     Some(command)
 }
 
-/// Fetches Apache Kafka's tools unless they are there. False without Maven.
+/// Fetches Apache Kafka's tools if necessary. Returns false if Maven is missing.
 fn fetch_kafka_tools() -> bool {
     fetch_jars(&root().join("tests").join("kafka-tools"), &root().join("target").join("kafka-tools"))
 }
 
-/// Fetches what a Maven project needs to run into `libs` of the folder `kept`, unless it is there. False without Maven.
+/// Fetches a Maven project's runtime dependencies into `cache_dir/libs` if necessary. Returns false if Maven
+/// is missing.
 pub fn fetch_jars(project: &Path, kept: &Path) -> bool {
     let pom = std::fs::read(project.join("pom.xml")).expect("a project file");
-    // The copy of the project file is written last: it says which versions the folder holds, whole.
+    // The copy of pom.xml is written last, so it marks a complete download of those versions.
     if std::fs::read(kept.join("pom.xml")).ok().as_ref() != Some(&pom) {
         if !answers("mvn", &["--version"]) {
             return false;
@@ -134,11 +136,12 @@ fn java() -> Option<Command> {
     Some(Command::new("java"))
 }
 
-/// A history of clients, written by a script and judged by the simulator's checkers.
+/// A client history file, written by a script and validated by the simulator's checkers.
 pub struct History(pub PathBuf);
 
 impl History {
-    /// Hands it to the simulator `TIDEMARK_SIM`, else to `cargo xtask simulate`, which builds one.
+    /// Checks the history with `TIDEMARK_SIM` if set, otherwise with `cargo xtask simulate`, which builds the
+    /// simulator.
     pub fn judge(&self) -> Output {
         let mut command = match std::env::var_os("TIDEMARK_SIM") {
             Some(simulator) => Command::new(simulator),

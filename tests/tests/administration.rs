@@ -1,4 +1,4 @@
-//! Apache Kafka's own tools for administrators against the broker: kafka-topics, kafka-configs, kafka-cluster,
+//! Runs Apache Kafka's admin tools against the broker: kafka-topics, kafka-configs, kafka-cluster,
 //! kafka-reassign-partitions, kafka-delete-records, kafka-transactions and kafka-features.
 
 // Runs Java.
@@ -11,14 +11,14 @@ use tidemark_tests::{Broker, Output, binary, kafka_tools, kcat, run, until};
 const REASSIGN: &str = "org.apache.kafka.tools.reassign.ReassignPartitionsCommand";
 const TRANSACTIONS: &str = "org.apache.kafka.tools.TransactionsCommand";
 
-/// A broker, and a topic of this test's own with three partitions and a config.
+/// A broker and a uniquely named topic with three partitions and one config override.
 struct Stage {
     broker: Broker,
     topic: String,
 }
 
 impl Stage {
-    /// None where the tools are missing.
+    /// Returns None if Kafka's tools are missing.
     fn set(stem: &str) -> Option<Stage> {
         kafka_tools()?;
         let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).expect("a clock after 1970");
@@ -81,14 +81,14 @@ fn kafka_topics_creates_lists_and_describes() {
     assert!(!unknown.success && unknown.text().contains("does not exist"), "{unknown:?}");
 }
 
-/// A topic obeys what it is told itself, then what all brokers are told, then what this one is told.
+/// A topic config, a cluster-wide broker default and a per-broker config each take effect without a restart.
 #[test]
 fn kafka_configs_changes_what_a_running_broker_obeys() {
     let Some(stage) = Stage::set("reconfigured") else { return };
     let alter = |entity: &[&str], change: [&str; 2]| {
         stage.tool("kafka.admin.ConfigCommand", &[&["--alter"], entity, &change[..]].concat())
     };
-    // Longer than a batch may be where that is limited to 2000 bytes.
+    // This record exceeds a batch size limit of 2000 bytes.
     let taken = || {
         let mut produce = Command::new(binary());
         produce.args(["produce", &stage.topic, "--bootstrap-server", &stage.broker.address()]);
@@ -186,7 +186,7 @@ fn kafka_configs_cluster_and_reassign_partitions_find_what_they_ask_for() {
     assert!(moved.contains("No partition reassignments found."), "{moved}");
 }
 
-/// A broker has one directory: what is to be there is there.
+/// A broker has one log directory, so a move to that directory is a no-op and any other is rejected.
 #[test]
 fn kafka_reassign_partitions_moves_no_replica_to_another_directory() {
     let Some(stage) = Stage::set("housed") else { return };
@@ -217,7 +217,7 @@ fn kafka_transactions_tells_who_has_produced() {
     produce.args(["produce", &stage.topic, "-p", "0", "--bootstrap-server", &stage.broker.address()]);
     run(&mut produce, b"1\n2\n3\n").expect("producing");
     let producers = |partition: &str| {
-        // The broker's address comes before the command.
+        // This tool takes `--bootstrap-server` before the subcommand.
         let mut java = kafka_tools().expect("looked for before");
         java.args([TRANSACTIONS, "--bootstrap-server", &stage.broker.address()]);
         java.args(["describe-producers", "--topic", &stage.topic, "--partition", partition]);
@@ -227,7 +227,7 @@ fn kafka_transactions_tells_who_has_produced() {
     let rows: Vec<Vec<&str>> = told.lines().map(|line| line.split_whitespace().collect()).collect();
     let row = rows.last().expect("a table");
     assert_eq!((row.len(), rows.len()), (6, 2), "{told}");
-    // Epoch, coordinator, last sequence, and the transaction that is open.
+    // Producer epoch, coordinator epoch, last sequence and open transaction.
     assert_eq!([row[1], row[2], row[3], row[5]], ["0", "-1", "2", "None"], "{told}");
     assert_eq!(producers("1").lines().count(), 1);
 }

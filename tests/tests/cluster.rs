@@ -1,5 +1,6 @@
-//! Three nodes, and Apache Kafka's own tools for administrators on them while nodes are killed: topics come and go,
-//! partitions are added, brokers are forgotten, the directories follow, and all nodes have the same metadata.
+//! Runs Apache Kafka's admin tools against a three-node cluster while nodes are killed. The tests create and
+//! delete topics, add partitions and unregister brokers, then check the partition directories and that all
+//! nodes have the same metadata.
 
 // Runs Java, and waits for other processes.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
@@ -55,11 +56,11 @@ fn administrators_go_on_when_the_active_controller_is_killed() {
         !again.success && format!("{}{}", again.text(), again.stderr).contains("not currently registered")
     );
 
-    // Back again it finds that what it had of the deleted topic is of no topic.
+    // After its restart, the killed broker finds that its replicas of the deleted topic are strays.
     assert!(three.dirs(killed, "one").iter().all(|dir| !dir.ends_with("-stray")));
     three.create("one", "3", "1");
     three.start_again();
-    // Once it has caught up it is elected where it is preferred.
+    // Once it has caught up, it is elected for the partitions that prefer it.
     let elect = ["--election-type", "preferred", "--all-topic-partitions"];
     let mut elected = String::new();
     until("elections of whoever is back", || {
@@ -73,7 +74,7 @@ fn administrators_go_on_when_the_active_controller_is_killed() {
     assert!(strays > 0, "{:?}", three.dirs(killed, "one"));
     let endpoints = three.cluster_tool("list-endpoints", &[]).expect("listing endpoints").text();
     assert_eq!(endpoints.lines().count(), 4, "{endpoints}");
-    // Whoever stops in order has others lead, and leaves nothing to recover.
+    // A controlled shutdown moves leadership away and leaves a clean shutdown marker.
     let leaver = three.active();
     three.stop(leaver);
     assert!(three.node(leaver).data().join(".kafka_cleanshutdown").exists());
@@ -81,7 +82,7 @@ fn administrators_go_on_when_the_active_controller_is_killed() {
     assert!(leaders.values().all(|(leader, _)| *leader != leaver as i32), "{leaders:?}");
 }
 
-/// Broker by broker, as an administrator empties one: what is produced meanwhile is all there in the end.
+/// Reassigns the topic one broker at a time, as when draining a broker. No record is lost or duplicated.
 #[test]
 fn a_topic_moves_to_other_brokers_while_it_is_written() {
     let Some(three) = Three::start(&[]) else { return };
@@ -123,8 +124,8 @@ fn a_topic_moves_to_other_brokers_while_it_is_written() {
     assert_eq!((lines.len(), consumed.text().lines().count()), (3000, 3000));
 }
 
-/// The replicas of a partition go, one after the other, and only the one that went first comes back: nobody leads before an administrator
-/// gives up what the other one alone has.
+/// Both replicas are killed in sequence, and only the first one restarts. The partition has no leader until
+/// an unclean election discards the records that only the second replica has.
 #[test]
 fn what_only_a_broker_that_is_gone_has_is_given_up_on_request() {
     let settings = ["broker.session.timeout.ms=3000", "broker.heartbeat.interval.ms=500"];
@@ -147,7 +148,7 @@ fn what_only_a_broker_that_is_gone_has_is_given_up_on_request() {
     three.kill(first);
     produce("one has this\n");
     three.kill(last);
-    // With it there is a majority of the controllers again.
+    // This restores the controller majority.
     three.start_one(first);
     until("a partition that nobody leads", || leader(&three) == 0);
 
@@ -161,7 +162,7 @@ fn what_only_a_broker_that_is_gone_has_is_given_up_on_request() {
     let left = "both have this\nthey go on with this\n";
     assert_eq!(consume(), left);
 
-    // Back again, the other one has to let go of what it alone had.
+    // After its restart, the old leader must truncate the records that only it had.
     three.start_again();
     let behind = ["--describe", "--topic", "torn", "--under-replicated-partitions"];
     until("both in sync", || three.tool(TOPICS, &behind).expect("describing").text().trim().is_empty());
@@ -171,7 +172,7 @@ fn what_only_a_broker_that_is_gone_has_is_given_up_on_request() {
     assert!(stored(first) == stored(last), "the replicas differ");
 }
 
-/// The names of the snapshots that a node has.
+/// The file names of a node's snapshots.
 fn snapshots(three: &Three, id: usize) -> BTreeSet<String> {
     let snapshots = files(&three.metadata(id), ".checkpoint");
     snapshots.iter().map(|path| path.file_name().expect("a file").to_string_lossy().into_owned()).collect()
@@ -184,7 +185,7 @@ fn common_snapshots(three: &Three) -> BTreeSet<String> {
     each.fold(first, |common, own| common.intersection(&own).cloned().collect())
 }
 
-/// What kafka-metadata-quorum says about the followers' lag, by node; an observer is none of them.
+/// The lag of each voter according to kafka-metadata-quorum. Observers are excluded.
 fn lags(three: &Three) -> BTreeMap<usize, u64> {
     let described = three.tool(QUORUM, &["describe", "--replication"]).expect("describing the quorum").text();
     let lines = described.lines().filter(|line| line.contains("Leader") || line.contains("Follower"));
@@ -192,16 +193,17 @@ fn lags(three: &Three) -> BTreeMap<usize, u64> {
         let words: Vec<&str> = line.split_whitespace().collect();
         Some((words.first()?.parse().ok()?, words.get(3)?.parse().ok()?))
     };
-    // NodeId, DirectoryId, LogEndOffset, Lag, ...; the line of headings begins with no number.
+    // The columns are NodeId, DirectoryId, LogEndOffset, Lag, ... The header line does not start with a
+    // number.
     lines.filter_map(lag).collect()
 }
 
 #[test]
 fn whichever_node_is_killed_tools_go_on_and_all_nodes_keep_the_same_metadata() {
     let settings = [
-        // Where nothing happens any more all nodes have a snapshot of everything.
+        // Once the cluster is idle, every node has a snapshot of the whole log.
         "metadata.log.max.record.bytes.between.snapshots=1",
-        // And no longer the whole log.
+        // The start of the log is then deleted.
         "metadata.max.retention.bytes=48000",
     ];
     let Some(mut three) = Three::start(&settings) else { return };
@@ -219,7 +221,7 @@ fn whichever_node_is_killed_tools_go_on_and_all_nodes_keep_the_same_metadata() {
             three.tool(TOPICS, &["--delete", "--topic", &before]).expect("deleting");
         }
         assert_eq!(three.topics(), std::slice::from_ref(&topic));
-        // What was killed can be read before anything has recovered it.
+        // The killed node's files are readable before recovery.
         let left = [".log", ".checkpoint"].map(|end| files(&three.metadata(victim), end)).concat();
         assert!(dump(&decoder, &left).expect("looked for").contains("REGISTER_BROKER_RECORD"));
         three.start_again();
@@ -236,7 +238,7 @@ fn whichever_node_is_killed_tools_go_on_and_all_nodes_keep_the_same_metadata() {
     agree(&three);
 }
 
-/// Whether nodes that have ended have the same bytes wherever more than one has any.
+/// Asserts that the stopped nodes' metadata logs and snapshots are identical where they overlap.
 fn agree(three: &Three) {
     let logs: Vec<BTreeMap<u64, Vec<u8>>> = (1..=3).map(|id| batches(&three.metadata(id))).collect();
     let first = |log: &BTreeMap<u64, Vec<u8>>| *log.first_key_value().expect("a log that is not empty").0;

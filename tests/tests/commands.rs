@@ -1,4 +1,4 @@
-//! The binary as a client: `topics`, `produce` and `consume`, against brokers and beside kcat.
+//! Tests the `topics`, `produce` and `consume` commands against brokers, and compares them with kcat.
 
 // Starts and stops processes.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
@@ -9,9 +9,9 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 use tidemark_tests::{Broker, Output, batches, binary, kcat, run, until};
 
-/// What a client's command exits with when it could not do what was asked for.
+/// The exit code of a client command that failed.
 const CLIENT_FAILED: i32 = 8;
-/// What `tidemark status` exits with when something is wrong.
+/// The exit code of `tidemark status` for an unhealthy cluster.
 const UNWELL: i32 = 1;
 
 fn tidemark(address: &str, arguments: &[&str]) -> Command {
@@ -24,7 +24,7 @@ fn say(address: &str, arguments: &[&str], input: &str) -> Output {
     run(&mut tidemark(address, arguments), input.as_bytes()).expect(&arguments.join(" "))
 }
 
-/// What a command that must fail says, on a line of its own.
+/// Runs a command that must fail and returns its stderr.
 fn refused(address: &str, arguments: &[&str], input: &str) -> String {
     let output = run(&mut tidemark(address, arguments), input.as_bytes());
     assert!(!output.success, "{arguments:?} did not fail:\n{}", output.text());
@@ -77,7 +77,7 @@ fn one_screen_tells_how_a_cluster_is() {
     assert_eq!(group, ["readers", "Empty", "0", "1"], "{told}");
 }
 
-/// A broker that is left alone goes on with what it knows, which is old by then.
+/// A broker cut off from the quorum keeps serving stale metadata, so `status` must not report it as healthy.
 #[test]
 fn a_cluster_that_has_lost_its_majority_says_so() {
     let Some(mut nodes) = Broker::start_cluster(3, &[]) else { return };
@@ -118,7 +118,7 @@ fn what_is_produced_is_consumed_whatever_the_manner() {
         let lines: String = (0..200).map(|line| format!("{n} {line}\n")).collect();
         say(at, &[&["produce", "tide"], *manner].concat(), &lines);
         if manner.contains(&"0") && manner.contains(&"--acks") {
-            // Nobody waited for these: they are there soon.
+            // With acks=0 the producer does not wait, so poll until the records arrive.
             let there = || consume(at, "tide", &[]).lines().count() == (n + 1) * 200;
             let soon = (0..200).any(|_| {
                 std::thread::sleep(Duration::from_millis(50));
@@ -138,7 +138,7 @@ fn what_is_produced_is_consumed_whatever_the_manner() {
 fn a_topic_is_compressed_as_it_says_whatever_its_producers_do() {
     let Some(mut broker) = Broker::start_own(&[]) else { return };
     let at = &broker.address();
-    // Each where Kafka's number for it is.
+    // Each codec's index is its ID in Kafka's batch attributes.
     let codecs = ["uncompressed", "gzip", "snappy", "lz4", "zstd"];
     let lines: String = (0..500).map(|n| format!("{n} {}\n", "x".repeat(100))).collect();
     for codec in codecs {
@@ -174,7 +174,7 @@ fn a_group_goes_on_where_it_has_written_to() {
     assert_eq!(read(&["--timeout-ms", "3000"]), "");
 }
 
-/// What comes while none of its members runs is theirs all the same.
+/// Records produced while the group has no members are still delivered to it.
 #[test]
 fn a_group_that_has_read_nothing_goes_on_where_it_began() {
     let broker = Broker::start(&[]);
@@ -243,11 +243,12 @@ fn what_can_not_be_done_is_said_with_what_to_do() {
         told.stderr
     );
     assert!(told.stderr.contains("2 records were delivered, 1 were not"), "{}", told.stderr);
-    // Those around it are there, in order: the sequences began anew.
+    // The records before and after it arrive in order, because the producer reset its sequence numbers.
     assert_eq!(consume(at, "small", &[]), "short\nafter\n");
 }
 
-/// The leader is killed in the middle of it: every line is there once, in order, and the wait is told.
+/// The leader is killed while the producer runs. Every line arrives once and in order, and the gap is
+/// reported.
 #[test]
 fn a_producer_goes_on_without_its_leader() {
     let Some(mut nodes) = Broker::start_cluster(3, &["min.insync.replicas=2"]) else { return };
@@ -282,14 +283,15 @@ fn a_producer_goes_on_without_its_leader() {
     assert_eq!(consume(up.expect("two are up"), "tide", &[]), expected);
 }
 
-/// Epochs begin anew with the topic: what was known of the old one must not keep a consumer waiting for ever.
+/// Leader epochs restart when a topic is recreated. The old topic's epoch must not block the consumer
+/// forever.
 #[test]
 fn a_consumer_hears_of_a_topic_that_was_created_anew() {
     let Some(mut broker) = Broker::start_own(&[]) else { return };
     let at = &broker.address();
     let create = ["topics", "create", "tide", "--partitions", "1"];
     say(at, &create, "");
-    // A leader that starts again leads in another epoch.
+    // The restart bumps the leader epoch.
     broker.stop();
     broker.start_again();
     say(at, &["produce", "tide"], "old\n");
@@ -307,7 +309,7 @@ fn a_consumer_hears_of_a_topic_that_was_created_anew() {
     assert!(said.contains("deleted and created anew: --from-beginning"), "{said}");
 }
 
-/// What was given before it is delivered, though it waits for others to go with.
+/// Lines before the invalid one are delivered, even if they are still lingering in a batch.
 #[test]
 fn a_line_without_a_key_costs_none_before_it() {
     let broker = Broker::start(&[]);
@@ -324,7 +326,8 @@ fn a_line_without_a_key_costs_none_before_it() {
     assert_eq!(consume(at, "keyed", &[]), "1\n2\n");
 }
 
-/// The broker stands still and the buffer is full: the first signal ends the reading, the second the waiting.
+/// The broker is paused and the buffer is full. The first signal stops reading input, and the second stops
+/// waiting for acknowledgements.
 #[test]
 fn a_producer_that_has_no_room_can_be_stopped() {
     let Some(broker) = Broker::start_own(&[]) else { return };
@@ -337,7 +340,8 @@ fn a_producer_that_has_no_room_can_be_stopped() {
     lines.write_all(b"first\n").expect("it reads");
     until("the first record", || consume(at, "tide", &[]) == "first\n");
     broker.pause();
-    // More than the buffer and everything before it takes. Of longer lines there would be less room for lines than the buffer has.
+    // Write more than the producer's buffer and input queue hold. Longer lines would hit the input limit
+    // before the buffer is full.
     let feeder = std::thread::spawn(move || {
         let line = vec![b'x'; 2_000].into_iter().chain(*b"\n").collect::<Vec<u8>>();
         while lines.write_all(&line).is_ok() {}
@@ -365,7 +369,7 @@ fn a_producer_that_has_no_room_can_be_stopped() {
     assert!(said.contains("that had been read were not sent; a second signal"), "{said}");
 }
 
-/// Silence looks like a fault.
+/// A command that waits silently would look hung.
 #[test]
 fn a_command_says_what_it_waits_for() {
     let Some(broker) = Broker::start_own(&[]) else { return };

@@ -1,5 +1,6 @@
-//! Clients in many languages, each held to the same claims (`tests/conformance/checks.mjs`), on one node and on three, whose brokers are
-//! restarted meanwhile. `cargo xtask conformance` runs this, and fetches what it needs from the registries; ci does not.
+//! Runs the same checks (`tests/conformance/checks.mjs`) with clients in many languages, on one node and on
+//! three, while the brokers are restarted. `cargo xtask conformance` runs these tests and fetches the clients
+//! from their registries. CI does not run them.
 
 // Runs other programs.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
@@ -10,21 +11,21 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 use tidemark_tests::{Broker, fetch_jars, kafka_tools, python, root, run};
 
-/// How long a cluster is left in peace between two restarts.
+/// The pause between two broker restarts.
 const PEACE: Duration = Duration::from_secs(1);
 
 fn sources() -> PathBuf {
     root().join("tests").join("conformance")
 }
 
-/// A folder for what is fetched and built of a client.
+/// The directory for a client's downloads and build output.
 fn kept(client: &str) -> PathBuf {
     let folder = root().join("target").join("conformance").join(client);
     std::fs::create_dir_all(&folder).expect("a folder below target");
     folder
 }
 
-/// Holds a client to its claims, on a node by itself and on a cluster.
+/// Runs a client's checks on a single node and on a cluster.
 fn keeps_its_claims(client: &str, program: &dyn Fn() -> Command) {
     let mut failed = Vec::new();
     for nodes in [1, 3] {
@@ -42,7 +43,8 @@ fn keeps_its_claims(client: &str, program: &dyn Fn() -> Command) {
     assert!(failed.is_empty(), "{client} does not keep its claims on {failed:?} nodes");
 }
 
-/// Runs the program of a client; it says `restart` when all brokers are to be restarted, and hears when that is done.
+/// Runs a client's program. It prints `restart` to request a restart of all brokers, and reads `done` when
+/// that is complete.
 fn claims(mut program: Command, brokers: &mut [Broker]) -> bool {
     let addresses: Vec<String> = brokers.iter().map(Broker::address).collect();
     program.arg(addresses.join(",")).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
@@ -54,14 +56,14 @@ fn claims(mut program: Command, brokers: &mut [Broker]) -> bool {
         println!("  {line}");
         if line == "restart" {
             restart(brokers);
-            // Whoever has given up is told of by its tally.
+            // Ignore a write error: if the program has exited, its exit status reports the failure.
             let _ = writeln!(input, "done");
         }
     }
     child.wait().expect("the child is ours").success()
 }
 
-/// Each broker once: every other one is killed.
+/// Restarts each broker once, alternating between SIGKILL and SIGTERM.
 fn restart(brokers: &mut [Broker]) {
     for (n, broker) in brokers.iter_mut().enumerate().filter(|(_, broker)| broker.is_own()) {
         std::thread::sleep(PEACE);
@@ -75,7 +77,8 @@ fn restart(brokers: &mut [Broker]) {
     std::thread::sleep(PEACE);
 }
 
-/// A script on the Node.js that comes with the clients: one of them wants a newer one than many machines have.
+/// Runs a script with the Node.js that is installed with the clients, because one client needs a newer
+/// version than many machines have.
 fn javascript(script: &str) -> Command {
     let folder = kept("javascript");
     for entry in std::fs::read_dir(sources()).expect("tests/conformance").flatten() {
@@ -103,7 +106,7 @@ fn platformatic() {
     keeps_its_claims("@platformatic/kafka", &|| javascript("platformatic.mjs"));
 }
 
-/// One of `python_clients.py`.
+/// Runs the checks for a client defined in `python_clients.py`.
 fn driven_by_python(client: &str) {
     let Some(python) = python() else { return };
     keeps_its_claims(client, &|| {
@@ -163,10 +166,10 @@ fn java() {
     });
 }
 
-/// A program of Kafka Streams or Kafka Connect.
+/// A command that runs a Kafka Streams or Kafka Connect program.
 fn platform(source: &str) -> Option<Command> {
     let kept = kept("java");
-    // Looked for before Maven: there is a notice.
+    // Check this first, because it prints a skip notice if Maven is missing.
     kafka_tools()?;
     assert!(fetch_jars(&sources(), &kept), "Maven was there");
     let mut command = Command::new("java");

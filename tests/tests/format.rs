@@ -1,6 +1,6 @@
-//! `tidemark format`: whose a data directory is, said before the first start, once.
+//! Tests `tidemark format`, which assigns a data directory to a cluster and node before the first start.
 
-// Starts processes and looks at their files.
+// Starts processes and reads their files.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
 
 use std::path::Path;
@@ -49,7 +49,7 @@ fn a_voter_of_a_new_cluster_is_told_that_it_never_voted() {
 #[test]
 fn a_voter_that_lost_its_disk_does_not_say_that_it_never_voted() {
     let dir = directory();
-    // As a formatting leaves it that ended just before its end.
+    // Simulate a format that was interrupted just before its last step.
     assert_eq!(format(dir.path(), &["-t", "a-cluster", "--set", VOTERS]).0, Some(0));
     std::fs::remove_file(dir.path().join("data/meta.properties")).expect("it was there");
     let (code, text) = format(dir.path(), &["-t", "a-cluster", "--set", VOTERS, "--replacement"]);

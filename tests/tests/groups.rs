@@ -1,4 +1,5 @@
-//! Consumer groups with stock clients and Apache Kafka's own tool for them, through restarts of one node. Failovers are in `conformance.rs`.
+//! Tests consumer groups with stock clients and kafka-consumer-groups, across restarts of one node. Failover
+//! tests are in `conformance.rs`.
 
 // Runs other programs.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
@@ -6,7 +7,7 @@
 use std::process::Command;
 use tidemark_tests::{Broker, kafka_tools, kcat, python, run, script};
 
-/// A topic of 10 lines in partition 0, of which a group has read and committed all.
+/// Produces 10 lines to partition 0 of a topic, then consumes and commits them as a group.
 fn read_by_a_group(address: &str, topic: &str, group: &str) -> Option<()> {
     let lines: String = (0..10).map(|n| format!("{n}\n")).collect();
     let produce = ["-P", "-t", topic, "-p", "0"];
@@ -15,7 +16,7 @@ fn read_by_a_group(address: &str, topic: &str, group: &str) -> Option<()> {
     Some(())
 }
 
-/// What a group reads: so many records.
+/// Consumes `count` records as a member of the group.
 fn read(address: &str, topic: &str, group: &str, count: &str) -> String {
     let arguments = ["-G", group, "-c", count, "-q", "-X", "auto.offset.reset=earliest", topic];
     run(&mut kcat(address, &arguments).expect("looked for before"), b"").expect("reading as a group").text()
@@ -72,7 +73,7 @@ fn kafka_consumer_groups_lists_describes_resets_and_deletes() {
         of_topic.map(|line| line.split_whitespace().map(str::to_owned).collect()).collect()
     };
     let described = tool(&["--describe", "--group", &group]).expect("describing").text();
-    // Group, topic, partition, offset, end, lag.
+    // Group, topic, partition, committed offset, log end offset, lag.
     assert_eq!(columns(&described)[0][..6], [&group, &topic, "0", "10", "10", "0"], "{described}");
     let state = tool(&["--describe", "--group", &group, "--state"]).expect("describing").text();
     assert!(state.contains("Empty"), "{state}");

@@ -1,5 +1,5 @@
-//! Idempotent producers on the real binary: stock clients with the setting on, and requests that repeat what was sent, byte by
-//! byte, across restarts and kills.
+//! Tests idempotent producers against the real binary, with stock clients and with byte-identical retries,
+//! across restarts and kills.
 
 use tidemark_tests::{Broker, TOPICS, Three, dump, files, kafka_tools, kcat, python, run, script, until};
 
@@ -61,13 +61,13 @@ fn the_next_leader_knows_the_producers_of_the_last_one() {
     until("another leader", || ![0, first].contains(&leader(&three)));
     let second = leader(&three);
     ask(&three, second, "go-on");
-    // What is on no other replica yet is not acknowledged, however often it is sent.
+    // A batch that is not yet replicated is not acknowledged, however often it is retried.
     let others: Vec<usize> = three.up().filter(|id| *id != second).collect();
     others.iter().for_each(|id| three.node(*id).pause());
     ask(&three, second, "unheard");
     others.iter().for_each(|id| three.node(*id).resume());
     ask(&three, second, "heard");
-    // Back again, it copies what it has missed. When it is in sync, the other two may go.
+    // The restarted broker catches up. Once it is in the ISR, the current leader can stop.
     three.start_again();
     let in_sync = |three: &Three, id: usize| {
         let described = three.tool(TOPICS, &["--describe", "--topic", "moved"]).expect("describing").text();
@@ -116,7 +116,7 @@ fn kafkas_own_tool_reads_the_snapshots_of_producers() {
     let partition = broker.data().join("dumped-0");
     let (segments, snapshots) = (files(&partition, ".log"), files(&partition, ".snapshot"));
     assert!(segments.len() > 2, "{segments:?}");
-    // One for each segment but the first, and one for the end.
+    // One snapshot per segment except the first, and one at the log end.
     assert_eq!(snapshots.len(), segments.len(), "{snapshots:?}");
     let dumped = dump(&[], &snapshots).expect("looked for");
     assert!(dumped.contains("producerEpoch: 0"), "{dumped}");

@@ -1,19 +1,19 @@
-//! kcat as Debian ships it, with a librdkafka of 2022: an old client's view of the protocol.
+//! Tests with Debian's kcat, whose librdkafka from 2022 uses older protocol versions.
 
-// Drives another program and its files.
+// Runs another program and uses files.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
 
 use std::time::{Duration, Instant, SystemTime};
 use tidemark_tests::{Broker, Output, full, kcat, run};
 
-/// A broker and a topic name of this test's own.
+/// A broker and a unique topic name.
 struct Stage {
     broker: Broker,
     topic: String,
 }
 
 impl Stage {
-    /// None where kcat is missing.
+    /// Returns None if kcat is missing.
     fn set(stem: &str) -> Option<Stage> {
         kcat("", &[])?;
         let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).expect("a clock after 1970");
@@ -24,13 +24,13 @@ impl Stage {
         run(&mut kcat(&self.broker.address(), arguments).expect("looked for before"), input)
     }
 
-    /// Produces to partition 0, so that the topic may be created on the way, and expects success.
+    /// Produces to partition 0, creating the topic if necessary, and expects success.
     fn produce(&self, arguments: &[&str], input: &[u8]) {
         let fixed = ["-P", "-t", &self.topic, "-p", "0"];
         self.kcat(&[&fixed[..], arguments].concat(), input).expect("producing");
     }
 
-    /// Everything in partition 0, in kcat's format.
+    /// Consumes all of partition 0 with this kcat format string.
     fn consume(&self, format: &str, arguments: &[&str]) -> String {
         let fixed = ["-C", "-t", &self.topic, "-p", "0", "-e", "-q", "-f", format];
         self.kcat(&[&fixed[..], arguments].concat(), b"").expect("consuming").text()

@@ -1,14 +1,15 @@
-//! `kill -9` in a loop under load: nothing acknowledged lost or doubled, order kept.
+//! Runs `kill -9` in a loop under load, and checks that no acknowledged record is lost, duplicated or
+//! reordered.
 //!
-//! Stock clients do the work and write down what they did and saw; the checkers that judge the simulator judge them. Every
-//! value that is read, by three clients at the end, is compared byte for byte with what was sent.
+//! Stock clients generate the load and record a history, which the simulator's checkers validate. At the end
+//! three clients read every value and compare it byte for byte with what was sent.
 
 use tidemark_tests::{Broker, History, binary, full, kcat, python, script};
 
 #[test]
 fn nothing_acknowledged_is_lost_or_doubled_by_kills() {
     let Some(python) = python() else { return };
-    // Only its port and directory are wanted: the script starts and kills the binary itself.
+    // Only the port and directory are needed, because the script starts and kills the binary itself.
     let Some(mut broker) = Broker::start_own(&[]) else { return };
     broker.stop();
     let history = History(broker.scratch().join("history.jsonl"));

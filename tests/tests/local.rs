@@ -1,4 +1,5 @@
-//! `tidemark local`: a cluster in one terminal, which goes on without one of its nodes and leaves nothing behind.
+//! Tests `tidemark local`, which runs a cluster in one terminal, survives a node failure and leaves no
+//! process running.
 
 // Starts and stops processes.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
@@ -10,7 +11,7 @@ use std::time::{Duration, Instant};
 use tempfile::TempDir;
 use tidemark_tests::{binary, directory, kcat, run};
 
-/// How long anything may take before it counts as stuck.
+/// Timeout for every wait.
 const DEADLINE: Duration = Duration::from_secs(60);
 
 struct Local {
@@ -36,7 +37,7 @@ impl Local {
         std::fs::read_to_string(self.directory.path().join("printed")).unwrap_or_default()
     }
 
-    /// Waits for the line that says so: where to connect to.
+    /// Waits for the ready message and returns the bootstrap addresses.
     fn ready(&mut self) -> String {
         until("it is ready", || {
             let ended = self.child.try_wait().expect("the child is ours");
@@ -47,7 +48,7 @@ impl Local {
         })
     }
 
-    /// The processes of its nodes.
+    /// The process IDs of the nodes.
     fn nodes(&self) -> Vec<u32> {
         let id = self.child.id();
         let children = std::fs::read_to_string(format!("/proc/{id}/task/{id}/children")).expect("on Linux");
@@ -68,7 +69,7 @@ impl Drop for Local {
         if std::thread::panicking() {
             eprintln!("── it printed ──\n{}", self.printed());
         }
-        // Its nodes end when it does.
+        // The nodes exit when their parent does.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }
@@ -94,10 +95,10 @@ fn runs(process: u32) -> bool {
     Path::new(&format!("/proc/{process}")).exists()
 }
 
-/// Makes a topic by writing to it, and reads it.
+/// Creates a topic by producing to it, then consumes the record.
 fn topic_works(addresses: &str, topic: &str) {
     let line = format!("to {topic}\n");
-    // A node that was killed may be named the leader for a moment longer.
+    // Metadata may briefly still list a killed node as the leader.
     let arguments = ["-P", "-t", topic, "-p", "0", "-X", "message.timeout.ms=30000"];
     run(&mut kcat(addresses, &arguments).expect("looked for before"), line.as_bytes()).expect("kcat");
     let read = ["-C", "-t", topic, "-p", "0", "-c", "1", "-q"];
@@ -121,8 +122,8 @@ fn goes_on_without_one_of_its_nodes_and_leaves_nothing_behind() {
     assert!(described.contains("ReplicationFactor: 3"), "nobody said how many: {described}");
     signal("-KILL", nodes[0]);
     until("the end of a node is told", || local.printed().contains("ended: signal: 9").then_some(()));
-    // Until then a new topic's leader may be placed there.
-    // And it is fenced because it is gone, not because it has been silent for nine seconds.
+    // Until the node is fenced, it may be chosen as a new topic's leader. It must be fenced because its
+    // process is dead, not because its nine-second session expired.
     let fenced = "a broker is gone and is fenced id=1";
     until("a node that is gone is fenced", || local.printed().contains(fenced).then_some(()));
     topic_works(&addresses, "after");
@@ -130,7 +131,7 @@ fn goes_on_without_one_of_its_nodes_and_leaves_nothing_behind() {
     assert_eq!(local.ended().code(), Some(7), "a node has failed: {}", local.printed());
     assert!(!nodes.iter().any(|node| runs(*node)), "nothing is left running");
 
-    // The same cluster again, with all of its nodes, and in order this time.
+    // Restart the same cluster with all its nodes, and shut it down cleanly this time.
     let directory = std::mem::replace(&mut local.directory, directory());
     let mut local = Local::start(directory, &["--nodes", "3", "--port", "0"]);
     topic_works(&local.ready(), "again");
@@ -162,7 +163,7 @@ fn a_node_that_cannot_start_ends_them_all() {
     }
     let mut local = Local::start(directory(), &["--nodes", "2", "--port", "0"]);
     local.ready();
-    // Those of the same cluster once more find their directories in use.
+    // A second instance of the same cluster finds the directories locked.
     let mut second = Command::new(binary());
     second.args(["local", "--nodes", "2", "--port", "0"]).current_dir(local.directory.path());
     let second = second.stdin(Stdio::null()).output().expect("the binary under test");
@@ -204,7 +205,7 @@ fn a_cluster_keeps_its_number_of_nodes() {
     single.args(["--set", "log.dirs=tidemark-cluster"]).current_dir(local.directory.path());
     let single = run(&mut single, b"");
     assert!(!single.success && single.stderr.contains("start it by `tidemark local "), "{}", single.stderr);
-    // A node that has lost what it stored is another thing, as long as there is a place for it.
+    // A node that has lost its data can still start, as long as its directory exists.
     let lost = local.directory.path().join("tidemark-cluster/node-3");
     std::fs::remove_dir_all(&lost).expect("its directory");
     std::fs::create_dir(&lost).expect("an empty one");

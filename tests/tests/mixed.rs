@@ -1,5 +1,5 @@
-//! Tidemark beside Apache Kafka and on its files. The tests that start Kafka are run by `cargo xtask
-//! conformance`.
+//! Tests Tidemark in a cluster with Apache Kafka and on Kafka's files. `cargo xtask conformance` runs the
+//! tests that start Kafka.
 
 // Runs Java, kcat and Python.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
@@ -31,7 +31,7 @@ fn set_quotas(broker: &Broker, clients: i32) {
     stream.read_exact(&mut [0; 4]).unwrap();
 }
 
-/// The simulator cannot show this: its clock stands still while a batch is built.
+/// The simulator cannot test this, because its clock does not advance while a batch is built.
 #[test]
 fn metadata_batch_that_takes_milliseconds_to_build_has_one_timestamp() {
     let Some(mut broker) = Broker::start_own(&[]) else { return };

@@ -1,4 +1,4 @@
-//! The process around the broker: what it does without arguments' help, where it refuses to start, how it ends.
+//! Tests the broker process: startup messages, startup errors, exit codes and shutdown.
 
 // Starts and stops processes.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
@@ -43,10 +43,11 @@ fn a_setting_that_makes_no_sense_is_told_by_message_and_exit_code() {
     assert!(printed.contains("num.partitions"), "{printed}");
 }
 
-/// It sees no more than the end of its connection, and comes back at once.
+/// The client only sees its connection close and reconnects immediately, so the log must not repeat the
+/// message.
 #[test]
 fn a_client_that_wants_security_is_told_of_once() {
-    // How a handshake of TLS begins, and the whole of SaslHandshake (17) version 0 but its body.
+    // The start of a TLS handshake, and the header of a SaslHandshake (17) version 0 request.
     let sasl = [0, 0, 0, 10, 0, 17, 0, 0, 0, 0, 0, 1, 0xff, 0xff];
     for (begins, told) in [(&[0x16, 3, 1, 1][..], "begins as TLS does"), (&sasl[..], "SaslHandshake")] {
         let Some(broker) = Broker::start_own(&[]) else { return };
@@ -61,7 +62,7 @@ fn a_client_that_wants_security_is_told_of_once() {
     }
 }
 
-/// As Kafka's own script takes it.
+/// Kafka's start script takes the file as a positional argument.
 #[test]
 fn a_file_of_settings_in_the_place_of_a_command_is_told_with_what_to_do() {
     if std::env::var_os("TIDEMARK_PEER").is_some() {

@@ -1,4 +1,5 @@
-//! confluent-kafka and kafka-python, each through a script of checks: two unrelated implementations of the protocol.
+//! Runs a script of checks with each of confluent-kafka and kafka-python, two independent implementations of
+//! the protocol.
 
 use tidemark_tests::{Broker, full, python, script};
 

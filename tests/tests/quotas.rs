@@ -1,4 +1,5 @@
-//! Quotas, set by one of Apache Kafka's own tools, and felt by another one, by librdkafka, and by whoever connects.
+//! Sets quotas with kafka-configs, and checks that they apply to kafka-topics, librdkafka and new
+//! connections.
 
 // Runs Java.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
@@ -16,7 +17,7 @@ fn tool(broker: &Broker, class: &str, arguments: &[&str]) -> Output {
     run(&mut java, b"")
 }
 
-/// Sets quotas of a client id or an address, takes them away, or tells them.
+/// Runs kafka-configs to set, delete or describe the quotas of a client ID or an IP address.
 fn configs(broker: &Broker, [kind, name]: [&str; 2], arguments: &[&str]) -> String {
     let entity = ["--entity-type", kind, "--entity-name", name];
     tool(broker, CONFIGS, &[&entity, arguments].concat()).expect("kafka-configs").text()
@@ -51,7 +52,7 @@ fn whoever_has_changed_too_much_is_refused_until_later() {
         let topic = format!("{name}-{}", std::process::id());
         tool(&broker, TOPICS, &["--create", "--topic", &topic, "--partitions", "20"])
     };
-    // By this id the tools go that create topics.
+    // The client ID that kafka-topics uses.
     let admin = ["clients", "adminclient-1"];
     configs(&broker, admin, &["--alter", "--add-config", "controller_mutation_rate=0.1"]);
     create("overdrawn").expect("creating what is saved up for in part");
@@ -71,14 +72,14 @@ fn an_address_opens_so_many_connections_and_no_more() {
     configs(&broker, here, &["--alter", "--add-config", "connection_creation_rate=5"]);
     let connect = |_| TcpStream::connect(broker.address()).expect("connecting");
     let connections: Vec<TcpStream> = (0..100).map(connect).collect();
-    // Those that are too many are not closed at once.
+    // Connections over the quota are closed after a delay.
     std::thread::sleep(Duration::from_secs(3));
     let is_open = |mut connection: &TcpStream| {
         connection.set_nonblocking(true).expect("a socket");
         connection.read(&mut [0]).is_err_and(|error| error.kind() == ErrorKind::WouldBlock)
     };
     let open = connections.iter().filter(|connection| is_open(connection)).count();
-    // Ten seconds' worth may be saved up.
+    // The quota allows a burst of ten seconds' worth.
     assert!((20..80).contains(&open), "{open} of 100 are open");
     configs(&broker, here, &["--alter", "--delete-config", "connection_creation_rate"]);
 }

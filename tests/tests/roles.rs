@@ -1,4 +1,4 @@
-//! Dedicated roles: a controller that serves no client, and a broker that takes part in no election.
+//! Tests dedicated roles: a controller-only node and a broker-only node.
 
 // Starts and stops processes.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
@@ -11,7 +11,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 use tidemark_tests::{binary, directory, kafka_tools, kcat, run, until};
 
-/// A node and its settings.
+/// A running node process.
 struct Node {
     child: Child,
 }
@@ -36,7 +36,7 @@ impl Node {
         Node { child }
     }
 
-    /// SIGTERM, and an orderly end.
+    /// Sends SIGTERM and waits for a clean shutdown.
     fn stop(mut self) {
         let sent = Command::new("kill").args(["-TERM", &self.child.id().to_string()]).status();
         assert!(sent.is_ok_and(|status| status.success()));
@@ -59,7 +59,7 @@ impl Drop for Node {
     }
 }
 
-/// What a node says to whoever watches it.
+/// Sends an HTTP GET request to a node and returns the response.
 fn ask(port: u16, path: &str) -> String {
     let mut stream = TcpStream::connect(("127.0.0.1", port)).expect("it listens");
     stream.set_read_timeout(Some(Duration::from_secs(10))).expect("a time above zero");
@@ -101,7 +101,7 @@ fn a_controller_and_a_broker_apart_serve_clients() {
         assert!(ask(port, "/ready").starts_with("HTTP/1.1 200"), "port {port}");
     }
     if let Some(mut describe) = kafka_tools() {
-        // Administrators may speak to controllers directly (KIP-919).
+        // Admin clients may connect to controllers directly (KIP-919).
         describe.arg("org.apache.kafka.tools.MetadataQuorumCommand");
         let at = format!("127.0.0.1:{controllers}");
         describe.args(["--bootstrap-controller", &at, "describe", "--status"]);
@@ -137,7 +137,7 @@ fn a_broker_that_finds_no_controller_says_so() {
         assert!(Instant::now() < end, "it says nothing:\n{log}");
         std::thread::sleep(Duration::from_millis(50));
     }
-    // It lives, so that nobody need start it again, and is of no use yet.
+    // The broker is live, so a supervisor should not restart it, but it is not ready.
     assert!(ask(clients, "/health").starts_with("HTTP/1.1 200"));
     let ready = ask(clients, "/ready");
     assert!(ready.starts_with("HTTP/1.1 503") && ready.contains("no active controller"), "{ready}");

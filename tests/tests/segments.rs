@@ -1,6 +1,6 @@
-//! Apache Kafka's DumpLogSegments reads what the broker wrote: segments, both indexes, the metadata log.
+//! Checks that Apache Kafka's DumpLogSegments reads the broker's segments, both indexes and the metadata log.
 
-// Runs Java on files that the broker left.
+// Runs Java on the broker's files.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
 
 use std::collections::BTreeMap;
@@ -23,7 +23,7 @@ fn kafkas_own_tool_reads_segments_indexes_and_the_metadata_log() {
         run(&mut kcat(&broker.address(), &arguments).expect("looked for"), lines.as_bytes())
             .expect("producing");
     }
-    // An orderly end trims the indexes; a running broker's may hold room for entries to come.
+    // A clean shutdown truncates the indexes. While the broker runs, they may have preallocated space.
     broker.stop();
 
     let partition = broker.data().join("dumped-0");
@@ -42,7 +42,7 @@ fn kafkas_own_tool_reads_segments_indexes_and_the_metadata_log() {
     }
     assert_eq!(next, 3 * RECORDS);
 
-    // Each entry is compared with the log that it points into.
+    // The tool verifies each index entry against the log.
     let indexes = [files(&partition, ".index"), files(&partition, ".timeindex")].concat();
     assert_eq!(indexes.len(), 2 * segments.len(), "{indexes:?}");
     let dumped = dump(&[], &indexes).expect("looked for");
@@ -84,7 +84,8 @@ fn kafkas_own_tool_reads_what_compaction_leaves() {
     let partition = broker.data().join("kept-0");
     let len = |file: PathBuf| std::fs::metadata(file).map_or(0, |file| file.len());
     let stored = || files(&partition, ".log").into_iter().map(len).sum::<u64>();
-    // A third of the records, and what has replaced others in the active segment alone: it comes from 9 MB.
+    // The log starts at 9 MB. Compaction leaves a third of the records, plus those replaced only by records
+    // in the active segment.
     until("most records are gone", || stored() < 5_000_000);
     broker.stop();
 
@@ -106,7 +107,7 @@ fn kafkas_own_tool_reads_what_compaction_leaves() {
     assert!(last.values().all(|value| value.starts_with("zstd ")));
 }
 
-/// A thousand letters that hardly compress.
+/// A thousand pseudo-random letters, which compress poorly.
 fn noise(seed: usize) -> String {
     let mut state = seed as u64;
     let letter = |_| {
@@ -132,7 +133,7 @@ fn with_snapshots(keep_all: bool) -> Option<(Broker, PathBuf)> {
     Some((broker, directory))
 }
 
-/// Whether the broker, started again, knows all the topics.
+/// Restarts the broker and asserts that it lists all the topics.
 fn knows_its_topics(broker: &mut Broker) {
     broker.start_again();
     let listed =
@@ -168,7 +169,7 @@ fn an_older_snapshot_will_do_when_the_latest_is_damaged() {
     bytes[middle] ^= 1;
     std::fs::write(latest, bytes).expect("damaging it");
     knows_its_topics(&mut broker);
-    // What a crash has left of one that was being written.
+    // A partial snapshot, as left by a crash.
     let part = directory.join("00000000000000099999-0000000001.checkpoint.part");
     std::fs::write(&part, b"half").expect("a file");
     knows_its_topics(&mut broker);

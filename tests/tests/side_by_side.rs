@@ -1,5 +1,6 @@
-//! Apache Kafka's own tools, the same commands against Apache Kafka and against Tidemark: they must say the same, but for what is explained
-//! here. `cargo xtask conformance` runs this and keeps the table; ci does not.
+//! Runs the same Kafka tool commands against Apache Kafka and Tidemark. The output must match, except for the
+//! differences explained here. `cargo xtask conformance` runs this test and saves the table. CI does not run
+//! it.
 
 // Runs Java.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
@@ -21,10 +22,11 @@ const QUORUM: &str = "org.apache.kafka.tools.MetadataQuorumCommand";
 const TRANSACTIONS: &str = "org.apache.kafka.tools.TransactionsCommand";
 const DUMP: &str = "org.apache.kafka.tools.DumpLogSegments";
 
-/// One command: what people call it, its class, its arguments, its input, and why it may say something else; empty: it may not.
+/// One command: its name, class, arguments, input, and the reason its output may differ. An empty reason
+/// means that it must match.
 struct Step(&'static str, &'static str, &'static str, &'static str, &'static str);
 
-/// What commands are given to read, by name.
+/// The input files of the commands, by name.
 const FILES: &[(&str, &str)] = &[
     ("offsets.json", r#"{"version":1,"partitions":[{"topic":"tide","partition":0,"offset":2}]}"#),
     ("topics.json", r#"{"version":1,"topics":[{"topic":"tide"}]}"#),
@@ -32,7 +34,8 @@ const FILES: &[(&str, &str)] = &[
     ("astray.json", r#"{"version":1,"partitions":[{"topic":"tide","partition":0,"replicas":[1,7]}]}"#),
 ];
 
-/// In the order in which they are run. `DIR` is a data directory, `FILES` the one that has [`FILES`].
+/// The commands in execution order. `DIR` is replaced by the data directory, and `FILES` by the directory
+/// that contains [`FILES`].
 const STEPS: &[Step] = &[
     Step("kafka-topics", TOPICS, "--create --topic tide --partitions 3 --config retention.ms=100000", "", ""),
     Step("kafka-topics", TOPICS, "--create --topic tide", "", ""),
@@ -159,7 +162,7 @@ const STEPS: &[Step] = &[
     Step("kafka-topics", TOPICS, "--delete --topic tide", "", ""),
 ];
 
-/// Numbers and names that differ from run to run, as words that don't.
+/// Replaces numbers and names that vary between runs with fixed placeholders.
 fn normal(text: &str, address: &str, data: &str) -> String {
     let text = text.replace(address, "ADDRESS").replace(data, "DIR");
     let is_part = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_';
@@ -182,7 +185,7 @@ fn normal(text: &str, address: &str, data: &str) -> String {
         normal.push(c);
     }
     let lines = normal.lines().map(|line| line.split_whitespace().collect::<Vec<_>>().join(" "));
-    // The tools' own log, which begins with the time of day.
+    // Drop the tools' own log lines, which start with a timestamp.
     let said = lines.filter(|line| !line.is_empty() && !line.starts_with('[') && !line.starts_with("SLF4J"));
     said.collect::<Vec<_>>().join("\n")
 }
@@ -194,7 +197,7 @@ fn say(Step(_, class, arguments, input, _): &Step, address: &str, data: &str, fi
         java.args(["--bootstrap-server", address]);
     }
     if *class == CLUSTER || *class == QUORUM {
-        // Their action comes first.
+        // These tools need a specific order of subcommand and `--bootstrap-server`.
         java = kafka_tools().expect("looked for before");
         java.arg(class);
         let at = if *class == QUORUM { 0 } else { arguments.len() };

@@ -1,20 +1,22 @@
-//! Tidemark in the place of Apache Kafka: what that has stored is served record for record, and groups go on where they were.
+//! Starts Tidemark on Apache Kafka's data directory. It must serve every record unchanged, and groups must
+//! resume from their committed offsets.
 
 // Runs kcat.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
 
 use tidemark_tests::{Peer, kcat, run};
 
-/// Features that say what clients may use and that Tidemark has not: `kafka-features downgrade` takes them back where they are finalized.
+/// Client-facing features that Tidemark does not support. On a cluster where they are finalized,
+/// `kafka-features downgrade` disables them.
 const TAKEN_BACK: &[&str] =
     &["group.version=0", "share.version=0", "streams.version=0", "transaction.version=0"];
 const CODECS: [&str; 5] = ["none", "gzip", "snappy", "lz4", "zstd"];
-/// Everything that a consumer sees of a record.
+/// A kcat format that prints every field of a record.
 const SEEN: &str = "%p %o %T %k %h %s\n";
-/// Records of each topic, so many that a batch does not hold them all.
+/// Records per topic, enough to need several batches.
 const RECORDS: usize = 3000;
 
-/// What kcat prints.
+/// Runs kcat and returns its output.
 fn ask(address: &str, arguments: &[&str], input: &str) -> Option<String> {
     Some(run(&mut kcat(address, arguments)?, input.as_bytes()).expect("kcat").text())
 }
@@ -23,7 +25,7 @@ fn read(address: &str, topic: &str) -> Option<String> {
     ask(address, &["-C", "-t", topic, "-e", "-q", "-f", SEEN], "")
 }
 
-/// What a group has not read yet.
+/// Consumes the records after the group's committed offsets.
 fn read_on(address: &str, topic: &str) -> Option<Vec<String>> {
     let told = ask(address, &["-G", "readers", "-X", "auto.offset.reset=earliest", "-e", "-q", topic], "")?;
     Some(told.lines().map(str::to_owned).collect())

@@ -1,5 +1,5 @@
-//! Files and text as users write them: settings files, environment variables, lines for `produce`, names with
-//! control characters, and HTTP requests.
+//! Tests user-supplied text: config files, environment variables, lines for `produce`, names with control
+//! characters, and HTTP requests.
 
 // Starts and stops processes.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
@@ -14,7 +14,7 @@ fn client(broker: &Broker, arguments: &[&str], input: &[u8]) -> Output {
     run(Command::new(binary()).args(arguments).args(["-b", &broker.address()]), input)
 }
 
-/// Every record of a topic as `key|value`, one a line.
+/// Every record of a topic as `key|value`, one per line.
 fn records(broker: &Broker, topic: &str) -> String {
     let arguments = ["consume", topic, "--from-beginning", "--exit-at-end", "--print-key", "-K", r"\x7c"];
     client(broker, &arguments, b"").expect("consume").text()

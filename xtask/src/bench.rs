@@ -1,13 +1,13 @@
-//! `cargo xtask bench`: throughput, latency, cost and start of the release binary, beside Apache Kafka.
+//! `cargo xtask bench`: compares the release binary's throughput, latency, cost and startup with Apache
+//! Kafka's.
 //!
-//! The load comes from `tests/bench` (stock librdkafka). On a machine whose cores are shared, absolute rates drift
-//! by the minute, so every row is measured as interleaved pairs (Tidemark, Kafka, Tidemark, Kafka, ...) and its
-//! result is a ratio of medians; processor seconds per gigabyte hold still where rates don't. Beside each row
-//! stands a bound: what librdkafka reaches against its own mock broker, and what a null broker pays that does
-//! nothing but receive, append and sync.
+//! The load comes from `tests/bench` (stock librdkafka). On shared cores, absolute rates drift from minute to
+//! minute. Each row is therefore measured in interleaved pairs (Tidemark, Kafka, Tidemark, Kafka, ...) and
+//! reported as a ratio of medians. CPU seconds per gigabyte are more stable than rates. Each row also has a
+//! bound: librdkafka against its own mock broker, or a null broker that only receives, appends and fsyncs.
 //!
-//! A pair during which others used more than a tenth of a core is discarded, unless too few would be left.
-//! `BENCHMARKS.md` is rewritten row by row: what was not measured this time keeps its line.
+//! A pair is discarded if other processes used more than a tenth of a core, unless too few pairs would
+//! remain. `BENCHMARKS.md` is updated row by row, and rows that were not measured keep their lines.
 
 mod broker;
 mod cluster;
@@ -24,12 +24,12 @@ use kafka::Kafka;
 use rows::ROWS;
 use std::path::PathBuf;
 
-/// What the command line asks for.
+/// The parsed command line.
 struct Wish {
     rows: Vec<&'static rows::Row>,
-    /// Of every row, when it is said.
+    /// Overrides the number of pairs for every row.
     pairs: Option<usize>,
-    /// Shortens every row by this divisor, to try the procedure.
+    /// Divides every row's load, for a quick trial of the procedure.
     quick: u64,
     peer: bool,
 }
@@ -40,11 +40,11 @@ struct Programs {
     tidemark: PathBuf,
     /// The load generator.
     generator: PathBuf,
-    /// The peer, when there is one.
+    /// Apache Kafka, if available.
     kafka: Option<Kafka>,
-    /// Where brokers keep their data while they are measured.
+    /// The directory for the brokers' data.
     scratch: PathBuf,
-    /// What was checked out when they were built.
+    /// The commit that the programs were built from.
     commit: String,
 }
 
@@ -112,7 +112,7 @@ fn usage(wrong: &str) -> String {
     )
 }
 
-/// Builds what is measured and what measures, and looks for the peer.
+/// Builds the broker and the load generator, and locates Apache Kafka.
 fn prepare(wish: &Wish) -> Result<Programs, String> {
     let commit = report::commit();
     for package in ["tidemark", "tidemark-bench"] {
@@ -137,7 +137,7 @@ fn prepare(wish: &Wish) -> Result<Programs, String> {
     })
 }
 
-/// The figures behind the runtime's choices of how to sync and where to write.
+/// Runs the measurements behind the runtime's choices of how to fsync and on which thread to write.
 fn disk_costs(measure: &str) -> Outcome {
     let words =
         ["run", "--release", "--package", "tidemark-runtime-tokio", "--example", "disk_costs", "--", measure];

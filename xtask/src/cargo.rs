@@ -1,20 +1,20 @@
-//! Running cargo and finding the workspace: the two things every command needs.
+//! Runs cargo and locates the workspace.
 //!
-//! The simulator compiles only with `--cfg madsim`. `.cargo/config.toml` sets it, but an environment `RUSTFLAGS`
-//! replaces that file's flags instead of adding to them, so the flag is appended here when the variable is set.
+//! The simulator compiles only with `--cfg madsim`. `.cargo/config.toml` sets it, but `RUSTFLAGS` in the
+//! environment replaces that file's flags, so the flag is appended here when the variable is set.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 const FLAG: &str = "--cfg madsim";
 
-/// The root of the workspace: the folder above this crate's own.
+/// The workspace root, which is the parent of this crate's directory.
 pub(crate) fn root() -> PathBuf {
     let here = std::env::var_os("CARGO_MANIFEST_DIR").unwrap_or_else(|| env!("CARGO_MANIFEST_DIR").into());
     Path::new(&here).parent().map(Path::to_path_buf).expect("xtask lives one folder below the root")
 }
 
-/// Where cargo puts what it builds: `CARGO_TARGET_DIR`, else `target` below the root.
+/// Cargo's output directory: `CARGO_TARGET_DIR` if set, otherwise `target` in the workspace root.
 pub(crate) fn target_dir() -> PathBuf {
     match std::env::var_os("CARGO_TARGET_DIR") {
         Some(dir) => root().join(dir),
@@ -22,12 +22,12 @@ pub(crate) fn target_dir() -> PathBuf {
     }
 }
 
-/// Cores that there are to use.
+/// The number of available cores.
 pub(crate) fn cores() -> usize {
     std::thread::available_parallelism().map_or(1, usize::from)
 }
 
-/// A cargo invocation in the root of the workspace, the simulator's flag kept whatever the environment says.
+/// A cargo command in the workspace root, with `--cfg madsim` added to any flags from the environment.
 pub(crate) fn command(args: &[&str]) -> Command {
     let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
     let mut command = Command::new(cargo);
@@ -40,7 +40,7 @@ pub(crate) fn command(args: &[&str]) -> Command {
     command
 }
 
-/// The commit that is checked out, shortened; `?` where that can't be told.
+/// The short hash of the current commit, or `?` if it is unknown.
 pub(crate) fn commit() -> String {
     let output = Command::new("git").current_dir(root()).args(["rev-parse", "--short", "HEAD"]).output();
     match output {
@@ -49,7 +49,7 @@ pub(crate) fn commit() -> String {
     }
 }
 
-/// `flags` with the simulator's flag in it, once.
+/// Appends `--cfg madsim` to `flags` unless it is already present.
 pub(crate) fn with_flag(flags: &str) -> String {
     match flags {
         "" => FLAG.to_string(),

@@ -1,4 +1,4 @@
-//! The simulator's flag survives an environment that sets flags of its own.
+//! Tests that `--cfg madsim` is kept when the environment sets its own flags.
 
 use super::*;
 

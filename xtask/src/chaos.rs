@@ -1,6 +1,7 @@
-//! `cargo xtask chaos`: builds the release binary, the checkers and what disturbs it, sets up the clients, and lets them loose.
+//! `cargo xtask chaos`: builds the release binary, the checkers and the chaos driver, sets up the clients,
+//! and runs the driver.
 //!
-//! The program that does it is `tests/chaos`: this one may not depend on what it needs.
+//! The driver is the separate crate `tests/chaos`, because xtask must not have its dependencies.
 
 use crate::{Outcome, cargo, python, simulate};
 use std::path::{Path, PathBuf};
@@ -26,7 +27,7 @@ root: network namespaces, TUN devices, mounted disks.
 /// All clients.
 const CLIENTS: &[&str] = &["librdkafka", "java", "franz-go"];
 
-/// What the command line asks for.
+/// The parsed command line.
 #[derive(Debug, PartialEq, Eq)]
 struct Wish {
     minutes: String,
@@ -90,13 +91,13 @@ fn wish(args: &[String]) -> Result<Wish, String> {
     }
 }
 
-/// One that nobody has thought of; it is printed, and kept with what was found.
+/// A default seed from the clock. The driver prints it and saves it with the results.
 fn seed() -> u64 {
     let now = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH);
     now.map_or(1, |since| since.as_secs())
 }
 
-/// What disturbs, what is disturbed and what judges. They are in `built`, or built now.
+/// The chaos driver, the broker and the checker. They are taken from `built`, or built now.
 fn binaries(built: Option<&Path>) -> Result<[PathBuf; 3], String> {
     match built {
         Some(folder) => Ok(["tidemark-chaos", "tidemark", "tidemark-sim"].map(|name| folder.join(name))),
@@ -116,7 +117,7 @@ fn build(package: &str) -> Result<PathBuf, String> {
     }
 }
 
-/// The folder of Apache Kafka's jars: that of the tests, fetched through Maven unless it is there.
+/// The directory of Apache Kafka's jars, shared with the integration tests. Maven fetches them if necessary.
 fn jars() -> Result<PathBuf, String> {
     if !works(Path::new("java"), &["-version"]) {
         return Err(lacks("java", "a JDK"));
@@ -125,7 +126,7 @@ fn jars() -> Result<PathBuf, String> {
     let kept = cargo::root().join("target").join("kafka-tools");
     let (libs, pom) = (kept.join("libs"), project.join("pom.xml"));
     let wanted = std::fs::read(&pom).map_err(|why| format!("{}: {why}", pom.display()))?;
-    // The copy of the project file is written last: it says which versions the folder holds, whole.
+    // The copy of pom.xml is written last, so it marks a complete download of those versions.
     if std::fs::read(kept.join("pom.xml")).ok().as_ref() != Some(&wanted) {
         let mut maven = Command::new("mvn");
         maven.args(["-q", "-B", "dependency:copy-dependencies", "-DincludeScope=runtime"]);
@@ -138,7 +139,7 @@ fn jars() -> Result<PathBuf, String> {
     Ok(libs)
 }
 
-/// The program of the client of franz-go, built.
+/// Builds the franz-go client and returns its path.
 fn franz_go(sources: &Path) -> Result<PathBuf, String> {
     let program = cargo::target_dir().join("chaos-franz-go");
     let mut go = Command::new("go");

@@ -1,11 +1,12 @@
-//! `cargo xtask ci`: every check of the project, in the order in which trouble shows soonest.
+//! `cargo xtask ci`: runs every check of the project, with the fastest feedback first.
 //!
-//! One stage after the other, each with its time, and the first failure ends the run: what follows would only
-//! repeat it. Only the simulation begins early, while `clients` waits for them: the time of `simulate` is what is left of it then.
-//! The last line counts what was checked, every test by itself and any other stage as one.
+//! The stages run in sequence and are timed. The first failure ends the run, because later stages would
+//! usually repeat it. The simulation starts early, in the background of `clients`, so the time shown for
+//! `simulate` is only its remainder. The last line counts each test, and each stage without tests, as one
+//! check.
 //!
-//! `CI=true` in the environment means that nothing may be left out: a suite that can't run, because a client or a
-//! JDK is missing, has failed. Anywhere else it is skipped with a notice.
+//! With `CI=true`, a suite that cannot run because a client or the JDK is missing fails. Otherwise it is
+//! skipped with a notice.
 
 mod aside;
 mod tally;
@@ -24,12 +25,12 @@ struct Stage {
     run: fn(&mut Run) -> Outcome,
 }
 
-/// What the stages of a run have in common.
+/// The state shared by the stages of a run.
 struct Run {
     tally: Tally,
-    /// Whether `simulate` is one of them.
+    /// Whether the run includes the `simulate` stage.
     simulates: bool,
-    /// The simulation, while it is under way beside another stage.
+    /// The simulation, while it runs in the background of another stage.
     simulation: Option<Aside>,
 }
 
@@ -48,21 +49,21 @@ const STAGES: &[Stage] = &[
     Stage { name: "chaos", run: chaos_round },
 ];
 
-/// Packages left out of every stage: the load generator compiles a C library, and only `bench` needs it.
+/// Excludes the load generator from every stage: it compiles a C library, and only `bench` needs it.
 const NOT_BENCH: &[&str] = &["--workspace", "--exclude", "tidemark-bench"];
 
-/// The suite of stock clients, whose tests take turns: a stage of its own.
+/// Excludes the stock client tests, which run serially in their own stage.
 const NOT_CLIENTS: &[&str] = &["--exclude", "tidemark-tests"];
 
-/// What tests, the simulator and the broker are built in: quick to run and soon built, all assertions on.
+/// The profile for tests, the simulator and the broker: optimised but quick to build, with all assertions on.
 const PROFILE: &str = "ci";
 
-/// Seeds per scenario, each run twice for equal hashes: enough to notice a broken scenario. The search for bugs is
-/// `cargo xtask simulate`'s own.
+/// The seeds per scenario, enough to detect a broken scenario. Each runs twice to check that the hashes
+/// match. Use `cargo xtask simulate` to search for bugs.
 const SEEDS: &str = "0..4";
 const SIMULATION: [&str; 4] = ["all", "--seeds", SEEDS, "--twice"];
 
-/// A minute, into which this seed puts seven faults of as many kinds. An hour of it is `cargo xtask chaos`'s own.
+/// One minute, in which this seed injects seven different faults. Use `cargo xtask chaos` for longer runs.
 const CHAOS: [&str; 6] = ["--minutes", "1", "--seed", "2771", "--clients", "librdkafka"];
 
 /// The same cases in every run, so that the stage fails only after a change in Tidemark or in the generators.
@@ -87,7 +88,7 @@ pub(crate) fn run(args: &[String]) -> Outcome {
             run.tally.count(result.is_ok());
         }
         outcome = outcome.and(result.map_err(|why| format!("stage {} failed: {why}", stage.name)));
-        // What is under way is heard first.
+        // If the simulation is running in the background, collect its result before stopping.
         if outcome.is_err() && run.simulation.is_none() {
             break;
         }
@@ -116,8 +117,7 @@ fn clippy(_: &mut Run) -> Outcome {
     finish(command.args(NOT_BENCH).args(["--", "-D", "warnings"]))
 }
 
-/// Each crate of the broker with nothing but what it asks for itself: in a build of the whole workspace a
-/// neighbour's features can hide that one is missing.
+/// Checks each broker crate on its own. In a workspace build, feature unification can hide a missing feature.
 fn alone(_: &mut Run) -> Outcome {
     for package in layers::packages() {
         let check = ["check", "--locked", "--quiet", "--profile", reading(), "--package", package];
@@ -126,14 +126,14 @@ fn alone(_: &mut Run) -> Outcome {
     Ok(())
 }
 
-/// The profile of stages that only read the code. Where everything begins anew that is the build's, so that macros and build
-/// scripts are compiled once; elsewhere it is everyday's, in which most has been read before.
+/// The profile for stages that only analyse the code. In CI it is the build profile, so macros and build
+/// scripts compile once. Elsewhere it is `dev`, which is usually cached.
 fn reading() -> &'static str {
     if nothing_left_out() { PROFILE } else { "dev" }
 }
 
-/// Tests and binaries, in one build for all stages that run them: a smaller choice of packages would have other features, and
-/// compile most of it again. Where the binaries are.
+/// Builds tests and binaries once for all stages, and returns the output directory. A smaller package
+/// selection would resolve different features and recompile most crates.
 fn built() -> Result<PathBuf, String> {
     let mut command =
         cargo::command(&["build", "--locked", "--quiet", "--all-targets", "--profile", PROFILE]);
@@ -147,7 +147,7 @@ fn test(run: &mut Run) -> Outcome {
     count(command.args(NOT_BENCH).args(NOT_CLIENTS), &mut run.tally)
 }
 
-/// The primitives of shared memory, over every interleaving that loom can think of.
+/// Tests the shared-memory primitives under every interleaving that loom explores.
 fn loom(run: &mut Run) -> Outcome {
     let flags = cargo::with_flag(&std::env::var("RUSTFLAGS").unwrap_or_default());
     let mut command = cargo::command(&["test", "--locked", "--quiet", "--lib"]);
@@ -163,10 +163,10 @@ fn doc(_: &mut Run) -> Outcome {
     finish(command.args(NOT_BENCH).env("RUSTDOCFLAGS", format!("{flags} -D warnings")))
 }
 
-/// Stock clients against the broker's binary.
+/// Tests the broker binary with stock clients.
 fn clients(run: &mut Run) -> Outcome {
     match python::with_clients() {
-        // The tests that need them say that they are skipped.
+        // The tests that need these clients report that they are skipped.
         Err(why) if !nothing_left_out() => println!("{why}"),
         installed => drop(installed?),
     }
@@ -180,7 +180,7 @@ fn clients(run: &mut Run) -> Outcome {
         cargo::command(&["test", "--locked", "--quiet", "--no-fail-fast", "--profile", PROFILE]);
     command.args(["--package", "tidemark-tests"]);
     command.env("TIDEMARK_BIN", built.join("tidemark")).env("TIDEMARK_SIM", simulator);
-    // One broker at a time, and notices of what was skipped are to be seen.
+    // Run one broker at a time, and show the skip notices.
     count(command.args(["--", "--test-threads=1", "--nocapture"]), &mut run.tally)
 }
 
@@ -191,7 +191,7 @@ fn simulation(run: &mut Run) -> Outcome {
     }
 }
 
-/// A short round of chaos, with the client that every machine that gets this far has.
+/// A short chaos run with librdkafka, which the `clients` stage has already installed.
 fn chaos_round(_: &mut Run) -> Outcome {
     let user = Command::new("id").arg("-u").output().map_err(|why| format!("id -u: {why}"))?;
     if user.stdout != b"0\n" && !nothing_left_out() {
@@ -202,12 +202,12 @@ fn chaos_round(_: &mut Run) -> Outcome {
     chaos::run(&[&CHAOS.map(String::from)[..], &built].concat())
 }
 
-/// Whether this is a run in which everything has to be checked, as on a fresh machine.
+/// Whether `CI=true`, in which case no check may be skipped.
 fn nothing_left_out() -> bool {
     std::env::var("CI").is_ok_and(|value| value == "true")
 }
 
-/// Runs to the end; an exit code other than 0 is a failure.
+/// Runs a command to completion. A nonzero exit code is a failure.
 fn finish(command: &mut Command) -> Outcome {
     match command.status() {
         Ok(status) if status.success() => Ok(()),
@@ -216,7 +216,7 @@ fn finish(command: &mut Command) -> Outcome {
     }
 }
 
-/// As [`finish`], and counts the tests that cargo tells of while they run.
+/// Like [`run_command`], and also counts the test results in cargo's output.
 fn count(command: &mut Command, tally: &mut Tally) -> Outcome {
     let mut child =
         command.stdout(Stdio::piped()).spawn().map_err(|why| format!("{}: {why}", words(command)))?;
@@ -233,7 +233,7 @@ fn count(command: &mut Command, tally: &mut Tally) -> Outcome {
     }
 }
 
-/// The command as one would type it.
+/// Formats a command line for messages.
 fn words(command: &Command) -> String {
     let arguments = command.get_args().map(|argument| argument.to_string_lossy().into_owned());
     std::iter::once("cargo".to_string()).chain(arguments).collect::<Vec<_>>().join(" ")

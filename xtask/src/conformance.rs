@@ -1,11 +1,11 @@
-//! `cargo xtask conformance [CLIENT…]`: stock clients in many languages against the release binary, and Apache Kafka's own tools beside
-//! Apache Kafka itself, each with a table of what they say.
+//! `cargo xtask conformance [CLIENT…]`: tests the release binary with stock clients in many languages, and
+//! compares the output of Kafka's tools against Apache Kafka. Both write a results table.
 //!
-//! The clients come from their registries: npm, PyPI, the Go module proxy and Maven Central have to answer. kcat has to be installed.
-//! `TIDEMARK_PEER=127.0.0.1:PORT` holds them to the same claims on a broker that runs already, Apache Kafka for one; then no table is
-//! written.
+//! The clients are downloaded, so npm, PyPI, the Go module proxy and Maven Central must be reachable. kcat
+//! must be installed. `TIDEMARK_PEER=127.0.0.1:PORT` runs the same checks against a running broker, such as
+//! Apache Kafka, and writes no table.
 //!
-//! `cargo xtask conformance suites` runs the tests that others wrote.
+//! `cargo xtask conformance suites` runs the clients' own test suites.
 
 mod suites;
 
@@ -14,15 +14,15 @@ use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
-/// Where the table is kept.
+/// The path of the results table.
 const TABLE: &str = "tests/conformance/RESULTS.md";
 
-/// What a client said on a cluster of so many nodes.
+/// The result of one client on one cluster size.
 #[derive(Debug, PartialEq, Eq)]
 struct Run {
     client: String,
     nodes: String,
-    /// `3 passed, 0 failed`; empty when it did not get that far.
+    /// For example `3 passed, 0 failed`. Empty if the client did not finish.
     tally: String,
 }
 
@@ -45,7 +45,7 @@ pub(crate) fn run(args: &[String]) -> Outcome {
         "--",
     ]);
     command.args(["--ignored", "--test-threads=1", "--nocapture"]).args(args);
-    // A client that is missing has failed: skipped, it would only vanish from the table.
+    // `CI=true` makes a missing client fail. If it were skipped, it would silently disappear from the table.
     command.env("TIDEMARK_BIN", program).env("TIDEMARK_PYTHON", python::with_clients()?).env("CI", "true");
     let mut child = command.stdout(Stdio::piped()).spawn().map_err(|why| format!("cargo test: {why}"))?;
     let mut lines = Vec::new();
@@ -61,7 +61,7 @@ pub(crate) fn run(args: &[String]) -> Outcome {
     if passed { Ok(()) } else { Err("not every client keeps its claims".to_string()) }
 }
 
-/// Builds the binary under test, as it is shipped. Where it is.
+/// Builds the release binary and returns its path.
 fn built() -> Result<PathBuf, String> {
     let built =
         cargo::command(&["build", "--locked", "--quiet", "--release", "--package", "tidemark"]).status();
@@ -71,11 +71,11 @@ fn built() -> Result<PathBuf, String> {
     Ok(cargo::target_dir().join("release").join("tidemark"))
 }
 
-/// The runs that the tests tell of.
+/// Parses the runs from the test output.
 fn read(lines: &[String]) -> Vec<Run> {
     let mut runs: Vec<Run> = Vec::new();
     for line in lines {
-        // The test runner prints a dot for each test that has ended, and no end of line.
+        // The test runner prints a dot without a newline after each test.
         let line = line.trim_start_matches('.');
         if let Some((client, nodes)) = line.rsplit_once(" on ")
             && nodes.parse::<u32>().is_ok()

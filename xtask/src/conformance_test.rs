@@ -1,4 +1,4 @@
-//! What is read of the lines that tests print.
+//! Tests for parsing the conformance tests' output.
 
 use super::*;
 

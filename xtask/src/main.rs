@@ -1,9 +1,9 @@
-//! The project's commands, behind the cargo alias `cargo xtask`.
+//! The project's development commands, run through the cargo alias `cargo xtask`.
 //!
-//! One hand-written dispatch table and one module per command, so that this program builds in seconds: it depends
-//! on no broker crate and on nothing that compiles C. What a command needs of the broker it runs through cargo.
+//! There is a plain dispatch table and one module per command. To build in seconds, this crate depends on no
+//! broker crate and no C code. Commands that need the broker run it through cargo.
 
-// A build tool: files, processes and the wall clock are its trade.
+// A build tool needs real files, processes and the wall clock.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
 
 mod bench;
@@ -20,14 +20,14 @@ mod tidy;
 
 use std::process::ExitCode;
 
-/// What a command ends with: nothing to say, or why it failed (printed on stderr, exit code 1).
+/// The result of a command. An error is printed on stderr, and the exit code is 1.
 pub(crate) type Outcome = Result<(), String>;
 
 /// One command of `cargo xtask`.
 struct Command {
     name: &'static str,
     help: &'static str,
-    /// Gets the arguments after the name.
+    /// Receives the arguments after the command name.
     run: fn(&[String]) -> Outcome,
 }
 

@@ -1,12 +1,12 @@
-//! `cargo xtask mutants`: plants known bugs, and counts the seeds until the simulator finds each.
+//! `cargo xtask mutants`: injects known bugs, and counts the seeds that the simulator needs to find each one.
 //!
-//! A mutant is a file of `scenarios/mutants`: a real bug as a small edit of the source, the scenario that should expose
-//! it and the invariant that must fire. A mutant that survives is a hole in a workload, a fault or a checker, and is
-//! mended there. The edit must match exactly once, so that code that has moved on can't turn a mutant into nothing.
-//! Everything happens in copies of the tree under `target/mutants`, each of which has one mutant at a time.
+//! A mutant is a file in `scenarios/mutants`. It holds a real bug as a small source edit, the scenario that
+//! should expose it, and the invariant that must fail. A surviving mutant shows a gap in a workload, fault or
+//! checker, which must be fixed. The edit must match exactly once, so a code change cannot silently disable a
+//! mutant. Mutants are applied to copies of the tree under `target/mutants`, one at a time per copy.
 //!
-//! Where `scenarios/regressions` has a concrete scenario of the mutant's name, that is run as well: a regression whose bug
-//! can be planted again without its noticing has faded, and wants to be found anew.
+//! If `scenarios/regressions` has a concrete scenario with the mutant's name, it also runs. A regression that
+//! no longer detects its bug is reported as faded, and must be regenerated.
 
 mod copy;
 pub(crate) mod file;
@@ -29,18 +29,18 @@ usage: cargo xtask mutants [ID…] [--missing] [--ledger] [--jobs N]
   --jobs N   so many at a time (as many as there are cores)
 ";
 
-/// How a mutant fared.
+/// The result of running a mutant.
 enum Fate {
     Killed {
         seed: String,
-        /// Seeds it took.
+        /// The number of seeds needed.
         seeds: String,
-        /// Whether the regression of its name shows it, if there is one.
+        /// Whether the regression scenario of the same name detects the mutant, if there is one.
         regression: Option<bool>,
     },
     Survived(String),
     NotApplicable(String),
-    /// It can't be planted, or does not build: the code has moved on.
+    /// The edit no longer applies, or the result does not build.
     Stale(String),
 }
 
@@ -62,14 +62,14 @@ impl std::fmt::Display for Fate {
     }
 }
 
-/// What the command line asks for.
+/// The parsed command line.
 #[derive(Debug, PartialEq, Eq)]
 struct Wish {
-    /// Which mutants; none stands for all.
+    /// The selected mutants. Empty means all.
     ids: Vec<String>,
     missing: bool,
     ledger: bool,
-    /// Mutants at a time.
+    /// The number of mutants to run in parallel.
     jobs: usize,
 }
 
@@ -128,7 +128,7 @@ fn wish(args: &[String], cores: usize) -> Result<Wish, String> {
     Ok(wish)
 }
 
-/// The mutants that are asked for.
+/// The mutants that the options select.
 fn wanted<'a>(mutants: &'a [Mutant], wish: &Wish, root: &Path) -> Result<Vec<&'a Mutant>, String> {
     if let Some(unknown) = wish.ids.iter().find(|id| !mutants.iter().any(|mutant| mutant.id == **id)) {
         let ids: Vec<&str> = mutants.iter().map(|mutant| mutant.id.as_str()).collect();
@@ -142,7 +142,7 @@ fn wanted<'a>(mutants: &'a [Mutant], wish: &Wish, root: &Path) -> Result<Vec<&'a
     Ok(mutants.iter().filter(is_wanted).collect())
 }
 
-/// Plants one mutant after the other, until none is left or nobody listens any more.
+/// Runs mutants until the queue is empty or the receiver is dropped.
 fn work<'a>(plot: &Plot, queue: &Mutex<Queue<'a>>, results: &mpsc::Sender<(&'a Mutant, Fate)>) {
     let mut last = None;
     loop {

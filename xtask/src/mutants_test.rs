@@ -1,4 +1,4 @@
-//! What the command line is understood as.
+//! Tests for command-line parsing.
 
 use super::*;
 

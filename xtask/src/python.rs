@@ -1,11 +1,11 @@
-//! The Python clients that tests drive, at the versions of `tests/clients/requirements.txt`, in an environment below `target`.
+//! Installs the Python clients of `tests/clients/requirements.txt` in a virtual environment under `target`.
 
 use crate::cargo;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// A Python that has them: `TIDEMARK_PYTHON`, else that of the environment, which is set up unless it is there. An error when there is no
-/// Python 3 that can make one, or PyPI does not answer.
+/// Returns a Python that has the clients: `TIDEMARK_PYTHON` if set, otherwise the virtual environment's,
+/// which is created if necessary. Fails if Python 3 cannot create it or PyPI is unreachable.
 pub(crate) fn with_clients() -> Result<PathBuf, String> {
     if let Some(named) = std::env::var_os("TIDEMARK_PYTHON") {
         return Ok(named.into());
@@ -15,7 +15,7 @@ pub(crate) fn with_clients() -> Result<PathBuf, String> {
     let (python, installed) = (environment.join("bin").join("python3"), environment.join("requirements.txt"));
     let failed = |path: &Path, why| format!("{}: {why}", path.display());
     let wanted = std::fs::read(&requirements).map_err(|why| failed(&requirements, why))?;
-    // The copy of the requirements is written last: it says which versions the environment holds, whole.
+    // The copy of requirements.txt is written last, so it marks a complete installation of those versions.
     if std::fs::read(&installed).ok().as_ref() != Some(&wanted) {
         println!("installing the Python clients");
         step(Command::new("python3").args(["-m", "venv", "--clear"]).arg(&environment))?;

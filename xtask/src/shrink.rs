@@ -1,7 +1,7 @@
-//! `cargo xtask shrink`: builds the simulator and lets it make a failing scenario small.
+//! `cargo xtask shrink`: builds the simulator and uses it to minimise a failing scenario.
 //!
-//! See `sim/src/runner/shrink.rs` for what it does. The result is a concrete scenario in `scenarios/regressions`, to
-//! be stored with the fix of what it shows.
+//! `sim/src/runner/shrink.rs` describes the algorithm. The result is a concrete scenario in
+//! `scenarios/regressions`, which should be committed with the fix.
 
 use crate::Outcome;
 use crate::{cargo, simulate};
@@ -21,7 +21,7 @@ pub(crate) fn run(args: &[String]) -> Outcome {
     if status.success() { Ok(()) } else { Err(format!("the simulator ended with {status}")) }
 }
 
-/// The simulator's arguments: it takes a scenario by its name or by its file's.
+/// Converts the arguments for the simulator, which takes a scenario name or a file name.
 fn arguments(args: &[String]) -> Result<Vec<String>, String> {
     let mut args = args.to_vec();
     if let Some(at) = args.iter().position(|arg| arg == "--file") {

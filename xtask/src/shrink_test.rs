@@ -1,4 +1,4 @@
-//! What is passed on to the simulator.
+//! Tests the arguments that are forwarded to the simulator.
 
 use super::*;
 

@@ -1,14 +1,14 @@
-//! `cargo xtask simulate`: builds the simulator and calls it.
+//! `cargo xtask simulate`: builds and runs the simulator.
 //!
-//! The simulator is a program of its own, because this one may not compile it: see `sim/src/runner/command.rs` for
-//! what it understands. It is as fast as what is shipped (profile `sim`) unless `--profile NAME` says otherwise.
+//! The simulator is a separate binary, because xtask must not depend on it. `sim/src/runner/command.rs` lists
+//! its arguments. It is optimised like a release (profile `sim`) unless `--profile NAME` is given.
 
 use crate::Outcome;
 use crate::cargo;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// Words that are commands of the simulator itself; anything else is a scenario to run.
+/// The simulator's subcommands. Any other first argument is a scenario to run.
 const COMMANDS: &[&str] = &["print", "check-history"];
 
 pub(crate) fn run(args: &[String]) -> Outcome {
@@ -27,13 +27,13 @@ pub(crate) fn run(args: &[String]) -> Outcome {
     call(&build(&cargo::root(), &cargo::target_dir(), &profile, cargo::cores())?, args)
 }
 
-/// Calls the simulator with what `cargo xtask simulate` was given.
+/// Runs the simulator with the arguments of `cargo xtask simulate`.
 pub(crate) fn call(binary: &Path, args: Vec<String>) -> Outcome {
     let status = command(binary, args).status().map_err(|error| format!("{}: {error}", binary.display()))?;
     if status.success() { Ok(()) } else { Err(format!("the simulator ended with {status}")) }
 }
 
-/// That call.
+/// The simulator command for these arguments.
 pub(crate) fn command(binary: &Path, mut args: Vec<String>) -> Command {
     if !args.first().is_some_and(|first| COMMANDS.contains(&first.as_str())) {
         args.insert(0, "run".to_string());
@@ -47,7 +47,7 @@ pub(crate) fn command(binary: &Path, mut args: Vec<String>) -> Command {
     command
 }
 
-/// Builds the simulator of the tree at `root`, on so many cores; its path.
+/// Builds the simulator from the tree at `root` with `cores` jobs, and returns its path.
 pub(crate) fn build(root: &Path, target_dir: &Path, profile: &str, cores: usize) -> Result<PathBuf, String> {
     let output = cargo::command(&["build", "--quiet", "--profile", profile, "--package", "tidemark-sim"])
         .args(["--jobs", &cores.to_string()])

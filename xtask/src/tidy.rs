@@ -1,10 +1,10 @@
-//! `cargo xtask tidy`: what a program can check about taste.
+//! `cargo xtask tidy`: checks the project's style and architecture rules.
 //!
-//! A rule is a pure function from text, or from `cargo metadata`, to violations, so that each has a unit test in
-//! which it is broken on purpose. A rule without a program decays; a rule here holds.
+//! Each rule is a pure function from file text or `cargo metadata` to violations, and has a unit test that
+//! breaks it deliberately.
 //!
-//! What clippy sees better than a text search (banned functions and types) is in `clippy.toml`; tidy makes sure
-//! that nobody switches it off.
+//! Banned functions and types are in `clippy.toml`, because clippy finds them more reliably than a text
+//! search. tidy checks that those lints are not disabled.
 
 pub(crate) mod layers;
 mod machine;
@@ -18,9 +18,9 @@ use std::fmt;
 use std::path::Path;
 use std::process::Command;
 
-/// A file of the project, as tracked or about to be.
+/// A file that git tracks or would track.
 pub(crate) struct File {
-    /// Relative to the root, with `/` between the parts.
+    /// The path relative to the root, separated by `/`.
     pub path: String,
     /// Its contents.
     pub text: String,
@@ -31,9 +31,9 @@ pub(crate) struct File {
 pub(crate) struct Violation {
     /// The file.
     pub path: String,
-    /// Counted from 1; 0 when the whole file is meant.
+    /// The line number, from 1. 0 means the whole file.
     pub line: usize,
-    /// What is wrong and what would be right.
+    /// The problem and how to fix it.
     pub why: String,
 }
 
@@ -52,7 +52,7 @@ impl fmt::Display for Violation {
     }
 }
 
-/// Runs every rule over the checkout and prints what is broken.
+/// Runs every rule on the checkout and prints the violations.
 pub(crate) fn run(_args: &[String]) -> Outcome {
     let root = cargo::root();
     let files = files(&root)?;
@@ -91,7 +91,7 @@ fn files(root: &Path) -> Result<Vec<File>, String> {
     let names = String::from_utf8(listing.stdout).map_err(|e| format!("git ls-files: {e}"))?;
     let mut files = Vec::new();
     for path in names.split_terminator('\0') {
-        // A file that is tracked and deleted, or not text, has nothing to read.
+        // Skip files that are deleted but still tracked, or are not text.
         if let Ok(text) = std::fs::read_to_string(root.join(path)) {
             files.push(File { path: path.to_string(), text });
         }

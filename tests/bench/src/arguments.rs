@@ -1,9 +1,9 @@
-//! Options as `--name value`, and after `--` a command to start.
+//! Parses `--name value` options, and a command to start after `--`.
 
 use std::collections::BTreeMap;
 use std::str::FromStr;
 
-/// What the command line said.
+/// The parsed command line.
 pub(crate) struct Arguments {
     options: BTreeMap<String, String>,
     /// The words after `--`.
@@ -24,12 +24,12 @@ impl Arguments {
         Ok(Arguments { options, command: words.collect() })
     }
 
-    /// An option that must be there.
+    /// The value of a required option.
     pub(crate) fn text(&self, name: &str) -> Result<&str, String> {
         self.options.get(name).map(String::as_str).ok_or_else(|| format!("--{name} is missing"))
     }
 
-    /// An option's value, or what holds without it.
+    /// The value of an option, or `default`.
     pub(crate) fn or<T: FromStr>(&self, name: &str, default: T) -> Result<T, String> {
         match self.options.get(name) {
             None => Ok(default),
@@ -37,7 +37,7 @@ impl Arguments {
         }
     }
 
-    /// An option's value when it was given.
+    /// The value of an option, if it was given.
     pub(crate) fn maybe<T: FromStr>(&self, name: &str) -> Result<Option<T>, String> {
         let Some(text) = self.options.get(name) else { return Ok(None) };
         text.parse().map(Some).map_err(|_| format!("--{name} {text:?} can't be understood"))

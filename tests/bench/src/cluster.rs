@@ -1,4 +1,4 @@
-//! What a cluster does when one of its nodes is killed, and what it costs when nothing happens.
+//! Measures a cluster's failover times and its idle cost.
 
 use crate::arguments::Arguments;
 use crate::nodes::{Node, addresses, beside, nodes};
@@ -8,19 +8,20 @@ use crate::wire::{View, Wire};
 use serde_json::{Value, json};
 use std::time::{Duration, Instant};
 
-/// How long a cluster may take to do anything.
+/// Timeout for every cluster operation.
 const PATIENCE: Duration = Duration::from_secs(300);
-/// Between two looks at a cluster that gets ready.
+/// Polling interval while waiting for a cluster to become ready.
 const LOOK: Duration = Duration::from_millis(100);
-/// Between two looks while the time is measured: 10,000 partitions take a broker some milliseconds to tell.
+/// Polling interval during a measurement. A Metadata response with 10,000 partitions takes a broker several
+/// milliseconds.
 const QUICK_LOOK: Duration = Duration::from_millis(10);
-/// How long one try to create a topic may take.
+/// Timeout for one attempt to create a topic.
 const TRY: Duration = Duration::from_secs(1);
-/// Before what was refused is tried again.
+/// Backoff before retrying a rejected request.
 const RETRY: Duration = Duration::from_millis(5);
 
-/// `--nodes N [--topics 0] [--partitions 1] [--replicas 1]`: waits until all nodes are in the cluster, creates the topics,
-/// and waits until every node says that all partitions are led and in sync.
+/// `--nodes N [--topics 0] [--partitions 1] [--replicas 1]`: waits until all nodes have joined, creates the
+/// topics, and waits until every node reports a leader and a full ISR for every partition.
 pub(crate) fn ready(arguments: &Arguments) -> Result<Value, String> {
     let nodes = nodes(arguments)?;
     let (topics, partitions): (usize, usize) = (arguments.or("topics", 0)?, arguments.or("partitions", 1)?);
@@ -35,7 +36,7 @@ pub(crate) fn ready(arguments: &Arguments) -> Result<Value, String> {
     Ok(json!({ "ready_seconds": began.elapsed().as_secs_f64() }))
 }
 
-/// Waits until every node says that at least so many partitions are there, and all are led and in sync.
+/// Waits until every node reports at least `partitions` partitions, each with a leader and a full ISR.
 pub(crate) fn until_in_sync(nodes: &[Node], partitions: usize) -> Result<(), String> {
     until_all(nodes, |view| {
         let all = view.partitions();
@@ -43,8 +44,8 @@ pub(crate) fn until_in_sync(nodes: &[Node], partitions: usize) -> Result<(), Str
     })
 }
 
-/// `--nodes N`: one of them has just been started again. How long it takes until every node says that all are in sync
-/// everywhere.
+/// `--nodes N`: after one node has restarted, measures the time until every node reports a full ISR for every
+/// partition.
 pub(crate) fn rejoined(arguments: &Arguments) -> Result<Value, String> {
     let nodes = nodes(arguments)?;
     let began = Instant::now();
@@ -64,8 +65,8 @@ pub(crate) fn rejoined(arguments: &Arguments) -> Result<Value, String> {
     }
 }
 
-/// `--nodes N --topics T --partitions P`: its one node has just been started again, and has the topics that `ready` has created. Waits until it
-/// leads all of their partitions, and each of them says where it ends.
+/// `--nodes N --topics T --partitions P`: after a single node has restarted with the topics that `ready`
+/// created, waits until it leads every partition and returns each log end offset.
 pub(crate) fn led(arguments: &Arguments) -> Result<Value, String> {
     let nodes = nodes(arguments)?;
     let (topics, each): (usize, i32) = (arguments.or("topics", 1)?, arguments.or("partitions", 1)?);
@@ -89,8 +90,9 @@ pub(crate) fn led(arguments: &Arguments) -> Result<Value, String> {
 
 /// `--nodes N --topic T [--beside P]`: kills the active controller and creates the topic.
 ///
-/// A client that knew the cluster may wait minutes for a broker that is gone, because it took that one for the controller: librdkafka
-/// does. It is the cluster that is measured, so every try has a client that knows the survivors alone.
+/// An existing librdkafka client may wait minutes for the dead broker if it considered that broker the
+/// controller. To measure the cluster and not the client, each attempt uses a new client that knows only the
+/// surviving nodes.
 pub(crate) fn failover(arguments: &Arguments) -> Result<Value, String> {
     let (nodes, name) = (nodes(arguments)?, arguments.text("topic")?);
     let active = active_controller(&nodes)?;
@@ -115,8 +117,8 @@ pub(crate) fn failover(arguments: &Arguments) -> Result<Value, String> {
     Ok(result)
 }
 
-/// `--nodes N [--beside P]`: kills the node that leads most partitions and is not the active controller, and waits until
-/// each of the others says that all partitions are led, and none of them by it.
+/// `--nodes N [--beside P]`: kills the node that leads the most partitions, excluding the active controller.
+/// Waits until every other node reports a live leader for every partition.
 pub(crate) fn moved(arguments: &Arguments) -> Result<Value, String> {
     let nodes = nodes(arguments)?;
     let active = active_controller(&nodes)?;
@@ -150,7 +152,7 @@ pub(crate) fn moved(arguments: &Arguments) -> Result<Value, String> {
     Ok(result)
 }
 
-/// `--nodes N [--seconds 10]`: does nothing.
+/// `--nodes N [--seconds 10]`: measures the CPU and memory use of an idle cluster.
 pub(crate) fn idle(arguments: &Arguments) -> Result<Value, String> {
     let nodes = nodes(arguments)?;
     let all = meter(&nodes, arguments)?;
@@ -180,7 +182,7 @@ pub(crate) fn active_controller(nodes: &[Node]) -> Result<&Node, String> {
     nodes.iter().find(|node| node.id == id).ok_or_else(|| format!("the active controller is node {id}"))
 }
 
-/// Waits until each of the nodes says so.
+/// Waits until the condition holds for every node's metadata.
 fn until_all(nodes: &[Node], is: impl Fn(&View) -> bool) -> Result<(), String> {
     for node in nodes {
         until("a cluster that is ready", || Ok(is(&Wire::open(node.addr)?.view()?).then_some(())))?;
@@ -188,7 +190,7 @@ fn until_all(nodes: &[Node], is: impl Fn(&View) -> bool) -> Result<(), String> {
     Ok(())
 }
 
-/// Looks again while there is nothing or an error.
+/// Polls until `poll` returns a value, retrying on errors until the timeout.
 fn until<T>(what: &str, mut look: impl FnMut() -> Result<Option<T>, String>) -> Result<T, String> {
     let began = Instant::now();
     loop {

@@ -1,4 +1,4 @@
-//! What many connections cost a broker in memory: those of clients that say nothing, and those of consumers that wait for records.
+//! Measures a broker's memory use with many connections, first idle and then with delayed fetches.
 
 use crate::arguments::Arguments;
 use crate::topic;
@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use std::net::SocketAddr;
 use std::time::Duration;
 
-/// How long a broker has to come to rest.
+/// Time for the broker's memory use to settle.
 const SETTLE: Duration = Duration::from_secs(2);
 
 /// `--brokers A --topic T --broker-pid P [--count 10000]`; the topic is empty.
@@ -35,10 +35,10 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Value, String> {
     Ok(json!({ "rss": idle, "rss_waiting": waiting }))
 }
 
-/// As many files as the system lets the process have: by default it may be a thousand.
+/// Raises the open file limit to the hard limit. The default may be only about a thousand.
 fn raise_descriptor_limit() {
     use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
     let Rlimit { maximum, .. } = getrlimit(Resource::Nofile);
-    // What is refused stays as it was.
+    // On failure the old limit stays in effect.
     let _ = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum });
 }

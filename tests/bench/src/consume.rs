@@ -1,4 +1,4 @@
-//! Throughput out of a topic, from its first message on.
+//! Measures consumer throughput from the start of a topic.
 
 use crate::arguments::Arguments;
 use crate::usage::Meter;
@@ -8,7 +8,7 @@ use rdkafka::{Offset, TopicPartitionList};
 use serde_json::Value;
 use std::time::{Duration, Instant};
 
-/// How long the broker may say nothing.
+/// Maximum time without a message.
 const PATIENCE: Duration = Duration::from_secs(60);
 
 /// `--brokers A --topic T [--broker-pid P] [--partitions 1] [--count N]`; the topic holds at least N messages.
@@ -29,7 +29,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Value, String> {
     while messages < count {
         match consumer.poll(Duration::from_secs(1)) {
             Some(Ok(message)) => {
-                // Connecting and the first fetch are not throughput.
+                // Exclude connection setup and the first fetch from the measurement.
                 if meter.is_none() {
                     meter = Some(Meter::start(arguments.maybe("broker-pid")?)?);
                 }
@@ -49,7 +49,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Value, String> {
     meter.ok_or("nothing to consume")?.stop(messages, bytes)
 }
 
-/// A consumer without a group's duties: it is assigned by hand and commits nothing.
+/// Creates a consumer that uses manual assignment and commits no offsets.
 pub(crate) fn consumer(brokers: &str) -> Result<BaseConsumer, String> {
     let mut config = ClientConfig::new();
     config

@@ -1,6 +1,6 @@
-//! What became of the messages that were sent, counted by librdkafka's delivery reports.
+//! Counts acknowledged and failed messages from librdkafka's delivery reports.
 //!
-//! `flush` of the client library looks every 100 ms only, which would be added to what is measured.
+//! The client's `flush` polls only every 100 ms, which would distort the measurement.
 
 use rdkafka::ClientContext;
 use rdkafka::message::DeliveryResult;
@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 /// A producer whose deliveries are counted.
 pub(crate) type Counting = ThreadedProducer<Deliveries, NoCustomPartitioner>;
 
-/// Messages acknowledged and messages given up. Every clone counts the same messages.
+/// Counters of acknowledged and failed messages, shared between clones.
 #[derive(Clone, Default)]
 pub(crate) struct Deliveries(Arc<Counts>);
 
@@ -23,7 +23,7 @@ struct Counts {
 }
 
 impl Deliveries {
-    /// Waits until `count` messages are acknowledged since the beginning, for at most `patience`.
+    /// Waits up to `timeout` until a total of `count` messages are acknowledged.
     pub(crate) fn wait(&self, count: u64, patience: Duration) -> Result<(), String> {
         let began = Instant::now();
         loop {

@@ -1,9 +1,9 @@
-//! Messages for the compressed rows: JSON access log events of about 350 bytes, with the mix of repeated names and
-//! random ids that real logs have.
+//! Generates messages for the compression benchmarks: JSON access log events of about 350 bytes, with a
+//! realistic mix of repeated names and random IDs.
 
 use serde_json::json;
 
-/// Distinct events. Together they are far larger than a batch, so no batch holds one twice.
+/// The number of distinct events. They are far larger than a batch in total, so no batch contains one twice.
 const EVENTS: u64 = 50_000;
 
 const SERVICES: [&str; 5] = ["checkout", "catalog", "search", "accounts", "gateway"];
@@ -16,7 +16,7 @@ const AGENTS: [&str; 3] = [
     "okhttp/4.12.0",
 ];
 
-/// The same events in every run.
+/// Generates the same events in every run.
 pub(crate) fn generate() -> Vec<Vec<u8>> {
     let mut state = 1u64;
     let mut below = |bound: usize| {

@@ -1,7 +1,7 @@
-//! End-to-end latency at a fixed rate: from the moment a message should have been sent to its receipt.
+//! Measures end-to-end latency at a fixed rate, from a message's scheduled send time to its receipt.
 //!
-//! The schedule's time is in the payload, not the time of the send, so that a stall that delays later sends is
-//! counted against each of them (no coordinated omission).
+//! The payload carries the scheduled time, not the actual send time, so a stall counts against every send
+//! that it delays (no coordinated omission).
 
 use crate::arguments::Arguments;
 use crate::consume::consumer;
@@ -17,11 +17,12 @@ use serde_json::{Value, json};
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-/// How long both ends are given to find the broker before the schedule starts.
+/// Time for the producer and consumer to connect before the schedule starts.
 const SETTLE: Duration = Duration::from_secs(3);
-/// How long after the last send a message may still be on its way.
+/// Timeout for outstanding messages after the last send.
 const PATIENCE: Duration = Duration::from_secs(30);
-/// Messages at the start that are sent but not counted: connections, metadata, a cold code path.
+/// The number of warm-up messages, which are excluded because they pay for connections, metadata and cold
+/// code paths.
 const UNCOUNTED: u64 = 200;
 
 /// `--brokers A --topic T [--broker-pid P] [--rate 1000] [--count 10000] [--size 1024] [--acks -1]`
@@ -31,7 +32,8 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Value, String> {
     measure(brokers, name, arguments)
 }
 
-/// `--duty append|sync --dir D` and the load's options of [`run`]: the same against a null broker inside this process.
+/// `--duty append|sync --dir D` and the load options of [`run`]: measures latency against a null broker in
+/// this process.
 pub(crate) fn null(arguments: &Arguments) -> Result<Value, String> {
     let syncs = match arguments.text("duty")? {
         "append" => false,
@@ -103,7 +105,7 @@ fn send(
     producer.flush(PATIENCE).map_err(|error| error.to_string())
 }
 
-/// Nanoseconds from schedule to receipt of every counted message.
+/// Returns the latency of every measured message, in nanoseconds.
 fn receive(consumer: &BaseConsumer, began: Instant, count: u64, limit: Duration) -> Result<Vec<u64>, String> {
     let mut nanos = Vec::with_capacity(count as usize);
     let mut next = 0;

@@ -1,8 +1,9 @@
-//! What a producer notices when its partition's leader is killed or stops: the longest time without an acknowledgement.
+//! Measures the longest time that a producer goes without an acknowledgement when its leader is killed or
+//! suspended.
 //!
-//! Stock librdkafka notices the death of a process by its connection. It asks nobody else while a process hangs, for as long
-//! as its requests may take: what a cluster can do there shows in a client that asks who leads by now, as `tidemark produce`
-//! does, of whatever cluster.
+//! Stock librdkafka detects a dead process when the connection closes. If the process hangs, librdkafka
+//! contacts no other broker until its requests time out. To measure the cluster in that case, use a client
+//! that refreshes metadata while it waits. `tidemark produce` does so, against any Kafka-compatible cluster.
 
 use crate::arguments::Arguments;
 use crate::cluster;
@@ -18,18 +19,19 @@ use std::process::{Command, Stdio};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-/// Before the leader is lost.
+/// How long to produce before the leader is signalled.
 const BEFORE: Duration = Duration::from_secs(2);
-/// How long is produced after that.
+/// How long to produce after the leader is signalled.
 const AFTER: Duration = Duration::from_secs(10);
-/// What is under way at the end may take so long.
+/// Timeout for messages still in flight at the end.
 const PATIENCE: Duration = Duration::from_secs(120);
-/// Topics that are created until one is led by a node that is not the active controller.
+/// The maximum number of topics to create while searching for one whose leader is not the active controller.
 const TOPICS_MAX: usize = 20;
 const VALUE: &[u8] = &[b'x'; 100];
 
-/// `--nodes N --topic T --signal KILL|STOP [--rate 500] [--client PROGRAM] [--beside P]`: produces to one partition of three
-/// replicas, with acks=all and idempotence, while its leader gets a signal. `PROGRAM` is a `tidemark`, else it is librdkafka.
+/// `--nodes N --topic T --signal KILL|STOP [--rate 500] [--client PROGRAM] [--beside P]`: produces to one
+/// partition with three replicas, acks=all and idempotence, and signals its leader. `PROGRAM` is a `tidemark`
+/// binary; the default client is librdkafka.
 pub(crate) fn run(arguments: &Arguments) -> Result<Value, String> {
     let (nodes, name) = (nodes(arguments)?, arguments.text("topic")?);
     let (signal, rate) = (arguments.text("signal")?, arguments.or("rate", 500u32)?.max(1));
@@ -52,7 +54,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Value, String> {
     Ok(result)
 }
 
-/// A topic whose partition is led by a node that is not the active controller, and that node.
+/// Returns a topic whose leader is not the active controller, and that leader.
 fn led_by_another<'a>(nodes: &'a [Node], name: &str, active: i32) -> Result<(String, &'a Node), String> {
     let brokers = addresses(nodes);
     let admin = Admin::connect(&brokers)?;
@@ -68,14 +70,14 @@ fn led_by_another<'a>(nodes: &'a [Node], name: &str, active: i32) -> Result<(Str
     Err(format!("of {TOPICS_MAX} topics none is led by another than the active controller"))
 }
 
-/// When messages are sent, and what is done in between.
+/// The send interval and the action that fails the leader.
 struct Pace<'a> {
     every: Duration,
     lose: &'a dyn Fn() -> Result<(), String>,
 }
 
 impl Pace<'_> {
-    /// Calls `send` at its times, and loses the leader.
+    /// Calls `send` at the fixed interval, and fails the leader after `BEFORE`.
     fn run(&self, mut send: impl FnMut() -> Result<(), String>) -> Result<(), String> {
         let began = Instant::now();
         let mut lost = false;
@@ -109,7 +111,7 @@ fn with_librdkafka(brokers: &str, topic: &str, pace: Pace<'_>) -> Result<Duratio
     told.longest()
 }
 
-/// `tidemark produce --report-gaps` tells the gap itself.
+/// Uses `tidemark produce --report-gaps`, which reports the gap itself.
 fn with_program(program: &str, brokers: &str, topic: &str, pace: Pace<'_>) -> Result<Duration, String> {
     let words = ["produce", topic, "--bootstrap-server", brokers, "--linger-ms", "1", "--report-gaps"];
     let mut command = Command::new(program);
@@ -132,7 +134,7 @@ fn with_program(program: &str, brokers: &str, topic: &str, pace: Pace<'_>) -> Re
     ms.map(Duration::from_millis).ok_or_else(|| format!("{program} produce tells no gap: {said}"))
 }
 
-/// When messages were acknowledged. Every clone is told the same.
+/// Tracks the longest gap between acknowledgements. Clones share the state.
 #[derive(Clone, Default)]
 struct Told(Arc<Mutex<Acknowledged>>);
 

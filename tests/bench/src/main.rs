@@ -1,28 +1,29 @@
-//! The load generator of `cargo xtask bench`: one measurement per run, its result one line of JSON on stdout.
+//! The load generator of `cargo xtask bench`. Each run makes one measurement and prints it as one line of
+//! JSON.
 //!
-//! It is stock librdkafka that loads whatever speaks Kafka's protocol, so that Tidemark and its peers are measured
-//! by the same client. xtask starts the brokers, interleaves the runs and does the statistics.
+//! The load comes from stock librdkafka, so Tidemark and other Kafka-compatible brokers are measured with the
+//! same client. xtask starts the brokers, interleaves the runs and computes the statistics.
 //!
 //! ```text
-//! produce   messages into a topic as fast as they are acknowledged
-//! consume   messages out of a topic that `produce` filled
-//! latency   scheduled send to receipt at a fixed rate
-//! null-latency  the same where nothing is done but to append, sync and pass on
-//! connections  what a broker holds for thousands of them, idle and waiting
-//! start     from exec of a broker to the first acknowledged message, and its memory when idle
-//! ceiling   `produce` against librdkafka's own in-process mock broker
-//! ready     a cluster is there and has its partitions
-//! failover  kill -9 of the active controller to a topic that is created
-//! moved     kill -9 of a node to other leaders of all that it led
-//! idle      what a cluster costs that nobody uses
-//! replicated  `produce` into a topic of three replicas
-//! lost      the longest time without an acknowledgement when the leader is killed or stops
-//! rejoined  a node that was started again, until it is in sync
-//! led       a node that was started again, until it leads all that it has
-//! null      one thread that receives, appends and syncs, and does nothing else a broker does
+//! produce       producer throughput
+//! consume       consumer throughput from a topic that `produce` filled
+//! latency       time from scheduled send to receipt, at a fixed rate
+//! null-latency  `latency` against a broker that only appends, fsyncs and responds
+//! connections   broker memory with thousands of idle and waiting connections
+//! start         time from exec to the first acknowledged message, and idle memory
+//! ceiling       `produce` against librdkafka's in-process mock broker
+//! ready         waits until a cluster is up and has its partitions
+//! failover      time from kill -9 of the active controller to a created topic
+//! moved         time from kill -9 of a node until its partitions have new leaders
+//! idle          cost of an idle cluster
+//! replicated    `produce` to a topic with three replicas
+//! lost          longest gap in acknowledgements when the leader is killed or suspended
+//! rejoined      time until a restarted node is back in every ISR
+//! led           time until a restarted node leads all its partitions
+//! null          one thread that only receives, appends and fsyncs
 //! ```
 
-// A measuring program: clocks, files and threads are its subject.
+// A benchmark needs real clocks, files and threads.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
 
 mod arguments;

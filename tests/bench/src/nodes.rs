@@ -1,26 +1,26 @@
-//! The nodes of a cluster that is measured: local processes, whose ends are part of the measurement.
+//! The nodes of the measured cluster. They are local processes, so a benchmark can signal them.
 
 use crate::arguments::Arguments;
 use std::net::SocketAddr;
 use std::process::Command;
 
-/// One of them.
+/// A node of the cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Node {
     /// `node.id`.
     pub(crate) id: i32,
-    /// Where clients connect to.
+    /// The client listener address.
     pub(crate) addr: SocketAddr,
     pub(crate) pid: u32,
 }
 
 impl Node {
-    /// SIGKILL. Whoever started the process learns of its end; until then `/proc` has its processor time.
+    /// Sends SIGKILL. `/proc` keeps the process's CPU time until its parent reaps it.
     pub(crate) fn kill(&self) -> Result<(), String> {
         self.signal("KILL")
     }
 
-    /// A signal, by its name without SIG.
+    /// Sends a signal, named without the `SIG` prefix.
     pub(crate) fn signal(&self, name: &str) -> Result<(), String> {
         let killed = Command::new("kill").args([&format!("-{name}"), &self.pid.to_string()]).status();
         match killed {
@@ -46,14 +46,14 @@ pub(crate) fn nodes(arguments: &Arguments) -> Result<Vec<Node>, String> {
     text.split(',').map(|word| node(word).ok_or_else(|| format!("{word:?} is no ID=ADDRESS=PID"))).collect()
 }
 
-/// `--beside PID,…`: processes that run because pairs are interleaved, and do not count as others.
+/// `--beside PID,…`: processes of the other interleaved subject, which do not count as background load.
 pub(crate) fn beside(arguments: &Arguments) -> Result<Vec<u32>, String> {
     let text: String = arguments.or("beside", String::new())?;
     let words = text.split(',').filter(|word| !word.is_empty());
     words.map(|word| word.parse().map_err(|_| format!("{word:?} is no process id"))).collect()
 }
 
-/// Their addresses, as clients want them.
+/// The nodes' addresses as a `bootstrap.servers` value.
 pub(crate) fn addresses<'a>(nodes: impl IntoIterator<Item = &'a Node>) -> String {
     let addresses: Vec<String> = nodes.into_iter().map(|node| node.addr.to_string()).collect();
     addresses.join(",")

@@ -1,8 +1,8 @@
-//! The null broker: one thread that receives frames, appends them, syncs and acknowledges, and nothing else.
+//! The null broker: one thread that only receives frames, appends them, fsyncs and acknowledges.
 //!
-//! It is the floor under every broker on this machine: what it costs, the kernel costs. A round is what had
-//! arrived when the thread looked, as in a broker that commits in groups. With several writers the first passes what it
-//! has received on to the others, each with a file of its own, and a frame is acknowledged when all of them have it.
+//! Its cost is the kernel's cost, and so a lower bound for any broker on this machine. Each fsync covers all
+//! frames received so far, as in a group commit. With several writers, the first forwards the data to the
+//! others, each writes its own file, and a frame is acknowledged once all of them have it.
 
 use crate::arguments::Arguments;
 use crate::usage::thread_nanos;
@@ -15,11 +15,11 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 
-/// Bytes of payload per frame, as a producer with batches of 1 MB sends them.
+/// Payload bytes per frame, matching a producer with 1 MB batches.
 const FRAME: usize = 1_000_000;
-/// Frames that the sender has unacknowledged at most: librdkafka's default for what is in flight.
+/// The maximum number of unacknowledged frames, matching librdkafka's default in-flight limit.
 const IN_FLIGHT: u64 = 5;
-/// What the receiver takes from the socket at once.
+/// The maximum bytes per socket read.
 const CHUNK: usize = 256 << 10;
 
 #[derive(Clone, Copy, PartialEq)]
@@ -58,7 +58,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Value, String> {
     }))
 }
 
-/// Sends length-prefixed frames, a few ahead of their acknowledgements.
+/// Sends length-prefixed frames, with up to `IN_FLIGHT` unacknowledged.
 fn send(mut stream: TcpStream, frames: u64) -> std::io::Result<()> {
     let mut frame = vec![b'x'; 4 + FRAME];
     frame[..4].copy_from_slice(&(FRAME as u32).to_be_bytes());
@@ -76,8 +76,8 @@ fn send(mut stream: TcpStream, frames: u64) -> std::io::Result<()> {
     Ok(())
 }
 
-/// The writers: the first receives from `stream` and passes on to the others. The seconds that it took, and the nanoseconds
-/// that their threads ran.
+/// Runs the writers. The first receives from `stream` and forwards to the others. Returns the elapsed seconds
+/// and the CPU nanoseconds of their threads.
 fn lead(stream: TcpStream, duty: Duty, paths: &[PathBuf], frames: u64) -> Result<(f64, u64), String> {
     let told = |error: std::io::Error| format!("receiver: {error}");
     let sender = stream.try_clone().map_err(told)?;
@@ -113,14 +113,14 @@ fn lead(stream: TcpStream, duty: Duty, paths: &[PathBuf], frames: u64) -> Result
     Ok((began.elapsed().as_secs_f64(), nanos))
 }
 
-/// How many frames each writer has, and the sender, who is told what all of them have.
+/// The frame count of each writer, and the sender's connection, on which the minimum is acknowledged.
 struct Acknowledged {
     by: Vec<AtomicU64>,
     to: Mutex<(TcpStream, u64)>,
 }
 
 impl Acknowledged {
-    /// A writer has so many.
+    /// Records a writer's frame count, and acknowledges the new minimum if it has advanced.
     fn has(&self, writer: usize, frames: u64) -> std::io::Result<()> {
         self.by[writer].store(frames, Ordering::SeqCst);
         let mut to = self.to.lock().unwrap_or_else(PoisonError::into_inner);
@@ -133,8 +133,8 @@ impl Acknowledged {
     }
 }
 
-/// Does its duty by `frames` frames, passing them on as they come, and says how many it has. The nanoseconds that this
-/// thread ran.
+/// Receives `frames` frames, forwards them to the followers, performs `duty` and acknowledges the count.
+/// Returns this thread's CPU nanoseconds.
 fn receive(
     mut stream: TcpStream,
     followers: &mut [TcpStream],
@@ -172,7 +172,7 @@ fn receive(
     Ok(thread_nanos()? - before)
 }
 
-/// Both ends of a connection.
+/// Returns both ends of a loopback connection.
 fn pair() -> std::io::Result<(TcpStream, TcpStream)> {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
     let here = TcpStream::connect(listener.local_addr()?)?;

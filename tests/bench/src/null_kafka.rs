@@ -1,7 +1,9 @@
-//! A null broker that speaks Kafka: what a message takes from end to end where it is appended, synced and passed on, and nothing else is done.
+//! A null broker that speaks the Kafka protocol. It measures the end-to-end latency of only appending,
+//! fsyncing and serving a message.
 //!
-//! Stock librdkafka takes it for a broker, so that the client's own part is in this figure as it is in any broker's. There is one partition, and of
-//! each API the oldest version that carries today's batches. Each connection has a thread.
+//! Stock librdkafka connects to it, so the result includes the same client overhead as with a real broker. It
+//! has one partition and one thread per connection, and supports the oldest version of each API that carries
+//! v2 record batches.
 
 use crate::wire::Reader;
 use std::collections::VecDeque;
@@ -13,10 +15,10 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-/// Its only topic.
+/// The only topic.
 pub(crate) const TOPIC: &str = "null";
 
-/// Its id.
+/// The broker ID.
 const ID: i32 = 1;
 
 const PRODUCE: i16 = 0;
@@ -25,22 +27,23 @@ const LIST_OFFSETS: i16 = 2;
 const METADATA: i16 = 3;
 const API_VERSIONS: i16 = 18;
 
-/// What it understands: of each API one version.
+/// The supported APIs, with one version each.
 const APIS: &[(i16, i16)] = &[(PRODUCE, 3), (FETCH, 4), (LIST_OFFSETS, 1), (METADATA, 1), (API_VERSIONS, 3)];
 
-/// Where a batch has the offset of its first record.
+/// The position of the base offset in a batch header.
 const BASE_OFFSET: Range<usize> = 0..8;
-/// Where it says how far its last record is from there.
+/// The position of the last offset delta in a batch header.
 const LAST_OFFSET_DELTA: Range<usize> = 23..27;
 
-/// The broker. Its threads end with the process.
+/// The null broker. Its threads run until the process exits.
 pub(crate) struct Broker {
     pub(crate) addr: SocketAddr,
     path: PathBuf,
 }
 
 impl Broker {
-    /// Has it listen, with a new log in `dir`. `syncs`: whether a batch is on the disk before anybody is told of it.
+    /// Starts the broker with a new log in `dir`. If `syncs` is set, each batch is fsynced before it is
+    /// served or acknowledged.
     pub(crate) fn start(dir: &Path, syncs: bool) -> io::Result<Broker> {
         let path = dir.join("null-log");
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
@@ -50,7 +53,7 @@ impl Broker {
         std::thread::spawn(move || {
             while let Ok((stream, _)) = listener.accept() {
                 let log = log.clone();
-                // It ends when its client goes away.
+                // The thread exits when the client disconnects.
                 std::thread::spawn(move || log.serve(&stream, addr.port()));
             }
         });
@@ -64,26 +67,26 @@ impl Drop for Broker {
     }
 }
 
-/// The log of its partition.
+/// The partition's log.
 struct Log {
     file: File,
     syncs: bool,
     batches: Mutex<Batches>,
-    /// Says that there is one more.
+    /// Signalled when a batch is appended.
     came: Condvar,
 }
 
-/// What the consumer has not read yet.
+/// The batches that the consumer has not read yet.
 #[derive(Default)]
 struct Batches {
-    /// Each with the offset that follows it.
+    /// Each batch with its end offset (exclusive).
     unread: VecDeque<(i64, Vec<u8>)>,
-    /// The offset that comes next.
+    /// The log end offset.
     end: i64,
 }
 
 impl Log {
-    /// Answers a client's requests, one after the other.
+    /// Serves a client's requests in order.
     fn serve(&self, stream: &TcpStream, port: u16) -> io::Result<()> {
         stream.set_nodelay(true)?;
         let (mut requests, mut answers) = (BufReader::new(stream), stream);
@@ -97,7 +100,7 @@ impl Log {
         }
     }
 
-    /// The answer with its length; `None` to what librdkafka does not send.
+    /// Returns the length-prefixed response, or `None` for a request that librdkafka does not send.
     fn answer(&self, request: &mut Reader<'_>, port: u16) -> Option<Vec<u8>> {
         let (api, _version, correlation) = (request.short()?, request.short()?, request.int()?);
         let _client = request.string()?;
@@ -119,14 +122,14 @@ impl Log {
         Some(answer.0)
     }
 
-    /// Appends a batch, and lets whoever waits for it have it before the producer hears that it is there.
+    /// Appends a batch, and wakes a waiting fetch before responding to the producer.
     fn produce(&self, request: &mut Reader<'_>, answer: &mut Answer) -> Option<()> {
         let (_transaction, _acks, _timeout) = (request.string()?, request.short()?, request.int()?);
         pass_partition(request)?;
         let length = usize::try_from(request.int()?).ok()?;
         let mut batch = request.take(length)?.to_vec();
         let last = i32::from_be_bytes(batch.get(LAST_OFFSET_DELTA)?.try_into().ok()?);
-        // There is one producer: nobody else appends meanwhile.
+        // There is one producer, so appends are never concurrent.
         let base = self.batches().end;
         let end = base + i64::from(last) + 1;
         batch[BASE_OFFSET].copy_from_slice(&base.to_be_bytes());
@@ -146,7 +149,7 @@ impl Log {
         Some(())
     }
 
-    /// Hands out everything from an offset on, as soon as there is anything.
+    /// Waits for data at the fetch offset and returns all batches from there.
     fn fetch(&self, request: &mut Reader<'_>, answer: &mut Answer) -> Option<()> {
         let (_replica, wait_ms) = (request.int()?, request.int()?);
         let (_bytes_min, _bytes_max, _isolation) = (request.int()?, request.int()?, request.take(1)?);
@@ -161,7 +164,7 @@ impl Log {
         let bytes: usize = batches.unread.iter().map(|(_, batch)| batch.len()).sum();
         answer.ints(&[0]);
         answer.partition();
-        // All of it is committed, and no transaction was aborted.
+        // All records are committed, and there are no aborted transactions.
         answer.longs(&[batches.end, batches.end]);
         answer.ints(&[0, bytes as i32]);
         for (_, batch) in &batches.unread {
@@ -175,14 +178,14 @@ impl Log {
     }
 }
 
-/// Passes over the topic and the partition that a request names: there is one of each.
+/// Skips the single topic and partition in a request.
 fn pass_partition(request: &mut Reader<'_>) -> Option<()> {
     let (_topics, _name) = (request.int()?, request.string()?);
     let (_partitions, _index) = (request.int()?, request.int()?);
     Some(())
 }
 
-/// An answer that is being written.
+/// A response being encoded.
 struct Answer(Vec<u8>);
 
 impl Answer {
@@ -203,7 +206,7 @@ impl Answer {
         self.0.extend(text.as_bytes());
     }
 
-    /// One topic, one partition of it, and no error: what is said of that one follows.
+    /// Writes the header for one topic and one partition with no error. The partition's fields follow.
     fn partition(&mut self) {
         self.ints(&[1]);
         self.text(TOPIC);
@@ -211,7 +214,8 @@ impl Answer {
         self.shorts(&[0]);
     }
 
-    /// This broker, which is in no rack and is the controller, and the topic, whose partition it leads as its only replica.
+    /// Writes a Metadata response: this broker has no rack, and is the controller and the partition's only
+    /// replica.
     fn metadata(&mut self, port: u16) {
         self.ints(&[1, ID]);
         self.text("127.0.0.1");
@@ -226,7 +230,8 @@ impl Answer {
         self.ints(&[0, ID, 1, ID, 1, ID]);
     }
 
-    /// Arrays are one longer than they are, and a 0 closes each structure.
+    /// Writes an ApiVersions response. Compact arrays encode length + 1, and each struct ends with 0 tagged
+    /// fields.
     fn api_versions(&mut self) {
         self.shorts(&[0]);
         self.0.push(APIS.len() as u8 + 1);

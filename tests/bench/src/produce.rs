@@ -1,4 +1,5 @@
-//! Throughput into a topic, of one replica or three: how fast messages are acknowledged, and librdkafka's own ceiling.
+//! Measures producer throughput to a topic with one or three replicas, and librdkafka's own maximum
+//! throughput.
 
 use crate::arguments::Arguments;
 use crate::cluster;
@@ -14,7 +15,7 @@ use rdkafka::producer::{BaseRecord, ThreadedProducer};
 use serde_json::Value;
 use std::time::Duration;
 
-/// How long the last messages may take.
+/// Timeout for outstanding messages at the end.
 const PATIENCE: Duration = Duration::from_secs(120);
 
 /// `--brokers A --topic T [--broker-pid P] [--partitions 1] [--size 1024] [--count N] [--warmup N] [--acks -1]
@@ -28,7 +29,8 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Value, String> {
     measure(brokers, name, arguments, || Meter::start(broker))
 }
 
-/// `--nodes N --topic T [--beside P]` and the options of [`run`]: the same load on a topic of three replicas.
+/// `--nodes N --topic T [--beside P]` and the options of [`run`]: the same load on a topic with three
+/// replicas.
 pub(crate) fn replicated(arguments: &Arguments) -> Result<Value, String> {
     let (nodes, name) = (nodes(arguments)?, arguments.text("topic")?);
     let (brokers, partitions) = (addresses(&nodes), arguments.or("partitions", 1)?);
@@ -37,7 +39,7 @@ pub(crate) fn replicated(arguments: &Arguments) -> Result<Value, String> {
     measure(&brokers, name, arguments, || cluster::meter(&nodes, arguments))
 }
 
-/// The same load on a mock broker inside this process: more than this no broker can show.
+/// Runs the same load against an in-process mock broker, which gives an upper bound for any broker.
 pub(crate) fn ceiling(arguments: &Arguments) -> Result<Value, String> {
     let mock = MockCluster::new(1).map_err(|error| error.to_string())?;
     mock.create_topic("ceiling", arguments.or("partitions", 1)?, 1).map_err(|error| error.to_string())?;
@@ -79,7 +81,7 @@ fn measure(
     meter.stop(count, bytes)
 }
 
-/// Hands `count` messages to the client, as fast as it takes them.
+/// Sends `count` messages as fast as the client accepts them.
 fn send_all(
     producer: &Counting,
     topic: &str,

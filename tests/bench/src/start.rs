@@ -1,4 +1,4 @@
-//! From exec of a broker to its first acknowledged message, and what it holds in memory when it then idles.
+//! Measures the time from exec of a broker to its first acknowledged message, and then its idle memory.
 
 use crate::arguments::Arguments;
 use crate::deliveries::{Counting, Deliveries};
@@ -10,12 +10,12 @@ use std::net::{SocketAddr, TcpStream};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-/// The slowest start that is waited for.
+/// Timeout for startup.
 const PATIENCE: Duration = Duration::from_secs(60);
-/// How long it idles before its memory is read.
+/// Idle time before the memory is measured.
 const IDLE: Duration = Duration::from_secs(3);
 
-/// `--brokers A -- COMMAND…`: starts the command, whose broker will listen at A, and stops it again.
+/// `--brokers A -- COMMAND…`: starts the command, whose broker listens on A, and kills it afterwards.
 pub(crate) fn run(arguments: &Arguments) -> Result<Value, String> {
     let brokers = arguments.text("brokers")?;
     let addr: SocketAddr = brokers.parse().map_err(|_| format!("{brokers:?} is no address"))?;
@@ -33,8 +33,8 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Value, String> {
             return Err(format!("it ended with {status}"));
         }
     };
-    // The client's own start belongs to the measure: a user's first message waits for it too. Metadata are asked
-    // for again at once, because the topic is created by asking.
+    // Client startup is included, because a user's first message also waits for it. Metadata is refreshed
+    // without backoff, because the first Metadata request creates the topic.
     let mut config = ClientConfig::new();
     config
         .set("bootstrap.servers", brokers)
@@ -61,7 +61,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Value, String> {
     }))
 }
 
-/// A broker that is ended when the measurement is over, however it went.
+/// A broker process that is killed on drop.
 struct Running(Child);
 
 impl Drop for Running {

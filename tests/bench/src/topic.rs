@@ -1,4 +1,4 @@
-//! The topics that are measured on, created as any client creates them.
+//! Creates the benchmark topics with an admin client.
 
 use rdkafka::ClientConfig;
 use rdkafka::admin::{AdminClient, AdminOptions, NewTopic, TopicReplication};
@@ -7,15 +7,15 @@ use rdkafka::types::RDKafkaErrorCode;
 use std::time::Duration;
 use tokio::runtime::Runtime;
 
-/// How long a broker may take to create a topic.
+/// Timeout for creating a topic.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
 
-/// Creates the topic unless it is there.
+/// Creates the topic if it does not exist.
 pub(crate) fn create(brokers: &str, name: &str, partitions: i32) -> Result<(), String> {
     Admin::connect(brokers)?.create(name, partitions, 1, PATIENCE)
 }
 
-/// `min.insync.replicas` of topics with replicas.
+/// `min.insync.replicas` of replicated topics.
 const MIN_INSYNC: &str = "2";
 
 /// A client that creates topics.
@@ -34,7 +34,7 @@ impl Admin {
         })
     }
 
-    /// Creates the topic unless it is there. An error may have come after it was created.
+    /// Creates the topic if it does not exist. The topic may have been created even if this returns an error.
     pub(crate) fn create(
         &self,
         name: &str,
@@ -46,13 +46,14 @@ impl Admin {
         self.create_topic(&topic, patience)
     }
 
-    /// As [`Admin::create`], with three replicas, two of which must have a message before it is acknowledged.
+    /// Like [`Admin::create`], with three replicas and `min.insync.replicas=2`.
     pub(crate) fn create_replicated(&self, name: &str, partitions: i32) -> Result<(), String> {
         let topic = NewTopic::new(name, partitions, TopicReplication::Fixed(3));
         self.create_topic(&topic.set("min.insync.replicas", MIN_INSYNC), PATIENCE)
     }
 
-    /// The id of the broker that leads a topic's first partition, -1 while nobody does, or the broker that is asked has not heard of it.
+    /// The leader of a topic's first partition. It is -1 if there is no leader or the responding broker does
+    /// not know the topic yet.
     pub(crate) fn leader(&self, name: &str) -> Result<i32, String> {
         let metadata = self.client.inner().fetch_metadata(Some(name), PATIENCE);
         let metadata = metadata.map_err(|error| error.to_string())?;

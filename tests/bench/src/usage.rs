@@ -1,16 +1,16 @@
-//! What a measurement cost: processor seconds of the broker, of the client and of everybody else, and memory.
+//! Measures memory, and the CPU time of the brokers, the client and all other processes.
 
 use serde_json::{Value, json};
 use std::fs;
 use std::time::Instant;
 
-/// `/proc` counts processor time in ticks of 10 ms on every Linux that matters (USER_HZ).
+/// `/proc` reports CPU time in ticks of 10 ms (USER_HZ) on all common Linux platforms.
 const SECONDS_PER_TICK: f64 = 0.01;
 
 /// A running measurement.
 pub(crate) struct Meter {
     brokers: Vec<u32>,
-    /// Brokers that run because pairs are interleaved: neither measured nor others.
+    /// Brokers of the other interleaved subject. They are neither measured nor counted as background load.
     beside: Vec<u32>,
     began: Instant,
     before: Ticks,
@@ -24,12 +24,12 @@ struct Ticks {
 }
 
 impl Meter {
-    /// Starts measuring; `brokers` are the process ids of the brokers, if there are any.
+    /// Starts measuring. `brokers` are the brokers' process IDs, if any.
     pub(crate) fn start(brokers: impl IntoIterator<Item = u32>) -> Result<Meter, String> {
         Meter::start_beside(brokers, Vec::new())
     }
 
-    /// As [`Meter::start`], while the brokers `beside` are idle.
+    /// Like [`Meter::start`], excluding the idle brokers in `beside`.
     pub(crate) fn start_beside(
         brokers: impl IntoIterator<Item = u32>,
         beside: Vec<u32>,
@@ -38,7 +38,8 @@ impl Meter {
         Ok(Meter { before: Ticks::now(&brokers, &beside)?, brokers, beside, began: Instant::now() })
     }
 
-    /// The result so far, of `messages` of `bytes` together, with the memory of the one broker.
+    /// Returns the cost so far with the total `messages` and `bytes`. Includes memory if there is exactly one
+    /// broker.
     pub(crate) fn stop(&self, messages: u64, bytes: u64) -> Result<Value, String> {
         let mut result = self.cost()?;
         result["messages"] = json!(messages);
@@ -51,7 +52,7 @@ impl Meter {
         Ok(result)
     }
 
-    /// Time and processor time so far.
+    /// Returns the elapsed time and CPU time so far.
     pub(crate) fn cost(&self) -> Result<Value, String> {
         let seconds = self.began.elapsed().as_secs_f64();
         let after = Ticks::now(&self.brokers, &self.beside)?;
@@ -82,7 +83,7 @@ impl Ticks {
     }
 }
 
-/// Bytes resident now and at most, of a process.
+/// The current and peak resident bytes of a process.
 pub(crate) fn memory(pid: u32) -> Result<(u64, u64), String> {
     let status = read(&format!("/proc/{pid}/status"))?;
     let field = |name: &str| {
@@ -93,17 +94,17 @@ pub(crate) fn memory(pid: u32) -> Result<(u64, u64), String> {
     Ok((field("VmRSS:")?, field("VmHWM:")?))
 }
 
-/// Nanoseconds that the calling thread has run.
+/// The CPU time of the calling thread, in nanoseconds.
 pub(crate) fn thread_nanos() -> Result<u64, String> {
     let text = read("/proc/thread-self/schedstat")?;
     let first = text.split_whitespace().next().and_then(|word| word.parse().ok());
     first.ok_or_else(|| "schedstat holds no number".to_string())
 }
 
-/// User and system time of a process with all its threads.
+/// The user and system ticks of a process, over all its threads.
 fn of_process(pid: &str) -> Result<u64, String> {
     let stat = read(&format!("/proc/{pid}/stat"))?;
-    // The second field is the name in brackets and may hold anything.
+    // The second field is the name in parentheses, which may contain any character.
     let (_, fields) = stat.rsplit_once(')').ok_or("stat holds no name")?;
     let fields: Vec<&str> = fields.split_whitespace().collect();
     let tick = |at: usize| fields.get(at).and_then(|word| word.parse::<u64>().ok());
@@ -113,11 +114,12 @@ fn of_process(pid: &str) -> Result<u64, String> {
     }
 }
 
-/// Time that all processors were not idle.
+/// The non-idle ticks of all CPUs.
 fn of_machine() -> Result<u64, String> {
     let stat = read("/proc/stat")?;
     let line = stat.lines().next().ok_or("/proc/stat is empty")?;
-    // user nice system idle iowait irq softirq; guests are in user, steal is not ours.
+    // The fields are user, nice, system, idle, iowait, irq and softirq. VM time is included in user, and
+    // steal time is excluded.
     let ticks: Vec<u64> = line.split_whitespace().skip(1).filter_map(|word| word.parse().ok()).collect();
     if ticks.len() < 7 {
         return Err("/proc/stat has fewer fields than expected".to_string());

@@ -1,14 +1,14 @@
-//! Requests that librdkafka does not have, or sends to a broker of its own choice: who leads the metadata quorum, and what one certain
-//! broker says about the cluster and its partitions.
+//! Sends requests that librdkafka lacks or cannot direct to a specific broker: to find the quorum leader, and
+//! to read one broker's view of the cluster.
 
 use std::collections::BTreeMap;
 use std::io::{self, Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::time::Duration;
 
-/// A broker that takes longer is given up.
+/// Connect and read timeout.
 const PATIENCE: Duration = Duration::from_secs(30);
-/// Ten thousand partitions take half a megabyte.
+/// The maximum response size. Metadata for 10,000 partitions takes half a megabyte.
 const ANSWER_BYTES_MAX: usize = 64 << 20;
 
 /// A connection to one broker.
@@ -16,14 +16,14 @@ pub(crate) struct Wire {
     stream: TcpStream,
 }
 
-/// What a broker says about the cluster.
+/// One broker's view of the cluster.
 #[derive(Debug, Default)]
 pub(crate) struct View {
-    /// Ids of the brokers that are available.
+    /// The IDs of the available brokers.
     pub(crate) brokers: Vec<i32>,
-    /// How many partitions each leads; those without a leader at -1.
+    /// The number of partitions per leader. Leaderless partitions are counted under -1.
     pub(crate) led: BTreeMap<i32, usize>,
-    /// Partitions all of whose replicas are in sync.
+    /// The number of partitions with a full ISR.
     pub(crate) in_sync: usize,
 }
 
@@ -33,7 +33,7 @@ impl View {
         self.led.get(&id).copied().unwrap_or(0)
     }
 
-    /// All partitions.
+    /// The total number of partitions.
     pub(crate) fn partitions(&self) -> usize {
         self.led.values().sum()
     }
@@ -48,33 +48,33 @@ impl Wire {
         Ok(Wire { stream })
     }
 
-    /// ApiVersions (18) version 0, with which clients begin.
+    /// Sends ApiVersions (18) version 0, a client's first request.
     pub(crate) fn greet(&mut self) -> Result<(), String> {
         self.call(&[0, 18, 0, 0, 0, 0, 0, 1, 0xff, 0xff]).map(drop)
     }
 
-    /// Fetch (1) version 4 of a topic's first partition from its beginning on, without waiting for the answer: while there are no
-    /// records, that takes a minute.
+    /// Sends Fetch (1) version 4 for offset 0 of a topic's first partition, without reading the response. On
+    /// an empty partition the broker delays the fetch for a minute.
     pub(crate) fn wait_for_records(&mut self, topic: &str) -> Result<(), String> {
         let mut request = vec![0, 1, 0, 4, 0, 0, 0, 2, 0xff, 0xff];
-        // For no replica; a minute, a byte and a megabyte; whatever is committed or not; of one topic.
+        // Replica ID -1, max wait 60 s, min bytes 1, max bytes 1 MiB, read uncommitted, one topic.
         request.extend([-1, 60_000, 1, 1 << 20].map(i32::to_be_bytes).concat());
         request.extend([0, 0, 0, 0, 1]);
         request.extend((topic.len() as u16).to_be_bytes());
         request.extend(topic.as_bytes());
-        // One partition, the first, from offset 0 on, a megabyte.
+        // One partition: index 0, offset 0, max bytes 1 MiB.
         request.extend([1, 0, 0, 0, 1 << 20].map(i32::to_be_bytes).concat());
         self.send(&request).map_err(|error| format!("a broker takes no request: {error}"))
     }
 
-    /// Metadata (3) version 1 of all topics.
+    /// Sends Metadata (3) version 1 for all topics.
     pub(crate) fn view(&mut self) -> Result<View, String> {
         let answer = self.call(&[0, 3, 0, 1, 0, 0, 0, 1, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff])?;
         view(&mut Reader(&answer)).ok_or_else(|| "an answer to Metadata ends early".to_string())
     }
 
-    /// ListOffsets (2) version 1 of the ends of all partitions of these topics, which have `each`: how many of them tell theirs. Only a
-    /// leader does.
+    /// Sends ListOffsets (2) version 1 for the latest offsets of these topics, which have `each` partitions
+    /// each. Returns how many partitions have no error, which requires this broker to lead them.
     pub(crate) fn ends(&mut self, topics: &[String], each: i32) -> Result<usize, String> {
         let mut request = vec![0, 2, 0, 1, 0, 0, 0, 1, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff];
         request.extend((topics.len() as u32).to_be_bytes());
@@ -91,11 +91,11 @@ impl Wire {
         told(&mut Reader(&answer)).ok_or_else(|| "an answer to ListOffsets ends early".to_string())
     }
 
-    /// DescribeQuorum (55) version 0 of the metadata's partition: the id of the active controller, `None` while there is
-    /// none.
+    /// Sends DescribeQuorum (55) version 0 for the metadata partition. Returns the active controller's ID, if
+    /// there is one.
     pub(crate) fn active_controller(&mut self) -> Result<Option<i32>, String> {
         let mut request = vec![0, 55, 0, 0, 0, 0, 0, 1, 0xff, 0xff, 0];
-        // Arrays and strings are one longer than they are; a 0 closes each structure.
+        // Compact arrays and strings encode length + 1, and each struct ends with 0 tagged fields.
         request.extend([2, b"__cluster_metadata".len() as u8 + 1]);
         request.extend(b"__cluster_metadata");
         request.extend([2, 0, 0, 0, 0, 0, 0, 0]);
@@ -175,7 +175,7 @@ fn leader(answer: &mut Reader) -> Option<Option<i32>> {
     }
 }
 
-/// What has not been read yet. Everything is `None` beyond the end.
+/// The unread part of a message. Reads past the end return `None`.
 pub(crate) struct Reader<'a>(pub(crate) &'a [u8]);
 
 impl<'a> Reader<'a> {
@@ -197,13 +197,13 @@ impl<'a> Reader<'a> {
         Some(i64::from_be_bytes(self.take(8)?.try_into().ok()?))
     }
 
-    /// A string, or none: `Some` in both cases.
+    /// Reads a nullable string. Null is returned as an empty slice.
     pub(crate) fn string(&mut self) -> Option<&'a [u8]> {
         let length = self.short()?;
         self.take(length.max(0) as usize)
     }
 
-    /// How many integers an array holds; they are skipped.
+    /// Skips an array of integers and returns its length.
     fn ints(&mut self) -> Option<usize> {
         let count = usize::try_from(self.int()?).ok()?;
         self.take(count.checked_mul(4)?)?;

@@ -1,10 +1,10 @@
-//! The command line, as `cargo xtask chaos` fills it in.
+//! The command line, which `cargo xtask chaos` fills in.
 
 use crate::clients::Library;
 use clap::Parser;
 use std::path::PathBuf;
 
-/// Several release binaries on hosts of their own, stock clients, and faults drawn from a seed.
+/// Runs release binaries in separate network namespaces with stock clients and seeded faults.
 #[derive(Debug, Parser)]
 #[command(name = "tidemark-chaos")]
 pub struct Arguments {
@@ -12,51 +12,51 @@ pub struct Arguments {
     #[arg(long)]
     pub binary: PathBuf,
 
-    /// The simulator's binary, which judges the history.
+    /// The simulator binary, which checks the history.
     #[arg(long)]
     pub checker: PathBuf,
 
-    /// How many minutes of faults.
+    /// Duration of fault injection, in minutes.
     #[arg(long, default_value_t = 5.0)]
     pub minutes: f64,
 
-    /// How many nodes.
+    /// Number of nodes.
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u8).range(3..=5))]
     pub nodes: u8,
 
-    /// What the faults are drawn from.
+    /// Seed for the fault schedule.
     #[arg(long)]
     pub seed: u64,
 
-    /// Which clients.
+    /// Client libraries to run.
     #[arg(long, value_delimiter = ',', default_value = "librdkafka,java,franz-go")]
     pub clients: Vec<Library>,
 
-    /// Records a second of each producer.
+    /// Records per second for each producer.
     #[arg(long, default_value_t = 100)]
     pub rate: u32,
 
-    /// Whether disks are filled, too: yes or no.
+    /// Whether to inject full-disk faults.
     #[arg(long, default_value = "yes", value_parser = ["yes", "no"])]
     pub full_disks: String,
 
-    /// Where the files of runs are kept, each in a folder named for its seed.
+    /// Directory for the output, with one subdirectory per seed.
     #[arg(long)]
     pub keep: PathBuf,
 
-    /// The folder of the clients' sources.
+    /// Directory of the client sources.
     #[arg(long)]
     pub sources: PathBuf,
 
-    /// A Python with confluent-kafka, for librdkafka.
+    /// Python with confluent-kafka, for the librdkafka client.
     #[arg(long)]
     pub python: Option<PathBuf>,
 
-    /// The folder of Apache Kafka's jars, for java.
+    /// Directory of Apache Kafka's jars, for the java client.
     #[arg(long)]
     pub jars: Option<PathBuf>,
 
-    /// The program built of the clients' franz-go.
+    /// The compiled franz-go client.
     #[arg(long)]
     pub franz_go: Option<PathBuf>,
 }

@@ -1,17 +1,18 @@
-//! Who is disturbed: a node by one fault at a time, and fewer than half of them at once.
+//! Tracks which nodes have an active fault. A node has at most one fault at a time, and only a minority has
+//! one at once.
 
 use crate::fabric::HostId;
 use std::collections::BTreeSet;
 use std::sync::{Mutex, MutexGuard};
 
-/// The nodes that something is done to.
+/// The nodes that have an active fault.
 #[derive(Debug, Default)]
 pub struct Claims(Mutex<BTreeSet<HostId>>);
 
-/// A node that something is done to. Dropped, it is left in peace.
+/// The exclusive right to inject a fault into a node, released on drop.
 #[derive(Debug)]
 pub struct Claim<'a> {
-    /// Which one.
+    /// The locked node.
     pub node: HostId,
     of: &'a Claims,
 }
@@ -21,12 +22,12 @@ impl Claims {
         self.0.lock().expect("a thread that panics ends the process")
     }
 
-    /// Whether something is done to a node.
+    /// Whether the node has an active fault.
     pub fn has(&self, node: HostId) -> bool {
         self.lock().contains(&node)
     }
 
-    /// Takes the first of these that is free. Panics when none is.
+    /// Locks the first free node of `nodes`. Panics if none is free.
     pub fn first(&self, mut nodes: impl Iterator<Item = HostId>) -> Claim<'_> {
         let mut taken = self.lock();
         let node = nodes.find(|id| !taken.contains(id)).expect("fewer than half are disturbed at once");
@@ -34,9 +35,9 @@ impl Claims {
         Claim { node, of: self }
     }
 
-    /// Takes this one, unless somebody has it.
+    /// Locks this node if it is free.
     pub fn only(&self, node: HostId) -> Option<Claim<'_>> {
-        // A claim that is not granted must not be made either: dropped, it would end that of whoever has the node.
+        // Construct the guard only on success, because dropping it would release the current holder's lock.
         let free = self.lock().insert(node);
         free.then(|| Claim { node, of: self })
     }

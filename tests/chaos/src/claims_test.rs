@@ -1,4 +1,4 @@
-//! Whoever has a node keeps it until he lets go.
+//! Tests that a node stays locked until its guard is dropped.
 
 use super::*;
 

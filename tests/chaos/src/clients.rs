@@ -1,4 +1,5 @@
-//! Stock clients as processes on a host of their own. What they do and write down is told in `tests/chaos/clients`.
+//! Runs stock clients as processes on their own host. `tests/chaos/clients` describes what they do and
+//! record.
 
 use crate::cluster::Cluster;
 use crate::interrupt::Interrupt;
@@ -11,13 +12,13 @@ use std::process::{Child, Command, Stdio};
 use std::str::FromStr;
 use std::time::Duration;
 
-/// How long a client that was told to end may take: what is unanswered has a delivery timeout of two minutes.
+/// Timeout for a client to stop. In-flight records have a delivery timeout of two minutes.
 const END_MAX: Duration = Duration::from_secs(180);
 
-/// How long reading a topic may take.
+/// Timeout for reading a whole topic.
 const READ_MAX: Duration = Duration::from_secs(1800);
 
-/// Bytes of a record's value.
+/// The size of a record's value.
 const VALUE_BYTES: u32 = 256;
 
 /// A client library.
@@ -25,7 +26,7 @@ const VALUE_BYTES: u32 = 256;
 pub enum Library {
     /// librdkafka, through confluent-kafka.
     Librdkafka,
-    /// Apache Kafka's own.
+    /// Apache Kafka's Java client.
     Java,
     /// franz-go.
     FranzGo,
@@ -51,21 +52,21 @@ impl FromStr for Library {
     }
 }
 
-/// What the libraries are run by.
+/// The paths needed to run the client programs.
 #[derive(Clone, Debug)]
 pub struct Programs {
-    /// The folder of the sources.
+    /// The directory of the client sources.
     pub sources: PathBuf,
     /// A Python with confluent-kafka.
     pub python: Option<PathBuf>,
-    /// The folder of Apache Kafka's jars.
+    /// The directory of Apache Kafka's jars.
     pub jars: Option<PathBuf>,
-    /// The program that was built of `franz-go`.
+    /// The compiled `franz-go` client.
     pub franz_go: Option<PathBuf>,
 }
 
 impl Programs {
-    /// How a library's program is run. An error names what is missing.
+    /// The command for a library's client. An error names the missing option.
     fn command(&self, library: Library, cluster: &Cluster) -> Result<Command, String> {
         let missing = |what: &str| format!("the client {library} needs {what}; --clients can leave it out");
         match library {
@@ -78,7 +79,8 @@ impl Programs {
             Library::Java => {
                 let jars = self.jars.as_ref().ok_or_else(|| missing("--jars"))?;
                 let mut command = cluster.command(Path::new("java"));
-                // Small and soon warm: several of them share the machine with the brokers.
+                // Use a small heap and fast JIT warm-up, because several JVMs share the machine with the
+                // brokers.
                 command.args(["-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp"]);
                 command.arg(jars.join("*")).arg(self.sources.join("Java.java"));
                 Ok(command)
@@ -103,7 +105,7 @@ impl Programs {
         if let Some(rate) = errand.rate {
             command.args(["--rate", &rate.to_string()]);
         }
-        // A Ctrl-C is not for it; its standard input ends when this program does.
+        // A separate process group shields the client from Ctrl-C. Its stdin closes when this program exits.
         command.stdin(Stdio::piped()).process_group(0);
         command.stdout(create(path("out"))?).stderr(create(path("err"))?);
         let child = command.spawn().map_err(|why| format!("{name}: {why}"))?;
@@ -111,28 +113,28 @@ impl Programs {
     }
 }
 
-/// What a client is to do.
+/// The task of one client process.
 #[derive(Clone, Debug)]
 pub struct Errand {
-    /// With which library.
+    /// The client library.
     pub library: Library,
-    /// `produce`, `watch`, `read`, or `member` of Java.
+    /// `produce`, `watch`, `read`, or (Java only) `member`.
     pub mode: &'static str,
-    /// In which topic.
+    /// The topic.
     pub topic: &'static str,
-    /// How many partitions that has.
+    /// The topic's partition count.
     pub partitions: u32,
-    /// Its number among those of its mode.
+    /// The client's number among the clients with the same mode.
     pub number: usize,
-    /// Records a second, of a producer.
+    /// Records per second, for a producer.
     pub rate: Option<u32>,
 }
 
-/// A client at work.
+/// A running client process.
 pub struct Client {
-    /// What it is called in reports.
+    /// The client's name in reports.
     pub name: String,
-    /// What it writes down.
+    /// The client's history file.
     pub history: PathBuf,
     child: Child,
     said: PathBuf,
@@ -140,7 +142,7 @@ pub struct Client {
 }
 
 impl Client {
-    /// An error if it has ended, which it is not to do before it is told.
+    /// Returns an error if the client has exited before it was asked to stop.
     pub fn check(&mut self) -> Result<(), String> {
         match self.child.try_wait() {
             Ok(None) => Ok(()),
@@ -149,17 +151,17 @@ impl Client {
         }
     }
 
-    /// Tells it to end. It may have to wait for answers.
+    /// Closes the client's stdin to make it stop. It may first wait for outstanding responses.
     pub fn tell_to_end(&mut self) {
         self.child.stdin = None;
     }
 
-    /// Waits for its end, which must be an orderly one; what it said.
+    /// Waits for the client to exit successfully and returns its stdout.
     pub fn finish(&mut self, interrupt: &Interrupt) -> Result<String, String> {
         self.wait(END_MAX, interrupt)
     }
 
-    /// As [`Client::finish`] of a client that reads everything.
+    /// Like [`Client::finish`], with a timeout long enough to read a whole topic.
     pub fn finish_reading(&mut self, interrupt: &Interrupt) -> Result<String, String> {
         self.wait(READ_MAX, interrupt)
     }
@@ -193,7 +195,7 @@ impl Drop for Client {
     }
 }
 
-/// How many records a producer has given up on, and the first few of them, by what it said at its end.
+/// Parses a producer's final output: the number of failed records, and the first few errors.
 pub fn errors(said: &str) -> Result<(u64, Vec<String>), String> {
     let mut lines = said.lines().skip_while(|line| !line.starts_with("errors: "));
     let count = lines.next().and_then(|line| line["errors: ".len()..].trim().parse().ok());

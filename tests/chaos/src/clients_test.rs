@@ -1,4 +1,4 @@
-//! What producers say, and what libraries are called.
+//! Tests for parsing producer output and library names.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! The nodes together with the network between them: who is disturbed, who leads what, and how all of it is healed.
+//! The nodes and their network: tracks active faults, finds leaders, and applies and heals link faults.
 
 use crate::claims::{Claim, Claims};
 use crate::disk::Disk;
@@ -20,13 +20,13 @@ use std::process::Command;
 use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
 
-/// The host that clients and tools are on.
+/// The host that runs the clients and tools.
 pub const CLIENTS: HostId = 200;
 
-/// The links that a fault is on, and what they do.
+/// The links that a fault affects, and their condition.
 type Disturbance = (Vec<(HostId, HostId)>, Condition);
 
-/// The cluster.
+/// The cluster under test.
 pub struct Cluster {
     nodes: BTreeMap<HostId, Mutex<Node>>,
     clients: Host,
@@ -34,15 +34,15 @@ pub struct Cluster {
     binary: PathBuf,
     topics: Vec<String>,
     switch: Switch,
-    /// What was done to nodes.
+    /// The history of actions on the nodes.
     pub notes: Notes,
     claims: Claims,
-    /// What is done to links, by a number.
+    /// The last fault number, and the active link faults by number.
     weather: Mutex<(u64, BTreeMap<u64, Disturbance>)>,
 }
 
 impl Cluster {
-    /// Hosts, their network, and nodes that are formatted and do not run.
+    /// Creates the hosts and their network, and formats the nodes without starting them.
     pub fn new(
         traces: &Traces,
         nodes: u8,
@@ -51,7 +51,8 @@ impl Cluster {
         topics: &[&str],
         files: &Path,
     ) -> Result<Cluster, String> {
-        // A network that other runs don't have: addresses are in namespaces, and this is for who reads along.
+        // Derive a distinct subnet from the process ID. Namespaces already isolate runs, so this only helps
+        // to distinguish their logs.
         let pid = std::process::id();
         let network = [10, (pid >> 8) as u8, pid as u8];
         let mut hosts = Vec::new();
@@ -87,12 +88,13 @@ impl Cluster {
         self.nodes.keys().copied()
     }
 
-    /// A node, as soon as nobody else is busy with it.
+    /// Locks a node, waiting while another thread uses it.
     pub fn node(&self, id: HostId) -> MutexGuard<'_, Node> {
         lock(&self.nodes[&id])
     }
 
-    /// An error if a node has ended by itself. Those that somebody is busy with are watched by that one.
+    /// Returns an error if a node has exited unexpectedly. A locked node is checked by the thread that holds
+    /// it.
     pub fn check(&self) -> Result<(), String> {
         self.nodes.values().filter_map(|node| node.try_lock().ok()).try_for_each(|mut node| node.check())
     }
@@ -102,7 +104,7 @@ impl Cluster {
         self.clients.command(program)
     }
 
-    /// Kills all that run, and keeps their disks.
+    /// Kills all running nodes and saves their disk images in `directory`.
     pub fn keep(&self, directory: &Path) -> Result<(), String> {
         for id in self.ids() {
             let mut node = self.node(id);
@@ -114,14 +116,14 @@ impl Cluster {
         Ok(())
     }
 
-    /// Where clients begin: all nodes, those first that nothing is done to.
+    /// The bootstrap addresses of all nodes, those without an active fault first.
     pub fn bootstrap(&self) -> String {
         let mut ids: Vec<HostId> = self.ids().collect();
         ids.sort_by_key(|id| self.claims.has(*id));
         ids.iter().map(|id| self.addresses[id].as_str()).collect::<Vec<_>>().join(",")
     }
 
-    /// Starts those that are down, and waits until all serve.
+    /// Starts the nodes that are down and waits until all serve requests.
     pub fn start(&self) -> Result<(), String> {
         for id in self.ids() {
             let mut node = self.node(id);
@@ -132,12 +134,12 @@ impl Cluster {
         self.ids().try_for_each(|id| self.node(id).wait_until_it_serves())
     }
 
-    /// Stops all of them in order.
+    /// Shuts down all nodes cleanly.
     pub fn stop(&self) -> Result<(), String> {
         self.ids().try_for_each(|id| self.node(id).stop(&self.notes))
     }
 
-    /// Creates a topic. It is tried until all nodes that are to hold it are known to the controller, at most so long.
+    /// Creates a topic, retrying up to `timeout` until enough brokers have registered with the controller.
     pub fn create(
         &self,
         (topic, durable): (&str, bool),
@@ -169,13 +171,13 @@ impl Cluster {
         Ok(())
     }
 
-    /// What the cluster says about its partitions.
+    /// Describes all partitions.
     pub fn partitions(&self) -> Result<Vec<Partition>, String> {
         let mut describe = self.command(&self.binary);
         parse(&run(describe.args(["topics", "describe", "-b", &self.bootstrap()]))?)
     }
 
-    /// Who is meant, as far as it can be told, and as whom.
+    /// Resolves a fault target to a node and its role. Falls back to node 1 if the target is unknown.
     pub fn find(&self, whom: Whom, partitions: &[Partition]) -> (HostId, Whom) {
         let found = match whom {
             Whom::Node(id) => Some(id),
@@ -192,7 +194,7 @@ impl Cluster {
         }
     }
 
-    /// Who leads the metadata quorum, by what the nodes have written down of it.
+    /// The quorum leader, according to the nodes' `quorum-state` files.
     fn controller(&self) -> Option<HostId> {
         let states = self.nodes.values().filter_map(|node| {
             let path = lock(node).disk.data().join("__cluster_metadata-0").join("quorum-state");
@@ -203,23 +205,23 @@ impl Cluster {
         states.max().map(|(_, leader)| leader)
     }
 
-    /// Takes a node to do something to: this one, or the next one that nothing is done to.
+    /// Locks this node for a fault, or the next free node if it already has one.
     pub fn claim(&self, node: HostId) -> Claim<'_> {
         self.claims.first(self.ids().filter(|id| *id >= node).chain(self.ids()))
     }
 
-    /// As [`Cluster::claim`], of this node and no other; None while something is done to it.
+    /// Like [`Cluster::lock_for_fault`], for exactly this node. Returns None if it already has a fault.
     pub fn claim_only(&self, node: HostId) -> Option<Claim<'_>> {
         self.claims.only(node)
     }
 
-    /// All links between a node and others, both ways; clients' too, if they are to suffer.
+    /// The links in both directions between a node and the other nodes, and optionally the clients.
     pub fn links_of(&self, node: HostId, with_clients: bool) -> Vec<(HostId, HostId)> {
         let others = self.ids().chain(with_clients.then_some(CLIENTS)).filter(|id| *id != node);
         others.flat_map(|other| [(node, other), (other, node)]).collect()
     }
 
-    /// Disturbs links; the number is for [`Cluster::calm`].
+    /// Applies a fault to links. Returns a number to pass to [`Cluster::heal_links`].
     pub fn disturb(&self, links: Vec<(HostId, HostId)>, condition: Condition) -> u64 {
         let mut weather = lock(&self.weather);
         weather.0 += 1;
@@ -229,14 +231,14 @@ impl Cluster {
         number
     }
 
-    /// Ends one disturbance of links. Others stay.
+    /// Removes one link fault and leaves the others active.
     pub fn calm(&self, number: u64) {
         let mut weather = lock(&self.weather);
         let (links, _) = weather.1.remove(&number).expect("a disturbance ends once");
         self.apply(&weather.1, &links);
     }
 
-    /// Each of these links suffers what all disturbances together make of it.
+    /// Sets each link to the combined condition of all its active faults.
     fn apply(&self, weather: &BTreeMap<u64, Disturbance>, links: &[(HostId, HostId)]) {
         for link in links {
             let own = weather.values().filter(|(links, _)| links.contains(link));
@@ -245,14 +247,14 @@ impl Cluster {
         }
     }
 
-    /// The directories of a partition, on all nodes that hold it.
+    /// The directories of a partition's replicas.
     pub fn directories(&self, partition: &Partition) -> Vec<PathBuf> {
         let name = format!("{}-{}", partition.topic, partition.index);
         partition.replicas.iter().map(|id| self.node(*id).disk.data().join(&name)).collect()
     }
 }
 
-/// Its value. A thread that panics ends the process, so that no lock is poisoned.
+/// Locks a mutex. A panic aborts the process, so no lock is ever poisoned.
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().expect("a thread that panics ends the process")
 }

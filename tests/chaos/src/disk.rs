@@ -1,4 +1,4 @@
-//! A node's disk: a file system of its own, in a file that is mounted, so that one that is full is really full.
+//! A node's disk: its own loop-mounted file system, so a full-disk fault produces real ENOSPC errors.
 
 use crate::fabric::HostId;
 use crate::tools::{about, command, run};
@@ -7,13 +7,13 @@ use rustix::io::Errno;
 use std::fs::File;
 use std::path::{Path, PathBuf};
 
-/// How large a disk is. The file takes as much as is stored in it.
+/// The size of a disk. The image file is sparse.
 const DISK_BYTES: u64 = 4 * 1024 * 1024 * 1024;
 
-/// The largest and the smallest piece of the ballast.
+/// The largest and smallest allocation used to fill the disk.
 const PIECE_BYTES: (u64, u64) = (256 * 1024 * 1024, 4096);
 
-/// A disk. It is unmounted when the traces of the run are swept.
+/// A disk. It is unmounted when the run's resources are cleaned up.
 #[derive(Debug)]
 pub struct Disk {
     image: PathBuf,
@@ -21,14 +21,14 @@ pub struct Disk {
 }
 
 impl Disk {
-    /// Makes a file system for a node below a directory, and mounts it.
+    /// Creates and mounts a node's file system under `directory`.
     pub fn new(directory: &Path, node: HostId) -> Result<Disk, String> {
         let image = directory.join(format!("node-{node}.ext4"));
         let mounted = directory.join(format!("node-{node}"));
         let sparse = File::create_new(&image).and_then(|file| file.set_len(DISK_BYTES));
         sparse.map_err(|why| about(&image, why))?;
         std::fs::create_dir(&mounted).map_err(|why| about(&mounted, why))?;
-        // Nothing is kept back for the superuser: that is who the node is.
+        // Reserve no blocks for root, because the node runs as root.
         run(command("mkfs.ext4", &["-q", "-F", "-m", "0", "-J", "size=16"]).arg(&image))?;
         run(command("mount", &["-o", "loop"]).arg(&image).arg(&mounted))?;
         Ok(Disk { image, mounted })
@@ -39,7 +39,7 @@ impl Disk {
         self.mounted.join("data")
     }
 
-    /// Takes all the space that there is.
+    /// Allocates all free space to a ballast file.
     pub fn fill(&self) -> Result<(), String> {
         let path = self.ballast();
         let file = File::create(&path).map_err(|why| about(&path, why))?;
@@ -54,7 +54,7 @@ impl Disk {
         Ok(())
     }
 
-    /// Gives it back. Whether it was taken is no matter.
+    /// Deletes the ballast file, if it exists.
     pub fn empty(&self) -> Result<(), String> {
         let path = self.ballast();
         match std::fs::remove_file(&path) {
@@ -63,7 +63,7 @@ impl Disk {
         }
     }
 
-    /// Puts the file that holds it elsewhere, once nobody uses it any more.
+    /// Unmounts the disk and moves its image to `directory`. The node must have stopped.
     pub fn keep(&self, directory: &Path) -> Result<(), String> {
         run(command("umount", &[]).arg(&self.mounted))?;
         let kept = directory.join(self.image.file_name().expect("a file's name"));

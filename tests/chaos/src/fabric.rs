@@ -1,6 +1,6 @@
-//! The network between the hosts as a value: a link for each ordered pair of them, and which of them a packet takes.
+//! The network model: one link for each ordered pair of hosts, and the routing of packets to links.
 //!
-//! A host is the last byte of its address; all of them are in one network of 256 addresses.
+//! All hosts are in one /24 network, and a host's ID is the last byte of its address.
 
 use crate::link::{Condition, Link, Luck, Offered};
 use crate::random::{MILLION, Stream};
@@ -11,7 +11,7 @@ use std::time::Duration;
 /// A host, by the last byte of its address.
 pub type HostId = u8;
 
-/// An IPv4 header without options.
+/// The size of an IPv4 header without options.
 const HEADER_BYTES_MIN: usize = 20;
 
 /// All links.
@@ -23,19 +23,19 @@ pub struct Fabric {
 }
 
 impl Fabric {
-    /// Sound links between all of these hosts.
+    /// Creates healthy links between all these hosts.
     pub fn new(network: [u8; 3], hosts: &[HostId], seed: u64) -> Fabric {
         let pairs = hosts.iter().flat_map(|from| hosts.iter().map(move |to| (*from, *to)));
         let links = pairs.filter(|(from, to)| from != to).map(|pair| (pair, Link::default())).collect();
         Fabric { network, links, random: Stream::new(seed, "network") }
     }
 
-    /// Changes what the link from one host to another does.
+    /// Sets the condition of the link from one host to another.
     pub fn set(&mut self, now: Duration, from: HostId, to: HostId, condition: Condition) {
         self.links.get_mut(&(from, to)).expect("both are hosts, and not the same").set(now, condition);
     }
 
-    /// A packet leaves a host. None: it is for no other host of this network.
+    /// Sends a packet from a host. Returns None if it is not addressed to another host of this network.
     pub fn offer(&mut self, now: Duration, from: HostId, packet: &[u8]) -> Option<Offered> {
         let to = self.destination(packet)?;
         let link = self.links.get_mut(&(from, to))?;
@@ -43,12 +43,12 @@ impl Fabric {
         Some(link.offer(now, packet, luck))
     }
 
-    /// When the next packet arrives anywhere.
+    /// The next delivery time on any link.
     pub fn next_due(&self) -> Option<Duration> {
         self.links.values().filter_map(Link::next_due).min()
     }
 
-    /// A packet that has arrived by now, and where.
+    /// Returns a packet that is due, with its destination.
     pub fn due(&mut self, now: Duration) -> Option<(HostId, Box<[u8]>)> {
         self.links.iter_mut().find_map(|((_, to), link)| Some((*to, link.due(now)?)))
     }

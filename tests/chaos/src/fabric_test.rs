@@ -1,4 +1,4 @@
-//! Packets take the link of their destination, each direction by itself.
+//! Tests that packets are routed by destination, and that the two directions are independent.
 
 use super::*;
 

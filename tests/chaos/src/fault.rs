@@ -1,72 +1,72 @@
-//! What is done to the cluster, as data.
+//! Describes the faults that can be injected into the cluster.
 
 use crate::fabric::HostId;
 use std::fmt;
 use std::num::NonZeroU32;
 use std::time::Duration;
 
-/// Who suffers, said before anybody knows who that will be.
+/// The target of a fault, which is resolved to a node at injection time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Whom {
-    /// Who leads this partition of the topic with this number, then.
+    /// The current leader of a partition.
     Leader {
-        /// Which topic.
+        /// The topic's index.
         topic: u32,
-        /// Which partition.
+        /// The partition's index.
         partition: u32,
     },
     /// The active controller.
     Controller,
-    /// This node.
+    /// A specific node.
     Node(HostId),
 }
 
-/// From whom a node is cut off.
+/// The hosts from which a node is isolated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reach {
-    /// The other nodes only: clients still speak to it.
+    /// The other nodes only. Clients can still reach it.
     Nodes,
-    /// Everybody.
+    /// The other nodes and the clients.
     Everybody,
 }
 
-/// Something that is done to the cluster, and undone.
+/// A fault, which is injected and later healed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fault {
-    /// kill -9, and a start after a while.
+    /// `kill -9`, then a restart.
     Kill(Whom),
-    /// SIGSTOP, and SIGCONT after a while.
+    /// SIGSTOP, then SIGCONT.
     Pause(Whom),
-    /// All links of a node are cut, both ways.
+    /// All links of a node are cut in both directions.
     CutOff(Whom, Reach),
-    /// The link from one node to another is cut; the other way is not.
+    /// The link from one node to another is cut in one direction.
     OneWay(HostId, HostId),
-    /// All links of a node take longer, and may carry less.
+    /// All links of a node have added latency, and optionally a bandwidth limit.
     Slow {
-        /// Whose.
+        /// The target node.
         whom: Whom,
-        /// By how much.
+        /// The added latency.
         delay: Duration,
-        /// And at most so much more.
+        /// The maximum additional random latency.
         jitter: Duration,
-        /// Bytes a second of each link.
+        /// The bandwidth of each link, in bytes per second.
         rate: Option<NonZeroU32>,
     },
     /// All links of a node lose packets.
     Lossy {
-        /// Whose.
+        /// The target node.
         whom: Whom,
-        /// Of a million packets so many.
+        /// The packet loss, in parts per million.
         loss_ppm: u32,
     },
     /// A node's disk has no space left.
     DiskFull(Whom),
-    /// Every node is stopped in order and started again, one after the other.
+    /// A rolling restart, with a clean shutdown of each node.
     Rolling,
 }
 
 impl Fault {
-    /// Who is meant, of a fault that is meant for one node.
+    /// The target, if the fault affects one node.
     pub fn whom(&self) -> Option<Whom> {
         match self {
             Fault::Kill(whom) | Fault::Pause(whom) | Fault::CutOff(whom, _) | Fault::DiskFull(whom) => {
@@ -78,7 +78,7 @@ impl Fault {
         }
     }
 
-    /// The row of the report that it belongs to, when it has struck `whom`.
+    /// The report row for this fault when it hits `target`.
     pub fn kind(&self, whom: Whom) -> String {
         match self {
             Fault::Kill(_) => format!("kill -9 of {whom}"),
@@ -95,7 +95,7 @@ impl Fault {
 }
 
 impl fmt::Display for Fault {
-    /// What its kind does not tell.
+    /// Formats the details that [`Fault::kind`] omits.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Fault::OneWay(from, to) => write!(f, " ({from} to {to})"),

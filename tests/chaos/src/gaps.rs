@@ -1,44 +1,44 @@
-//! How long nothing was acknowledged, and during which fault that began.
+//! Measures gaps between acknowledgements and attributes them to faults.
 //!
-//! A gap is the time between two acknowledgements of one producer on one partition: what a producer gets acknowledged on
-//! other partitions meanwhile doesn't make it shorter. It belongs to each fault in whose time it began. The last
-//! acknowledgement before a fault lies before it: so a gap counts that was still short when the fault began.
+//! A gap is the time between two acknowledgements to one producer on one partition. Acknowledgements on other
+//! partitions do not shorten it. A gap belongs to every fault that was active when it began. The last
+//! acknowledgement precedes the fault, so a gap that was still short when the fault began also counts.
 
 use crate::history::Line;
 use crate::strike::Struck;
 use serde::Deserialize;
 use std::collections::BTreeMap;
 
-/// A gap that was longer when a fault began is not of that fault's making.
+/// A gap that was already longer than this when a fault began is not attributed to that fault.
 const BEFORE_MAX_NS: u64 = 100_000_000;
 
-/// A time without acknowledgements.
+/// A period without acknowledgements.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Gap {
-    /// How long, in nanoseconds; 0 where there was none.
+    /// The duration in nanoseconds, or 0 if there was no gap.
     pub ns: u64,
-    /// Which producer's.
+    /// The producer's name.
     pub producer: String,
-    /// On which partition.
+    /// The partition.
     pub partition: i32,
 }
 
 /// The longest gap of each fault.
 #[derive(Debug, Default)]
 pub struct Gaps {
-    /// Of each fault, begin and end in nanoseconds, and the longest gap.
+    /// Each fault's start and end in nanoseconds, and its longest gap.
     faults: Vec<(u64, u64, Gap)>,
-    /// The longest gap that no fault has to answer for.
+    /// The longest gap that is not attributed to any fault.
     pub elsewhere_ns: u64,
-    /// Records acknowledged.
+    /// The number of acknowledged records.
     pub acknowledged: u64,
-    /// What was sent and is not answered: by operation, to which partition.
+    /// The partition of each outstanding produce operation.
     open: BTreeMap<u64, i32>,
-    /// Of each producer and partition, when a record was acknowledged last.
+    /// The time of the last acknowledgement for each producer and partition.
     last: BTreeMap<(String, i32), u64>,
 }
 
-/// As much of a call as says which partition a record is sent to.
+/// The part of a call that gives a record's partition.
 #[derive(Deserialize)]
 struct Call {
     produce: Option<Produce>,
@@ -50,13 +50,13 @@ struct Produce {
 }
 
 impl Gaps {
-    /// For these faults.
+    /// Creates a tracker for these faults.
     pub fn new(faults: &[Struck]) -> Gaps {
         let faults = faults.iter().map(|fault| (fault.begin_ns, fault.end_ns, Gap::default())).collect();
         Gaps { faults, ..Gaps::default() }
     }
 
-    /// Looks at a line of the history, all of which come in order.
+    /// Processes one line of the history. Lines must arrive in time order.
     pub fn look(&mut self, line: &Line) {
         match (line.is.as_str(), &line.call) {
             ("invoke", Some(call)) if line.client.starts_with('p') => {
@@ -91,7 +91,7 @@ impl Gaps {
         }
     }
 
-    /// The longest gap of each fault, in the order in which they were given.
+    /// The longest gap of each fault, in the order passed to [`Gaps::new`].
     pub fn longest(&self) -> impl Iterator<Item = Gap> + '_ {
         self.faults.iter().map(|(_, _, longest)| longest.clone())
     }

@@ -1,4 +1,4 @@
-//! Which gaps count for which faults.
+//! Tests the attribution of gaps to faults.
 
 use super::*;
 
@@ -9,7 +9,7 @@ fn fault(begin_ms: u64, end_ms: u64) -> Struck {
     Struck { told, kind, begin_ns: begin_ms * MS, end_ns: end_ms * MS, calm: true }
 }
 
-/// Acknowledgements: of which producer, on which partition, when (in ms).
+/// Builds the gaps from acknowledgements given as (producer, partition, time in ms).
 fn gaps(faults: &[Struck], acknowledged: &[(&str, i32, u64)]) -> Gaps {
     let mut gaps = Gaps::new(faults);
     for (op, (client, partition, ms)) in (1u64..).zip(acknowledged) {

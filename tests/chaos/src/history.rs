@@ -1,6 +1,7 @@
-//! One history out of many files: a line at a time, in the order of time, with numbers of operations that no two files share.
+//! Merges history files line by line in time order, and renumbers operations so they are unique across files.
 //!
-//! The form is that of `sim/src/history.rs`, which says what it means; here only time, client and number are looked at.
+//! `sim/src/history.rs` defines the format. The merge reads only the time, the client and the operation
+//! number.
 
 use crate::tools::about;
 use serde::{Deserialize, Serialize};
@@ -11,19 +12,19 @@ use std::fs::File;
 use std::io::{BufRead, BufReader, BufWriter, Write};
 use std::path::{Path, PathBuf};
 
-/// A line, as far as it is of interest.
+/// The fields of a history line that this program uses.
 #[derive(Debug, Deserialize, Serialize)]
 pub struct Line {
-    /// Nanoseconds of the clock that all files share.
+    /// The time in nanoseconds, on the clock that all files share.
     pub t: u64,
-    /// Who.
+    /// The client's name.
     pub client: String,
-    /// Which operation; 0 for none.
+    /// The operation number, or 0 for none.
     #[serde(default)]
     pub op: u64,
     /// `invoke`, `ok`, `fail`, `info` or `note`.
     pub is: String,
-    /// What is asked.
+    /// The request of an `invoke` line.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub call: Option<Box<RawValue>>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -52,13 +53,13 @@ impl Source {
         Ok(source)
     }
 
-    /// Takes the next line, and reads the one behind it.
+    /// Returns the next line and reads the one after it.
     fn step(&mut self) -> Result<Option<Line>, String> {
         self.number += 1;
         let wrong = |why: String| format!("{}, line {}: {why}", self.path.display(), self.number);
         let mut text = String::new();
         self.lines.read_line(&mut text).map_err(|why| wrong(why.to_string()))?;
-        // Without its end: its client was killed while it wrote it.
+        // Ignore a final line without a newline: the client was killed while writing it.
         let next: Option<Line> = match text.strip_suffix('\n') {
             None => None,
             Some(line) => Some(serde_json::from_str(line).map_err(|why| wrong(why.to_string()))?),
@@ -72,7 +73,7 @@ impl Source {
     }
 }
 
-/// Merges files into one, and shows each line to `look` on its way.
+/// Merges files into one, and passes each line to `observe`.
 pub fn merge(from: &[PathBuf], to: &Path, mut look: impl FnMut(&Line)) -> Result<(), String> {
     let mut sources: Vec<Source> = from.iter().map(|path| Source::open(path)).collect::<Result<_, _>>()?;
     let mut out = BufWriter::new(File::create(to).map_err(|why| about(to, why))?);
@@ -81,7 +82,7 @@ pub fn merge(from: &[PathBuf], to: &Path, mut look: impl FnMut(&Line)) -> Result
     let count = sources.len() as u64;
     while let Some(Reverse((_, at))) = heap.pop() {
         let mut line = sources[at].step()?.expect("its time was known");
-        // 0 is nobody's number: it stays.
+        // 0 means no operation, so it is not renumbered.
         if line.op > 0 {
             line.op = line.op * count + at as u64;
         }

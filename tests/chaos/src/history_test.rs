@@ -1,4 +1,4 @@
-//! Lines of several files in the order of time, each operation with a number of its own.
+//! Tests that merged lines are in time order and have unique operation numbers.
 
 use super::*;
 

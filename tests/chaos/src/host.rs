@@ -1,4 +1,5 @@
-//! A host: a network namespace with an address of its own, whose only way out is a device that this program reads and writes.
+//! A host: a network namespace with its own address, connected only through a TUN device that this program
+//! reads and writes.
 
 use crate::fabric::HostId;
 use crate::tools::{command, run};
@@ -8,10 +9,10 @@ use std::path::Path;
 use std::process::Command;
 use tun_rs::{DeviceBuilder, SyncDevice};
 
-/// Largest packet, in bytes: as on Ethernet.
+/// The MTU in bytes, as on Ethernet.
 pub const PACKET_BYTES_MAX: u16 = 1500;
 
-/// A host. It goes when the traces of the run are swept.
+/// A host. It is removed when the run's resources are cleaned up.
 #[derive(Clone, Debug)]
 pub struct Host {
     /// The last byte of its address.
@@ -22,7 +23,7 @@ pub struct Host {
 }
 
 impl Host {
-    /// Makes the namespace, and the device that is the other end of its network.
+    /// Creates the namespace and the TUN device that connects it to the switch.
     pub fn new(traces: &Traces, network: [u8; 3], id: HostId) -> Result<(Host, SyncDevice), String> {
         let [a, b, c] = network;
         let host = Host { id, address: Ipv4Addr::new(a, b, c, id), namespace: traces.namespace(id) };
@@ -39,7 +40,8 @@ impl Host {
         Ok((host, device))
     }
 
-    /// A command that will run on this host; its process is the program itself.
+    /// A command that runs on this host. `nsenter` execs the program, so the child process is the program
+    /// itself.
     pub fn command(&self, program: &Path) -> Command {
         let mut command = Command::new("nsenter");
         command.arg(format!("--net=/run/netns/{}", self.namespace)).arg("--").arg(program);

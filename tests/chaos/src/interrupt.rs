@@ -1,23 +1,23 @@
-//! What ends a run before its time: Ctrl-C, SIGTERM, or a part of the run that has failed. Whoever waits, waits here.
+//! Ends a run early on Ctrl-C, SIGTERM or a failure, and provides interruptible waits.
 
 use signal_hook::consts::{SIGINT, SIGTERM};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-/// How often whoever waits looks.
+/// The polling interval of a wait.
 const LOOK: Duration = Duration::from_millis(20);
 
-/// Shared by all threads of a run.
+/// The stop flags, shared by all threads of a run.
 #[derive(Clone, Debug)]
 pub struct Interrupt {
     signalled: Arc<AtomicBool>,
-    /// Nobody is to begin anything new: the time is up, or something has failed.
+    /// Set when no new fault may start, because time is up or something has failed.
     over: Arc<AtomicBool>,
 }
 
 impl Interrupt {
-    /// From now on signals set it, and end the process no longer.
+    /// Installs handlers, so SIGINT and SIGTERM set a flag instead of terminating the process.
     pub fn install() -> Result<Interrupt, String> {
         let signalled = Arc::new(AtomicBool::new(false));
         for signal in [SIGINT, SIGTERM] {
@@ -26,17 +26,17 @@ impl Interrupt {
         Ok(Interrupt { signalled, over: Arc::new(AtomicBool::new(false)) })
     }
 
-    /// Ends the part of the run that waits by [`Interrupt::pause`].
+    /// Ends the fault phase, and wakes the threads in [`Interrupt::pause`].
     pub fn finish(&self) {
         self.over.store(true, Ordering::SeqCst);
     }
 
-    /// Whether nothing new is to begin.
+    /// Whether the fault phase has ended or a signal has arrived.
     pub fn is_over(&self) -> bool {
         self.over.load(Ordering::SeqCst) || self.signalled.load(Ordering::SeqCst)
     }
 
-    /// An error once a signal has come.
+    /// Returns an error if a signal has arrived.
     pub fn check(&self) -> Result<(), String> {
         match self.signalled.load(Ordering::SeqCst) {
             true => Err("interrupted".to_string()),
@@ -44,7 +44,7 @@ impl Interrupt {
         }
     }
 
-    /// Waits, shorter when nothing new is to begin.
+    /// Sleeps for `time`, or until the fault phase ends.
     pub fn pause(&self, time: Duration) {
         let end = Instant::now() + time;
         while !self.is_over() && Instant::now() < end {
@@ -52,7 +52,7 @@ impl Interrupt {
         }
     }
 
-    /// Looks until something is so, at most so long.
+    /// Polls until `probe` returns true, for at most `timeout`.
     pub fn until(
         &self,
         what: &str,

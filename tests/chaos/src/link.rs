@@ -1,42 +1,42 @@
-//! One direction between two hosts: what a packet that enters it has to go through, as a pure function of time and draws.
+//! Models one direction between two hosts, as a pure function of time and random samples.
 //!
 //! ```text
 //! offer ─▶ cut? lost? full? ─▶ dropped
-//!            └─▶ sent at the link's rate ─▶ under way: delay + jitter, never before the one ahead ─▶ due
+//!            └─▶ sent at the link's rate ─▶ in flight: delay + jitter, in order ─▶ due
 //! ```
 //!
-//! A cut takes along what is under way. Everything else that changes counts for what is under way, too: what waits in a
-//! link that is healed is not held up any longer, and still comes out in order.
+//! Cutting a link drops the packets in flight. Other changes also apply to packets in flight: when a link is
+//! healed, they are delivered without further delay, in order.
 
 use crate::random::MILLION;
 use std::collections::VecDeque;
 use std::num::NonZeroU32;
 use std::time::Duration;
 
-/// Bytes under way on one link. What does not fit is dropped, as a switch does.
+/// The maximum bytes in flight on one link. Further packets are dropped, as in a switch.
 pub const QUEUE_BYTES_MAX: usize = 1024 * 1024;
 
-/// What a link does to packets.
+/// The faults that a link applies to packets.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Condition {
-    /// Nothing passes.
+    /// Whether all packets are dropped.
     pub cut: bool,
-    /// How long each packet is under way, at least.
+    /// The minimum latency of a packet.
     pub delay: Duration,
-    /// And at most so much longer.
+    /// The maximum additional random latency.
     pub jitter: Duration,
-    /// At most so many bytes a second.
+    /// The bandwidth limit in bytes per second.
     pub rate: Option<NonZeroU32>,
-    /// Of a million packets so many are lost.
+    /// The packet loss in parts per million.
     pub loss_ppm: u32,
 }
 
 impl Condition {
-    /// Nothing passes.
+    /// A link that drops all packets.
     pub const CUT: Condition =
         Condition { cut: true, delay: Duration::ZERO, jitter: Duration::ZERO, rate: None, loss_ppm: 0 };
 
-    /// What two disturbances make of a link together: the worst of each.
+    /// Combines two conditions, taking the worse value of each field.
     pub fn and(&self, other: &Condition) -> Condition {
         Condition {
             cut: self.cut || other.cut,
@@ -48,49 +48,49 @@ impl Condition {
     }
 }
 
-/// What became of a packet.
+/// The result of offering a packet to a link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Offered {
-    /// It is under way.
+    /// The packet is in flight.
     Taken,
     /// The link is cut.
     Cut,
-    /// The link has lost it.
+    /// The packet was dropped by random loss.
     Lost,
-    /// Too much is under way.
+    /// The link's queue is full.
     Full,
 }
 
-/// What chance decides about a packet: whether it is lost, and its share of the jitter. Each within [`MILLION`].
+/// The random values that decide a packet's loss and jitter. Each is below [`MILLION`].
 #[derive(Clone, Copy, Debug)]
 pub struct Luck {
-    /// Below the link's loss: lost.
+    /// The packet is lost if this is below the link's `loss_ppm`.
     pub loss: u32,
-    /// Parts per million of the link's jitter.
+    /// The packet's share of the link's jitter, in parts per million.
     pub jitter: u32,
 }
 
-/// A packet under way.
+/// A packet in flight.
 #[derive(Debug)]
 struct UnderWay {
     due: Duration,
     packet: Box<[u8]>,
 }
 
-/// One direction between two hosts. Times are since some moment that all links share.
+/// One direction between two hosts. Times are relative to an origin that all links share.
 #[derive(Debug, Default)]
 pub struct Link {
     condition: Condition,
-    /// In the order in which they came; their due times never descend.
+    /// The packets in arrival order. Their due times never decrease.
     queue: VecDeque<UnderWay>,
-    /// Bytes in the queue, [`QUEUE_BYTES_MAX`] at most.
+    /// The bytes in the queue, at most [`QUEUE_BYTES_MAX`].
     bytes: usize,
-    /// Until then the link is busy sending.
+    /// The time at which the link finishes transmitting the queued packets.
     busy_until: Duration,
 }
 
 impl Link {
-    /// Changes what the link does to packets from now on.
+    /// Changes the link's condition.
     pub fn set(&mut self, now: Duration, condition: Condition) {
         self.condition = condition;
         if condition.cut {
@@ -105,7 +105,7 @@ impl Link {
         self.assert_invariants();
     }
 
-    /// A packet enters.
+    /// Offers a packet to the link.
     pub fn offer(&mut self, now: Duration, packet: &[u8], luck: Luck) -> Offered {
         assert!(luck.loss < MILLION && luck.jitter < MILLION, "parts per million");
         if self.condition.cut {
@@ -127,12 +127,12 @@ impl Link {
         Offered::Taken
     }
 
-    /// When the next packet comes out.
+    /// The delivery time of the next packet.
     pub fn next_due(&self) -> Option<Duration> {
         self.queue.front().map(|next| next.due)
     }
 
-    /// A packet that has come out by now.
+    /// Removes and returns the next packet if it is due.
     pub fn due(&mut self, now: Duration) -> Option<Box<[u8]>> {
         if self.next_due()? > now {
             return None;
@@ -143,7 +143,7 @@ impl Link {
         Some(out.packet)
     }
 
-    /// How long it takes to send so many bytes.
+    /// The transmission time for this many bytes.
     fn sending(&self, bytes: usize) -> Duration {
         match self.condition.rate {
             Some(rate) => Duration::from_nanos(bytes as u64 * 1_000_000_000 / u64::from(rate.get())),

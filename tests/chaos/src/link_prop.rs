@@ -1,5 +1,5 @@
-//! Whatever is done to a link: order is kept, nothing comes out while it is cut or before its time, and what is under way is
-//! bounded and accounted for.
+//! Property test of a link: it keeps packet order, delivers nothing while cut or early, and bounds and
+//! accounts for the bytes in flight.
 
 use super::*;
 use proptest::prelude::*;
@@ -28,7 +28,7 @@ proptest! {
         let mut link = Link::default();
         let mut condition = Condition::default();
         let mut now = Duration::ZERO;
-        // Number, size and earliest time of what must come out, in order.
+        // The number, size and earliest delivery time of each expected packet, in order.
         let mut expected: VecDeque<(u32, usize, Duration)> = VecDeque::new();
         for (number, step) in (0u32..).zip(steps) {
             match step {
@@ -56,7 +56,7 @@ proptest! {
                     if cut {
                         expected.clear();
                     }
-                    // A new condition counts for what is under way.
+                    // A new condition also applies to packets in flight.
                     expected.iter_mut().for_each(|(_, _, earliest)| *earliest = now.min(*earliest));
                 }
                 Step::Wait { us } => now += Duration::from_micros(us),
@@ -69,7 +69,7 @@ proptest! {
                 prop_assert!(earliest <= now);
             }
         }
-        // Healed, it keeps nothing back.
+        // A healed link delivers all remaining packets.
         link.set(now, Condition::default());
         let left = std::iter::from_fn(|| link.due(now)).count();
         prop_assert_eq!(left, expected.len());

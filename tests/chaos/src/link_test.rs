@@ -1,9 +1,9 @@
-//! What each condition does to packets, one by one.
+//! Tests the effect of each link condition on packets.
 
 use super::*;
 
 const NO_LUCK: Luck = Luck { loss: 0, jitter: 0 };
-/// Lost nowhere but where everything is.
+/// A sample that is lost only at 100% loss.
 const LUCKY: Luck = Luck { loss: MILLION - 1, jitter: 0 };
 
 fn ms(ms: u64) -> Duration {

@@ -1,14 +1,14 @@
-//! What the machine has to have. What is missing is named before anything begins.
+//! Checks the machine's prerequisites before a run starts.
 
 use crate::tools::is_there;
 use std::path::Path;
 
-/// Capabilities by their numbers: for devices and namespaces of the network, and for mounts.
+/// The required capabilities and their bit numbers: for network devices and namespaces, and for mounts.
 const CAPABILITIES: &[(u32, &str)] = &[(12, "CAP_NET_ADMIN"), (21, "CAP_SYS_ADMIN")];
 
 const TUN: &str = "/dev/net/tun";
 
-/// An error that names all that is missing.
+/// Returns an error that lists every missing prerequisite.
 pub fn check() -> Result<(), String> {
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
     let mut missing: Vec<String> = lacking(&status).iter().map(|name| format!("{name} (be root)")).collect();
@@ -23,7 +23,7 @@ pub fn check() -> Result<(), String> {
     }
 }
 
-/// The capabilities that a process does not have, by its `/proc/…/status`.
+/// The required capabilities that a process lacks, given its `/proc/…/status`.
 fn lacking(status: &str) -> Vec<&'static str> {
     let effective = status.lines().find_map(|line| line.strip_prefix("CapEff:"));
     let bits = effective.and_then(|bits| u64::from_str_radix(bits.trim(), 16).ok()).unwrap_or(0);

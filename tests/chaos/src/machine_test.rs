@@ -1,4 +1,4 @@
-//! Capabilities as the kernel tells them.
+//! Tests for parsing capabilities.
 
 use super::*;
 

@@ -1,11 +1,11 @@
-//! Chaos on real processes: several release binaries, each on a host of its own, stock clients on another, and faults drawn
-//! from a seed. What the clients did and saw goes to the simulator's own checkers.
+//! Chaos test with real processes. Each broker runs on its own host, stock clients run on another, and a seed
+//! determines the faults. The simulator's checkers validate the clients' history.
 //!
-//! A host is a network namespace, and the network between hosts is a switch in this program (`switch`, `fabric`, `link`),
-//! whose links can be cut, slowed and made lossy, each direction by itself. A disk is a file system of its own (`disk`). `run`
-//! tells the phases. `cargo xtask chaos` builds all that is needed and calls this.
+//! A host is a network namespace. The network is a switch in this program (`switch`, `fabric`, `link`), and
+//! each direction of a link can be cut, slowed or made lossy. Each disk is a separate file system (`disk`).
+//! `run` describes the phases. `cargo xtask chaos` builds the prerequisites and runs this program.
 
-// Processes, devices, files and the wall clock are what this program is about.
+// This program needs real processes, devices, files and the wall clock.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
 
 mod arguments;

@@ -1,9 +1,10 @@
-//! A broker under test: a release binary on a host and a disk of its own, which is killed, stopped, held up and started again.
+//! A broker under test: a release binary with its own host and disk, which can be killed, stopped, paused and
+//! restarted.
 //!
 //! ```text
-//! down ──start──▶ starting ──says "ready"──▶ up ──pause──▶ held up ──resume──▶ up
-//!   ▲                └──────────┬─────────────┴──────────────┘
-//!   └──── kill, or stop ────────┘                  it ends by itself: the run has failed
+//! down ──start──▶ starting ──prints "ready"──▶ up ──pause──▶ paused ──resume──▶ up
+//!   ▲                └──────────┬──────────────┴───────────────┘
+//!   └──── kill or stop ─────────┘                  an unexpected exit fails the run
 //! ```
 
 use crate::disk::Disk;
@@ -17,39 +18,39 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-/// Where a node listens for clients and brokers, and for controllers.
+/// The ports of the broker listener and the controller listener.
 pub const PORTS: (u16, u16) = (9092, 9093);
 
-/// How long a node may take to serve, or to stop in order.
+/// Timeout for a node to start or to shut down cleanly.
 pub const CHANGE_MAX: Duration = Duration::from_secs(60);
 
-/// How much of a log is shown of a node that has failed, in bytes.
+/// The number of bytes shown from the end of a failed node's log.
 const TAIL_BYTES: usize = 4000;
 
-/// What a node that is supervised says when clients are served.
+/// The line that a supervised node prints once it serves clients.
 const READY: &str = "ready";
 
-/// How often whoever waits for a node looks.
+/// The polling interval while waiting for a node.
 const LOOK: Duration = Duration::from_millis(5);
 
 /// A node.
 pub struct Node {
-    /// Where it runs.
+    /// The node's host.
     pub host: Host,
-    /// What it stores on.
+    /// The node's disk.
     pub disk: Disk,
     binary: PathBuf,
     settings: Vec<String>,
-    /// What all of its lives say on standard error.
+    /// The file with the node's stderr, across all restarts.
     log: PathBuf,
-    /// What the present one says on standard output.
+    /// The file with the current process's stdout.
     said: PathBuf,
     child: Option<Child>,
     paused: bool,
 }
 
 impl Node {
-    /// One of these hosts, each of them broker and controller; formats its disk.
+    /// Creates a combined broker and controller on `host`, with `hosts` as the voters, and formats its disk.
     pub fn new(host: &Host, hosts: &[Host], disk: Disk, binary: &Path, files: &Path) -> Result<Node, String> {
         let voters: Vec<String> =
             hosts.iter().map(|host| format!("{}@{}:{}", host.id, host.address, PORTS.1)).collect();
@@ -81,7 +82,7 @@ impl Node {
         Ok(node)
     }
 
-    /// Starts it; it does not serve yet.
+    /// Starts the process without waiting for it to serve.
     pub fn start(&mut self, notes: &Notes) -> Result<(), String> {
         assert!(self.child.is_none(), "node {} runs already", self.host.id);
         let log = File::options().create(true).append(true).open(&self.log);
@@ -90,14 +91,14 @@ impl Node {
         let mut command = self.host.command(&self.binary);
         command.arg("--supervised");
         self.settings.iter().for_each(|setting| _ = command.args(["--set", setting]));
-        // Its standard input ends when this program does; a Ctrl-C is not for it.
+        // Its stdin closes when this program exits. A separate process group shields it from Ctrl-C.
         command.stdin(Stdio::piped()).stdout(said).stderr(log).process_group(0);
         notes.node("starting", self.host.id);
         self.child = Some(command.spawn().map_err(|why| format!("node {}: {why}", self.host.id))?);
         Ok(())
     }
 
-    /// Waits until clients are served.
+    /// Waits until the node serves clients.
     pub fn wait_until_it_serves(&mut self) -> Result<(), String> {
         let end = Instant::now() + CHANGE_MAX;
         while !std::fs::read_to_string(&self.said).is_ok_and(|said| said.trim_end() == READY) {
@@ -110,7 +111,7 @@ impl Node {
         Ok(())
     }
 
-    /// An error if it has ended by itself.
+    /// Returns an error if the process has exited unexpectedly.
     pub fn check(&mut self) -> Result<(), String> {
         let Some(child) = &mut self.child else { return Ok(()) };
         match child.try_wait() {
@@ -120,12 +121,12 @@ impl Node {
         }
     }
 
-    /// Whether there is a process.
+    /// Whether the node has a process.
     pub fn is_up(&self) -> bool {
         self.child.is_some()
     }
 
-    /// SIGKILL. What it wrote is in the page cache.
+    /// Sends SIGKILL. Unsynced writes survive in the page cache.
     pub fn kill(&mut self, notes: &Notes) -> Result<(), String> {
         self.check()?;
         let mut child = self.child.take().expect("whoever kills it knows that it runs");
@@ -135,13 +136,13 @@ impl Node {
         Ok(())
     }
 
-    /// SIGSTOP: it does nothing any more, and its connections stay.
+    /// Sends SIGSTOP. The process is suspended, but its connections stay open.
     pub fn pause(&mut self) -> Result<(), String> {
         self.paused = true;
         self.signal(Signal::STOP)
     }
 
-    /// SIGCONT. Whether it was held up is no matter.
+    /// Sends SIGCONT if the node is paused.
     pub fn resume(&mut self) -> Result<(), String> {
         match std::mem::take(&mut self.paused) {
             true => self.signal(Signal::CONT),
@@ -149,7 +150,7 @@ impl Node {
         }
     }
 
-    /// SIGTERM, and waits for the end, which must be an orderly one.
+    /// Sends SIGTERM and waits for a clean shutdown.
     pub fn stop(&mut self, notes: &Notes) -> Result<(), String> {
         self.signal(Signal::TERM)?;
         let end = Instant::now() + CHANGE_MAX;

@@ -1,4 +1,5 @@
-//! The program's own part of the history: what was done to the nodes, and to the topics. Its form is that of `sim/src/history.rs`.
+//! Records this program's part of the history: its actions on nodes and topics. `sim/src/history.rs` defines
+//! the format.
 
 use crate::tools::about;
 use rustix::time::{ClockId, clock_gettime};
@@ -8,36 +9,36 @@ use std::io::Write;
 use std::path::Path;
 use std::sync::Mutex;
 
-/// Nanoseconds of the clock that all programs of this machine share.
+/// The machine's monotonic clock in nanoseconds, which all processes share.
 pub fn now_ns() -> u64 {
     let now = clock_gettime(ClockId::Monotonic);
     now.tv_sec as u64 * 1_000_000_000 + now.tv_nsec as u64
 }
 
-/// Lines of one file, sorted by time.
+/// A history file, written in time order.
 pub struct Notes {
-    /// The file, and how many operations it holds.
+    /// The file and its number of operations.
     file: Mutex<(File, u64)>,
 }
 
 impl Notes {
-    /// Begins the file.
+    /// Creates the file.
     pub fn new(path: &Path) -> Result<Notes, String> {
         let file = File::create(path).map_err(|why| about(path, why))?;
         Ok(Notes { file: Mutex::new((file, 0)) })
     }
 
-    /// Something was done to a node: `killed`, `stopped`, `starting`.
+    /// Records an action on a node: `killed`, `stopped` or `starting`.
     pub fn node(&self, what: &str, node: u8) {
         self.line("nemesis", |_| json!({"op": 0, "is": "note", "note": {what: {"broker": node}}}));
     }
 
-    /// A round of reading everything begins (`read_all`) or ends (`read_done`).
+    /// Records the start (`read_all`) or end (`read_done`) of a full read of all topics.
     pub fn round(&self, what: &str, round: usize) {
         self.line("nemesis", |_| json!({"op": 0, "is": "note", "note": {what: {"round": round}}}));
     }
 
-    /// An operation begins; its number.
+    /// Records the start of an operation and returns its number.
     pub fn invoke(&self, call: &Value) -> u64 {
         let mut number = 0;
         self.line("admin", |operations| {
@@ -48,7 +49,7 @@ impl Notes {
         number
     }
 
-    /// It is done.
+    /// Records that an operation succeeded.
     pub fn done(&self, number: u64) {
         self.line("admin", |_| json!({"op": number, "is": "ok", "reply": "done"}));
     }

@@ -1,6 +1,6 @@
-//! What is done when: an endless stream of faults that follows from the seed and the number of nodes alone.
+//! The fault schedule: an endless sequence that depends only on the seed and the node count.
 //!
-//! Where two nodes may be disturbed at once there are two such streams, side by side, each a *lane* of its own.
+//! If two nodes may have faults at once, two such sequences run in parallel. Each is called a *lane*.
 
 use crate::fabric::HostId;
 use crate::fault::{Fault, Reach, Whom};
@@ -8,20 +8,20 @@ use crate::random::Stream;
 use std::num::NonZeroU32;
 use std::time::Duration;
 
-/// How many topics there are, each with as many partitions as there are nodes.
+/// The number of topics. Each has one partition per node.
 pub const TOPICS: u32 = 2;
 
-/// Nothing is done for at most so long between two faults.
+/// The maximum pause between two faults.
 const PAUSE_MS_MAX: u32 = 8_000;
 
-/// One fault and the time before it.
+/// One fault and the pause before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Step {
-    /// Nothing is done for so long.
+    /// The pause before the fault.
     pub pause: Duration,
-    /// Then this.
+    /// The fault.
     pub fault: Fault,
-    /// For so long.
+    /// The fault's duration.
     pub lasts: Duration,
 }
 
@@ -31,7 +31,7 @@ pub struct Plan {
     nodes: u8,
 }
 
-/// How many nodes may be disturbed at once: fewer than half.
+/// The number of nodes that may have a fault at once: the largest minority.
 pub fn lanes(nodes: u8) -> u8 {
     nodes.saturating_sub(1) / 2
 }
@@ -59,7 +59,7 @@ impl Plan {
         Whom::Leader { topic: self.random.below(TOPICS), partition: self.random.below(u32::from(self.nodes)) }
     }
 
-    /// A duration in milliseconds.
+    /// A random duration between `min` and `max` milliseconds.
     fn ms(&mut self, min: u32, max: u32) -> Duration {
         Duration::from_millis(self.random.between(min, max).into())
     }
@@ -67,7 +67,7 @@ impl Plan {
     fn slow(&mut self) -> Fault {
         let (whom, delay) = (self.whom(), self.ms(10, 200));
         let jitter = delay * self.random.below(100) / 100;
-        // From what a busy producer needs to what nobody notices.
+        // The rates range from about what a busy producer needs to effectively unlimited.
         let rate = match self.random.chance(500_000) {
             true => NonZeroU32::new(1 << self.random.between(18, 23)),
             false => None,
@@ -75,7 +75,7 @@ impl Plan {
         Fault::Slow { whom, delay, jitter, rate }
     }
 
-    /// A fault and how long it lasts.
+    /// A random fault and its duration.
     fn fault(&mut self) -> (Fault, Duration) {
         match self.random.below(100) {
             0..20 => (Fault::Kill(self.leader()), self.ms(0, 10_000)),

@@ -1,4 +1,4 @@
-//! The same seed gives the same faults; each of them is possible, and every kind comes.
+//! Tests that the schedule is deterministic, valid, and includes every kind of fault.
 
 use super::*;
 use std::collections::BTreeMap;

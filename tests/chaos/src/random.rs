@@ -1,7 +1,7 @@
-//! Random numbers from a seed and a name, so that each part of a run has a stream of its own: one fault more or less
-//! leaves every other draw as it was.
+//! Random number streams derived from a seed and a name. Each part of a run has its own stream, so adding a
+//! fault does not change other parts' samples.
 
-/// One million: the unit of every probability here.
+/// The denominator of every probability in this crate.
 pub const MILLION: u32 = 1_000_000;
 
 /// A stream of random numbers: SplitMix64.
@@ -32,7 +32,7 @@ impl Stream {
         z ^ (z >> 31)
     }
 
-    /// A number in `0..below`, which must not be zero. The bias is below one in four thousand million.
+    /// A number in `0..below`. `below` must not be zero. The bias is below one in four billion.
     pub fn below(&mut self, below: u32) -> u32 {
         assert!(below > 0, "a choice among nothing");
         ((u128::from(self.draw()) * u128::from(below)) >> 64) as u32

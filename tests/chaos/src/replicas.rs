@@ -1,19 +1,19 @@
-//! Whether the replicas of a partition are the same bytes, once all of their nodes have stopped.
+//! Checks that the replicas of a partition are byte-identical after all nodes have stopped.
 //!
-//! Compared is the log as a whole, whatever files it is cut into, from the highest start of all replicas on.
+//! The comparison ignores segment boundaries and begins at the highest start offset of any replica.
 
 use crate::tools::about;
 use std::fs::File;
 use std::io::{BufReader, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 
-/// Bytes that are compared at once.
+/// The number of bytes compared at a time.
 const PIECE_BYTES: usize = 256 * 1024;
 
-/// The head of a batch: its first offset, and the length of what follows the head.
+/// The size of a batch's base offset and length fields.
 const HEAD_BYTES: usize = 12;
 
-/// Compares the logs in these directories, all of which have to be there; how many bytes each has.
+/// Compares the logs in these directories, which must all exist. Returns the bytes compared per log.
 pub fn compare(directories: &[PathBuf]) -> Result<u64, String> {
     let mut logs: Vec<Log> =
         directories.iter().map(|directory| Log::open(directory)).collect::<Result<_, _>>()?;
@@ -43,10 +43,10 @@ pub fn compare(directories: &[PathBuf]) -> Result<u64, String> {
     }
 }
 
-/// A log, read from its start on.
+/// A sequential reader of a log.
 struct Log {
     directory: PathBuf,
-    /// The first offset of the first segment.
+    /// The base offset of the first segment.
     start: u64,
     bytes: Box<dyn Read>,
 }
@@ -90,7 +90,7 @@ impl Log {
         }
     }
 
-    /// Reads as much as there is room for, less at the end only.
+    /// Fills the buffer, or reads fewer bytes at the end of the log.
     fn fill(&mut self, room: &mut [u8]) -> Result<usize, String> {
         let mut filled = 0;
         while filled < room.len() {

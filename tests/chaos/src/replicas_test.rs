@@ -1,4 +1,4 @@
-//! Logs that are the same bytes, whatever files they are in, and logs that are not.
+//! Tests the comparison of identical and differing logs.
 
 use super::*;
 use tempfile::TempDir;
@@ -9,7 +9,7 @@ fn batch(offset: u64, bytes: &[u8]) -> Vec<u8> {
     [&offset.to_be_bytes()[..], &length, bytes].concat()
 }
 
-/// A log's directory: segments by their first offset.
+/// Creates a log directory from segments and their base offsets.
 fn log(segments: &[(u64, &[Vec<u8>])]) -> TempDir {
     let directory = tempfile::tempdir().expect("a directory");
     std::fs::write(directory.path().join("00000000000000000000.index"), b"no log").expect("a file");

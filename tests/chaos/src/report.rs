@@ -1,35 +1,35 @@
-//! What a run has shown, as a table for people.
+//! Formats the results of a run as a human-readable table.
 
 use crate::gaps::Gap;
 use crate::strike::Struck;
 use std::collections::BTreeMap;
 use std::fmt;
 
-/// What was measured.
+/// The results of a run.
 #[derive(Debug, Default)]
 pub struct Report {
-    /// Which run it was: seed, nodes, minutes, clients.
+    /// The run's seed, node count, duration and clients.
     pub title: String,
     /// Records acknowledged to all producers.
     pub acknowledged: u64,
-    /// Records that producers have given up on.
+    /// Records that producers failed to deliver.
     pub client_errors: u64,
-    /// Bytes of which all replicas are the same.
+    /// Bytes verified to be identical on all replicas.
     pub compared_bytes: u64,
-    /// The longest gap that began in no fault's time, in nanoseconds.
+    /// The longest gap that began outside any fault, in nanoseconds.
     pub elsewhere_ns: u64,
     /// Each fault, and its longest gap.
     pub faults: Vec<(Struck, Gap)>,
-    /// Which producer is whose, a line each.
+    /// One line per producer, with its library and topic.
     pub producers: Vec<String>,
-    /// What the checkers said.
+    /// The checkers' output.
     pub verdict: String,
-    /// Why the run has failed, if it has.
+    /// The reason for the failure, if the run failed.
     pub failure: Option<String>,
 }
 
 impl Report {
-    /// Every fault in the order in which they began, with its longest gap; then who the producers are.
+    /// Lists every fault in start order with its longest gap, followed by the producers.
     pub fn timeline(&self) -> String {
         let mut faults: Vec<_> = self.faults.iter().collect();
         faults.sort_by_key(|(fault, _)| fault.begin_ns);
@@ -46,7 +46,7 @@ fn ms(ns: u64) -> u64 {
     (ns + 500_000) / 1_000_000
 }
 
-/// Median and maximum of gaps, in whole milliseconds.
+/// Formats the count, median and maximum of gaps, in whole milliseconds.
 fn figures(mut gaps_ns: Vec<u64>) -> String {
     gaps_ns.sort_unstable();
     match gaps_ns.last() {

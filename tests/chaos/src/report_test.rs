@@ -1,4 +1,4 @@
-//! Figures of a kind of fault, and what stands at the end.
+//! Tests the report's per-fault statistics and its last line.
 
 use super::*;
 

@@ -1,11 +1,11 @@
-//! A run from its beginning to its verdict.
+//! The phases of a run.
 //!
 //! ```text
-//! form the cluster ─▶ clients under faults ─▶ all healed: at rest within a minute ─▶ producers drain ─▶ read everything
-//!      ─▶ stop all nodes ─▶ all replicas the same bytes ─▶ one history of all that was done and seen ─▶ the checkers
+//! form the cluster ─▶ run clients under faults ─▶ heal: in sync within a minute ─▶ drain producers
+//!     ─▶ read all topics ─▶ stop all nodes ─▶ compare replicas ─▶ merge histories ─▶ run the checkers
 //! ```
 //!
-//! Whatever fails ends the phases; the history of what there was is judged all the same.
+//! A failure skips the remaining phases, but the history so far is still checked.
 
 use crate::arguments::Arguments;
 use crate::clients::{self, Client, Errand, Library, Programs};
@@ -26,19 +26,19 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-/// The topics by name, and whether they promise durability. A kill leaves the page cache: both keep everything.
+/// The topics, and whether each one fsyncs. The page cache survives a kill, so neither may lose records.
 const TOPICS: [(&str, bool); plan::TOPICS as usize] = [("durable", true), ("page-cache", false)];
 
-/// How long the cluster may take to form, and to come to rest once nothing is done to it any more.
+/// Timeout for the cluster to form, and to recover after the last fault.
 const REST_MAX: Duration = Duration::from_secs(60);
 
-/// How long clients may take to begin.
+/// Timeout for the clients to start.
 const BEGIN_MAX: Duration = Duration::from_secs(60);
 
-/// Members of a group that reads the first topic.
+/// The size of the group that consumes the first topic.
 const MEMBERS: usize = 3;
 
-/// How often the clients and nodes are looked after.
+/// The interval between checks of the clients and nodes.
 const LOOK: Duration = Duration::from_millis(100);
 
 /// One run.
@@ -46,18 +46,18 @@ pub struct Run<'a> {
     arguments: &'a Arguments,
     interrupt: Interrupt,
     programs: Programs,
-    /// Where its files are.
+    /// The directory for the run's files.
     files: PathBuf,
     producers: Vec<Client>,
     watchers: Vec<Client>,
-    /// What clients that have ended have written down.
+    /// The history files of finished clients.
     histories: Vec<PathBuf>,
     struck: Vec<Struck>,
     report: Report,
 }
 
 impl<'a> Run<'a> {
-    /// Prepares the folder for its files: what an earlier run of the same seed has left there goes.
+    /// Creates the run's directory, deleting any files from an earlier run with the same seed.
     pub fn new(arguments: &'a Arguments, interrupt: Interrupt, files: PathBuf) -> Result<Run<'a>, String> {
         if files.exists() {
             std::fs::remove_dir_all(&files).map_err(|why| about(&files, why))?;
@@ -84,7 +84,7 @@ impl<'a> Run<'a> {
         Ok(Run { arguments, interrupt, programs, files, producers, watchers, histories, struck, report })
     }
 
-    /// All of it. What was found is in the report.
+    /// Runs all phases and returns the report.
     pub fn go(mut self, traces: &Traces) -> Result<Report, String> {
         let names: Vec<&str> = TOPICS.iter().map(|(name, _)| *name).collect();
         let Arguments { nodes, seed, binary, .. } = self.arguments;
@@ -122,7 +122,7 @@ impl<'a> Run<'a> {
         self.rest(cluster)
     }
 
-    /// As many as there are nodes, so that each leads one at first.
+    /// One partition per node, so each node initially leads one.
     fn partitions(&self) -> u32 {
         self.arguments.nodes.into()
     }
@@ -136,14 +136,14 @@ impl<'a> Run<'a> {
             let partitions = cluster.partitions();
             std::thread::sleep(LOOK);
             told = format!("{partitions:?}");
-            // Clients that name a group have had `__consumer_offsets` created besides.
+            // `__consumer_offsets` also exists if a client has used a group.
             let is_whole = |all: Vec<Partition>| all.len() >= expected && all.iter().all(Partition::is_whole);
             Ok(partitions.is_ok_and(is_whole))
         });
         settled.map_err(|why| format!("the cluster does not come to rest: {why}: {told}"))
     }
 
-    /// Of each library a producer and a consumer that reads along, in each topic; and members of a group.
+    /// Starts a producer and a tailing consumer for each library and topic, and the group members.
     fn begin(&mut self, cluster: &Cluster) -> Result<(), String> {
         let libraries = self.arguments.clients.clone();
         let pairs = libraries.iter().flat_map(|library| TOPICS.map(|(topic, _)| (*library, topic)));
@@ -156,7 +156,7 @@ impl<'a> Run<'a> {
             self.producers.push(self.programs.start(cluster, &produce, &self.files)?);
         }
         if libraries.contains(&Library::Java) {
-            // The only one that tells in which generation they are.
+            // Only the Java client exposes the group generation.
             for number in 1..=MEMBERS {
                 let (topic, _) = TOPICS[0];
                 let (library, partitions) = (Library::Java, self.partitions());
@@ -172,7 +172,7 @@ impl<'a> Run<'a> {
         })
     }
 
-    /// Faults, as long as the run lasts. Whoever ends by itself meanwhile ends all of it.
+    /// Injects faults for the configured duration. An unexpected exit of a node or client ends the run.
     fn disturb(&mut self, cluster: &Cluster) -> Result<(), String> {
         let (interrupt, Arguments { seed, nodes, .. }) = (self.interrupt.clone(), self.arguments);
         let nemesis = Nemesis { cluster, interrupt: &interrupt, began_ns: now_ns() };
@@ -202,7 +202,7 @@ impl<'a> Run<'a> {
         outcome.and_then(|()| interrupt.check())
     }
 
-    /// Producers wait for what is unanswered and end, then the consumers that read along.
+    /// Stops the producers once their outstanding records complete, then the tailing consumers.
     fn drain(&mut self) -> Result<(), String> {
         println!("producers drain");
         self.producers.iter_mut().for_each(Client::tell_to_end);
@@ -222,7 +222,7 @@ impl<'a> Run<'a> {
         }
     }
 
-    /// Each library reads everything.
+    /// Reads all topics with each library.
     fn read(&mut self, cluster: &Cluster) -> Result<(), String> {
         for (at, library) in self.arguments.clients.iter().enumerate() {
             let (library, partitions, number) = (*library, self.partitions(), at + 1);
@@ -239,13 +239,13 @@ impl<'a> Run<'a> {
         Ok(())
     }
 
-    /// Stops all nodes, and compares what they have stored.
+    /// Stops all nodes and compares their logs.
     fn compare(&mut self, cluster: &Cluster) -> Result<(), String> {
         println!("comparing replicas");
         self.rest(cluster)?;
         let partitions = cluster.partitions()?;
         cluster.stop()?;
-        // Of a compacted topic each node keeps something else.
+        // Skip `__consumer_offsets`, because each replica is compacted independently.
         let whole = |partition: &&Partition| TOPICS.iter().any(|(topic, _)| *topic == partition.topic);
         for partition in partitions.iter().filter(whole) {
             self.report.compared_bytes += replicas::compare(&cluster.directories(partition))?;
@@ -253,7 +253,7 @@ impl<'a> Run<'a> {
         Ok(())
     }
 
-    /// Makes one history of all there is, measures it, and has it judged.
+    /// Merges the histories, measures the gaps and runs the checkers.
     fn judge(&mut self) -> Result<(), String> {
         self.histories.push(self.files.join("nodes.jsonl"));
         let history = self.files.join("history.jsonl");
@@ -276,7 +276,7 @@ impl<'a> Run<'a> {
         }
     }
 
-    /// Writes the report. The other files of a run that has succeeded go.
+    /// Writes the report. After a successful run, deletes the other files.
     fn write(&self) -> Result<(), String> {
         if self.report.failure.is_none() {
             for entry in std::fs::read_dir(&self.files).map_err(|why| about(&self.files, why))?.flatten() {

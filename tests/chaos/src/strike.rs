@@ -1,4 +1,5 @@
-//! Faults at work: each is done to whoever it finds, lasts, and is undone whatever happens meanwhile.
+//! Injects faults: resolves each target, applies the fault for its duration, and heals it even if the run is
+//! interrupted.
 
 use crate::claims::Claim;
 use crate::cluster::Cluster;
@@ -11,39 +12,39 @@ use crate::plan::Step;
 use crate::topics::Partition;
 use std::time::Duration;
 
-/// How long a rolling restart waits for a node to be in sync again before it takes the next one.
+/// How long a rolling restart waits for a node to rejoin the ISR before it continues with the next node.
 const IN_SYNC_MAX: Duration = Duration::from_secs(30);
 
-/// How often it is asked.
+/// The polling interval for the ISR.
 const LOOK: Duration = Duration::from_millis(100);
 
-/// A fault that was done and undone.
+/// A fault that was injected and healed.
 #[derive(Clone, Debug)]
 pub struct Struck {
-    /// What was done when, for people.
+    /// A human-readable description with the start time.
     pub told: String,
-    /// The row of the report that it belongs to.
+    /// The report row that it belongs to.
     pub kind: String,
-    /// When it began.
+    /// The injection time.
     pub begin_ns: u64,
-    /// When it was undone.
+    /// The time when it was healed.
     pub end_ns: u64,
-    /// Every partition had a leader and nobody was behind when it began.
+    /// Whether every partition had a leader and a full ISR at injection time.
     pub calm: bool,
 }
 
-/// Who does it, and where it is told.
+/// The fault injector.
 pub struct Nemesis<'a> {
-    /// To whom.
+    /// The target cluster.
     pub cluster: &'a Cluster,
-    /// When nothing new is to begin.
+    /// Signals that no new fault may start.
     pub interrupt: &'a Interrupt,
-    /// When the run began.
+    /// The start time of the run.
     pub began_ns: u64,
 }
 
 impl Nemesis<'_> {
-    /// Follows a lane's plan until nothing new is to begin.
+    /// Executes a lane's plan until the fault phase ends.
     pub fn follow(&self, plan: impl Iterator<Item = Step>) -> Result<Vec<Struck>, String> {
         let mut struck = Vec::new();
         for step in plan {
@@ -53,7 +54,7 @@ impl Nemesis<'_> {
             }
             let done = self.strike(&step);
             if done.is_err() {
-                // Nobody else is to begin anything either.
+                // Stop the other lanes too.
                 self.interrupt.finish();
             }
             struck.push(done?);
@@ -77,7 +78,7 @@ impl Nemesis<'_> {
         if let Some(whom) = step.fault.whom() {
             let (found, whom) = self.cluster.find(whom, &partitions);
             let claim = self.cluster.claim(found);
-            // Whoever was meant is disturbed already: it is just a node.
+            // If the intended target already had a fault, report its substitute as a plain node.
             let whom = if claim.node == found { whom } else { Whom::Node(claim.node) };
             struck = begun(step.fault.kind(whom), Some(&claim));
             self.disturb(&step.fault, claim.node, step.lasts)?;
@@ -89,7 +90,7 @@ impl Nemesis<'_> {
         Ok(struck)
     }
 
-    /// Does it to a node, waits, and undoes it.
+    /// Applies a fault to a node, waits, and heals it.
     fn disturb(&self, fault: &Fault, node: HostId, lasts: Duration) -> Result<(), String> {
         let cluster = self.cluster;
         match *fault {
@@ -113,7 +114,7 @@ impl Nemesis<'_> {
                 self.weather(links, Condition::CUT, lasts)
             }
             Fault::OneWay(from, to) => {
-                // Another node may suffer than was drawn.
+                // The source may be a substitute that equals the planned destination.
                 let to = if to == node { from } else { to };
                 self.weather(vec![(node, to)], Condition::CUT, lasts)
             }
@@ -162,7 +163,7 @@ impl Nemesis<'_> {
             self.start(claim.node)?;
             drop(claim);
             let whole = || Ok(self.interrupt.is_over() || self.is_in_sync(node));
-            // Another lane's fault may keep it behind for longer: no failure of this one.
+            // A timeout is not a failure, because another lane's fault may keep the node out of the ISR.
             let _ = self.interrupt.until("in sync again", IN_SYNC_MAX, whole);
         }
         Ok(())

@@ -1,11 +1,11 @@
-//! The switch between the hosts: threads that carry packets from device to device, through the links of a [`Fabric`].
+//! The switch between the hosts: threads that move packets between devices through the links of a [`Fabric`].
 //!
 //! ```text
-//! device of a ─▶ reader of a ─▶ fabric ─▶ device of b        what is due at once
-//!                                 └─────▶ deliverer ─▶ device of b        what is under way for a while
+//! device a ─▶ reader a ─▶ fabric ─▶ device b                   packets due immediately
+//!                           └─────▶ deliverer ─▶ device b      delayed packets
 //! ```
 //!
-//! The threads end with the process, or when their namespaces are removed.
+//! The threads exit with the process, or when their namespaces are removed.
 
 use crate::fabric::{Fabric, HostId};
 use crate::host::PACKET_BYTES_MAX;
@@ -15,10 +15,10 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 use tun_rs::SyncDevice;
 
-/// How long the deliverer sleeps when nothing is under way: it is woken when something is.
+/// How long the deliverer sleeps when no packet is in flight. A new packet wakes it.
 const IDLE: Duration = Duration::from_secs(60);
 
-/// The switch. Clones are the same one.
+/// A handle to the switch. Clones share it.
 #[derive(Clone)]
 pub struct Switch {
     shared: Arc<Shared>,
@@ -26,14 +26,14 @@ pub struct Switch {
 
 struct Shared {
     fabric: Mutex<Fabric>,
-    /// Something is due sooner than the deliverer knew.
+    /// Signalled when a packet is due before the deliverer's wake-up time.
     sooner: Condvar,
     devices: BTreeMap<HostId, SyncDevice>,
     began: Instant,
 }
 
 impl Switch {
-    /// Begins to carry packets between these devices; all links are sound.
+    /// Starts forwarding packets between these devices, with all links healthy.
     pub fn start(network: [u8; 3], devices: BTreeMap<HostId, SyncDevice>, seed: u64) -> Switch {
         let hosts: Vec<HostId> = devices.keys().copied().collect();
         let fabric = Mutex::new(Fabric::new(network, &hosts, seed));
@@ -47,7 +47,7 @@ impl Switch {
         Switch { shared }
     }
 
-    /// Changes what the link from one host to another does.
+    /// Sets the condition of the link from one host to another.
     pub fn set(&self, from: HostId, to: HostId, condition: Condition) {
         let mut fabric = self.shared.fabric();
         fabric.set(self.shared.now(), from, to, condition);
@@ -64,7 +64,7 @@ impl Shared {
         self.fabric.lock().expect("a thread that panics ends the process")
     }
 
-    /// Takes what a host sends, until its device is gone.
+    /// Reads a host's packets until its device is removed.
     fn read(&self, from: HostId) {
         let device = &self.devices[&from];
         let mut packet = [0; PACKET_BYTES_MAX as usize];
@@ -79,7 +79,7 @@ impl Shared {
         }
     }
 
-    /// Hands over what comes due later.
+    /// Delivers delayed packets when they are due.
     fn deliver(&self) {
         let mut fabric = self.fabric();
         loop {
@@ -89,10 +89,10 @@ impl Shared {
         }
     }
 
-    /// Hands over what is due. Under the lock, so that nobody overtakes.
+    /// Delivers the packets that are due. The caller holds the lock, which prevents reordering.
     fn hand_over(&self, fabric: &mut Fabric) {
         while let Some((to, packet)) = fabric.due(self.now()) {
-            // A host that doesn't take it, because its device is down, has lost it.
+            // If the device is down, the packet is lost.
             let _ = self.devices[&to].send(&packet);
         }
     }

@@ -1,9 +1,9 @@
-//! Programs of the machine (`ip`, `mount`, `mkfs.ext4`, the binary's own commands), run to their end.
+//! Runs external programs (`ip`, `mount`, `mkfs.ext4`, the binary's subcommands) to completion.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-/// Runs a command to its end; what it printed, or what it complained about.
+/// Runs a command and returns its stdout, or an error with its stderr.
 pub fn run(command: &mut Command) -> Result<String, String> {
     let output = command.stdin(Stdio::null()).output().map_err(|why| format!("{}: {why}", words(command)))?;
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
@@ -20,19 +20,19 @@ pub fn command(program: &str, arguments: &[&str]) -> Command {
     command
 }
 
-/// The command as one would type it.
+/// Formats a command line for messages.
 fn words(command: &Command) -> String {
     let arguments = command.get_args().map(|argument| argument.to_string_lossy().into_owned());
     let program = command.get_program().to_string_lossy().into_owned();
     std::iter::once(program).chain(arguments).collect::<Vec<_>>().join(" ")
 }
 
-/// `why`, of a file.
+/// Prefixes an error with a path.
 pub fn about(path: &Path, why: impl std::fmt::Display) -> String {
     format!("{}: {why}", path.display())
 }
 
-/// Whether a program can be found.
+/// Whether a program is on the `PATH` or in an sbin directory.
 pub fn is_there(program: &str) -> bool {
     let folders = std::env::var_os("PATH").unwrap_or_default();
     let mut folders: Vec<PathBuf> = std::env::split_paths(&folders).collect();

@@ -1,30 +1,30 @@
-//! What the binary's own command line tells of topics: who leads each partition, who holds it, who is in sync.
+//! Parses the output of `tidemark topics describe`: each partition's leader, replicas and ISR.
 
 use crate::fabric::HostId;
 
-/// One partition as it is told.
+/// The description of one partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Partition {
     /// Its topic.
     pub topic: String,
-    /// Which of the topic's.
+    /// The partition index.
     pub index: u32,
-    /// Who leads it.
+    /// The leader, if any.
     pub leader: Option<HostId>,
-    /// Who holds it.
+    /// The replicas.
     pub replicas: Vec<HostId>,
-    /// Who of them is in sync.
+    /// The ISR.
     pub in_sync: Vec<HostId>,
 }
 
 impl Partition {
-    /// It is led, and nobody is behind.
+    /// Whether the partition has a leader and a full ISR.
     pub fn is_whole(&self) -> bool {
         self.leader.is_some() && self.in_sync.len() == self.replicas.len()
     }
 }
 
-/// Reads what `tidemark topics describe` prints.
+/// Parses the output of `tidemark topics describe`.
 pub fn parse(told: &str) -> Result<Vec<Partition>, String> {
     let lines = told.lines().filter(|line| line.starts_with('\t'));
     lines.map(|line| partition(line).ok_or_else(|| format!("not a partition: {line}"))).collect()

@@ -1,4 +1,4 @@
-//! What the command prints, as it prints it.
+//! Tests for parsing the output of `tidemark topics describe`.
 
 use super::*;
 

@@ -1,29 +1,31 @@
-//! What a run leaves on the machine while it lasts: namespaces, mounts, processes, a directory. All of it carries the number
-//! of this process in its name, so that one sweep finds it: at the end, on a panic (which ends the process, so that no
-//! destructor would run), and at the start of the next run, when this one was killed.
+//! Cleans up a run's resources: namespaces, mounts, processes and a directory.
+//!
+//! Their names contain this process's ID, so one cleanup finds them all. It runs at the end, on a panic
+//! (which aborts without running destructors), and at the start of the next run if this one was killed.
 
 use crate::tools::{command, run};
 use rustix::process::{Pid, Signal, kill_process};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-/// What every name begins with; the number of the process follows.
+/// The prefix of every name. The process ID follows it.
 const PREFIX: &str = "tidemark-chaos-";
 
-/// How long killed processes may take to be gone.
+/// Timeout for killed processes to exit.
 const GONE_MAX: Duration = Duration::from_secs(10);
 
-/// Where namespaces have their names.
+/// The directory of named network namespaces.
 const NAMESPACES: &str = "/run/netns";
 
-/// The names of this process. Dropped, what has them is removed.
+/// Names this run's resources, and removes them on drop.
 pub struct Traces {
-    /// The directory that the run's own directory is in.
+    /// The parent of the run's directory.
     parent: PathBuf,
 }
 
 impl Traces {
-    /// Removes what earlier runs have left that were killed, and makes sure that this one leaves nothing.
+    /// Removes the resources of earlier runs that were killed, and installs a panic hook that cleans up this
+    /// run.
     pub fn begin(parent: &Path) -> Result<Traces, String> {
         std::fs::create_dir_all(parent).map_err(|why| format!("{}: {why}", parent.display()))?;
         let parent = parent.canonicalize().map_err(|why| format!("{}: {why}", parent.display()))?;
@@ -48,12 +50,12 @@ impl Traces {
         self.parent.join(name(std::process::id()))
     }
 
-    /// What a namespace of this run is called.
+    /// The name of a host's namespace.
     pub fn namespace(&self, host: u8) -> String {
         format!("{}-{host}", name(std::process::id()))
     }
 
-    /// What a device of this run is called: the kernel allows 15 bytes.
+    /// The name of a host's device. The kernel allows 15 bytes.
     pub fn device(&self, host: u8) -> String {
         format!("tmc{}h{host}", std::process::id())
     }
@@ -69,13 +71,13 @@ fn name(pid: u32) -> String {
     format!("{PREFIX}{pid}")
 }
 
-/// The process that a name belongs to.
+/// The process ID in a resource name.
 fn owner(name: &str) -> Option<u32> {
     let digits = name.strip_prefix(PREFIX)?.split('-').next()?;
     digits.parse().ok()
 }
 
-/// Processes that have left something and are gone.
+/// The IDs of dead processes that have left resources behind.
 fn left_behind(parent: &Path) -> Vec<u32> {
     let mut found: Vec<u32> = [parent, Path::new(NAMESPACES)]
         .iter()
@@ -88,8 +90,8 @@ fn left_behind(parent: &Path) -> Vec<u32> {
     found
 }
 
-/// Whether a run with this number is under way. The number of a process that has ended may belong to another program, or to
-/// nobody but a parent that has not looked yet.
+/// Whether a chaos run with this process ID is active. The ID may have been reused by another program, or may
+/// belong to a zombie.
 fn runs(pid: u32) -> bool {
     let told = std::fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
     let ours = format!("{pid} ({})", PREFIX.trim_end_matches('-'));
@@ -101,7 +103,7 @@ fn names(folder: &Path) -> Vec<String> {
     entries.flatten().map(|entry| entry.file_name().to_string_lossy().into_owned()).collect()
 }
 
-/// Removes everything that carries this number. What can't be removed is told and left.
+/// Removes all resources of this process ID, and reports those that cannot be removed.
 fn sweep(parent: &Path, pid: u32) {
     let tell = |outcome: Result<String, String>| {
         if let Err(why) = outcome {
@@ -123,13 +125,13 @@ fn sweep(parent: &Path, pid: u32) {
     for namespace in &namespaces {
         tell(run(&mut command("ip", &["netns", "del", namespace])));
     }
-    // A directory that still has something mounted in it keeps it.
+    // Do not delete a directory that still contains a mount.
     if mounts(pid).is_empty() && directory.exists() {
         tell(std::fs::remove_dir_all(&directory).map(|()| String::new()).map_err(|why| why.to_string()));
     }
 }
 
-/// Kills what runs in a namespace. True once there is nothing more.
+/// Kills the processes in a namespace. Returns true if there were none.
 fn kill_all(namespace: &str) -> bool {
     let told = run(&mut command("ip", &["netns", "pids", namespace])).unwrap_or_default();
     let pids: Vec<Pid> = told.lines().filter_map(|line| Pid::from_raw(line.trim().parse().ok()?)).collect();
@@ -139,11 +141,11 @@ fn kill_all(namespace: &str) -> bool {
     pids.is_empty()
 }
 
-/// What is mounted below a directory of this number, wherever that is.
+/// The mount points under any directory named for this process ID.
 fn mounts(pid: u32) -> Vec<String> {
     let (table, name) = (std::fs::read_to_string("/proc/self/mounts").unwrap_or_default(), name(pid));
     let points = table.lines().filter_map(|line| line.split(' ').nth(1));
-    // The table writes a space as its number.
+    // The mount table escapes a space as an octal code.
     let points = points.map(|point| point.replace("\\040", " "));
     points.filter(|point| Path::new(point).iter().any(|part| part == name.as_str())).collect()
 }

@@ -1,4 +1,4 @@
-//! Names tell whose they are.
+//! Tests for finding the resources of dead runs.
 
 use super::*;
 
@@ -13,7 +13,7 @@ fn a_name_tells_its_owner() {
 #[test]
 fn what_a_process_has_left_that_is_gone_is_found() {
     let parent = tempfile::tempdir().expect("a directory");
-    // Beyond what the kernel gives out.
+    // Larger than any process ID that the kernel assigns.
     let gone = u32::MAX;
     for name in [name(gone), name(std::process::id()), "else".to_string()] {
         std::fs::create_dir(parent.path().join(name)).expect("a directory");
@@ -26,6 +26,6 @@ fn what_a_process_has_left_that_is_gone_is_found() {
 
 #[test]
 fn only_a_run_is_taken_for_a_run() {
-    // This test's own process has another name.
+    // The test process has a different name.
     assert!(!runs(std::process::id()) && !runs(1) && !runs(u32::MAX));
 }

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use std::sync::LazyLock;
 use tidemark_wire_tests::schema::{self, Schema};
 
-/// What a request changes. It decides what the test waits for afterwards, and whether a case can continue after
-/// the brokers have responded differently.
+/// The state that a request changes. It determines what the test waits for afterwards, and whether a case can
+/// continue after the responses differ.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Effect {
     /// Nothing that a later request can observe.
@@ -70,7 +70,7 @@ pub const APIS: &[(&str, Effect)] = &[
 
 static SCHEMAS: LazyLock<BTreeMap<String, Schema>> = LazyLock::new(|| schema::load("clients"));
 
-/// What this request changes.
+/// The state that this request changes.
 pub fn effect(step: &Step) -> Effect {
     let body = &step.body;
     if body["ValidateOnly"] == true || body["validateOnly"] == true {

@@ -1,4 +1,4 @@
-//! Which differences the comparison reports, and where it stops.
+//! Tests which differences the comparison reports, and where it stops.
 
 use super::*;
 use serde_json::json;

@@ -1,4 +1,4 @@
-//! The two brokers: runs a case on both, and reads from them what the generators need to know.
+//! Runs a case on both brokers, and reads the API versions and configs that the generators need.
 
 use crate::apis::{self, APIS};
 use crate::areas::{Catalog, Config};

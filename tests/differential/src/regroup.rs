@@ -12,7 +12,7 @@ pub const ID: &str = "repeated-entries";
 pub const APIS: &[&str] =
     &["DescribeGroups", "Fetch", "ListOffsets", "OffsetCommit", "OffsetDelete", "OffsetFetch", "Produce"];
 
-/// What the normalisation appends to the key of an entry that is not the first with its key.
+/// The suffix that normalisation appends to a repeated key.
 pub const AGAIN: &str = " again";
 
 /// The fields that hold the partitions of a topic.

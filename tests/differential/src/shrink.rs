@@ -8,11 +8,11 @@ use crate::case::Step;
 use serde_json::Value;
 use std::time::{Duration, Instant};
 
-/// The time for one case. After it, the smallest case so far is the result.
+/// The time limit for shrinking one case. When it expires, the smallest case so far is the result.
 const TIME_MAX: Duration = Duration::from_secs(20);
 
-/// Fields that stay. Without the first two, a request could disable a broker or throttle the test. The others keep
-/// the result readable.
+/// Fields that are never removed. Without the first two, a request could disable a broker or throttle the
+/// test. The others keep the result readable.
 const KEPT: &[&str] = &[
     "ValidateOnly",
     "EntityName",

@@ -1,4 +1,4 @@
-//! The shrinker on a difference that needs one earlier request and one field.
+//! Tests the shrinker on a difference that needs one earlier request and one field.
 
 use super::*;
 use serde_json::json;

@@ -1,9 +1,9 @@
-//! Who is tested: Apache Kafka or Tidemark, on as many nodes and with the same settings.
+//! The cluster under test: Apache Kafka or Tidemark, with the same node count and settings.
 
 use std::fmt;
 use tidemark_tests::{Broker, Peers, root};
 
-/// One of the two.
+/// The broker implementation under test.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Side {
     Kafka,
@@ -19,17 +19,17 @@ impl fmt::Display for Side {
     }
 }
 
-/// Nodes that serve. Dropped, they are killed, and their directories removed.
+/// A running cluster. Dropping it kills the nodes and removes their directories.
 pub(crate) enum Cluster {
     Kafka(Peers),
     Tidemark(Vec<Broker>),
 }
 
-/// What a node of Tidemark's is told that is alone: what [`Peers`] tell theirs.
+/// Settings for a single Tidemark node, matching those that [`Peers`] gives a single Kafka node.
 const ALONE: [&str; 2] = ["node.id=0", "advertised.listeners=PLAINTEXT://127.0.0.1:{port}"];
 
 impl Cluster {
-    /// Starts it; in settings `{id}` stands for a node's own id.
+    /// Starts the cluster. `{id}` in a setting is replaced by the node ID.
     pub(crate) fn start(side: Side, nodes: usize, settings: &[&str]) -> Result<Cluster, String> {
         let started = match (side, nodes) {
             (Side::Kafka, _) => Peers::start(nodes, settings).map(Cluster::Kafka),
@@ -51,7 +51,7 @@ impl Cluster {
         addresses.join(",")
     }
 
-    /// The same for clients with a password. Tidemark asks nobody for one: they find its only listeners there.
+    /// `bootstrap.servers` for SASL clients. Tidemark has no SASL, so it returns its plaintext listeners.
     pub(crate) fn secured(&self) -> String {
         match self {
             Cluster::Kafka(peers) => peers.secured_addresses().join(","),
@@ -60,7 +60,7 @@ impl Cluster {
     }
 }
 
-/// The version of Apache Kafka, and of its tools.
+/// The version of Apache Kafka and its tools.
 pub(crate) fn kafka_version() -> String {
     let pom = std::fs::read_to_string(root().join("tests/kafka-tools/pom.xml")).expect("a project file");
     // The first version is the project's own.

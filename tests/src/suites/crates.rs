@@ -1,22 +1,23 @@
-//! Crates as their authors publish them, with the tests that they ship.
+//! Fetches published crates together with their tests.
 
 use crate::process::done;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// Cargo itself. This workspace's flags, which are for its simulator, are not for others.
+/// A cargo command without this workspace's `RUSTFLAGS`, which are only for the simulator.
 pub(crate) fn cargo() -> Command {
     let mut command = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     command.env("RUSTFLAGS", "");
     command
 }
 
-/// A copy of a folder of a crate's source, or of all of it (`.`), in `to`. Cargo fetches it from wherever it is configured to.
+/// Copies one folder of a crate's source, or all of it (`.`), to `to`. Cargo fetches the crate from its
+/// configured registry.
 pub(crate) fn copy(name: &str, version: &str, folder: &str, to: &Path) -> Result<(), String> {
     let above = to.parent().expect("a folder below target");
     let project = above.join("fetch");
     let written = std::fs::create_dir_all(&project).and_then(|()| {
-        // It has a workspace of its own: else cargo would look for it in the one around it.
+        // `[workspace]` stops cargo from treating the project as a member of the enclosing workspace.
         let manifest = format!(
             "[package]\nname = \"fetch\"\nversion = \"0.0.0\"\nedition = \"2024\"\n[lib]\npath = \"lib.rs\"\n\
              [dependencies]\n{name} = \"={version}\"\n[workspace]\n"
@@ -27,17 +28,19 @@ pub(crate) fn copy(name: &str, version: &str, folder: &str, to: &Path) -> Result
     written.map_err(|why| format!("{}: {why}", project.display()))?;
     let metadata = done(cargo().args(["metadata", "--format-version=1", "--quiet"]).current_dir(&project))?;
     let source = source(&metadata, name, version).ok_or_else(|| format!("cargo has not fetched {name}"))?;
-    // What an earlier copy left that was cut short.
+    // Remove the remains of an interrupted copy.
     let _ = std::fs::remove_dir_all(to);
     done(Command::new("cp").arg("-R").arg(source.join(folder)).arg(to))?;
-    // Its authors' compiler need not be here, and the versions that they have locked for it need not build with this workspace's.
+    // The crate's pinned toolchain may not be installed, and the versions locked for it may not build with
+    // this workspace's toolchain.
     if std::fs::remove_file(to.join("rust-toolchain.toml")).is_ok() {
         let _ = std::fs::remove_file(to.join("Cargo.lock"));
     }
     Ok(())
 }
 
-/// The folder of a crate in what `cargo metadata` tells. It has the crate's name and version, and more where that has build metadata.
+/// Finds a crate's folder in the output of `cargo metadata`. The folder name is the crate's name and version,
+/// followed by any build metadata.
 fn source(metadata: &str, name: &str, version: &str) -> Option<PathBuf> {
     let manifests = metadata.split("\"manifest_path\":\"").skip(1).filter_map(|rest| rest.split('"').next());
     let mut folders = manifests.filter_map(|manifest| Path::new(manifest).parent());

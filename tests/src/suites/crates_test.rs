@@ -1,4 +1,4 @@
-//! What is read of cargo's metadata.
+//! Tests for parsing `cargo metadata` output.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! The tests of franz-go's client, out of its Go module.
+//! Runs franz-go's client tests from its Go module.
 
 use crate::process::{Ended, done};
 use crate::suite::{Case, Outcome, Outcomes, Part, Suite};
@@ -10,10 +10,10 @@ pub(crate) const SUITE: Suite = Suite { name: "franz-go", version: "franz-go 1.2
 
 const MODULE: &str = "github.com/twmb/franz-go@v1.22.2";
 
-/// How long a test may take; the longest move records through three groups.
+/// Timeout per test. The longest tests move records through three groups.
 const LIMIT: Duration = Duration::from_secs(900);
 
-/// Those that ask a broker for something. There are three times as many that don't.
+/// The tests that use a broker. Three times as many do not.
 const TESTS: &[&str] = &[
     "Test848RegexBrokerResolves",
     "TestAddRemovePartitions",
@@ -73,7 +73,7 @@ fn case(test: &'static str, program: &Path) -> Case {
             let mut command = Command::new(&program);
             command.args(["-test.v", "-test.run", &format!("^{test}$")]);
             command.env("KGO_SEEDS", cluster.bootstrap()).env("KGO_TEST_RF", "3");
-            // A tenth of what is usual: the machine is the same for brokers and clients.
+            // A tenth of the default, because brokers and clients share one machine.
             command.env("KGO_TEST_RECORDS", "50000");
             command.env("KGO_TEST_SCRAM_SEEDS", cluster.secured());
             command.env("KGO_TEST_SCRAM", "tester:tester-secret");
@@ -84,7 +84,8 @@ fn case(test: &'static str, program: &Path) -> Case {
     }
 }
 
-/// Lines such as `    --- PASS: TestGroupETL/range (6.12s)`; where the test itself is not told of, it has failed.
+/// Parses lines such as `    --- PASS: TestGroupETL/range (6.12s)`. The top-level test has failed if no line
+/// reports it.
 fn outcomes(test: &str, ended: &Ended) -> Outcomes {
     let mut outcomes = Outcomes::from([(test.to_string(), Outcome::Failed)]);
     for line in ended.said.lines() {

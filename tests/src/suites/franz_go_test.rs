@@ -1,4 +1,4 @@
-//! What is read of `go test -v`.
+//! Tests for parsing `go test -v` output.
 
 use super::*;
 

@@ -1,4 +1,5 @@
-//! Apache Kafka's own tools that test clients and brokers: what its system tests are made of. Each is one test, told by what it prints.
+//! Runs the tools that Apache Kafka's system tests are built from. Each run is one test, and its output
+//! decides the result.
 
 use crate::cluster::kafka_version;
 use crate::process::Ended;
@@ -10,22 +11,22 @@ use tidemark_tests::kafka_tools;
 pub(crate) const SUITE: Suite =
     Suite { name: "kafka-tools", version: "Apache Kafka's kafka-tools 4.3.0", prepare };
 
-/// How long a tool may take.
+/// Timeout per tool.
 const LIMIT: Duration = Duration::from_secs(120);
 
 /// A run of a tool.
 struct Tool {
     name: &'static str,
     class: &'static str,
-    /// `BROKERS` stands for their addresses.
+    /// The arguments. `BROKERS` is replaced by the broker addresses.
     arguments: &'static str,
-    /// It says this when all went well.
+    /// Text that a successful run prints.
     says: &'static str,
-    /// It doesn't say this then.
+    /// Text that a successful run does not print.
     never_says: &'static str,
 }
 
-/// In this order: later ones read what earlier ones have written.
+/// The order matters: later tools read records that earlier tools wrote.
 const TOOLS: &[Tool] = &[
     Tool {
         name: "BrokerApiVersionsCommand",

@@ -1,4 +1,5 @@
-//! kafka-python's integration tests, out of its source distribution, with the compression libraries that they can use.
+//! Runs kafka-python's integration tests from its source distribution, with its optional compression
+//! libraries.
 
 use crate::cluster::kafka_version;
 use crate::process::{Ended, done};
@@ -11,14 +12,14 @@ pub(crate) const SUITE: Suite = Suite { name: "kafka-python", version: "kafka-py
 
 const VERSION: &str = "3.0.13";
 
-/// How long the tests of a file may take; each of them has a limit of its own.
+/// Timeout per test file. Each test also has its own timeout.
 const LIMIT: Duration = Duration::from_secs(1800);
 
-/// Those that a broker can be named to.
+/// The test files that can use an external broker.
 const FILES: [&str; 3] =
     ["test_admin_integration.py", "test_consumer_integration.py", "test_producer_integration.py"];
 
-/// What its authors start a broker with, as far as tests depend on it: they want four partitions, and sessions of three seconds.
+/// The upstream broker settings that the tests depend on: four partitions, and sessions of three seconds.
 const SETTINGS: &[&str] = &[
     "num.partitions=4",
     "offsets.topic.num.partitions=2",
@@ -26,7 +27,7 @@ const SETTINGS: &[&str] = &[
     "group.initial.rebalance.delay.ms=0",
 ];
 
-/// Stands in for a file of the tests' that is not distributed: how they would start brokers.
+/// Replaces the test module that starts brokers, which the source distribution omits.
 const SERVICE: &str = "\"\"\"The broker runs already.\"\"\"
 
 
@@ -46,7 +47,7 @@ class SpawnedService:
 fn prepare(kept: &Path) -> Result<Vec<Part>, String> {
     let (environment, source) = (kept.join("venv"), kept.join(format!("kafka_python-{VERSION}")));
     let python = environment.join("bin/python3");
-    // Written last: it says that everything is there.
+    // This file is written last, so it marks a complete setup.
     let service = source.join("test/service.py");
     if !service.is_file() {
         done(Command::new("python3").args(["-m", "venv", "--clear"]).arg(&environment))?;
@@ -61,7 +62,7 @@ fn prepare(kept: &Path) -> Result<Vec<Part>, String> {
         done(pip().args(["download", "--no-deps", "--no-binary", ":all:", &distribution]))?;
         let archive = format!("kafka_python-{VERSION}.tar.gz");
         done(Command::new("tar").args(["-xzf", &archive]).current_dir(kept))?;
-        // Python's own package `test` would come first.
+        // Without this file, Python's own `test` package would take precedence.
         let written = std::fs::write(source.join("test/__init__.py"), "");
         let written = written.and_then(|()| std::fs::write(&service, SERVICE));
         written.map_err(|why| format!("{}: {why}", service.display()))?;
@@ -79,7 +80,7 @@ fn case(file: &'static str, python: &Path, source: &Path) -> Case {
             command.args(["-B", "-m", "pytest", "-v", "--timeout=120", "--timeout-method=signal"]);
             command.arg(format!("test/integration/{file}")).current_dir(&source);
             command.env("KAFKA_URI", format!("kafka://{}", cluster.bootstrap()));
-            // The second would be a folder of Apache Kafka's; any will do.
+            // `KAFKA_ROOT` should be a Kafka installation, but any directory works.
             command.env("KAFKA_VERSION", kafka_version()).env("KAFKA_ROOT", &source);
             command
         }),
@@ -88,7 +89,8 @@ fn case(file: &'static str, python: &Path, source: &Path) -> Case {
     }
 }
 
-/// Lines such as `test/integration/test_x.py::test_y[gzip] PASSED [ 10%]`. One that can't be cleaned up after has a second line.
+/// Parses lines such as `test/integration/test_x.py::test_y[gzip] PASSED [ 10%]`. A test whose teardown fails
+/// has a second line.
 fn outcomes(ended: &Ended) -> Outcomes {
     let mut outcomes = Outcomes::new();
     for line in ended.said.lines() {

@@ -1,4 +1,4 @@
-//! What is read of pytest's output.
+//! Tests for parsing pytest output.
 
 use super::*;
 

@@ -1,7 +1,8 @@
-//! librdkafka's own test runner, out of the crate that carries its source. It needs a C++ compiler, make and RapidJSON's headers.
+//! Runs librdkafka's test runner, built from the crate that bundles its source. It needs a C++ compiler, make
+//! and RapidJSON's headers.
 //!
-//! Tests that need no broker are left out, and so are those that its authors know to fail. Each number is a process of its own: a test
-//! that fails can take all that run beside it with it.
+//! Tests that need no broker, or that are known to fail upstream, are excluded. Each test number runs in its
+//! own process, because a failing test can abort the whole runner.
 
 use crate::cluster::{Cluster, kafka_version};
 use crate::crates;
@@ -20,11 +21,11 @@ pub(crate) const SUITE: Suite =
 
 const CRATE: (&str, &str) = ("rdkafka-sys", "4.10.0");
 
-/// How long the tests of a number may take. They have limits of their own, which are shorter.
+/// Timeout per test number. The tests have their own, shorter timeouts.
 const LIMIT: Duration = Duration::from_secs(600);
 
-/// What its authors start brokers with. The last one is Kafka's default, not Tidemark's: some tests count on it that members that come
-/// together begin together.
+/// The upstream broker settings. The last is Kafka's default but not Tidemark's: some tests expect members
+/// that join together to be in the same first rebalance.
 const SETTINGS: &[&str] = &[
     "num.partitions=4",
     "default.replication.factor=3",
@@ -33,7 +34,7 @@ const SETTINGS: &[&str] = &[
     "group.initial.rebalance.delay.ms=3000",
 ];
 
-/// The same for tests that want no topics to be created by themselves.
+/// The settings for tests that need automatic topic creation disabled.
 const SETTINGS_NO_AUTO_CREATE: &[&str] = &[
     "num.partitions=4",
     "default.replication.factor=3",
@@ -43,10 +44,10 @@ const SETTINGS_NO_AUTO_CREATE: &[&str] = &[
     "auto.create.topics.enable=false",
 ];
 
-/// The numbers of those.
+/// The numbers of the tests that need automatic topic creation disabled.
 const NO_AUTO_CREATE: [&str; 3] = ["0045", "0107", "0111"];
 
-/// Commands of Apache Kafka's that tests call, and their classes.
+/// The Apache Kafka scripts that tests call, and their classes.
 const COMMANDS: [(&str, &str); 3] = [
     ("kafka-run-class.sh", ""),
     ("kafka-topics.sh", "org.apache.kafka.tools.TopicCommand"),
@@ -72,10 +73,10 @@ fn prepare(kept: &Path) -> Result<Vec<Part>, String> {
 fn build(source: &Path) -> Result<(), String> {
     crates::copy(CRATE.0, CRATE.1, "librdkafka", source)?;
     done(Command::new(source.join("configure")).current_dir(source))?;
-    // Its Makefile.config names the option either way.
+    // Check config.h, because Makefile.config mentions the option whether or not it is enabled.
     let made = fs::read_to_string(source.join("config.h")).unwrap_or_default();
     if !made.contains("#define WITH_RAPIDJSON 1") {
-        // Tests that read statistics would be skipped, and nobody would notice.
+        // Without RapidJSON, tests that read statistics would be skipped silently.
         let _ = fs::remove_dir_all(source);
         return Err("librdkafka's tests need RapidJSON's headers (Debian: rapidjson-dev)".to_string());
     }
@@ -83,7 +84,7 @@ fn build(source: &Path) -> Result<(), String> {
     done(Command::new("make").args(["-C", "tests", "build"]).current_dir(source)).map(drop)
 }
 
-/// A folder that looks like Apache Kafka's own to tests that call its commands.
+/// Creates a directory laid out like a Kafka installation, for tests that call its scripts.
 fn commands(home: &Path) -> Result<(), String> {
     kafka_tools().ok_or("librdkafka's tests need Apache Kafka's tools")?;
     let written = || -> std::io::Result<()> {
@@ -104,7 +105,7 @@ fn commands(home: &Path) -> Result<(), String> {
     written().map_err(|why| format!("{}: {why}", home.display()))
 }
 
-/// The numbers of all tests that are not to be run by hand only, by the names of their files.
+/// The numbers of all tests except the manual ones, taken from the file names.
 fn numbers(tests: &Path) -> Result<BTreeSet<String>, String> {
     let files = fs::read_dir(tests).map_err(|why| format!("{}: {why}", tests.display()))?;
     let names = files.flatten().map(|file| file.file_name().to_string_lossy().into_owned());
@@ -134,18 +135,19 @@ fn command(number: &str, scenario: &str, tests: &Path, kafka: &Path, cluster: &C
     );
     fs::write(&settings, text).expect("a file below target");
     let mut command = Command::new(tests.join("test-runner"));
-    // Quick, none that is local, one at a time.
+    // Quick mode, no local tests, one test at a time.
     command.args(["-Q", "-L", "-p1", "-s", scenario]).current_dir(tests);
     command.env("TESTS", number).env("RDKAFKA_TEST_CONF", settings).env("KAFKA_PATH", kafka);
     command.env("TEST_KAFKA_VERSION", kafka_version()).env("BROKERS", cluster.bootstrap());
     let libraries = [PathBuf::from("../src"), PathBuf::from("../src-cpp")];
     command.env("LD_LIBRARY_PATH", std::env::join_paths(libraries).expect("no colons"));
-    // It would wait longer, and say so.
+    // With `CI` set, the runner extends its timeouts and prints a notice.
     command.env_remove("CI");
     command
 }
 
-/// A test tells when it begins, and when it has passed or has been skipped. One that fails may take the process with it.
+/// Parses the runner's output. A test reports when it starts, and when it passes or is skipped. A failing
+/// test may abort the process.
 fn outcomes(ended: &Ended) -> Outcomes {
     let mut outcomes = Outcomes::new();
     for line in ended.said.lines() {
@@ -163,7 +165,7 @@ fn outcomes(ended: &Ended) -> Outcomes {
             outcomes.insert(name.to_string(), outcome);
         }
     }
-    // What tests leave behind is noticed when all of them have ended.
+    // The runner detects leaks only after all tests have finished.
     if !ended.well && !outcomes.values().any(|outcome| *outcome == Outcome::Failed) {
         outcomes.values_mut().for_each(|outcome| *outcome = Outcome::Failed);
     }

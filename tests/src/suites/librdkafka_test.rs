@@ -1,4 +1,4 @@
-//! What is read of the test runner's output.
+//! Tests for parsing the output of librdkafka's test runner.
 
 use super::*;
 

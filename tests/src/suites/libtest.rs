@@ -1,4 +1,4 @@
-//! Integration tests of a crate, each of them as a program of its own, so that one that hangs or crashes takes no other with it.
+//! Runs a crate's integration tests, each in its own process, so a hang or crash affects only one test.
 
 use crate::cluster::Cluster;
 use crate::crates::{self, cargo};
@@ -8,13 +8,13 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
-/// How long a test may take.
+/// Timeout per test.
 const LIMIT: Duration = Duration::from_secs(180);
 
-/// What tests find in their environment.
+/// Returns the environment variables for the tests.
 pub(crate) type Environment = fn(&Cluster) -> Vec<(&'static str, String)>;
 
-/// Fetches and builds the tests of a crate, and lists those that `wanted` says yes to.
+/// Fetches and builds a crate's tests, and lists those that `wanted` accepts.
 pub(crate) fn cases(
     name: &str,
     version: &str,
@@ -28,7 +28,7 @@ pub(crate) fn cases(
     if !manifest.is_file() {
         crates::copy(name, version, ".", &package)?;
         let text = std::fs::read_to_string(&manifest).map_err(told)?;
-        // Else cargo would look for it in the workspace around it.
+        // `[workspace]` stops cargo from treating the crate as a member of the enclosing workspace.
         std::fs::write(&manifest, text + "\n[workspace]\n").map_err(told)?;
     }
     let mut build = cargo();
@@ -64,19 +64,19 @@ fn case(program: &Path, test: &str, package: &Path, environment: Environment) ->
 fn outcome(ended: &Ended) -> Outcome {
     match (ended.well, ended.said.contains("test result: ok. 1 passed")) {
         (true, true) => Outcome::Passed,
-        // It is marked to be ignored.
+        // The test is marked `#[ignore]`.
         (true, false) => Outcome::Skipped,
         (false, _) => Outcome::Failed,
     }
 }
 
-/// The name of a test program without the hash that cargo gives it.
+/// The name of a test binary without cargo's hash suffix.
 fn stem(program: &Path) -> String {
     let name = program.file_name().unwrap_or_default().to_string_lossy();
     name.rsplit_once('-').map_or(&*name, |(stem, _)| stem).to_string()
 }
 
-/// The programs that cargo has built, by its messages.
+/// The test binaries listed in cargo's JSON messages.
 fn programs(messages: &str) -> Vec<PathBuf> {
     let rests = messages.split("\"executable\":\"").skip(1);
     rests.filter_map(|rest| rest.split('"').next()).map(PathBuf::from).collect()

@@ -1,4 +1,4 @@
-//! What is read of cargo's messages and of a test program's output.
+//! Tests for parsing cargo's messages and test binary output.
 
 use super::*;
 

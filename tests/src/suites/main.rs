@@ -1,9 +1,9 @@
-//! The tests that others ship with their clients: of those that Apache Kafka passes three times out of three, how many pass on
-//! Tidemark?
+//! Runs the clients' own test suites, and counts how many of the tests that Apache Kafka passes three times
+//! out of three also pass on Tidemark.
 //!
-//! `cargo xtask conformance suites` runs this. Each suite comes from its registry, is built below `target`, and is run on fresh
-//! clusters, of Apache Kafka first. What became of each test is kept in `tests/conformance/suites`, and what that comes to in
-//! `tests/conformance/SUITES.md`.
+//! `cargo xtask conformance suites` runs this binary. Each suite is fetched from its registry, built under
+//! `target`, and run on fresh clusters, Apache Kafka first. Per-test results are stored in
+//! `tests/conformance/suites`, and the summary in `tests/conformance/SUITES.md`.
 
 // Runs other programs.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
@@ -31,7 +31,7 @@ use suite::Suite;
 use tidemark_tests::root;
 use wish::Wish;
 
-/// What there is, in the order of the table.
+/// All suites, in table order.
 const SUITES: &[Suite] = &[
     librdkafka::SUITE,
     franz_go::SUITE,
@@ -79,12 +79,12 @@ fn run(wish: &Wish) -> Result<(), String> {
     }
 }
 
-/// Where the results of a suite are kept.
+/// The results file of a suite.
 fn file(suite: &Suite) -> PathBuf {
     root().join("tests/conformance/suites").join(suite.name).with_extension("tsv")
 }
 
-/// Runs a suite on Apache Kafka as often as is still wanted, then once on Tidemark.
+/// Runs a suite on Apache Kafka until it has the requested number of rounds, then once on Tidemark.
 fn measure(suite: &Suite, wish: &Wish) -> Result<(), String> {
     let kept = root().join("target/suites").join(suite.name);
     std::fs::create_dir_all(&kept).map_err(|why| format!("{}: {why}", kept.display()))?;

@@ -1,4 +1,4 @@
-//! Programs with a time limit, which end with everything that they have started.
+//! Runs programs with a timeout, and kills their child processes afterwards.
 
 use std::fs::File;
 use std::os::unix::process::CommandExt;
@@ -6,15 +6,15 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-/// How a program has ended.
+/// The result of running a program.
 pub(crate) struct Ended {
-    /// In time, with exit code 0.
+    /// Whether it exited with code 0 before the timeout.
     pub(crate) well: bool,
-    /// What it said, on both streams.
+    /// Its stdout and stderr.
     pub(crate) said: String,
 }
 
-/// Runs a program, and kills it when time is up. What it says is kept in a file.
+/// Runs a program and kills it on timeout. Its output is saved to `file`.
 pub(crate) fn run(command: &mut Command, limit: Duration, file: &Path) -> Result<Ended, String> {
     let told = |why: std::io::Error| format!("{}: {why}", file.display());
     let said = File::create(file).map_err(told)?;
@@ -27,7 +27,7 @@ pub(crate) fn run(command: &mut Command, limit: Duration, file: &Path) -> Result
         std::thread::sleep(Duration::from_millis(20));
         status = child.try_wait().map_err(told)?;
     }
-    // Also where it has ended: others of its group may not have.
+    // Kill the process group even if the program has exited, because its children may still be running.
     let group = format!("-{}", child.id());
     let _ = Command::new("kill").args(["-KILL", "--", &group]).stderr(Stdio::null()).status();
     let _ = child.wait();
@@ -36,7 +36,7 @@ pub(crate) fn run(command: &mut Command, limit: Duration, file: &Path) -> Result
     Ok(Ended { well, said: String::from_utf8_lossy(&said).into_owned() })
 }
 
-/// Runs a program that has to end well, and returns its standard output. An error has the end of what it complained of.
+/// Runs a program that must succeed and returns its stdout. The error includes the last lines of stderr.
 pub(crate) fn done(command: &mut Command) -> Result<String, String> {
     let output = command.stdin(Stdio::null()).output().map_err(|why| format!("{command:?}: {why}"))?;
     if output.status.success() {

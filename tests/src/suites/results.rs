@@ -1,7 +1,8 @@
-//! What became of each test of a suite, in a file that is committed: so it is known what Apache Kafka does without asking it again.
+//! Stores the per-test results of a suite in a committed file, so Apache Kafka need not be run again.
 //!
-//! Three lines say which suite, which Apache Kafka and which Tidemark; then there is a line for each test: its name, how often it
-//! passed on Apache Kafka, and what became of it on Tidemark (`-`: not run, or not told of). Tabs divide them.
+//! Three header lines give the versions of the suite, Apache Kafka and Tidemark. Each further line has three
+//! tab-separated fields: the test name, the number of passes on Apache Kafka, and the outcome on Tidemark
+//! (`-` if not run or not reported).
 
 use crate::suite::{Outcome, Outcomes};
 use std::collections::BTreeMap;
@@ -10,47 +11,47 @@ use std::path::Path;
 /// The results of a suite.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Results {
-    /// The suite's own.
+    /// The suite's version.
     pub(crate) version: String,
-    /// Apache Kafka's.
+    /// The Apache Kafka version.
     kafka: String,
-    /// How often Apache Kafka has run all tests.
+    /// The number of complete runs on Apache Kafka.
     pub(crate) rounds: u32,
-    /// Of Tidemark.
+    /// The Tidemark commit.
     pub(crate) commit: String,
     tests: BTreeMap<String, Test>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Test {
-    /// How often it passed on Apache Kafka.
+    /// The number of passes on Apache Kafka.
     passed: u32,
     tidemark: Option<Outcome>,
 }
 
-/// How many tests there are, and how many of them pass.
+/// The total and passing test counts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Score {
     pub(crate) tests: usize,
-    /// On Apache Kafka, each time.
+    /// The tests that pass on Apache Kafka in every round.
     pub(crate) kafka: usize,
-    /// Of those, on Tidemark.
+    /// The subset of those that pass on Tidemark.
     pub(crate) tidemark: usize,
 }
 
 impl Results {
-    /// Nothing is known yet.
+    /// Creates empty results.
     pub(crate) fn new(version: &str, kafka: &str) -> Results {
         let (version, kafka) = (version.to_string(), kafka.to_string());
         Results { version, kafka, rounds: 0, commit: "-".to_string(), tests: BTreeMap::new() }
     }
 
-    /// Whether what is known of Apache Kafka holds for these versions.
+    /// Whether the Apache Kafka results were recorded with these versions.
     pub(crate) fn is_of(&self, version: &str, kafka: &str) -> bool {
         self.version == version && self.kafka == kafka
     }
 
-    /// Counts another round of Apache Kafka. What is skipped there is no test of a broker.
+    /// Adds a round on Apache Kafka. Tests skipped there do not test a broker, so they are ignored.
     pub(crate) fn add_round(&mut self, outcomes: &Outcomes) {
         self.rounds += 1;
         for (name, outcome) in outcomes.iter().filter(|(_, outcome)| **outcome != Outcome::Skipped) {
@@ -59,7 +60,7 @@ impl Results {
         }
     }
 
-    /// Notes what became of the tests on Tidemark.
+    /// Records the outcomes on Tidemark.
     pub(crate) fn set(&mut self, commit: &str, outcomes: &Outcomes) {
         self.commit = commit.to_string();
         for (name, test) in &mut self.tests {
@@ -74,14 +75,14 @@ impl Results {
         Score { tests: self.tests.len(), kafka: kafka.len(), tidemark }
     }
 
-    /// The tests that pass on Apache Kafka each time, and not on Tidemark.
+    /// The tests that always pass on Apache Kafka but do not pass on Tidemark.
     pub(crate) fn differences(&self) -> impl Iterator<Item = &str> {
         let rounds = self.rounds;
         let differs = move |test: &Test| test.passed == rounds && test.tidemark != Some(Outcome::Passed);
         self.tests.iter().filter(move |(_, test)| differs(test)).map(|(name, _)| name.as_str())
     }
 
-    /// Reads them from their file, if there is one.
+    /// Reads the results file, if it exists.
     pub(crate) fn read(path: &Path) -> Result<Option<Results>, String> {
         match std::fs::read_to_string(path) {
             Ok(text) => {

@@ -1,4 +1,4 @@
-//! What counts, and that nothing is lost in the file.
+//! Tests for scoring and for the results file format.
 
 use super::*;
 

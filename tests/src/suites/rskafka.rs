@@ -1,4 +1,4 @@
-//! The integration tests of the crate rskafka, a client without any C.
+//! Runs the integration tests of rskafka, a pure Rust client.
 
 use crate::libtest;
 use crate::suite::{Part, Suite};
@@ -7,7 +7,7 @@ use std::path::Path;
 pub(crate) const SUITE: Suite = Suite { name: "rskafka", version: "rskafka 0.6.0", prepare };
 
 fn prepare(kept: &Path) -> Result<Vec<Part>, String> {
-    // Those with Java pass without a broker: they want a JVM of their own, and look for nothing else where they have none.
+    // The Java interop tests need their own JVM. Without one they pass without contacting a broker.
     let wanted = |test: &str| !test.contains("java");
     let cases = libtest::cases("rskafka", "0.6.0", kept, wanted, |cluster| {
         vec![
@@ -20,7 +20,7 @@ fn prepare(kept: &Path) -> Result<Vec<Part>, String> {
     Ok(vec![Part { nodes: 3, settings: &["auto.create.topics.enable=false"], cases }])
 }
 
-/// The first of several addresses: it takes one only.
+/// The first address of a list, because rskafka accepts only one.
 fn first(addresses: &str) -> String {
     addresses.split(',').next().unwrap_or_default().to_string()
 }

@@ -1,4 +1,4 @@
-//! The integration tests of the crate rdkafka, librdkafka's binding for Rust.
+//! Runs the integration tests of the rdkafka crate, the Rust binding for librdkafka.
 
 use crate::cluster::kafka_version;
 use crate::libtest;
@@ -8,7 +8,7 @@ use std::path::Path;
 pub(crate) const SUITE: Suite = Suite { name: "rust-rdkafka", version: "rdkafka 0.39.0", prepare };
 
 fn prepare(kept: &Path) -> Result<Vec<Part>, String> {
-    // Each program has the tests of the helpers that they share.
+    // Every test binary repeats the tests of the shared helpers.
     let wanted = |test: &str| !test.starts_with("utils::");
     let cases = libtest::cases("rdkafka", "0.39.0", kept, wanted, |cluster| {
         vec![("KAFKA_HOST", cluster.bootstrap()), ("KAFKA_VERSION", kafka_version())]

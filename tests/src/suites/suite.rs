@@ -1,4 +1,4 @@
-//! What a suite is: programs, the clusters that they want, and how to read what they say.
+//! Defines a suite: its programs, the clusters they need, and how to parse their output.
 
 use crate::cluster::{Cluster, Side};
 use crate::process::{self, Ended};
@@ -9,23 +9,24 @@ use std::process::Command;
 use std::str::FromStr;
 use std::time::{Duration, Instant};
 
-/// Tests that others wrote.
+/// A third-party test suite.
 pub(crate) struct Suite {
-    /// As it is called on the command line. Its results are in a file of this name.
+    /// The name on the command line and of the results file.
     pub(crate) name: &'static str,
-    /// What is tested with it, and which version.
+    /// The client or tool and its version.
     pub(crate) version: &'static str,
-    /// Fetches and builds it in a folder of its own, unless that is done. An error tells what is missing.
+    /// Fetches and builds the suite in its own directory, if necessary. An error names the missing
+    /// prerequisite.
     pub(crate) prepare: fn(&Path) -> Result<Vec<Part>, String>,
 }
 
-/// What is run on one cluster.
+/// The cases that run on one cluster.
 pub(crate) struct Part {
-    /// How many nodes that has.
+    /// The number of nodes.
     pub(crate) nodes: usize,
-    /// On top of the defaults; `{id}` stands for a node's own id.
+    /// Broker settings that override the defaults. `{id}` is replaced by the node ID.
     pub(crate) settings: &'static [&'static str],
-    /// One after the other.
+    /// The cases, which run sequentially.
     pub(crate) cases: Vec<Case>,
 }
 
@@ -33,21 +34,22 @@ pub(crate) struct Part {
 pub(crate) struct Case {
     pub(crate) name: String,
     pub(crate) command: Box<dyn Fn(&Cluster) -> Command>,
-    /// How long it may take.
+    /// The timeout.
     pub(crate) limit: Duration,
-    /// What it has told of tests. One that it does not tell of has failed, if others have seen it.
+    /// Parses the test outcomes from the output. A test that other runs reported counts as failed if it is
+    /// missing here.
     pub(crate) read: Box<dyn Fn(&Ended) -> Outcomes>,
 }
 
-/// What has become of tests, by their names.
+/// Outcomes by test name.
 pub(crate) type Outcomes = BTreeMap<String, Outcome>;
 
-/// What has become of a test.
+/// The outcome of a test.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Outcome {
     Passed,
     Failed,
-    /// It found that it had nothing to test.
+    /// The test skipped itself.
     Skipped,
 }
 
@@ -71,7 +73,7 @@ impl FromStr for Outcome {
     }
 }
 
-/// Runs each program once that has `only` in its name, on fresh clusters. What they say is kept below `kept`.
+/// Runs each case whose name contains `only` once, on fresh clusters. Output is saved under `cache_dir`.
 pub(crate) fn round(parts: &[Part], side: Side, only: &str, kept: &Path) -> Result<Outcomes, String> {
     println!("{side}");
     let said = kept.join("said").join(format!("{side:?}"));

@@ -1,5 +1,5 @@
-//! The table of all suites, and the list of differences. Why there is one is written into that list by hand, and stays as long as it
-//! is there.
+//! Writes the summary table and the list of differences. The reason for a difference is edited in that list,
+//! and is kept while the difference exists.
 
 use crate::results::{Results, Score};
 use std::collections::BTreeMap;
@@ -25,9 +25,9 @@ const DIFFERENCES: &str = "
 /// Reasons, by suite and test.
 type Reasons = BTreeMap<(String, String), String>;
 
-/// Writes the table anew, with the reasons that it had. How many differences have none.
+/// Regenerates the file, keeping its existing reasons. Returns the number of differences without a reason.
 pub(crate) fn rewrite(path: &Path, suites: &[(&str, Results)]) -> Result<usize, String> {
-    // The first time there is no table yet.
+    // The file does not exist on the first run.
     let reasons = reasons(&std::fs::read_to_string(path).unwrap_or_default());
     let (text, unexplained) = text(suites, &reasons);
     std::fs::write(path, text).map_err(|why| format!("{}: {why}", path.display()))?;
@@ -55,7 +55,7 @@ fn text(suites: &[(&str, Results)], reasons: &Reasons) -> (String, usize) {
             differences += &format!("| {name} | {test} | {why} |\n");
         }
     }
-    // What somebody has explained beforehand.
+    // Keep the reasons for suites that have no results yet.
     let is_measured = |name: &str| suites.iter().any(|(suite, _)| *suite == name);
     for ((name, test), why) in reasons.iter().filter(|((name, _), _)| !is_measured(name)) {
         differences += &format!("| {name} | {test} | {why} |\n");

@@ -1,4 +1,4 @@
-//! Reasons stay with their differences.
+//! Tests that reasons survive regeneration of the table.
 
 use super::*;
 use crate::suite::{Outcome, Outcomes};

@@ -1,23 +1,23 @@
-//! What the command line asks for.
+//! Parses the command line.
 
 use crate::suite::Suite;
 
-/// The suites to run, and how.
+/// The suites to run and the run options.
 pub(crate) struct Wish {
-    /// All of them, where none is named.
+    /// The named suites, or all of them if none is named.
     pub(crate) suites: Vec<&'static Suite>,
-    /// Only programs that have this in their names; then nothing is written down.
+    /// Runs only the cases whose name contains this text, without saving results.
     pub(crate) only: Option<String>,
-    /// So many times Apache Kafka is to have run each test.
+    /// The required number of runs on Apache Kafka.
     pub(crate) rounds: u32,
-    /// Forget what Apache Kafka did before.
+    /// Whether to discard the saved Apache Kafka results.
     pub(crate) anew: bool,
-    /// What the binary under test was built of.
+    /// The commit of the binary under test.
     pub(crate) commit: String,
 }
 
 impl Wish {
-    /// Reads the arguments after the program's name. An error tells what would be right.
+    /// Parses the arguments after the program name. An error includes the correct usage.
     pub(crate) fn read(arguments: &[String], known: &'static [Suite]) -> Result<Wish, String> {
         let mut wish =
             Wish { suites: Vec::new(), only: None, rounds: 3, anew: false, commit: "?".to_string() };

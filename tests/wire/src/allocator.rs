@@ -1,6 +1,7 @@
-//! An allocator that counts the bytes asked for on this thread, freed or not: a stricter bound than memory held.
+//! An allocator that counts the bytes allocated on each thread, ignoring frees. This is a stricter bound than
+//! peak memory.
 
-// A global allocator can't be written without unsafe; it only counts and passes on. The count is of a thread.
+// A global allocator requires unsafe code. This one only counts and delegates to the system allocator.
 #![allow(unsafe_code)]
 
 use std::alloc::{GlobalAlloc, Layout, System};
@@ -10,7 +11,7 @@ thread_local! {
     static ASKED: Cell<usize> = const { Cell::new(0) };
 }
 
-/// The system's allocator, counting. A test makes it its `#[global_allocator]`.
+/// A counting wrapper around the system allocator. A test installs it with `#[global_allocator]`.
 pub struct Counting;
 
 unsafe impl GlobalAlloc for Counting {
@@ -29,7 +30,7 @@ unsafe impl GlobalAlloc for Counting {
     }
 }
 
-/// Bytes that reading `read` asked for, with what it gave.
+/// Runs `read`, and returns its result and the bytes that it allocated.
 pub fn counted<T>(read: impl FnOnce() -> T) -> (T, usize) {
     let before = ASKED.with(Cell::get);
     let read = read();

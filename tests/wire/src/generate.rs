@@ -1,16 +1,16 @@
-//! Valid messages out of a schema, written without any of the codec under test.
+//! Generates valid messages from a schema, without using the codec under test.
 //!
-//! The bytes are the one canonical encoding of some message: a tagged field is there only when it differs from its
-//! default, tags ascend, booleans are 0 or 1. So a codec that reads and writes them right gives them back.
+//! The bytes are the canonical encoding of a message: a tagged field is present only if it differs from its
+//! default, tags ascend, and booleans are 0 or 1. A correct codec therefore reproduces them exactly.
 
 use crate::schema::{Field, Schema};
 
-/// A stream of random numbers (SplitMix64): the same seed, the same messages.
+/// A seeded random number generator (SplitMix64). The same seed gives the same messages.
 #[derive(Clone, Debug)]
 pub struct Draws(u64);
 
 impl Draws {
-    /// The stream of a seed.
+    /// Creates a generator from a seed.
     pub fn new(seed: u64) -> Draws {
         Draws(seed)
     }
@@ -29,23 +29,23 @@ impl Draws {
         (self.draw() % bound as u64) as usize
     }
 
-    /// True once in `times`.
+    /// Returns true with probability `1 / times`.
     pub fn once_in(&mut self, times: usize) -> bool {
         self.below(times) == 0
     }
 }
 
-/// What messages to make.
+/// The kind of message to generate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Style {
-    /// Any values, few elements.
+    /// Random values and short arrays.
     Random,
-    /// As many elements as `0` says in arrays at depth `1`, none in others, and all values as short as can be: what
-    /// takes most memory for its bytes.
+    /// `Dense(count, depth)`: arrays at `depth` have `count` elements, and all other arrays and values are as
+    /// short as possible. This maximises decoded memory per encoded byte.
     Dense(usize, usize),
 }
 
-/// Makes messages.
+/// Generates messages.
 pub struct Generator<'a> {
     schema: &'a Schema,
     version: i16,
@@ -96,7 +96,7 @@ impl Generator<'_> {
     }
 
     fn value(&mut self, field: &Field, depth: usize, out: &mut Vec<u8>) {
-        // Null records in a Fetch answer are read as empty ones on purpose.
+        // The codec deliberately decodes null records in a Fetch response as empty.
         let no_null = self.schema.name == "FetchResponse" && field.ty == "records";
         let nullable = field.nullable.contains(self.version);
         if nullable && !no_null && self.style == Style::Random && self.draws.once_in(4) {
@@ -106,7 +106,7 @@ impl Generator<'_> {
             let count = match self.style {
                 Style::Random => self.draws.below(4),
                 Style::Dense(count, at) if at == depth => count,
-                // One, so that arrays further down are reached.
+                // One element, so that deeper arrays are reached.
                 Style::Dense(_, at) => usize::from(at > depth),
             };
             self.length(Some(count), &field.ty, out);
@@ -148,7 +148,7 @@ impl Generator<'_> {
         }
     }
 
-    /// What the field is where it is absent, encoded.
+    /// Encodes the field's default value.
     fn default(&self, field: &Field, out: &mut Vec<u8>) {
         if field.defaults_to_null() {
             return self.null(&field.ty, out);
@@ -188,7 +188,7 @@ impl Generator<'_> {
         }
     }
 
-    /// Small, at a limit, or anything.
+    /// A small, extreme or uniformly random number.
     fn number(&mut self) -> i64 {
         match self.draws.below(6) {
             0 => 0,
@@ -205,7 +205,7 @@ impl Generator<'_> {
         (0..self.draws.below(10)).map(|_| LETTERS[self.draws.below(8)]).collect()
     }
 
-    /// `random` random bytes, filled with zeros up to `length`.
+    /// `random` random bytes, padded with zeros to `length`.
     fn bytes(&mut self, random: usize, length: usize) -> Vec<u8> {
         let mut bytes: Vec<u8> = (0..random).map(|_| self.draws.draw() as u8).collect();
         bytes.resize(length, 0);
@@ -213,7 +213,7 @@ impl Generator<'_> {
     }
 }
 
-/// Structures have capital names in the schemas, everything else small ones.
+/// In the schemas, only struct type names start with a capital letter.
 fn is_structure(ty: &str) -> bool {
     ty.starts_with(|c: char| c.is_ascii_uppercase())
 }

@@ -1,4 +1,4 @@
-//! Kafka's JSON schemas, read: JSON with `//` comments.
+//! Parses Kafka's message schemas, which are JSON with `//` comments.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -11,15 +11,15 @@ use serde_json::Value;
 pub struct Schema {
     /// Its name.
     pub name: String,
-    /// Number of its API or of its record type.
+    /// The API key or record type.
     pub api_key: Option<i64>,
-    /// The versions that are valid.
+    /// The valid versions.
     pub versions: Versions,
-    /// Whether the highest of them may still change: Kafka offers it to nobody unless told to.
+    /// Whether the highest version is unstable. Kafka advertises such a version only if configured to.
     pub unstable: bool,
-    /// The flexible ones.
+    /// The flexible versions.
     pub flexible: Versions,
-    /// Its fields, in the order of the wire.
+    /// The fields in wire order.
     pub fields: Vec<Field>,
 }
 
@@ -28,21 +28,21 @@ pub struct Schema {
 pub struct Field {
     /// Its name.
     pub name: String,
-    /// Its type, `[]` before an array's element: `int32`, `[]string`, `[]Topic`.
+    /// The type, with a `[]` prefix for arrays: `int32`, `[]string`, `[]Topic`.
     pub ty: String,
-    /// The versions that have it.
+    /// The versions that have the field.
     pub versions: Versions,
-    /// Those at which it may be null.
+    /// The versions in which it is nullable.
     pub nullable: Versions,
-    /// Those at which it is tagged.
+    /// The versions in which it is tagged.
     pub tagged: Versions,
     /// Its tag.
     pub tag: Option<u32>,
-    /// Its default, as it is written there; empty when it is not.
+    /// The default as written in the schema, or empty if there is none.
     pub default: String,
-    /// It may be dropped where it is absent.
+    /// Whether it may be dropped in versions that do not have it.
     pub ignorable: bool,
-    /// The fields of its structure.
+    /// The nested fields, for a struct type.
     pub fields: Vec<Field>,
 }
 
@@ -60,7 +60,7 @@ pub fn load(folder: &str) -> BTreeMap<String, Schema> {
     schemas
 }
 
-/// The schemas of everything that is declared: no name is in two folders.
+/// The schemas of all declared messages. Names are unique across folders.
 pub fn load_all() -> BTreeMap<String, Schema> {
     ["clients", "metadata", "groups"].into_iter().flat_map(load).collect()
 }
@@ -76,7 +76,7 @@ fn schema(json: &Value) -> Schema {
     }
 }
 
-/// The fields of a structure. One that is used twice is described once, among the common ones.
+/// The fields of a struct. A struct that is used more than once is defined in `commonStructs`.
 fn fields(json: &Value, common: &Value) -> Vec<Field> {
     let described = json["fields"].as_array().or_else(|| {
         let name = json["type"].as_str()?.trim_start_matches("[]");
@@ -111,7 +111,7 @@ fn versions(json: &Value, key: &str) -> Versions {
     json[key].as_str().map_or(Versions::NONE, |text| Versions::parse(text.trim()))
 }
 
-/// Blanks `//` comments, but not within strings.
+/// Removes `//` comments outside strings.
 fn without_comments(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     let mut chars = text.chars().peekable();
@@ -136,7 +136,7 @@ fn without_comments(text: &str) -> String {
 }
 
 impl Field {
-    /// The default of a number: decimal, or hexadecimal after `0x`; zero when it is not written.
+    /// The default of a numeric field: decimal, hexadecimal with `0x`, or zero if absent.
     pub fn number(&self) -> i64 {
         match self.default.strip_prefix("0x") {
             Some(digits) => i64::from_str_radix(digits, 16).expect("a hexadecimal default"),
@@ -145,7 +145,7 @@ impl Field {
         }
     }
 
-    /// True when the default is null: said so, or the field holds records (`FieldSpec.java`).
+    /// Whether the default is null, either explicitly or because the field holds records (`FieldSpec.java`).
     pub fn defaults_to_null(&self) -> bool {
         self.default == "null" || self.ty == "records"
     }

@@ -1,4 +1,4 @@
-//! Everything that is declared, behind one type, so that a test is a loop.
+//! Lists all declared messages behind one type, so that a test can loop over them.
 
 use bytes::Bytes;
 use protocol::messages::{
@@ -25,21 +25,21 @@ use records::{consumer_protocol, control, group, metadata as log};
 pub struct Subject {
     /// The folder of its schema.
     pub folder: &'static str,
-    /// Its table.
+    /// Its declared schema.
     pub schema: &'static Schema,
-    /// Reads it, to be looked at.
+    /// Decodes a message for inspection.
     pub decode: fn(Bytes, i16) -> Result<Decoded, DecodeError>,
-    /// Reads it and drops it: no memory but the decoder's.
+    /// Decodes a message and drops it, so that only the decoder allocates.
     pub decode_only: fn(Bytes, i16) -> Result<(), DecodeError>,
 }
 
-/// A message that was read.
+/// A decoded message.
 pub struct Decoded {
-    /// Bytes that were left over.
+    /// The number of unread bytes.
     pub left: usize,
-    /// Writes it at a version.
+    /// Encodes the message at a version.
     pub encode: Box<dyn Fn(i16) -> Result<Bytes, EncodeError>>,
-    /// True when the bytes of this version read as the same message.
+    /// Whether these bytes at this version decode to the same message.
     pub reads_as: Box<dyn Fn(Bytes, i16) -> bool>,
 }
 
@@ -65,14 +65,14 @@ fn decode<M: Message>(bytes: Bytes, version: i16) -> Result<Decoded, DecodeError
     })
 }
 
-/// A request as a broker reads it.
+/// A request type, as the broker decodes it.
 #[derive(Clone, Copy)]
 pub struct Asked {
     /// Its API.
     pub key: ApiKey,
-    /// Its table.
+    /// Its declared schema.
     pub schema: &'static Schema,
-    /// Reads its body and drops it.
+    /// Decodes a request body and drops it.
     pub decode_only: fn(Bytes, i16) -> Result<(), BodyError>,
 }
 
@@ -84,7 +84,7 @@ fn asked<R: Request>() -> Asked {
     }
 }
 
-/// Requests.
+/// All request types.
 pub fn requests() -> Vec<Asked> {
     vec![
         asked::<api_versions::ApiVersionsRequest>(),
@@ -153,7 +153,7 @@ pub fn requests() -> Vec<Asked> {
     ]
 }
 
-/// Requests and responses, and what members of a group tell each other within them.
+/// All requests and responses, and the embedded messages of the consumer protocol.
 pub fn messages() -> Vec<Subject> {
     vec![
         subject::<api_versions::ApiVersionsRequest>("clients"),
@@ -332,7 +332,7 @@ pub fn metadata_records() -> Vec<Subject> {
     ]
 }
 
-/// Keys and values of `__consumer_offsets`, without the numbers before them.
+/// Keys and values of `__consumer_offsets`, without their type or version prefix.
 pub fn group_records() -> Vec<Subject> {
     vec![
         subject::<group::LegacyOffsetCommitKey>("groups"),
@@ -344,7 +344,7 @@ pub fn group_records() -> Vec<Subject> {
     ]
 }
 
-/// All of them.
+/// All declared messages.
 pub fn all() -> Vec<Subject> {
     [messages(), control_records(), metadata_records(), group_records()].concat()
 }

@@ -1,8 +1,8 @@
-//! Decompression bombs: how much a batch decompresses to decides neither how much memory is taken for it, nor how much
-//! work it is.
+//! Tests that the decompressed size of a batch determines neither the memory nor the work needed to process
+//! it.
 //!
-//! Zstandard is C and allocates past the counting allocator: its window is bounded in a test of its own, beside
-//! `records::batch::Timeline`.
+//! Zstandard allocates in C and bypasses the counting allocator. A separate test next to
+//! `records::batch::Timeline` bounds its window.
 
 use bytes::Bytes;
 use model::{LeaderEpoch, Offset, Timestamp};
@@ -17,13 +17,13 @@ static ALLOCATOR: Counting = Counting;
 
 const ALL: [Compression; 4] = [Compression::Gzip, Compression::Snappy, Compression::Lz4, Compression::Zstd];
 
-/// What the bombs decompress to.
+/// The decompressed size of a bomb.
 const BOMB_LEN: usize = 6 << 20;
 
-/// What may be decompressed of them.
+/// The decompression limit.
 const LIMIT: usize = 4 << 20;
 
-/// What one may take in memory, whatever it decompresses to.
+/// The memory limit for scanning a bomb of any size.
 const FIXED: usize = 512 << 10;
 
 fn bomb(how: Compression) -> Bytes {
@@ -58,7 +58,8 @@ fn records_of_a_bomb_take_no_more_than_the_cap() {
         let (last, asked) = counted(|| records_capped(&bomb, CAP).last());
         let refused = BatchError::Compression(CompressionError::TooLarge { cap_bytes: CAP });
         assert_eq!(last, Some(Err(refused)), "{}", how.name());
-        // The output doubles as it grows: twice the cap, and everything before it once more.
+        // The output buffer doubles as it grows: up to twice the cap, plus the same again for all earlier
+        // sizes.
         assert!(asked <= 4 * CAP + FIXED, "{}: {asked} bytes", how.name());
     }
 }
@@ -79,7 +80,7 @@ fn a_bare_block_of_snappy_is_no_way_round_it() {
     assert!(asked <= FIXED, "{asked} bytes");
 }
 
-/// Its length, one zero, and copies of 64 bytes from one byte back.
+/// A raw snappy block: the length, one literal zero, then 64-byte copies at distance 1.
 fn snappy_block_of_zeros(len: u32) -> Vec<u8> {
     let mut block: Vec<u8> =
         vec![len as u8 | 0x80, (len >> 7) as u8 | 0x80, (len >> 14) as u8 | 0x80, (len >> 21) as u8];

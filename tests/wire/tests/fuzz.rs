@@ -1,13 +1,15 @@
-//! Bytes from strangers: no frame makes a decoder panic, or allocate more than 64 KiB plus 32 times its length.
+//! Fuzzes the decoders: no frame may cause a panic, or allocate more than 64 KiB plus 32 times its length.
 //!
-//! A frame of four bytes made another implementation ask for 154 GB before anybody had logged in. Frames here are
-//! random bytes, random bytes behind a valid header, and valid messages that were damaged: lengths and counts
-//! overwritten, bytes flipped, cut out, doubled, cut off. What still decodes must also encode, and read the same.
+//! In another implementation, a four-byte frame caused a 154 GB allocation before authentication. The frames
+//! here are random bytes, random bytes after a valid header, and corrupted valid messages: lengths and counts
+//! are overwritten, and bytes are flipped, removed, duplicated or truncated. A frame that still decodes must
+//! also round-trip.
 //!
-//! A produced batch is opened only when its checksum is right. So batches are damaged in their records, in what they
-//! were compressed to and in their headers, and given the checksum of what they are then.
+//! The broker parses a produced batch only if its checksum is valid. The test therefore corrupts a batch's
+//! records, compressed payload or header, and then recomputes the checksum.
 //!
-//! The allocator counts every byte that is asked for on this thread, freed or not: a stricter bound than memory held.
+//! The allocator counts every byte allocated on this thread and ignores frees, which is a stricter bound than
+//! peak memory.
 
 // The number of frames comes from the environment.
 #![allow(clippy::disallowed_methods)]
@@ -31,16 +33,17 @@ use tidemark_wire_tests::subject::{self, Subject};
 #[global_allocator]
 static ALLOCATOR: Counting = Counting;
 
-/// Frames without `TIDEMARK_FUZZ_FRAMES`.
+/// The default for `TIDEMARK_FUZZ_FRAMES`.
 const FRAMES: usize = 50_000;
 
-/// What a run met.
+/// The statistics of a run.
 #[derive(Debug, Default)]
 struct Tally {
     frames: usize,
     decoded: usize,
     bytes: usize,
-    /// Bytes asked for beyond 64 KiB, per byte of input, in hundredths: how near the bound was.
+    /// The highest allocation above 64 KiB, as a percentage of the input size. It shows how close the run
+    /// came to the bound.
     worst_percent: usize,
     worst: &'static str,
 }
@@ -50,7 +53,7 @@ impl Tally {
         self.check_beyond(name, frame, asked, 0);
     }
 
-    /// As `check`, where so many bytes more are allowed for whatever frame.
+    /// Like `check`, with an additional allowance of `fixed` bytes.
     fn check_beyond(&mut self, name: &'static str, frame: &[u8], asked: usize, fixed: usize) {
         let bound = fixed + 64 * 1024 + 32 * frame.len();
         assert!(asked <= bound, "{name}: {asked} bytes asked for a frame of {}: {frame:02x?}", frame.len());
@@ -94,7 +97,7 @@ fn frames_wanted() -> usize {
 
 fn decode_body(subject: &Subject, version: i16, frame: &[u8], tally: &mut Tally) {
     let input = Bytes::copy_from_slice(frame);
-    // The test's own clone and closures of a message that decodes are counted too, so that is done apart.
+    // Measure with `decode_only`, because `decode` also allocates a clone and closures for the test.
     let (decoded, asked) = counted(|| (subject.decode_only)(input.clone(), version));
     tally.check(subject.schema.name, frame, asked);
     if decoded.is_ok() {
@@ -106,7 +109,7 @@ fn decode_body(subject: &Subject, version: i16, frame: &[u8], tally: &mut Tally)
     }
 }
 
-/// The same bytes behind a request's header, or a metadata record's frame.
+/// Decodes the same bytes after a request header, and inside a metadata record frame.
 fn decode_whole(schema: &Schema, version: i16, body: Vec<u8>, draws: &mut Draws, tally: &mut Tally) {
     let key = schema.api_key.unwrap_or(0) as i16;
     let mut record = vec![1, key as u8, version as u8];
@@ -130,7 +133,7 @@ fn frame(schema: &Schema, version: i16, draws: &mut Draws) -> Vec<u8> {
         return (0..draws.below(200)).map(|_| draws.draw() as u8).collect();
     }
     let style = match draws.below(40) {
-        // Long enough for the factor to matter and not only the 64 KiB.
+        // Long enough to test the per-byte factor and not only the 64 KiB allowance.
         0 => Style::Dense(draws.below(10_000), draws.below(4)),
         _ => Style::Random,
     };
@@ -139,7 +142,7 @@ fn frame(schema: &Schema, version: i16, draws: &mut Draws) -> Vec<u8> {
     frame
 }
 
-/// Damages a frame up to three times, or, once in `spared`, not at all.
+/// Applies up to three mutations to a frame, or none with probability `1 / (spared + 1)`.
 fn damage(frame: &mut Vec<u8>, draws: &mut Draws, spared: usize) {
     if draws.once_in(spared + 1) {
         return;
@@ -174,11 +177,11 @@ fn overwrite(frame: &mut [u8], at: usize, with: &[u8]) {
 const COMPRESSIONS: [Compression; 5] =
     [Compression::None, Compression::Gzip, Compression::Snappy, Compression::Lz4, Compression::Zstd];
 
-/// When the batches arrive.
+/// The arrival time of the batches.
 const NOW: Timestamp = Timestamp(1_700_000_000_000);
 
-/// What a decoder may allocate for any input: gzip its window, tables and output chunk, LZ4 one block of up to 4 MiB,
-/// and zstd its output buffer. zstd's window is allocated in C, and has a test of its own.
+/// The fixed allocation of a decompressor: gzip's window, tables and output chunk, one LZ4 block of up to 4
+/// MiB, or zstd's output buffer. zstd allocates its window in C, and a separate test covers it.
 fn fixed(how: Option<Compression>) -> usize {
     match how {
         Some(Compression::Gzip) => 256 << 10,
@@ -188,17 +191,17 @@ fn fixed(how: Option<Compression>) -> usize {
     }
 }
 
-/// How far damaged batches got.
+/// Counts how far the corrupt batches got.
 #[derive(Debug, Default)]
 struct Depths {
     accepted: usize,
-    /// Refused for a record, which the walk found.
+    /// Rejected because of an invalid record.
     walked: usize,
-    /// Read by time to the end.
+    /// Scanned to the end by the timestamp search.
     read: usize,
-    /// Read by time up to a record that is none.
+    /// Scanned until an invalid record.
     stopped: usize,
-    /// Read by time up to where decompression failed.
+    /// Scanned until a decompression error.
     undone: usize,
 }
 
@@ -220,7 +223,7 @@ fn no_damaged_batch_panics_or_allocates_beyond_its_bound() {
     }
 }
 
-/// Validates as the leader does. Only a decoder and a rewrite may allocate.
+/// Validates a batch as the leader does. Only decompression and rewriting may allocate.
 fn produce(batch: &[u8], draws: &mut Draws, tally: &mut Tally, depths: &mut Depths) {
     let rules = ProduceRules {
         now: NOW,
@@ -232,7 +235,7 @@ fn produce(batch: &[u8], draws: &mut Draws, tally: &mut Tally, depths: &mut Dept
         keys: draws.once_in(10),
     };
     let input = Bytes::copy_from_slice(batch);
-    // A second handle of the same bytes is what the first one is paid for.
+    // The first clone of a `Bytes` allocates, so make it before counting.
     let second = input.clone();
     let (checked, asked) = counted(|| check_produced(&input, &rules));
     drop(second);
@@ -259,7 +262,7 @@ fn produce(batch: &[u8], draws: &mut Draws, tally: &mut Tally, depths: &mut Dept
     }
 }
 
-/// As a search by time reads what is stored.
+/// Scans a stored batch as a timestamp search does.
 fn search(batch: &[u8], tally: &mut Tally, depths: &mut Depths) {
     let (last, asked) = counted(|| Timeline::new(batch, 1 << 20).map(|timeline| timeline.last().transpose()));
     let how = batch.get(CRC_COVERS_FROM + 1).and_then(|bits| Compression::from_id(bits & 7));
@@ -272,7 +275,8 @@ fn search(batch: &[u8], tally: &mut Tally, depths: &mut Depths) {
     }
 }
 
-/// A batch whose records, compressed records, header, or all of it were damaged, or nothing; its checksum is right.
+/// Returns a batch with a valid checksum, after corrupting its records, compressed payload, header, all of
+/// it, or nothing.
 fn damaged_batch(how: Compression, draws: &mut Draws) -> Vec<u8> {
     let mut builder = BatchBuilder::produced();
     for _ in 0..1 + draws.below(30) {
@@ -312,8 +316,8 @@ fn damaged_batch(how: Compression, draws: &mut Draws) -> Vec<u8> {
     batch
 }
 
-/// A request is given room for before it is decoded, by a factor of its length. What it may take is that, however dense
-/// it is.
+/// The broker reserves memory for a request in proportion to its length before decoding it. Even the densest
+/// request must fit in that reservation.
 #[test]
 fn a_request_takes_no_more_memory_than_it_is_charged_for() {
     let schemas = load("clients");
@@ -327,7 +331,7 @@ fn a_request_takes_no_more_memory_than_it_is_charged_for() {
                 let (decoded, asked) = counted(|| (request.decode_only)(body.clone(), version));
                 let name = request.schema.name;
                 assert!(asked <= ALLOCATION_FREE + charge, "{name} {version}: {asked} of {charge}");
-                // Produce requests that name partitions without batches are refused instead.
+                // Produce requests with partitions that have no batch are rejected instead.
                 if request.key != ApiKey::Produce {
                     assert_eq!(decoded, Ok(()), "{name} {version}, {elements} at {depth}");
                 }
@@ -336,7 +340,7 @@ fn a_request_takes_no_more_memory_than_it_is_charged_for() {
     }
 }
 
-/// The densest thing that a producer can honestly say: many topics of one letter, each with the shortest batch.
+/// The densest valid Produce request: many one-letter topics, each with the shortest batch.
 #[test]
 fn a_produce_request_of_tiny_batches_decodes_within_its_charge() {
     let mut builder = BatchBuilder::produced();
@@ -365,7 +369,8 @@ fn a_produce_request_of_tiny_batches_decodes_within_its_charge() {
     }
 }
 
-/// The frame that made another implementation ask for 154 GB: Metadata version 1, and a count.
+/// The frame that caused a 154 GB allocation in another implementation: Metadata version 1 with only an array
+/// count.
 #[test]
 fn a_count_without_elements_asks_for_nothing() {
     let metadata =

@@ -1,15 +1,17 @@
-//! A metadata log, snapshots and a log of groups that Apache Kafka wrote: every record is read, and written again it is Kafka's bytes.
+//! Checks that every record in logs and snapshots written by Apache Kafka decodes, and encodes to the same
+//! bytes.
 //!
-//! `testdata/kafka-4.1.0/metadata.log` are batches of `__cluster_metadata` of a single node of Apache Kafka 4.1.0, those that
-//! hold the first record of each type and version that an ordinary life (start, topics, shutdown) wrote.
-//! `testdata/kafka-4.3.0/snapshot.checkpoint` is by the `RecordsSnapshotWriter` of 4.3.0, at kraft.version 0: snapshot 4711 of
-//! epoch 3, a feature level, a topic and a config. `testdata/kafka-4.1.0/dynamic.checkpoint` is by
-//! `kafka-storage format --standalone` of 4.1.0, at kraft.version 1.
-//! `testdata/kafka-4.3.0/consumer_offsets.log` is the whole `__consumer_offsets` of a node of 4.3.0 after the lives of four groups: `classic`
-//! with a dynamic and a static member, deleted in the end; `alone`, which has no members; `old`, for which a client of old said how
-//! long its offset is kept; and `modern`, of the protocol of KIP-848.
+//! * `testdata/kafka-4.1.0/metadata.log`: batches from `__cluster_metadata` of a single 4.1.0 node. They
+//!   contain the first record of each type and version written during startup, topic operations and shutdown.
+//! * `testdata/kafka-4.3.0/snapshot.checkpoint`: written by `RecordsSnapshotWriter` of 4.3.0 at
+//!   kraft.version 0. It is snapshot 4711 of epoch 3, with a feature level, a topic and a config.
+//! * `testdata/kafka-4.1.0/dynamic.checkpoint`: written by `kafka-storage format --standalone` of 4.1.0 at
+//!   kraft.version 1.
+//! * `testdata/kafka-4.3.0/consumer_offsets.log`: the whole `__consumer_offsets` of a 4.3.0 node with four
+//!   groups. `classic` had a dynamic and a static member and was deleted. `alone` has no members. `old` has
+//!   an offset whose retention time an old client set. `modern` uses the KIP-848 protocol.
 
-// Tests: the log is read from a file.
+// The tests read the logs from files.
 #![allow(clippy::disallowed_methods)]
 
 use std::collections::BTreeSet;
@@ -28,7 +30,7 @@ fn stored(name: &str) -> Bytes {
     Bytes::from(std::fs::read(path).unwrap())
 }
 
-/// The batches of a whole snapshot, and what they say.
+/// Returns the batches, control records and metadata records of a snapshot.
 fn snapshot(name: &str) -> (Vec<Bytes>, Vec<ControlRecord>, Vec<MetadataRecord>) {
     let batches: Vec<Bytes> = split(stored(name)).map(Result::unwrap).collect();
     let (mut reader, mut notes, mut records) = (Reader::new(), Vec::new(), Vec::new());
@@ -50,7 +52,7 @@ fn a_snapshot_of_apache_kafka_is_read_and_written_back() {
     };
     assert_eq!(records.len(), 3);
     for (index, batch) in batches.iter().enumerate() {
-        // Kafka stamps each batch with the time at which it was begun.
+        // Kafka stamps each batch with its creation time.
         let (last, now) =
             (header.last_contained_log_timestamp, BatchHeader::parse(batch).unwrap().max_timestamp);
         let mut written = snapshot::write(records.clone(), LeaderEpoch(3), Timestamp(last), now);
@@ -85,7 +87,8 @@ fn a_log_of_apache_kafka_is_read_and_written_back() {
             let decoded = MetadataRecord::decode(value.clone()).unwrap();
             let version = i16::from(value[2]);
             assert_eq!(decoded.encode_at(version).unwrap(), value, "{decoded:?}");
-            // Kafka 4.1 has no cordoned directories: it registers brokers at version 3, where 4.3 does at 4.
+            // Kafka 4.1 has no cordoned directories, so it registers brokers at version 3. Kafka 4.3 uses
+            // version 4.
             let register = matches!(decoded, MetadataRecord::RegisterBroker(_));
             assert_eq!(decoded.version(), if register { 4 } else { version }, "{decoded:?}");
             seen.insert((decoded.record_type(), version));

@@ -1,9 +1,9 @@
-//! What README.md says is offered is what the broker's table offers.
+//! Checks that README.md lists exactly the APIs that the broker supports.
 //!
-//! Whoever chooses a client reads the page, and the client itself reads the table: an API that one of them lacks is a
-//! promise that nobody keeps, or a feature that nobody finds.
+//! Users choose a client by the README, and clients negotiate with the broker's API table, so the two must
+//! match.
 
-// README.md is read from the file.
+// The test reads README.md from disk.
 #![allow(clippy::disallowed_methods)]
 
 use std::collections::BTreeSet;

@@ -1,4 +1,4 @@
-//! A message made from its schema survives decoding and encoding byte for byte, at every version.
+//! Checks that a generated message is byte-identical after decoding and encoding, at every version.
 
 use bytes::Bytes;
 use records::metadata::MetadataRecord;
@@ -6,7 +6,7 @@ use tidemark_wire_tests::generate::{Draws, Style, message};
 use tidemark_wire_tests::schema::{load, load_all};
 use tidemark_wire_tests::subject;
 
-/// Messages of each kind and version.
+/// The number of messages per type and version.
 const MESSAGES: usize = 200;
 
 #[test]
@@ -30,15 +30,16 @@ fn any_message_survives_at_every_version() {
     }
 }
 
-/// The allowance of a reader is for liars: the most wasteful honest message, an array of nothing but the shortest
-/// elements, stays within it wherever the array is.
+/// The reader's allocation limit must reject only malformed input. The densest valid message, an array of the
+/// shortest elements at any depth, must stay within it.
 #[test]
 fn no_honest_message_is_refused_for_the_memory_that_it_takes() {
     let schemas = load_all();
     for subject in subject::all() {
         let name = subject.schema.name;
         let schema = &schemas[name];
-        // Elements are shortest where lengths become compact, and largest in memory always.
+        // Encoded elements are shortest in the first flexible version. Their size in memory is the same in
+        // every version.
         for version in
             [schema.versions.min, schema.flexible.min.max(schema.versions.min), schema.versions.max]
         {

@@ -1,4 +1,4 @@
-//! Every field of every declaration is the one that Kafka's schema describes.
+//! Checks that every declared field matches Kafka's schema.
 
 use std::collections::BTreeSet;
 
@@ -40,7 +40,7 @@ fn every_record_of_a_group_has_its_schemas_number() {
     assert_eq!(kinds.count(), schemas.len());
 }
 
-/// APIs whose last version came after Kafka 4.3.
+/// APIs whose latest version was added after Kafka 4.3.
 const LATER_BY_ONE: &[ApiKey] = &[ApiKey::DeleteGroups, ApiKey::TxnOffsetCommit];
 
 #[test]
@@ -51,17 +51,18 @@ fn every_api_that_is_offered_has_its_schemas_number_and_versions() {
     for (api, whom) in both {
         let schema = &schemas[&format!("{:?}Request", api.key)];
         assert_eq!(Some(api.key as i64), schema.api_key, "{:?} for {whom}", api.key);
-        // The first Fetch that names the epoch of what was fetched last: a quorum's members need it (KIP-595).
+        // Quorum members need LastFetchedEpoch, which Fetch has from version 12 (KIP-595).
         let served_min = match (whom, api.key) {
             ("nodes", ApiKey::Fetch) => 12,
             _ => schema.versions.min,
         };
         let versions = (api.served_min, api.max);
-        // The schemas are younger than the Kafka that is offered: 4.4 has added a version to some.
+        // The schemas are newer than the supported Kafka release: 4.4 added a version to some APIs.
         let younger = schema.unstable || LATER_BY_ONE.contains(&api.key);
         let stable_max = schema.versions.max - i16::from(younger);
         assert_eq!(versions, (served_min, stable_max), "{:?} for {whom}", api.key);
-        // What is advertised is what is served; older clients of librdkafka read more into Produce (KAFKA-18659).
+        // The advertised range is the served range, except for Produce, where older librdkafka clients need
+        // version 0 (KAFKA-18659).
         let told_min = if api.key == ApiKey::Produce { 0 } else { served_min };
         assert_eq!(api.min, told_min, "{:?} for {whom}", api.key);
     }
@@ -107,15 +108,15 @@ fn compare_field(ours: &Field, theirs: &schema::Field, path: &str) {
     }
 }
 
-/// A structure whose schema's name another schema has too is given a longer one, `LeaderChangeVoter` for `Voter`: names of
-/// structures are not on the wire.
+/// Whether the struct was given a longer name to avoid a clash with another schema, such as
+/// `LeaderChangeVoter` for `Voter`. Struct names are not on the wire.
 fn renamed(ours: &str, theirs: &str) -> bool {
     let bare = |name: &str| name.trim_start_matches("[]").to_owned();
     let (ours, theirs) = (bare(ours), bare(theirs));
     theirs.starts_with(char::is_uppercase) && ours.ends_with(&theirs)
 }
 
-/// Snake case and camel case alike.
+/// Normalises snake case and camel case to the same form.
 fn plain(name: &str) -> String {
     name.replace('_', "").to_lowercase()
 }

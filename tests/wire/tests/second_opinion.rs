@@ -1,7 +1,8 @@
-//! The kafka-protocol crate, generated from Kafka 4.1's schemas by other people, reads and writes the same bytes.
+//! Checks that the kafka-protocol crate, independently generated from Kafka 4.1's schemas, reads and writes
+//! the same bytes.
 //!
-//! A message made from the schema goes through both codecs; both must give back the same bytes. Versions that the
-//! crate does not have are left to `round_trips`.
+//! Each generated message is decoded and encoded by both codecs, and the results must be identical.
+//! `round_trips` covers the versions that the crate lacks.
 
 use bytes::{Buf, Bytes, BytesMut};
 use kafka_protocol::messages as theirs;
@@ -27,15 +28,15 @@ use records::codec::{Reader, Writer};
 use tidemark_wire_tests::generate::{Draws, Style, message};
 use tidemark_wire_tests::schema::load;
 
-/// Messages of each kind and version.
+/// The number of messages per type and version.
 const MESSAGES: usize = 200;
 
-/// Compares the codecs; answers with the versions that both have.
+/// Compares the codecs and returns the version range that both support.
 fn agree<Ours: Message, Theirs: TheirMessage + Encodable + Decodable>() -> (i16, i16) {
     agree_on::<Ours, Theirs>(|_, _| {})
 }
 
-/// Compares the codecs on messages that `adapt` may change before.
+/// Like `agree`, but `adapt` may modify each message first.
 fn agree_on<Ours: Message, Theirs: TheirMessage + Encodable + Decodable>(
     adapt: impl Fn(&mut [u8], i16),
 ) -> (i16, i16) {
@@ -392,7 +393,8 @@ fn requests_and_responses_are_the_same_bytes() {
 #[test]
 fn control_records_are_the_same_bytes() {
     use records::control as ours;
-    // Their decoder takes the field named version for the version to decode parts at, so the two must be the same.
+    // Their decoder uses the message's `version` field to decode nested structs, so it must equal the message
+    // version.
     let same_version = |bytes: &mut [u8], version: i16| bytes[..2].copy_from_slice(&version.to_be_bytes());
     assert_eq!(agree_on::<ours::LeaderChangeMessage, theirs::LeaderChangeMessage>(same_version), (0, 1));
     assert_eq!(agree_on::<ours::VotersRecord, theirs::VotersRecord>(same_version), (0, 0));

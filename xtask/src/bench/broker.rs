@@ -1,4 +1,4 @@
-//! A broker under measurement: its command, its process, its end.
+//! Configures, starts and stops a broker under measurement.
 
 use super::Programs;
 use super::machine::free_port;
@@ -9,35 +9,35 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-/// How long a broker may take until it listens.
+/// Timeout for a broker to start listening.
 const PATIENCE: Duration = Duration::from_secs(60);
-/// How long it may take to stop in order: it closes all its files.
+/// Timeout for a clean shutdown, which closes every file.
 const STOP_PATIENCE: Duration = Duration::from_secs(300);
 
-/// Of every cluster. Any 16 bytes in unpadded URL-safe base64 are an id.
+/// The ID of every cluster. Any 16 bytes in unpadded URL-safe base64 are valid.
 pub(super) const CLUSTER_ID: &str = "dGlkZW1hcmstYmVuY2gtMQ";
 
-/// Who is measured.
+/// The broker implementation under measurement.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Who {
     Tidemark,
     Kafka,
 }
 
-/// How to start a broker with an empty data directory, and where it will listen.
+/// The command, address and data directory of a broker.
 pub(super) struct Recipe {
     pub(super) command: Vec<String>,
     pub(super) addr: SocketAddr,
     dir: PathBuf,
 }
 
-/// A node's place in its cluster. All of them are controllers too.
+/// A node's ID and ports. Every node is also a controller.
 pub(super) struct Place {
-    /// From 1 on.
+    /// The node ID, from 1.
     pub(super) id: usize,
-    /// Where clients connect to.
+    /// The client listener port.
     pub(super) port: u16,
-    /// Where controllers listen, of all nodes in the order of their ids.
+    /// The controller listener ports of all nodes, in ID order.
     pub(super) controllers: Vec<u16>,
 }
 
@@ -54,14 +54,14 @@ impl Place {
     }
 }
 
-/// A broker that listens. Dropping it ends it and removes its data.
+/// A broker process. Dropping it kills the process and removes its data.
 pub(super) struct Broker {
     child: Child,
     recipe: Recipe,
 }
 
 impl Recipe {
-    /// Prepares the empty data directory of a node that is a cluster by itself.
+    /// Prepares the empty data directory of a single-node cluster.
     pub(super) fn new(who: Who, mode: Mode, programs: &Programs) -> Result<Recipe, String> {
         let place = Place { id: 1, port: free_port()?, controllers: vec![free_port()?] };
         Recipe::at(&place, who, mode, programs)
@@ -85,7 +85,7 @@ impl Recipe {
 }
 
 impl Recipe {
-    /// The file that its process writes to what it has to say.
+    /// The file that receives the process's output.
     fn said(&self) -> PathBuf {
         self.dir.join("said")
     }
@@ -98,26 +98,26 @@ impl Drop for Recipe {
 }
 
 impl Broker {
-    /// Starts it and waits until it listens.
+    /// Starts the broker and waits until it listens.
     pub(super) fn start(recipe: Recipe) -> Result<Broker, String> {
         let mut broker = Broker::spawn(recipe)?;
         broker.wait()?;
         Ok(broker)
     }
 
-    /// Starts it. What it says goes to a file that is quoted when it fails.
+    /// Starts the broker. Its output goes to a file, which is quoted if it fails.
     pub(super) fn spawn(recipe: Recipe) -> Result<Broker, String> {
         Ok(Broker { child: child(&recipe)?, recipe })
     }
 
-    /// Starts it again on what it has stored; it has ended, or is killed.
+    /// Restarts the broker on its existing data, killing it first if it is still running.
     pub(super) fn spawn_again(&mut self) -> Result<(), String> {
         self.kill();
         self.child = child(&self.recipe)?;
         Ok(())
     }
 
-    /// Waits until it listens.
+    /// Waits until the broker listens.
     pub(super) fn wait(&mut self) -> Result<(), String> {
         let began = Instant::now();
         while TcpStream::connect_timeout(&self.recipe.addr, Duration::from_millis(200)).is_err() {
@@ -132,13 +132,13 @@ impl Broker {
         Ok(())
     }
 
-    /// SIGKILL, unless it has ended.
+    /// Sends SIGKILL, unless the process has exited.
     pub(super) fn kill(&mut self) {
         let _ = self.child.kill();
         let _ = self.child.wait();
     }
 
-    /// Stops it in order.
+    /// Sends SIGTERM and waits for the process to exit.
     pub(super) fn stop(&mut self) -> Result<(), String> {
         let told = Command::new("kill").args(["-TERM", &self.pid().to_string()]).status();
         told.map_err(|error| format!("kill: {error}"))?;

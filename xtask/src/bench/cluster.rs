@@ -1,7 +1,7 @@
-//! Rows of three nodes: what they replicate, what happens when one is killed, and what they cost when nothing happens.
+//! The three-node benchmarks: replication, failover and idle cost.
 //!
-//! Every node is broker and controller. Where a killed node can be started again, both clusters stay up and take turns;
-//! where that would leave something behind, each run has a cluster of its own.
+//! Every node is a broker and a controller. If a run leaves the cluster reusable, both clusters stay up and
+//! alternate. Otherwise each run gets a new cluster.
 
 use super::Programs;
 use super::broker::{Broker, Place, Recipe, Who};
@@ -11,12 +11,13 @@ use super::run::{Measured, WARMUP, bounds, generate};
 use super::sample::Sample;
 
 const NODES: usize = 3;
-/// A topic has at most so many of the partitions: controllers limit what one request may ask for.
+/// The maximum partitions per topic, because controllers limit the size of one request.
 const TOPIC_PARTITIONS: u64 = 1000;
-/// After its partitions were created a cluster writes snapshots and checkpoints, and a just-in-time compiler compiles.
+/// Time for a cluster to write snapshots and checkpoints after creating partitions, and for the JIT compiler
+/// to finish.
 const CALM: std::time::Duration = std::time::Duration::from_secs(15);
 
-/// The pairs of a row.
+/// Measures the pairs of a row.
 pub(super) fn measure(
     load: Load,
     mode: Mode,
@@ -62,7 +63,7 @@ pub(super) fn measure(
     Ok(())
 }
 
-/// One run of a new cluster.
+/// Measures one run on a new cluster.
 fn alone(who: Who, load: Load, mode: Mode, programs: &Programs) -> Result<Sample, String> {
     let cluster = Cluster::start(who, mode, programs)?;
     match load {
@@ -85,7 +86,7 @@ fn alone(who: Who, load: Load, mode: Mode, programs: &Programs) -> Result<Sample
             settle();
             std::thread::sleep(CALM);
             wait_until_quiet();
-            // Killed, not stopped: nobody told the others that it goes.
+            // The node is killed, so there is no controlled shutdown.
             cluster.nodes[NODES - 1].spawn_again()?;
             cluster.generate("rejoined", &[], programs)
         }
@@ -93,7 +94,7 @@ fn alone(who: Who, load: Load, mode: Mode, programs: &Programs) -> Result<Sample
     }
 }
 
-/// Three nodes that know each other.
+/// A three-node cluster.
 struct Cluster {
     nodes: Vec<Broker>,
 }
@@ -112,7 +113,7 @@ impl Cluster {
         Ok(cluster)
     }
 
-    /// Waits until all nodes are there, and creates partitions.
+    /// Waits until all nodes have joined, and creates partitions.
     fn ready(&self, partitions: u64, replicas: u64, programs: &Programs) -> Result<(), String> {
         let topics = partitions.div_ceil(TOPIC_PARTITIONS);
         let each = partitions.checked_div(topics).unwrap_or(1);
@@ -121,7 +122,7 @@ impl Cluster {
         self.generate("ready", &options, programs).map(drop)
     }
 
-    /// One run, while the other cluster is idle.
+    /// Measures one run while the other cluster is idle.
     fn take_turn(
         &mut self,
         load: Load,
@@ -138,7 +139,7 @@ impl Cluster {
             Load::Replicated { size, count, partitions } => {
                 let [size, count, partitions] = [size, count, partitions].map(|number| number.to_string());
                 back_page_cache(&programs.scratch);
-                // One topic for all: what is created here is led by whoever the draw says, and stays.
+                // Reuse one topic, because each new topic would get random leaders and is never deleted.
                 options[0] = ("topic", "bench");
                 options.extend([("size", &*size), ("count", &*count), ("partitions", &*partitions)]);
                 self.generate("replicated", &options, programs)
@@ -161,7 +162,7 @@ impl Cluster {
         }
     }
 
-    /// Starts the victim again if it was killed, and waits until all nodes are there.
+    /// Restarts the victim if it was killed, and waits until all nodes have joined.
     fn mend(&mut self, sample: &Sample, killed: bool, programs: &Programs) -> Result<(), String> {
         let victim = sample.0["victim"].as_u64().ok_or("nobody was killed")? as usize;
         let node = &mut self.nodes[victim - 1];

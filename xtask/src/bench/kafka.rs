@@ -1,23 +1,23 @@
-//! Apache Kafka as the peer: its jars from Maven, nodes in combined mode, its own defaults.
+//! Runs Apache Kafka for comparison, from Maven jars, in combined mode and with its default settings.
 
 use super::broker::{CLUSTER_ID, Place};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-/// The release compared with.
+/// The Kafka release to compare with.
 pub(super) const VERSION: &str = "4.1.0";
 
-/// The heap that Kafka's own start script gives a broker.
+/// The heap settings of Kafka's start script.
 const HEAP: &[&str] = &["-Xmx1g", "-Xms1g", "-XX:+UseG1GC"];
 
-/// A Kafka that can be started.
+/// A Kafka installation.
 pub(super) struct Kafka {
     libs: PathBuf,
 }
 
 impl Kafka {
-    /// Kafka, when a JDK is here and Maven can fetch (or has fetched) the jars into `home`.
+    /// Returns Kafka if a JDK is installed and the jars are in `home` or can be fetched with Maven.
     pub(super) fn find(home: &Path) -> Option<Kafka> {
         if !quietly(Command::new("java").arg("-version")) {
             return None;
@@ -32,7 +32,7 @@ impl Kafka {
         Some(Kafka { libs })
     }
 
-    /// A formatted, empty node whose data is below `dir`; returns the command that starts it.
+    /// Formats an empty node under `dir` and returns the command that starts it.
     pub(super) fn node(&self, dir: &Path, place: &Place, flush: &str) -> Result<Vec<String>, String> {
         let (id, port, controller_port) = (place.id, place.port, place.controller_port());
         let voters = place.voters();
@@ -68,7 +68,7 @@ impl Kafka {
     }
 }
 
-/// Has Maven copy Kafka's jars into `libs`.
+/// Copies Kafka's jars into `libs` with Maven.
 fn fetch(libs: &Path) -> bool {
     let Some(home) = libs.parent() else { return false };
     let pom = format!(
@@ -90,7 +90,7 @@ fn fetch(libs: &Path) -> bool {
     quietly(&mut maven)
 }
 
-/// Whether the command runs to a good end; what it says is not shown.
+/// Runs a command with its output discarded, and returns whether it succeeded.
 fn quietly(command: &mut Command) -> bool {
     let ran = command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).status();
     ran.is_ok_and(|status| status.success())

@@ -1,4 +1,4 @@
-//! The machine: whether it is quiet, what it is, and which of its ports are free.
+//! Waits for the machine to be idle, describes its hardware, and finds free ports.
 
 use std::fs;
 use std::io::Write;
@@ -9,10 +9,10 @@ use std::process::Command;
 use std::sync::atomic::{AtomicU16, Ordering};
 use std::time::{Duration, Instant};
 
-/// Page cache that is made ready for a run: more than one writes, and too little to be written back meanwhile.
+/// The page cache to prepare for a run: more than a run writes, but too little to trigger writeback.
 const BACKED_BYTES: usize = 1536 << 20;
 
-/// Where brokers listen: below those that Linux gives to whoever connects.
+/// The broker port range, which is below Linux's ephemeral ports.
 const PORTS: Range<u16> = 21_000..32_000;
 
 /// Waits until less than 30 % of one core has been busy for 0.4 s, but not longer than 12 s.
@@ -28,31 +28,33 @@ pub(super) fn wait_until_quiet() {
     }
 }
 
-/// Writes dirty pages back, so that one broker's data is not written during the other's turn.
+/// Flushes dirty pages, so that one broker's writeback does not affect the other's run.
 pub(super) fn settle() {
     let _ = Command::new("sync").status();
 }
 
-/// Has the host back the memory that the next run's page cache will be made of: writes a file in `dir` and removes it.
+/// Makes the hypervisor back the memory for the next run's page cache, by writing and deleting a file in
+/// `dir`.
 ///
-/// A hypervisor with free page reporting takes back what a guest has freed, within seconds, and gives it again at the
-/// first touch. That was seen to cost 2 s/GB of system time, more than any broker takes for its work, in whoever's
-/// turn it happened to be. What was just freed the kernel hands out next.
+/// A hypervisor with free page reporting reclaims a VM's freed memory within seconds, and faults it in again
+/// on first use. That can cost 2 s/GB of system time, more than any broker's own work, and is charged to the
+/// broker that is running. The kernel reuses recently freed pages first.
 pub(super) fn back_page_cache(dir: &Path) {
     let path = dir.join("page-cache");
     if let Ok(mut file) = fs::File::create(&path) {
         let piece = vec![0u8; 1 << 20];
         for _ in 0..BACKED_BYTES >> 20 {
-            // On a full disk the run itself will say so.
+            // Ignore errors: the run itself reports a full disk.
             let _ = file.write_all(&piece);
         }
     }
     let _ = fs::remove_file(&path);
 }
 
-/// A port that was free a moment ago, and that this process has not named before.
+/// Returns a port that was just free and that this process has not returned before.
 ///
-/// Not one of the kernel's choosing: seconds pass until a JVM binds it, and all that time its peers connect from such ports.
+/// It avoids ephemeral ports, because a JVM takes seconds to bind and its peers' outgoing connections could
+/// take the port meanwhile.
 pub(super) fn free_port() -> Result<u16, String> {
     static NEXT: AtomicU16 = AtomicU16::new(PORTS.start);
     std::iter::repeat_with(|| NEXT.fetch_add(1, Ordering::Relaxed))
@@ -61,7 +63,7 @@ pub(super) fn free_port() -> Result<u16, String> {
         .ok_or_else(|| format!("no port of {PORTS:?} is free"))
 }
 
-/// Cores, processor, memory, kernel, file system of `dir`: what figures mean nothing without.
+/// Describes the cores, processor, memory, kernel and the file system of `dir`.
 pub(super) fn description(dir: &Path) -> String {
     let cores = std::thread::available_parallelism().map_or(0, usize::from);
     let cpuinfo = fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
@@ -70,12 +72,13 @@ pub(super) fn description(dir: &Path) -> String {
     let kib: u64 =
         field(&meminfo, "MemTotal").and_then(|text| text.trim_end_matches(" kB").parse().ok()).unwrap_or(0);
     let kernel = fs::read_to_string("/proc/sys/kernel/osrelease").unwrap_or_default();
-    // The release's own tail names a build, not a kind of machine.
+    // Drop the suffix, which identifies a build and not a kind of machine.
     let kernel = kernel.trim().split('-').next().unwrap_or_default().to_string();
     format!("{cores} × {model}, {} GB, Linux {kernel}, {}", kib.div_ceil(1 << 20), file_system(dir))
 }
 
-/// The type of the file system that `dir` is on; of ext4 also whether it has a journal, which an fsync waits for.
+/// The type of the file system that contains `dir`. For ext4 it also reports a missing journal, because fsync
+/// waits for the journal.
 fn file_system(dir: &Path) -> String {
     let mounts = fs::read_to_string("/proc/mounts").unwrap_or_default();
     let mounts = mounts.lines().filter_map(|line| {

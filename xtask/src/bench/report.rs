@@ -1,4 +1,4 @@
-//! Rows as a table on the terminal and in BENCHMARKS.md.
+//! Formats results as a table for the terminal and for BENCHMARKS.md.
 
 use super::kafka::{self, Kafka};
 use super::machine;
@@ -8,14 +8,14 @@ use super::sample::{Figure, Sample, Spread};
 use crate::{Outcome, cargo};
 use std::fs;
 
-/// Between these two lines of BENCHMARKS.md every line is this program's.
+/// The markers around the generated part of BENCHMARKS.md.
 const BEGIN: &str = "<!-- cargo xtask bench writes from here -->";
 const END: &str = "<!-- to here -->";
 
 const HEAD: &[&str] =
     &["row", "mode", "figure", "Tidemark", "Apache Kafka", "ratio", "bound", "pairs", "commit"];
 
-/// One line of the table: a figure of a row.
+/// One table line: one metric of a row.
 pub(super) type Line = Vec<String>;
 
 pub(super) fn lines(row: &Row, measured: &Measured, commit: &str) -> Vec<Line> {
@@ -65,14 +65,14 @@ fn figures(load: Load) -> &'static [Figure] {
     }
 }
 
-/// How many times better ours is, whichever way better lies.
+/// How many times better Tidemark is, whether higher or lower is better for the metric.
 fn ratio(figure: Figure, ours: f64, theirs: f64) -> String {
     let better = if figure.rate() { ours / theirs } else { theirs / ours };
     if better.is_finite() { format!("{better:.2}×") } else { "–".to_string() }
 }
 
-/// The mock broker bounds rates; the null broker bounds rates, costs and latencies. Beside each stands how many times that is ours. What
-/// happens to clusters has a goal instead.
+/// Formats the bounds of a metric, each with Tidemark's ratio to it. The mock broker bounds rates, and the
+/// null broker bounds rates, costs and latencies. A metric with a goal shows that instead.
 fn bound(load: Load, figure: Figure, ours: f64, measured: &Measured) -> String {
     if let Some(goal) = load.goal(figure) {
         return format!("goal {goal}");
@@ -97,7 +97,7 @@ fn spread(spread: Spread) -> String {
     format!("{} ({}–{})", number(spread.median), number(spread.least), number(spread.most))
 }
 
-/// Three significant figures are more than a shared machine gives.
+/// Formats about three significant digits, which already exceeds the precision of a shared machine.
 fn number(value: f64) -> String {
     match value.abs() {
         size if size >= 100.0 => format!("{value:.0}"),
@@ -106,7 +106,7 @@ fn number(value: f64) -> String {
     }
 }
 
-/// The lines in columns.
+/// Formats the lines as aligned columns.
 pub(super) fn terminal(lines: &[Line]) -> String {
     let shown = |line: &[String]| line[2..8].to_vec();
     let mut table = vec![HEAD[2..8].iter().map(|word| word.to_string()).collect::<Vec<String>>()];
@@ -134,7 +134,8 @@ pub(super) fn rewrite(row: &Row, lines: &[Line], kafka: Option<&Kafka>) -> Outco
     fs::write(&path, after).map_err(|error| format!("{}: {error}", path.display()))
 }
 
-/// `text` with `row`'s lines, and nothing else between the marks, replaced. `None` without the marks.
+/// Replaces `row`'s lines between the markers in `text`, keeping the other rows. Returns `None` if the
+/// markers are missing.
 fn replaced(text: &str, row: &str, lines: &[Line], machine: &str, peer: Option<&str>) -> Option<String> {
     let (before, rest) = text.split_once(BEGIN)?;
     let (between, after) = rest.split_once(END)?;
@@ -145,7 +146,7 @@ fn replaced(text: &str, row: &str, lines: &[Line], machine: &str, peer: Option<&
         .map(str::to_string)
         .collect();
     kept.extend(lines.iter().map(|line| format!("| {} |", line.join(" | "))));
-    // The order of the rows' table, whatever was measured last.
+    // Sort in the order of `ROWS`, regardless of measurement order.
     let place = |line: &String| {
         let name = line.split('|').nth(1).map(str::trim).unwrap_or_default();
         super::rows::ROWS.iter().position(|row| row.name == name).unwrap_or(usize::MAX)
@@ -162,7 +163,7 @@ fn replaced(text: &str, row: &str, lines: &[Line], machine: &str, peer: Option<&
     ))
 }
 
-/// The commit that is checked out; `+` when the broker's files differ from it.
+/// The current commit, followed by `+` if the broker's files are modified.
 pub(super) fn commit() -> String {
     let git = |words: &[&str]| {
         let output =

@@ -1,4 +1,4 @@
-//! Tables: what is replaced, what is kept, how numbers look.
+//! Tests table updates and number formatting.
 
 use super::super::rows::{Mode, ROWS};
 use super::*;

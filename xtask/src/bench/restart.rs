@@ -1,5 +1,5 @@
-//! A node that has thousands of partitions by itself: how soon it leads them all again, killed or stopped in order, and what it costs while
-//! nobody uses it. And one that is killed when it has just taken gigabytes.
+//! The single-node restart benchmarks. They measure the time until a node leads thousands of partitions again
+//! after a kill or a clean shutdown, its idle cost, and its recovery time after writing gigabytes.
 
 use super::Programs;
 use super::broker::{Broker, Recipe, Who};
@@ -10,12 +10,12 @@ use super::sample::Sample;
 use serde_json::json;
 use std::time::{Duration, Instant};
 
-/// A topic has at most so many of the partitions: controllers limit what one request may ask for.
+/// The maximum partitions per topic, because controllers limit the size of one request.
 const TOPIC_PARTITIONS: u64 = 1000;
-/// Both brokers write down every minute how far their logs need no recovery. A just-in-time compiler is done by then, too.
+/// Both brokers checkpoint their recovery points every minute. The JIT compiler has also finished by then.
 const CALM: Duration = Duration::from_secs(65);
 
-/// The pairs of a row. Each run has a new node.
+/// Measures the pairs of a row, with a new node for each run.
 pub(super) fn measure(
     load: Load,
     mode: Mode,
@@ -52,7 +52,8 @@ fn restarted(who: Who, partitions: u64, mode: Mode, programs: &Programs) -> Resu
     let topics = partitions.div_ceil(TOPIC_PARTITIONS).max(1);
     let mut recipe = Recipe::new(who, mode, programs)?;
     if let Who::Tidemark = who {
-        // Else it sets half of its descriptors aside for connections, and under a limit of 20,000 the rest is too few.
+        // By default Tidemark reserves half of its file descriptors for connections, which leaves too few
+        // under a limit of 20,000.
         recipe.command.extend(["--set", "max.connections=1000"].map(str::to_string));
     }
     let broker = Broker::start(recipe)?;
@@ -75,16 +76,17 @@ fn restarted(who: Who, partitions: u64, mode: Mode, programs: &Programs) -> Resu
     Ok(sample)
 }
 
-/// The node, and the topics that it has.
+/// The node and its topics.
 struct Node {
     broker: Broker,
     topics: u64,
-    /// Partitions of each.
+    /// The number of partitions per topic.
     each: u64,
 }
 
 impl Node {
-    /// Creates the topics, and gives each of them so many messages of `size` bytes, partition after partition.
+    /// Creates the topics, and produces `count` messages of `size` bytes to each, round-robin over its
+    /// partitions.
     fn fill(&self, programs: &Programs, count: u64, size: u64) -> Result<(), String> {
         let Node { topics, each, .. } = *self;
         self.generate("ready", &[("topics", topics), ("partitions", each)], programs)?;
@@ -99,7 +101,7 @@ impl Node {
         Ok(())
     }
 
-    /// Starts the broker, which has ended. How long it takes from there until all partitions are led, and say so.
+    /// Restarts the stopped broker, and returns the time until it serves all partitions as leader.
     fn start_again(&mut self, programs: &Programs) -> Result<Duration, String> {
         let began = Instant::now();
         self.broker.spawn_again()?;

@@ -1,18 +1,18 @@
-//! What is measured, as data.
+//! The table of benchmarks.
 
 use super::sample::Figure;
 
-/// One line of the benchmark.
+/// One benchmark.
 pub(super) struct Row {
-    /// What the command line and BENCHMARKS.md call it.
+    /// The name on the command line and in BENCHMARKS.md.
     pub(super) name: &'static str,
-    /// When an answer may leave.
+    /// The durability mode.
     pub(super) mode: Mode,
-    /// What is done to the broker.
+    /// The workload.
     pub(super) load: Load,
 }
 
-/// What an acknowledgement stands for. Every figure is labelled with it.
+/// The guarantee behind an acknowledgement. Every result is labelled with it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Mode {
     /// The record is in stable storage: Tidemark's default, Kafka with `log.flush.interval.messages=1`.
@@ -21,67 +21,67 @@ pub(super) enum Mode {
     PageCache,
 }
 
-/// What is done to the broker. Messages go to one topic of one partition, with acks=all.
+/// A workload. Unless stated otherwise, messages go to a single-partition topic with acks=all.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Load {
-    /// `count` messages of `size` bytes, as fast as they are acknowledged.
+    /// Produces `count` messages of `size` bytes at maximum rate.
     Produce { size: u64, count: u64 },
     /// `count` JSON log events, which the producer compresses with `codec`. Bytes are counted before compression.
     Compressed { codec: &'static str, count: u64 },
-    /// The messages of `Produce` read back.
+    /// Consumes the messages of `Produce`.
     Consume { size: u64, count: u64 },
-    /// `count` messages of `size` bytes to a new broker, and then read back.
+    /// Produces `count` messages of `size` bytes to a new broker, then consumes them.
     WrittenAndRead { size: u64, count: u64 },
-    /// `count` messages at `rate` a second, producer to consumer.
+    /// Measures end-to-end latency of `count` messages at `rate` per second.
     Latency { rate: u64, count: u64 },
     /// From exec to the first acknowledged message, then three idle seconds.
     Start,
-    /// A node that has so many partitions, one message in each, is killed and started again, has ten idle seconds, is stopped and started
-    /// again.
+    /// A node with one message in each partition is killed and restarted, idles for ten seconds, and is then
+    /// stopped cleanly and restarted.
     Restart { partitions: u64 },
-    /// `count` messages of 1 KiB go to so many partitions of a new broker, which is killed right after the last one and started again.
+    /// Produces `count` messages of 1 KiB to a new broker, then immediately kills and restarts it.
     Recovery { count: u64, partitions: u64 },
-    /// Of three nodes the active controller is killed, and a topic created.
+    /// Kills the active controller of three nodes, then creates a topic.
     ControllerFailover,
-    /// Of three nodes one is killed that leads a third of so many partitions of two replicas.
+    /// Kills one of three nodes, which leads a third of the partitions. Each partition has two replicas.
     LeadersMoved { partitions: u64 },
-    /// Three nodes have so many partitions, and ten idle seconds.
+    /// Three nodes with this many partitions idle for ten seconds.
     IdleCluster { partitions: u64 },
-    /// `count` messages of `size` bytes into partitions of three replicas, two of which must have a message before it is
-    /// acknowledged.
+    /// Produces `count` messages of `size` bytes with three replicas and `min.insync.replicas=2`.
     Replicated { size: u64, count: u64, partitions: u64 },
-    /// The leader of a partition of three replicas is killed or stopped while 500 messages a second are produced to it.
+    /// Kills or suspends the leader of a three-replica partition while producing 500 messages per second.
     LeaderLost(Loss),
-    /// Of three nodes, all of which have so many partitions, one is killed and started again.
+    /// Kills and restarts one of three nodes, each of which has a replica of every partition.
     Rejoin { partitions: u64 },
-    /// So many clients are connected and say nothing; then each of them waits for records.
+    /// `count` clients connect and idle, then each waits for records.
     Connections { count: u64 },
 }
 
-/// What becomes of a leader, and who produces.
+/// How the leader fails, and which client produces.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Loss {
-    /// `kill -9`; librdkafka.
+    /// `kill -9`, with librdkafka.
     Killed,
-    /// `kill -STOP`; `tidemark produce`, for both clusters: librdkafka waits for as long as a request may take.
+    /// `kill -STOP`, with `tidemark produce` for both clusters, because librdkafka would wait for its request
+    /// timeout.
     Stopped,
 }
 
 impl Load {
-    /// Pairs, unless told otherwise.
+    /// The default number of pairs.
     pub(super) fn pairs(self) -> usize {
         match self {
             Load::ControllerFailover => 10,
             Load::LeadersMoved { .. } | Load::IdleCluster { .. } => 3,
             Load::Rejoin { .. } | Load::Restart { .. } => 3,
-            // Each takes minutes.
+            // Each run takes minutes.
             Load::WrittenAndRead { .. } | Load::Latency { count: 100_000.., .. } => 3,
             Load::Recovery { .. } => 3,
             _ => 5,
         }
     }
 
-    /// Whether it is done to three nodes.
+    /// Whether the workload uses three nodes.
     pub(super) fn is_of_three(self) -> bool {
         use Load::*;
         match self {
@@ -92,7 +92,7 @@ impl Load {
         }
     }
 
-    /// What the project wants of a figure, in its unit, at most.
+    /// The project's goal for a metric, as an upper limit in the metric's unit.
     pub(super) fn goal(self, figure: Figure) -> Option<f64> {
         match (self, figure) {
             (Load::Restart { .. }, Figure::LedKilled | Figure::LedStopped) => Some(1000.0),
@@ -120,7 +120,7 @@ impl Mode {
         }
     }
 
-    /// `log.flush.interval.messages` as both brokers understand it.
+    /// The value of `log.flush.interval.messages` for both brokers.
     pub(super) fn flush_interval(self) -> &'static str {
         match self {
             Mode::Durable => "1",
@@ -131,7 +131,7 @@ impl Mode {
 
 const REPLICATED: Load = Load::Replicated { size: 1024, count: 500_000, partitions: 3 };
 
-/// Every row, in the order that they are measured and printed.
+/// All rows, in measurement and report order.
 pub(super) const ROWS: &[Row] = &[
     Row { name: "produce-1k", mode: Mode::PageCache, load: Load::Produce { size: 1024, count: 1_000_000 } },
     Row {
@@ -160,7 +160,8 @@ pub(super) const ROWS: &[Row] = &[
     Row {
         name: "end-to-end-durable",
         mode: Mode::Durable,
-        // On a busy machine Kafka's sync per message may fall behind at that rate, and a queue is measured: p50 shows it.
+        // On a busy machine, Kafka's fsync per message may not keep up with this rate. The result then
+        // measures queueing, which p50 reveals.
         load: Load::Latency { rate: 1000, count: 100_000 },
     },
     Row { name: "start", mode: Mode::Durable, load: Load::Start },

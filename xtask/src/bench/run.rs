@@ -1,4 +1,4 @@
-//! Measuring one row: brokers up, warm, then interleaved pairs.
+//! Measures one row: starts the brokers, warms them up, and runs interleaved pairs.
 
 use super::broker::{Broker, Recipe, Who};
 use super::machine::{back_page_cache, settle, wait_until_quiet};
@@ -15,15 +15,15 @@ pub(super) struct Measured {
     pub(super) kafka: Vec<Sample>,
     /// librdkafka against its own mock broker.
     pub(super) ceiling: Vec<Sample>,
-    /// What receives, appends and, in a durable row, syncs, and does nothing else.
+    /// The null broker, which only receives, appends and (in a durable row) fsyncs.
     pub(super) null: Vec<Sample>,
-    /// Pairs discarded because others used the processors.
+    /// The number of pairs discarded because other processes used the CPUs.
     pub(super) discarded: usize,
-    /// Too many were disturbed to discard them.
+    /// Whether so many pairs were disturbed that none was discarded.
     pub(super) noisy: bool,
 }
 
-/// Runs before the first pair, so that Kafka's compiler has seen the code: messages of 1 KiB.
+/// The number of 1 KiB warm-up messages, which let Kafka's JIT compile the hot paths.
 pub(super) const WARMUP: u64 = 1_000_000;
 
 pub(super) fn row(row: &Row, programs: &Programs, pairs: usize, quick: u64) -> Result<Measured, String> {
@@ -80,7 +80,7 @@ pub(super) fn row(row: &Row, programs: &Programs, pairs: usize, quick: u64) -> R
 }
 
 impl Measured {
-    /// Discards the pairs that others disturbed, unless fewer than half would be left.
+    /// Discards the pairs that other processes disturbed, unless fewer than half would remain.
     fn keep_quiet_pairs(&mut self) {
         let pairs = self.tidemark.len();
         let quiet: Vec<bool> = (0..pairs)
@@ -99,7 +99,7 @@ impl Measured {
     }
 }
 
-/// What a null broker and what the client alone can do, in the same minute as the pair.
+/// Measures the null broker and the client's own maximum, immediately before a pair.
 pub(super) fn bounds(
     load: Load,
     mode: Mode,
@@ -141,10 +141,10 @@ pub(super) fn bounds(
     Ok(())
 }
 
-/// Fills and exercises the broker before anything counts.
+/// Fills and warms up the broker before the measurement.
 fn warm(broker: &Broker, load: Load, mode: Mode, programs: &Programs, quick: u64) -> Result<(), String> {
     let produce = match load {
-        // What is consumed later has to be there.
+        // Produce the messages that will be consumed.
         Load::Consume { size, count } => Load::Produce { size, count },
         Load::Compressed { .. } => load,
         Load::Produce { size, .. } if mode == Mode::PageCache => {
@@ -159,12 +159,12 @@ fn warm(broker: &Broker, load: Load, mode: Mode, programs: &Programs, quick: u64
     Ok(())
 }
 
-/// Does it to a new broker, whose files go with it.
+/// Runs the load on a new broker, and deletes its files afterwards.
 fn load_new(who: Who, load: Load, mode: Mode, programs: &Programs) -> Result<Sample, String> {
     let broker = Broker::start(Recipe::new(who, mode, programs)?)?;
     let Load::WrittenAndRead { size, count } = load else { return load_once(&broker, load, programs) };
     load_once(&broker, Load::Produce { size, count }, programs)?;
-    // What it has held at most is told of its whole life.
+    // The reported peak memory covers the whole life of the process.
     load_once(&broker, Load::Consume { size, count }, programs)
 }
 
@@ -173,7 +173,7 @@ fn load_once(broker: &Broker, load: Load, programs: &Programs) -> Result<Sample,
     generate(programs, &words(broker.addr(), broker.pid(), load))
 }
 
-/// Sees to it that what was before, and who is beside, costs a run nothing.
+/// Isolates the next run from earlier runs and other processes.
 fn make_ready(programs: &Programs) {
     settle();
     wait_until_quiet();
@@ -214,7 +214,7 @@ fn start(who: Who, mode: Mode, programs: &Programs) -> Result<Sample, String> {
     generate(programs, &words)
 }
 
-/// Runs the load generator and reads its line.
+/// Runs the load generator and parses its result line.
 pub(super) fn generate(programs: &Programs, words: &[String]) -> Result<Sample, String> {
     let output = Command::new(&programs.generator)
         .args(words)

@@ -1,4 +1,4 @@
-//! Which pairs count: a disturbed one is discarded whole, but not when too few would be left.
+//! Tests that a disturbed pair is discarded, unless too few pairs would remain.
 
 use super::*;
 use serde_json::json;

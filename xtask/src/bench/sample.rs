@@ -1,12 +1,12 @@
-//! One run's result, and the statistics over several.
+//! The result of one run, and statistics over several runs.
 
 use serde_json::Value;
 
-/// What one run of the load generator printed.
+/// The output of one run of the load generator.
 #[derive(Clone, Debug)]
 pub(super) struct Sample(pub(super) Value);
 
-/// Above this share of the wall time, other processes disturbed a run too much.
+/// A run is disturbed if other processes used more CPU time than this share of the wall time.
 const OTHERS_MAX: f64 = 0.1;
 
 impl Sample {
@@ -14,7 +14,7 @@ impl Sample {
         self.0[key].as_f64()
     }
 
-    /// Whether hardly anybody else used a processor meanwhile.
+    /// Whether other processes used little CPU during the run.
     pub(super) fn quiet(&self) -> bool {
         match (self.number("other_cpu"), self.number("seconds")) {
             (Some(other), Some(seconds)) => other <= seconds * OTHERS_MAX,
@@ -22,7 +22,7 @@ impl Sample {
         }
     }
 
-    /// A figure of the run, derived ones included; `None` when this kind of run does not have it.
+    /// A measured or derived metric of the run, or `None` if this kind of run does not have it.
     pub(super) fn figure(&self, figure: Figure) -> Option<f64> {
         let per_gigabyte = |key| Some(self.number(key)? / (self.number("bytes")? / 1e9));
         match figure {
@@ -50,7 +50,7 @@ impl Sample {
     }
 }
 
-/// What is read out of a run.
+/// A metric of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Figure {
     Megabytes,
@@ -65,21 +65,21 @@ pub(super) enum Figure {
     FirstAck,
     Resident,
     ResidentPeak,
-    /// While every client waits for records.
+    /// Resident memory while every client waits for records.
     ResidentWaiting,
-    /// From the kill to the topic.
+    /// Time from the kill until a topic is created.
     Created,
-    /// From the kill to the last partition's leader.
+    /// Time from the kill until every partition has a leader.
     Moved,
     /// The longest time without an acknowledgement.
     Gap,
-    /// From exec to the last partition's replicas in sync.
+    /// Time from exec until every replica is in sync.
     InSync,
-    /// From exec to the last partition that is led, after a kill.
+    /// Time from exec until every partition has a leader, after a kill.
     LedKilled,
-    /// The same after a stop in order.
+    /// Time from exec until every partition has a leader, after a clean shutdown.
     LedStopped,
-    /// Of the node that used most.
+    /// CPU load of the busiest node.
     BusiestLoad,
 }
 
@@ -109,13 +109,13 @@ impl Figure {
         }
     }
 
-    /// Whether more is better.
+    /// Whether higher is better.
     pub(super) fn rate(self) -> bool {
         matches!(self, Figure::Megabytes | Figure::Thousands)
     }
 }
 
-/// Middle, least and greatest of some figures.
+/// The median, minimum and maximum of a metric.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct Spread {
     pub(super) median: f64,
@@ -124,7 +124,7 @@ pub(super) struct Spread {
 }
 
 impl Spread {
-    /// `None` when no sample has the figure.
+    /// Returns `None` if no sample has the metric.
     pub(super) fn of(samples: &[Sample], figure: Figure) -> Option<Spread> {
         let mut figures: Vec<f64> = samples.iter().filter_map(|sample| sample.figure(figure)).collect();
         figures.sort_by(f64::total_cmp);

@@ -1,4 +1,4 @@
-//! Medians, derived figures and the judgement of quiet.
+//! Tests medians, derived metrics and the detection of disturbed runs.
 
 use super::*;
 use serde_json::json;

@@ -1,19 +1,19 @@
-//! A program that computes while a stage waits. It has the time that nobody else wants, and is heard when its own turn comes.
+//! Runs a program in the background at the lowest priority, and prints its output when its own stage begins.
 
 use crate::{Outcome, cargo};
 use std::fs::File;
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 
-/// The program at work.
+/// A running background program.
 pub(super) struct Aside {
     child: Child,
-    /// What it has said so far.
+    /// The file that receives its output.
     said: PathBuf,
 }
 
 impl Aside {
-    /// Starts a program. Of `command` only its name and its arguments count.
+    /// Starts a program. Only the program name and arguments of `command` are used.
     pub(super) fn begin(command: &Command) -> Result<Aside, String> {
         let said = cargo::target_dir().join("ci-aside.txt");
         let output = File::create(&said).and_then(|file| Ok((file.try_clone()?, file)));
@@ -24,7 +24,7 @@ impl Aside {
         Ok(Aside { child: child.map_err(|why| format!("nice: {why}"))?, said })
     }
 
-    /// Waits for its end, and passes on what it has said.
+    /// Waits for the program to exit and prints its output.
     pub(super) fn end(mut self) -> Outcome {
         let status = self.child.wait().map_err(|why| why.to_string())?;
         let said = std::fs::read(&self.said).map_err(|why| format!("{}: {why}", self.said.display()))?;

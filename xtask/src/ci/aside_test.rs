@@ -1,4 +1,4 @@
-//! What was begun is heard to its end, and judged.
+//! Tests that a background job runs at low priority and reports its exit status.
 
 use super::*;
 

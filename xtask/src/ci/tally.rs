@@ -1,4 +1,4 @@
-//! How many checks passed and failed: the closing line that a reader, or a program, looks for.
+//! Counts passed and failed checks for the summary line, which people and programs read.
 
 use std::fmt;
 
@@ -17,8 +17,8 @@ impl Tally {
         }
     }
 
-    /// Adds what a line of a test runner's output tells, if it tells anything:
-    /// `test result: ok. 18 passed; 0 failed; ...`.
+    /// Adds the counts from a test runner's summary line (`test result: ok. 18 passed; 0 failed; ...`).
+    /// Ignores other lines.
     pub(super) fn read(&mut self, line: &str) {
         let Some((_, counts)) = line.split_once("test result: ") else { return };
         for part in counts.split(['.', ';']) {

@@ -1,4 +1,4 @@
-//! The counts are those that the test runner told.
+//! Tests for parsing the test runner's summary lines.
 
 use super::*;
 

@@ -1,5 +1,5 @@
-//! `cargo xtask conformance suites [SUITE…]`: the tests that others ship with their clients, on Apache Kafka and on the release binary.
-//! `tests/src/suites` tells how.
+//! `cargo xtask conformance suites [SUITE…]`: runs the clients' own test suites on Apache Kafka and on the
+//! release binary. The driver is in `tests/src/suites`.
 
 use super::built;
 use crate::{Outcome, cargo};

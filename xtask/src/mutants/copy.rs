@@ -1,5 +1,4 @@
-//! A copy of the tree that cargo can build again and again: only what differs is written, so that only what was edited
-//! is compiled anew.
+//! Keeps a copy of the tree up to date. Only changed files are written, so cargo can rebuild incrementally.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -22,7 +21,7 @@ pub(crate) fn refresh(from: &Path, to: &Path) -> Result<(), String> {
     remove_others(to, to, &files)
 }
 
-/// Files that git tracks or would track, from the root.
+/// The files that git tracks or would track, relative to the root.
 fn files(root: &Path) -> Result<BTreeSet<PathBuf>, String> {
     let output = Command::new("git")
         .args(["ls-files", "--cached", "--others", "--exclude-standard"])
@@ -37,7 +36,7 @@ fn files(root: &Path) -> Result<BTreeSet<PathBuf>, String> {
     Ok(listed.into_iter().filter(|file| root.join(file).is_file()).collect())
 }
 
-/// What has left the tree leaves the copy.
+/// Removes files that are no longer in the source tree.
 fn remove_others(root: &Path, folder: &Path, files: &BTreeSet<PathBuf>) -> Result<(), String> {
     let entries = std::fs::read_dir(folder).map_err(|error| format!("{}: {error}", folder.display()))?;
     for path in entries.filter_map(|entry| Some(entry.ok()?.path())) {

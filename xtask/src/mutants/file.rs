@@ -1,35 +1,36 @@
-//! Mutants as files: a few keys of TOML, `key = "text"`, `key = 123` or `key = '''` and lines up to `'''`.
+//! Parses mutant files, which use a subset of TOML: `key = "text"`, `key = 123`, and multi-line `'''`
+//! literals.
 //!
-//! Read by hand: a TOML library would take longer to build than all of this program.
+//! It uses no TOML library, because one would take longer to build than the rest of xtask.
 
 use std::collections::BTreeMap;
 use std::path::Path;
 
-/// A bug to plant.
+/// A bug to inject.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Mutant {
     /// The file's name without `.toml`.
     pub(crate) id: String,
-    /// Where the bug is known from.
+    /// The origin of the bug.
     pub(crate) source: String,
-    /// The file to edit, from the root.
+    /// The file to edit, relative to the root.
     pub(crate) file: String,
-    /// What to find in it, exactly once.
+    /// The text to replace, which must occur exactly once.
     pub(crate) find: String,
-    /// What to put there.
+    /// The replacement text.
     pub(crate) replace: String,
-    /// The invariant (or checker) that must fire.
+    /// The invariant (or checker) that must fail.
     pub(crate) invariant: String,
     /// The scenario that exposes it.
     pub(crate) scenario: String,
-    /// How many seeds it may take.
+    /// The maximum number of seeds to try.
     pub(crate) seeds_max: u64,
-    /// Why it can't be planted yet.
+    /// The reason why it cannot be applied yet.
     pub(crate) not_applicable: Option<String>,
 }
 
 impl Mutant {
-    /// The text with the edit made.
+    /// Returns `text` with the edit applied.
     pub(crate) fn planted(&self, text: &str) -> Result<String, String> {
         match text.matches(self.find.as_str()).count() {
             1 => Ok(text.replacen(&self.find, &self.replace, 1)),
@@ -37,7 +38,8 @@ impl Mutant {
         }
     }
 
-    /// Whether another one makes the same edit, and is looked for in the same way: what came of that one holds for this one.
+    /// Whether `other` has the same edit, scenario and invariant, so that its result also holds for this
+    /// mutant.
     pub(crate) fn asks_the_same(&self, other: &Mutant) -> bool {
         let edits = (&self.find, &self.replace) == (&other.find, &other.replace);
         edits && (&self.scenario, &self.invariant) == (&other.scenario, &other.invariant)
@@ -61,7 +63,7 @@ pub(crate) fn all(folder: &Path) -> Result<Vec<Mutant>, String> {
         .collect()
 }
 
-/// Reads one.
+/// Parses one mutant.
 pub(crate) fn parse(id: &str, text: &str) -> Result<Mutant, String> {
     let mut keys = keys(text)?;
     let not_applicable = keys.remove("not_applicable");
@@ -112,7 +114,7 @@ fn keys(text: &str) -> Result<BTreeMap<String, String>, String> {
     Ok(keys)
 }
 
-/// A literal of several lines; a line break right after its beginning is not part of it.
+/// Parses a multi-line literal. A newline directly after the opening delimiter is dropped.
 fn long<'a>(rest: &str, lines: &mut impl Iterator<Item = &'a str>) -> Result<String, String> {
     if let Some(whole) = rest.strip_suffix("'''") {
         return Ok(whole.to_string());

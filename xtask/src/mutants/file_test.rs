@@ -1,4 +1,4 @@
-//! The little TOML that mutants are written in.
+//! Tests for parsing mutant files.
 
 use super::*;
 

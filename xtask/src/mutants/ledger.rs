@@ -1,6 +1,7 @@
-//! The ledger of mutants, `scenarios/mutants/LEDGER.md`: how many seeds each took, at which commit.
+//! Maintains `scenarios/mutants/LEDGER.md`, which records the seeds that each mutant needed and the commit
+//! tested.
 //!
-//! A row is replaced when its mutant is tried again; those of others stay.
+//! Running a mutant replaces its row and keeps the other rows.
 
 use super::Fate;
 use super::file::{self, Mutant};
@@ -8,7 +9,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::process::Command;
 
-/// Where it is.
+/// The path of the ledger.
 const LEDGER: &str = "scenarios/mutants/LEDGER.md";
 
 const HEAD: &str = "# Mutants
@@ -20,7 +21,7 @@ that must (`cargo xtask mutants --ledger`), and whether the regression of the sa
 |-|-|-|-|-|-|-|
 ";
 
-/// Writes the row of a mutant that was tried on the code of this commit.
+/// Writes the row of a mutant that was run at this commit.
 pub(super) fn write(root: &Path, mutant: &Mutant, fate: &Fate, commit: &str) -> Result<(), String> {
     let path = root.join(LEDGER);
     let before = std::fs::read_to_string(&path).unwrap_or_default();
@@ -28,13 +29,13 @@ pub(super) fn write(root: &Path, mutant: &Mutant, fate: &Fate, commit: &str) -> 
         .map_err(|error| format!("{}: {error}", path.display()))
 }
 
-/// The mutants that have a row, as each was where its row was committed.
+/// The mutants that have a row, each as it was in the commit that added its row.
 pub(super) fn tried(root: &Path) -> Result<Vec<Mutant>, String> {
     let rows = rows(&git(root, &["blame", "--porcelain", "--", LEDGER])?);
     let was = |(id, commit): &(String, String)| {
         let path = format!("scenarios/mutants/{id}.toml");
         let text = match commit.trim_matches('0') {
-            // The row is not committed yet, nor need the mutant be.
+            // The row is uncommitted, and the mutant may be too.
             "" => std::fs::read_to_string(root.join(&path)).ok()?,
             _ => git(root, &["show", &format!("{commit}:{path}")]).ok()?,
         };
@@ -43,11 +44,12 @@ pub(super) fn tried(root: &Path) -> Result<Vec<Mutant>, String> {
     Ok(rows.iter().filter_map(was).collect())
 }
 
-/// The mutant of each row and the commit that brought it, zeros if none has, from what `git blame --porcelain` says of the ledger.
+/// Parses `git blame --porcelain` of the ledger into each row's mutant and commit. The commit is all zeros
+/// for an uncommitted row.
 fn rows(blame: &str) -> Vec<(String, String)> {
     let (mut rows, mut commit) = (Vec::new(), "");
     for line in blame.lines() {
-        // A line of the file stands behind a tab; above it, first of all, its commit.
+        // Each content line starts with a tab, and its header starts with the commit hash.
         if let Some(row) = line.strip_prefix('\t') {
             rows.extend(id(row).map(|id| (id.to_string(), commit.to_string())));
         } else if let Some((word, _)) = line.split_once(' ')
@@ -60,7 +62,7 @@ fn rows(blame: &str) -> Vec<(String, String)> {
     rows
 }
 
-/// Whose row a line is, if it is one.
+/// The mutant ID of a line, if the line is a row.
 fn id(line: &str) -> Option<&str> {
     Some(line.strip_prefix("| ")?.split_once(" |")?.0)
 }
@@ -74,7 +76,7 @@ fn git(root: &Path, arguments: &[&str]) -> Result<String, String> {
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }
 
-/// The ledger with the row put in, sorted by mutant.
+/// Returns the ledger with the row inserted, sorted by mutant.
 fn with_row(before: &str, mutant: &Mutant, fate: &Fate, commit: &str) -> String {
     let row = row(mutant, fate, commit);
     let mut rows: BTreeMap<&str, &str> =

@@ -1,4 +1,4 @@
-//! The ledger keeps what was not tried again.
+//! Tests that the ledger keeps the rows of mutants that were not run again.
 
 use super::*;
 

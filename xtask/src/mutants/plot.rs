@@ -1,4 +1,4 @@
-//! A place where mutants are planted: a copy of the tree with one of them in it, and the simulator that is built of that.
+//! A copy of the tree in which one mutant at a time is applied, built and run.
 
 use super::file::Mutant;
 use super::{Fate, copy};
@@ -6,18 +6,19 @@ use crate::{cargo, simulate};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 
-/// One of the places. What was built there stays, so that only what a mutant touches is compiled anew.
+/// One worker's copy of the tree. Its build output is kept, so only the crates that a mutant affects are
+/// recompiled.
 pub(super) struct Plot {
     /// The copy of the tree.
     tree: PathBuf,
-    /// What is built of it.
+    /// The build output directory.
     target: PathBuf,
-    /// On so many cores: others are at work, too.
+    /// The number of cores for this worker's builds.
     cores: usize,
 }
 
 impl Plot {
-    /// The place of this number, with the tree as it is now.
+    /// Creates or refreshes the copy with this number from the current tree.
     pub(super) fn new(root: &Path, number: usize, cores: usize) -> Result<Plot, String> {
         let folder = cargo::target_dir().join("mutants").join(number.to_string());
         let plot = Plot { tree: folder.join("tree"), target: folder.join("target"), cores };
@@ -25,7 +26,7 @@ impl Plot {
         Ok(plot)
     }
 
-    /// Plants a mutant, runs it, and takes it out again.
+    /// Applies a mutant, runs it, and reverts it.
     pub(super) fn plant(&self, mutant: &Mutant) -> Result<Fate, String> {
         let path = self.tree.join(&mutant.file);
         let failed = |error| format!("{}: {error}", path.display());
@@ -49,7 +50,8 @@ impl Plot {
         }
     }
 
-    /// Runs seeds until the invariant fires. One at a time: how many it takes is to be the same on every machine.
+    /// Runs seeds until the invariant fails. They run one at a time, so the count is the same on every
+    /// machine.
     fn hunt(&self, mutant: &Mutant, binary: &Path) -> Result<Fate, String> {
         let seeds = format!("0..{}", mutant.seeds_max);
         let kept = self.target.join("kept").display().to_string();
@@ -59,18 +61,18 @@ impl Plot {
     }
 }
 
-/// Whether a concrete scenario makes the invariant fire.
+/// Whether a concrete scenario makes the invariant fail.
 fn shows(mutant: &Mutant, binary: &Path, scenario: &Path) -> Result<bool, String> {
     let output = output(binary, &["run", &scenario.display().to_string()])?;
     if mutant.invariant == "panic" && output.status.code().is_none() {
-        // A panic ends the process that runs one scenario: it says no more.
+        // A panic aborts a single-scenario run before it prints a result.
         return Ok(true);
     }
     let fired = format!("({})", mutant.invariant);
     Ok(said(&output).lines().any(|line| line.starts_with("VIOLATED ") && line.contains(&fired)))
 }
 
-/// What the simulator does, whatever it ends with.
+/// Runs the simulator and returns its output, regardless of the exit status.
 fn output(binary: &Path, words: &[&str]) -> Result<Output, String> {
     let run = Command::new(binary).args(words).stderr(Stdio::null()).output();
     run.map_err(|error| format!("{}: {error}", binary.display()))
@@ -80,7 +82,7 @@ fn said(output: &Output) -> String {
     String::from_utf8_lossy(&output.stdout).into_owned()
 }
 
-/// Reads the simulator's verdict.
+/// Parses the simulator's result.
 fn fate(text: &str, mutant: &Mutant) -> Fate {
     let killed = text.lines().find_map(|line| line.strip_prefix("KILLED by seed "));
     if let Some((seed, seeds)) = killed.and_then(|rest| rest.split_once(" after ")) {

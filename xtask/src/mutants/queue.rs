@@ -1,10 +1,10 @@
-//! Mutants that wait to be planted: those whose files are near each other follow each other. What has to be compiled again is then
-//! one crate and whatever depends on it, not the crate of the last one as well.
+//! Orders pending mutants so that each worker takes nearby files in sequence. It then recompiles one crate
+//! and its dependents, and not the previous mutant's crate as well.
 
 use super::file::Mutant;
 use std::cmp::Reverse;
 
-/// Those that nobody has planted yet.
+/// The mutants that have not run yet.
 pub(super) struct Queue<'a>(Vec<&'a Mutant>);
 
 impl<'a> Queue<'a> {
@@ -12,7 +12,7 @@ impl<'a> Queue<'a> {
         Queue(mutants)
     }
 
-    /// The next one for whoever has planted `last`.
+    /// The next mutant for the worker that last ran `last`.
     pub(super) fn next(&mut self, last: Option<&Mutant>) -> Option<&'a Mutant> {
         let near = |at: usize| last.map_or(0, |last| common(&last.file, &self.0[at].file));
         let nearest = (0..self.0.len()).min_by_key(|at| Reverse(near(*at)))?;
@@ -20,7 +20,7 @@ impl<'a> Queue<'a> {
     }
 }
 
-/// How many folders two files have in common, with one more if they are the same file.
+/// The number of leading path components that two files share.
 fn common(one: &str, other: &str) -> usize {
     one.split('/').zip(other.split('/')).take_while(|(one, other)| one == other).count()
 }

@@ -1,4 +1,4 @@
-//! Neighbours follow each other.
+//! Tests that mutants in nearby files run consecutively.
 
 use super::*;
 use crate::mutants::file::parse;

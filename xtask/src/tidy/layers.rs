@@ -1,22 +1,22 @@
-//! The floors of the house: which crate may depend on which, and on what else.
+//! The crate layers: which workspace crates and libraries each crate may depend on.
 //!
-//! An arrow is a line in a Cargo.toml. One that is not in [`HOUSE`] is an architecture change: it is argued for in
-//! ARCHITECTURE.md and added here, or it is not made. The arrows come from `cargo metadata`, so that neither a
-//! rename nor a build or development dependency slips by.
+//! A dependency that is not in [`LAYERS`] is an architecture change. It must be justified in ARCHITECTURE.md
+//! and added here. The dependencies come from `cargo metadata`, so renamed, build and dev dependencies are
+//! also checked.
 
 use super::Violation;
 use crate::cargo;
 use serde_json::Value;
 
-/// One crate of the workspace and the arrows that leave it.
+/// One workspace crate and its allowed dependencies.
 struct Floor {
-    /// The package, as cargo names it.
+    /// The package name.
     package: &'static str,
     /// Packages of the workspace that it may depend on.
     house: &'static [&'static str],
-    /// A core: no runtime, no clock, no I/O. Its libraries come from [`CORE_LIBRARIES`] only.
+    /// Whether it is a core, with no runtime, clock or I/O. A core may use only [`CORE_LIBRARIES`].
     pure: bool,
-    /// It touches the real world, so any feature of tokio is its own affair.
+    /// Whether it is an adapter, which does real I/O and may use any tokio feature.
     adapter: bool,
 }
 
@@ -32,7 +32,7 @@ impl Floor {
     }
 }
 
-/// Lowest floor first.
+/// All crates, lowest layer first.
 const HOUSE: &[Floor] = &[
     Floor::pure("tidemark-model", &[]),
     Floor::shell("tidemark-runtime", &["tidemark-model"]),
@@ -103,10 +103,10 @@ const HOUSE: &[Floor] = &[
 const CORE_LIBRARIES: &[&str] =
     &["bytes", "crc32c", "flate2", "imbl", "lz4", "lz4_flex", "snap", "thiserror", "twox-hash", "zstd"];
 
-/// What tokio is for above the runtime: channels and traits, not a clock, a scheduler or a socket.
+/// The tokio features allowed above the runtime: channels and traits, but no clock, scheduler or sockets.
 const TOKIO_FEATURES: &[&str] = &["io-util", "macros", "sync"];
 
-/// Libraries that nothing below the adapters may use, whatever for.
+/// Libraries that only adapters may use.
 const BANNED_LIBRARIES: &[&str] = &[
     "chrono",
     "fastrand",
@@ -126,7 +126,7 @@ pub(crate) fn packages() -> impl Iterator<Item = &'static str> {
     HOUSE.iter().filter(|floor| !floor.adapter).map(|floor| floor.package)
 }
 
-/// What cargo knows about the workspace.
+/// The output of `cargo metadata` for the workspace.
 pub(super) fn metadata() -> Result<Value, String> {
     let output = cargo::command(&["metadata", "--format-version=1", "--no-deps"])
         .output()
@@ -137,7 +137,7 @@ pub(super) fn metadata() -> Result<Value, String> {
     serde_json::from_slice(&output.stdout).map_err(|e| format!("cargo metadata: {e}"))
 }
 
-/// Every arrow that the table does not have.
+/// Reports every dependency that the table does not allow.
 pub(super) fn check(metadata: &Value) -> Vec<Violation> {
     let packages = metadata["packages"].as_array().map(Vec::as_slice).unwrap_or_default();
     let members: Vec<&str> = packages.iter().filter_map(|package| package["name"].as_str()).collect();
@@ -164,11 +164,11 @@ pub(super) fn check(metadata: &Value) -> Vec<Violation> {
     violations
 }
 
-/// Why this dependency may not be, if so.
+/// The reason why this dependency is not allowed, if any.
 fn refuse(floor: &Floor, dependency: &Value, members: &[&str]) -> Option<String> {
     let name = dependency["name"].as_str().unwrap_or("");
     if members.contains(&name) {
-        // A test may look across the hall, never at a higher floor.
+        // Dev and build dependencies on workspace crates follow the same table.
         let allowed = floor.house.contains(&name);
         return (!allowed).then(|| format!("{} may not depend on {name}: no such arrow", floor.package));
     }

@@ -1,9 +1,9 @@
-//! The layer table against made-up workspaces, each with one arrow that must not be.
+//! Tests the layer table with synthetic workspaces that each have one forbidden dependency.
 
 use super::*;
 use serde_json::json;
 
-/// A workspace in which `from` depends on `dependency`, and all other crates on nothing.
+/// A workspace in which `from` depends on `dependency`, and no other crate has dependencies.
 fn workspace(from: &str, dependency: Value) -> Value {
     let packages: Vec<Value> = HOUSE
         .iter()

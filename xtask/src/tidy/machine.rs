@@ -1,12 +1,12 @@
-//! No path of the machine that a file was written on: it would mean nothing on any other.
+//! Rejects machine-specific paths, which would be meaningless on any other machine.
 
 use super::{File, Violation};
 
-/// Put together here so that this file doesn't hold what it forbids.
+/// Built with `concat!` so that this file does not contain the forbidden paths.
 const FORBIDDEN: &[&str] =
     &[concat!("/wo", "rk/"), concat!("/ro", "ot"), concat!("/ho", "me/"), concat!("/tm", "p/")];
 
-/// Where Kafka's own server.properties stores, on any machine.
+/// The log directory in Kafka's default server.properties, which is allowed.
 const KAFKAS: &str = "/tmp/kraft-combined-logs";
 
 pub(super) fn check(file: &File) -> Vec<Violation> {
@@ -26,7 +26,7 @@ pub(super) fn check(file: &File) -> Vec<Violation> {
     violations
 }
 
-/// Whether `needle` occurs where a path begins, and ends where a name does: not in the midst of a longer path or name.
+/// Whether `needle` occurs at the start of a path and ends at a name boundary.
 fn starts_a_path(line: &str, needle: &str) -> bool {
     line.match_indices(needle).any(|(at, _)| {
         let before = line[..at].chars().next_back();

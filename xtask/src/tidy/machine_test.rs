@@ -1,4 +1,4 @@
-//! The rule on paths of one machine, broken on purpose.
+//! Tests the rule against machine-specific paths.
 
 use super::*;
 

@@ -1,7 +1,6 @@
-//! Mutants that still mean something: what each wants to find is there exactly once, and so are the scenario that must
-//! expose it and the checker that must fire.
+//! Checks that every mutant is still valid: its text occurs exactly once, and its scenario and checker exist.
 //!
-//! `cargo xtask mutants` would say so, too, but builds for minutes before it does, and is not run at each change.
+//! `cargo xtask mutants` also detects this, but it builds for minutes and does not run on every change.
 
 use super::{File, Violation};
 use crate::mutants::file::{self, Mutant};
@@ -29,7 +28,7 @@ pub(super) fn check(files: &[File]) -> Vec<Violation> {
     violations
 }
 
-/// What keeps a mutant from being planted and found.
+/// The problems that prevent a mutant from being applied and detected.
 fn flaws(mutant: &Mutant, texts: &BTreeMap<&str, &str>) -> Vec<String> {
     let mut flaws = Vec::new();
     match texts.get(mutant.file.as_str()) {
@@ -43,7 +42,7 @@ fn flaws(mutant: &Mutant, texts: &BTreeMap<&str, &str>) -> Vec<String> {
     let file_name = format!("/{}.rs", mutant.invariant);
     let has_checker =
         texts.keys().any(|path| path.starts_with("sim/src/checkers/") && path.ends_with(&file_name));
-    // Some bugs meet an assertion of the broker's own before a checker sees what they do.
+    // Some bugs trigger one of the broker's assertions before a checker sees their effect.
     if !has_checker && mutant.invariant != "panic" {
         flaws.push(format!("there is no sim/src/checkers{file_name}"));
     }

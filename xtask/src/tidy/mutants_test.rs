@@ -1,4 +1,4 @@
-//! The rule on mutants, broken in each way.
+//! Tests each way in which a mutant can be invalid.
 
 use super::*;
 

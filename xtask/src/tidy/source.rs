@@ -1,18 +1,20 @@
-//! Rules on the text of one Rust file: its header, its size, where its tests are, and what it must not switch off.
+//! Rules for the text of one Rust file: its header, its size, the location of its tests, and the lints that
+//! it must not disable.
 
 use super::{File, Violation};
 
-/// Lines a file may have. Beyond that it is split by sub-noun.
+/// The maximum lines per file. Split a longer file by topic.
 const LINES_MAX: usize = 600;
 
-/// A header shorter than this says nothing.
+/// The minimum length of a useful header.
 const HEADER_CHARS_MIN: usize = 20;
 
-/// Crates that touch the real world on purpose: clippy's bans may be lifted at their root.
+/// The crates that do real I/O, and may lift clippy's bans at their root.
 const ADAPTERS: &[&str] =
     &["broker/bin/", "broker/runtime-tokio/", "broker/sync/", "sim/", "tests/", "scenarios/", "xtask/"];
 
-/// Paths of the real world. clippy.toml bans what these hold one by one, and may lack one; here it is all of them.
+/// Module paths that access the operating system. clippy.toml bans their items individually and may miss one,
+/// so this list bans them entirely.
 const WORLD: &[&str] = &[
     "std::env::",
     "std::fs::",
@@ -37,7 +39,7 @@ const WORLD: &[&str] = &[
 /// Suffixes of files that hold tests.
 const TEST_SUFFIXES: &[&str] = &["_golden.rs", "_loom.rs", "_prop.rs", "_test.rs"];
 
-/// How the module of such a file is declared to be for tests only.
+/// The allowed `cfg` attributes for a test module.
 const TEST_CFGS: &[&str] = &["#[cfg(test)]", "#[cfg(all(test, loom))]", "#[cfg(all(test, not(loom)))]"];
 
 pub(super) fn check(file: &File) -> Vec<Violation> {
@@ -46,7 +48,7 @@ pub(super) fn check(file: &File) -> Vec<Violation> {
     rules.iter().flat_map(|rule| rule(file)).collect()
 }
 
-/// The file opens by saying why it exists.
+/// A file must start with a header that describes its purpose.
 fn header(file: &File) -> Vec<Violation> {
     let header: String = file.text.lines().map_while(|line| line.strip_prefix("//!")).collect();
     if header.trim().len() < HEADER_CHARS_MIN {
@@ -72,7 +74,7 @@ fn tests_beside(file: &File) -> Vec<Violation> {
     if is_test_file(&file.path) {
         return Vec::new();
     }
-    // Beside the broker, in the simulator for one, a function that only tests call does no harm.
+    // Outside the broker, for example in the simulator, test-only functions are allowed.
     let production = file.path.starts_with("broker/");
     let lines: Vec<&str> = file.text.lines().map(str::trim).collect();
     let mut violations = Vec::new();
@@ -96,7 +98,7 @@ fn tests_beside(file: &File) -> Vec<Violation> {
     violations
 }
 
-/// Nobody lifts clippy's bans but an adapter at its root, or a file of tests.
+/// Only adapters and test files may lift clippy's bans.
 fn bans_on(file: &File) -> Vec<Violation> {
     if is_adapter(&file.path) || is_test_file(&file.path) {
         return Vec::new();
@@ -107,7 +109,7 @@ fn bans_on(file: &File) -> Vec<Violation> {
     })
 }
 
-/// Time, threads, files and sockets come through the ports.
+/// Time, threads, files and sockets must be accessed through the runtime traits.
 fn ported(file: &File) -> Vec<Violation> {
     if !file.path.starts_with("broker/") || is_adapter(&file.path) || is_test_file(&file.path) {
         return Vec::new();
@@ -117,7 +119,7 @@ fn ported(file: &File) -> Vec<Violation> {
     })
 }
 
-/// An unbiased `select!` polls its branches in an order that no seed decides.
+/// An unbiased `select!` polls its branches in an order that the seed does not determine.
 fn biased(file: &File) -> Vec<Violation> {
     if file.path.starts_with("xtask/") {
         return Vec::new();
@@ -138,7 +140,7 @@ fn biased(file: &File) -> Vec<Violation> {
     violations
 }
 
-/// What is simulated is what is shipped: no code of the broker knows the simulator's flag.
+/// The simulated code must be the shipped code, so the broker may not use `cfg(madsim)`.
 fn one_binary(file: &File) -> Vec<Violation> {
     if file.path.starts_with("sim/") || file.path.starts_with("xtask/") {
         return Vec::new();
@@ -178,8 +180,8 @@ fn names_test_cfg(line: &str) -> bool {
     opens && line[at..].split(|c: char| !c.is_alphanumeric() && c != '_').any(|word| word == "test")
 }
 
-/// `#[cfg(test)]`, then attributes of which one names a sibling test file, then `mod name;`. Without the path
-/// attribute the module's own name must carry the suffix.
+/// Whether the lines are `#[cfg(test)]`, further attributes, and `mod name;` for a sibling test file. The
+/// `path` attribute or, without one, the module name must have a test suffix.
 fn declares_sibling(lines: &[&str]) -> bool {
     if !TEST_CFGS.contains(&lines[0]) {
         return false;

@@ -1,4 +1,4 @@
-//! Every rule on one file's text, broken on purpose and kept on purpose.
+//! Tests every source rule with conforming and violating text.
 
 use super::*;
 
@@ -6,7 +6,7 @@ fn file(path: &str, text: &str) -> File {
     File { path: path.to_string(), text: text.to_string() }
 }
 
-/// The lines that a rule flags in a file of the core.
+/// The lines that a rule flags in a file of a core crate.
 fn flagged(rule: fn(&File) -> Vec<Violation>, text: &str) -> Vec<usize> {
     flagged_in("broker/raft/src/quorum.rs", rule, text)
 }
@@ -86,7 +86,7 @@ fn the_world_comes_through_the_ports() {
     assert_eq!(flagged(ported, "use model::time::Instant; // not std::time::Duration"), NONE);
 }
 
-/// The list that clippy reads may grow; these were seen to fire, and must stay.
+/// The list in clippy.toml may grow. These entries are known to work and must stay.
 #[test]
 fn clippy_bans_what_the_design_bans() {
     let list = std::fs::read_to_string(crate::cargo::root().join("clippy.toml")).expect("clippy.toml");

@@ -1,7 +1,7 @@
-//! `rdkafka-claims BOOTSTRAP`: the claims of `tests/conformance/checks.mjs`, of the crate rdkafka. `cargo xtask conformance` runs it. It
-//! is in this package because no other one compiles librdkafka.
+//! `rdkafka-claims BOOTSTRAP` runs the checks of `tests/conformance/checks.mjs` with the rdkafka crate.
+//! `cargo xtask conformance` runs it. It is in this package because no other package compiles librdkafka.
 
-// A client in the real world.
+// This client uses real clocks and threads.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
 
 use rdkafka::admin::{AdminClient, AdminOptions, NewTopic, TopicReplication};
@@ -16,17 +16,17 @@ use std::process::ExitCode;
 use std::sync::mpsc;
 use std::time::{Duration, Instant, SystemTime};
 
-/// How long one record may take to be acknowledged, and a member to read.
+/// Timeout for one acknowledgement, and for a group member to consume its records.
 const PATIENCE: Duration = Duration::from_secs(60);
 
 type Outcome<T = ()> = Result<T, Box<dyn Error>>;
 
 type Claim = fn(&ClientConfig) -> Outcome;
 
-/// Its partition, key, value and headers.
+/// A record's partition, key, value and headers.
 type Record = (i32, Vec<u8>, Vec<u8>, Vec<(String, Vec<u8>)>);
 
-/// Tells what became of each record.
+/// Forwards each delivery report to a channel.
 struct Deliveries(mpsc::Sender<Result<(), String>>);
 
 impl ClientContext for Deliveries {}
@@ -39,7 +39,7 @@ impl ProducerContext for Deliveries {
     }
 }
 
-/// A new topic, whose records are told by their numbers, and the group of its name.
+/// A new topic with numbered records, and a group of the same name.
 struct Topic {
     config: ClientConfig,
     name: String,
@@ -63,7 +63,7 @@ impl Topic {
         (n % self.partitions, format!("k{n}").into_bytes(), format!("v{n}").into_bytes(), vec![header])
     }
 
-    /// Sends records, each when the one before is acknowledged.
+    /// Returns a function that sends records one at a time, waiting for each acknowledgement.
     fn producer(&self, codec: &str) -> Outcome<impl Fn(Range<i32>) -> Outcome> {
         let (tell, told) = mpsc::channel();
         let mut config = self.config.clone();
@@ -83,7 +83,8 @@ impl Topic {
         })
     }
 
-    /// A new member of the group gets just these, whole, once, and those of a partition in their order. It commits them and leaves.
+    /// Checks that a new group member receives exactly these records, unchanged and in order within each
+    /// partition. The member then commits and leaves.
     fn gives(&self, numbers: Range<i32>, what: &str) -> Outcome {
         let mut config = self.config.clone();
         config.set("group.id", &self.name).set("enable.auto.commit", "false");
@@ -111,7 +112,7 @@ impl Topic {
 fn records_come_back_as_they_were_sent(config: &ClientConfig) -> Outcome {
     let topic = Topic::create(config, "whole", 3)?;
     topic.producer("none")?(0..45)?;
-    // It is built without zlib.
+    // This librdkafka build has no zlib.
     topic.producer("lz4")?(45..90)?;
     topic.gives(0..90, "records")
 }

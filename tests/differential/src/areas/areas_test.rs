@@ -1,4 +1,4 @@
-//! The generators cover every API that Tidemark offers, and a seed determines its case.
+//! Tests that the generators cover every API that Tidemark offers, and that a seed determines its case.
 
 use super::*;
 use crate::apis::{self, APIS};

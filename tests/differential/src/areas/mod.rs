@@ -31,7 +31,7 @@ const AREAS: &[Area] = &[
     ("groups", groups::case),
 ];
 
-/// What the generators know about the brokers.
+/// The broker versions and configs that the generators use.
 #[derive(Default)]
 pub struct Catalog {
     /// The versions of each API that both brokers support.
@@ -59,7 +59,7 @@ impl Catalog {
         self.request_since(api, 0, body)
     }
 
-    /// The same, but not below the version `min`.
+    /// Like [`Catalog::request`], but not below version `min`.
     fn request_since(&self, api: &'static str, min: i16, body: Json) -> Steps {
         let versions = &self.versions[api];
         let version = proptest::option::of(min.max(*versions.start())..=*versions.end());

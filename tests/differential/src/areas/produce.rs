@@ -1,4 +1,4 @@
-//! Produce requests with unusual batches, each case followed by what a consumer then reads.
+//! Produce requests with unusual batches. Each case ends by reading the log as a consumer.
 
 use super::Catalog;
 use super::values::*;
@@ -180,7 +180,7 @@ pub fn to_partition(index: Json, batch: Json) -> Json {
     one(object! {Name: pick!["~a"], PartitionData: one(object! {Index: index, Records: batch})})
 }
 
-/// Reads both partitions of `~a` and looks offsets up in the first.
+/// Reads both partitions of `~a` and sends ListOffsets requests for the first.
 fn read_back() -> Steps {
     let lookup = |timestamp: Json| {
         let partitions = one(object! {Timestamp: timestamp});
@@ -220,7 +220,7 @@ pub fn batches(catalog: &Catalog) -> Steps {
     ]);
     let two = vec![to("~a", 0, batch()), elsewhere].prop_map(Value::Array).boxed();
     let single = object! {Acks: sometimes(25, pick![1, 1, 1, 0, 0, 2, -2]), TopicData: to_partition(pick![0], batch())};
-    // Not with acks=0: a closed connection does not tell which of two partitions has failed.
+    // Not with acks=0, because a closed connection does not show which of the two partitions failed.
     let double = object! {Acks: sometimes(20, pick![1]), TopicData: two};
     let produce =
         merged(vec![mostly(single, 10, double), object! {TimeoutMs: sometimes(8, pick![0, 1, -1])}]);

@@ -88,7 +88,7 @@ pub fn sequence(parts: Vec<Steps>) -> Steps {
     parts.prop_map(|parts| parts.concat()).boxed()
 }
 
-/// The requests of several draws from one strategy.
+/// The requests of several samples from one strategy.
 pub fn repeated(part: Steps, times: impl Into<SizeRange>) -> Steps {
     vec(part, times).prop_map(|parts| parts.concat()).boxed()
 }

@@ -1,4 +1,4 @@
-//! The encoder against the decoder, for every framing that a consumer can read.
+//! Tests the encoder against the decoder, for every framing that a consumer can read.
 
 use super::*;
 use serde_json::{Value, json};

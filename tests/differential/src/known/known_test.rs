@@ -1,4 +1,4 @@
-//! The listed differences and docs/compatibility.md agree.
+//! Tests that the listed differences match docs/compatibility.md.
 
 use super::*;
 

@@ -43,7 +43,7 @@ pub fn find(difference: &Difference) -> Option<&'static Known> {
 
 const SERVER_ERROR: &str = "UNKNOWN_SERVER_ERROR";
 
-/// The vocabulary of the rules.
+/// Helpers for the rules.
 impl Difference<'_> {
     fn api(&self, api: &str) -> bool {
         self.step().api == api

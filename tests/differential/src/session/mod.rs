@@ -42,7 +42,7 @@ impl Pace {
     };
 }
 
-/// What both brokers have in common in one run of a case.
+/// The inputs that both brokers share in one run of a case.
 pub struct Run<'a> {
     /// The requests.
     pub steps: &'a [Step],
