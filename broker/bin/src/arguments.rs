@@ -1,4 +1,4 @@
-//! The command line: a file of settings, settings that override it, and what there is to do besides being a broker.
+//! Command-line arguments: the settings file, setting overrides and subcommands.
 
 use crate::commands::consume::Consume;
 use crate::commands::produce::Produce;
@@ -9,10 +9,10 @@ use clap::{Args, Parser, Subcommand};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-/// The most nodes that a cluster on one machine can have.
+/// Maximum number of nodes in a `tidemark local` cluster.
 pub const NODES_MAX: u16 = 9;
 
-/// What a newcomer may want to do.
+/// Examples shown at the end of `--help`.
 const EXAMPLES: &str = "\
 Examples:
   tidemark                                              run a broker
@@ -23,103 +23,108 @@ Examples:
   echo hello | tidemark produce greetings               write a record into a topic
   tidemark consume greetings --from-beginning           read it";
 
-/// A Kafka-compatible broker. With no arguments: listens on 127.0.0.1:9092, stores in ./tidemark-data.
+/// A Kafka-compatible broker. With no arguments, it listens on 127.0.0.1:9092 and stores data in
+/// ./tidemark-data.
 ///
-/// Settings have Kafka's names, and their values may refer to Kafka's config providers. Logging is set by the environment variable TIDEMARK_LOG (`debug`, `warn`,
-/// `tidemark_server=trace`).
+/// Settings use Kafka's names, and their values may refer to Kafka's config providers. The TIDEMARK_LOG
+/// environment variable sets the log level (for example `debug`, `warn` or `tidemark_server=trace`).
 #[derive(Debug, Parser)]
 #[command(name = "tidemark", version, after_help = EXAMPLES)]
 pub struct Arguments {
-    /// What to do; without it: run a node.
+    /// The subcommand to run. Without one, the process runs a node.
     #[command(subcommand)]
     pub command: Option<Command>,
 
-    /// A node's settings: a file in the format of Kafka's server.properties.
+    /// Read the node's settings from a file in the format of Kafka's server.properties.
     #[arg(short, long, value_name = "FILE", global = true)]
     pub config: Option<PathBuf>,
 
-    /// Read a node's settings from the KAFKA_* and CLUSTER_ID environment variables, as Kafka's container images do;
-    /// they override the file.
+    /// Read the node's settings from the KAFKA_* and CLUSTER_ID environment variables, as Kafka's container
+    /// images do. They override the file.
     #[arg(long, global = true)]
     pub settings_from_env: bool,
 
-    /// One setting of a node, or of a topic that is created; may be given several times, and overrides the file and
+    /// Set a node setting, or a topic config with `topics create`. May be repeated. Overrides the file and
     /// the environment.
     #[arg(long, visible_alias = "override", value_name = "KEY=VALUE", value_parser = pair, global = true)]
     pub set: Vec<(String, String)>,
 
-    /// Stop, as on SIGTERM, when standard input ends or says so; say on standard output when clients are served.
+    /// Shut down, as on SIGTERM, when standard input is closed or receives a byte. Print `ready` on standard
+    /// output once the node serves clients.
     #[arg(long, hide = true)]
     pub supervised: bool,
 }
 
-/// What to do besides running a node.
+/// The subcommands.
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// Format a node's data directory, as kafka-storage does.
+    /// Format a node's data directory, like `kafka-storage format`.
     Format(Format),
-    /// Run a cluster on this machine, for trying things out: a process per node, on loopback.
+    /// Run a test cluster on this machine, with one process per node on loopback.
     ///
-    /// The nodes are brokers and controllers alike, and store in ./tidemark-cluster/node-N. Ctrl-C stops them. Settings that
-    /// are given hold for all of them.
+    /// Each node is both a broker and a controller, and stores its data in ./tidemark-cluster/node-N.
+    /// --config and --set apply to all nodes. Press Ctrl-C to stop the cluster.
     Local(Local),
-    /// Write lines of standard input into a topic, a record each.
+    /// Write each line of standard input to a topic as a record.
     Produce(Produce),
-    /// Write a topic's records to standard output, a line each.
+    /// Print a topic's records to standard output, one per line.
     Consume(Consume),
-    /// List topics, or create, describe or delete one.
+    /// List, create, describe or delete topics.
     Topics(Topics),
-    /// Tell on one screen how a cluster is: its brokers, what its partitions lack, how far its groups have read.
+    /// Show the cluster's brokers, unhealthy partitions and consumer group lag.
     ///
-    /// For scripts: the exit code is 0 when nothing is lacking, 1 when controllers, brokers or replicas are, and 8 when no broker answers.
+    /// Exits with 0 if the cluster is healthy, 1 if a controller, broker or replica is offline or lagging,
+    /// and 8 if no broker responds.
     Status(Status),
-    /// Print an id for a new cluster.
+    /// Print a random ID for a new cluster.
     RandomUuid,
 }
 
-/// How a data directory is formatted.
+/// Options of `tidemark format`.
 #[derive(Debug, Args)]
 pub struct Format {
-    /// The cluster's id, the same for all of its nodes; drawn where the node is a cluster by itself.
+    /// The cluster ID, which must be the same on all nodes. Generated if omitted for a single-node cluster.
     #[arg(short = 't', long, value_name = "ID")]
     pub cluster_id: Option<String>,
 
-    /// Leave a directory as it is that is formatted already, for this node of this cluster.
+    /// Succeed without changes if the directory is already formatted for this node and cluster.
     #[arg(short = 'g', long)]
     pub ignore_formatted: bool,
 
-    /// The cluster is not new: this node was a part of it and has lost its disk. A controller then takes no part in
-    /// elections before it has what was committed.
+    /// Format a replacement for a lost disk of a node in an existing cluster. A controller then stays out of
+    /// elections until it has replicated the committed metadata.
     #[arg(long)]
     pub replacement: bool,
 }
 
-/// A cluster on this machine.
+/// Options of `tidemark local`.
 #[derive(Debug, Args)]
 pub struct Local {
-    /// How many nodes.
+    /// Number of nodes.
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u16).range(1..=i64::from(NODES_MAX)))]
     pub nodes: u16,
 
-    /// Clients connect to this port and those that follow, nodes to the ports above; 0: to any free ports.
+    /// Client port of the first node. The other nodes' client ports follow it, then the controller ports. 0
+    /// picks free ports.
     #[arg(long, default_value_t = 9092)]
     pub port: u16,
 
-    /// The directory that the nodes' directories are in.
+    /// Parent directory of the nodes' data directories.
     #[arg(long, value_name = "DIR", default_value = "tidemark-cluster")]
     pub data: PathBuf,
 }
 
 impl Arguments {
-    /// Reads the command line. Where there is nothing to do, why is said, or what was asked for; then it is the code to exit with.
+    /// Parses the command line. For a usage error, `--help` or `--version`, prints the message and returns
+    /// the exit code.
     pub fn read() -> Result<Arguments, ExitCode> {
         Arguments::try_parse().map_err(|mut error| {
             let here = in_kafkas_place(&error);
             if here.is_some() {
-                // The advice to take the option for a value.
+                // Drop clap's suggestion to pass the option as a value.
                 error.remove(ContextKind::Suggested);
             }
-            // Whoever would read it may be gone.
+            // The output may already be closed.
             let _ = error.print();
             if let Some(file) = file_as_command(&error) {
                 eprintln!("\n{file} is a file: settings are read by --config {file}");
@@ -132,7 +137,7 @@ impl Arguments {
     }
 }
 
-/// What there is in the place of an option that Kafka's own tools have.
+/// A hint that names Tidemark's equivalent of an option of Kafka's tools.
 fn in_kafkas_place(error: &clap::Error) -> Option<&'static str> {
     let Some(ContextValue::String(option)) = error.get(ContextKind::InvalidArg) else { return None };
     match option.as_str() {
@@ -150,7 +155,7 @@ fn in_kafkas_place(error: &clap::Error) -> Option<&'static str> {
     }
 }
 
-/// A file where a command was expected: Kafka's own script wants its settings there.
+/// The unknown subcommand, if it names a file. `kafka-server-start` takes its settings file in that position.
 fn file_as_command(error: &clap::Error) -> Option<&str> {
     match error.get(ContextKind::InvalidSubcommand) {
         Some(ContextValue::String(name)) if Path::new(name).is_file() => Some(name),

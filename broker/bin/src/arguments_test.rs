@@ -1,17 +1,17 @@
-//! What the documents and the examples of `--help` have people type is understood.
+//! Tests that the commands shown in the docs and in `--help` parse.
 
 use super::*;
 use crate::commands::produce::{Acknowledgements, Codec};
 
-/// The commands of this binary among a text's lines of code.
+/// Extracts the `tidemark` commands from the indented code lines of `text`.
 fn commands(text: &str) -> Vec<Vec<&str>> {
     let code = text.lines().filter(|line| line.starts_with("  "));
-    // What a line says of itself stands apart.
+    // Two spaces separate a command from its description.
     let typed = code.filter_map(|line| line.trim_start().split("  ").next());
     typed.flat_map(|line| line.split(['|', ';'])).filter_map(command).collect()
 }
 
-/// The words from the binary's name on, where that is what is called: a user has the same name.
+/// The words from `tidemark` on, if it is the program being run. The system user has the same name.
 fn command(typed: &str) -> Option<Vec<&str>> {
     let words: Vec<&str> = typed.split_whitespace().collect();
     let follows = |at: usize| at == 0 || ["until", "tidemark"].contains(&words[at - 1]);

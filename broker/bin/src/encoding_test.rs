@@ -1,4 +1,4 @@
-//! A file decodes to the same text in every supported encoding, and other files are refused by name.
+//! Tests that a file decodes to the same text in every supported encoding, and that errors name the encoding.
 
 use super::*;
 

@@ -1,8 +1,8 @@
-//! Why the process ends, and the code that it ends with: scripts and supervisors tell causes apart by it.
+//! The reasons why the process exits, and their exit codes, which scripts and supervisors rely on.
 //!
-//! Code 0 is a stop that was asked for and done, even when the clean-shutdown file could not be written or the start
-//! was not over: nothing acknowledged is lost, a warning says that the next start recovers, and there is nothing for
-//! a supervisor to restart.
+//! A requested shutdown exits with 0, even if the clean-shutdown file could not be written or startup had not
+//! finished. No acknowledged data is lost, a warning says that the next start runs log recovery, and a
+//! supervisor has no reason to restart the process.
 
 use runtime::Fence;
 use server::StartError;
@@ -11,37 +11,37 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-/// A failure of the process.
+/// A reason to exit with a non-zero code.
 #[derive(Debug)]
 pub enum Exit {
-    /// Code 1: something is wrong with the cluster that was asked how it is. What that is has been said.
+    /// Code 1: `tidemark status` found a problem with the cluster and has already printed it.
     Unwell,
-    /// Code 2, as for a wrong command line: the settings are refused. Starting again will not help.
+    /// Code 2: the command line or the settings are invalid. A restart does not help.
     Usage(String),
-    /// Code 3: the address is taken or can't be bound.
+    /// Code 3: a listener's address is in use or cannot be bound.
     Address(String),
-    /// Code 4: the data directory can't be used, or another process uses it.
+    /// Code 4: the data directory cannot be used, or another process is using it.
     Directory {
-        /// Which one.
+        /// The data directory.
         path: PathBuf,
-        /// Why not.
+        /// The reason why it cannot be used.
         why: String,
     },
-    /// Code 5: a failure of the disk, of the metadata that is on it, or another process in its place ended the process. Starting again recovers what
-    /// was acknowledged.
+    /// Code 5: the disk failed, a log or the metadata is unusable, or another process registered with this
+    /// node ID. A restart recovers the acknowledged records.
     Fenced(Fence),
-    /// Code 6: a second signal came before the stop that the first one asked for was done. Starting again recovers.
+    /// Code 6: a second signal interrupted the shutdown. The next start runs log recovery.
     Impatient,
-    /// Code 6, too: a second signal came to a client that was still busy with what the first one asked for.
+    /// Code 6: a second signal interrupted a client command that was still finishing after the first one.
     Cut(String),
-    /// Code 7: a node of a local cluster has failed.
+    /// Code 7: a node of a local cluster failed.
     Node(String),
-    /// Code 8: as a client, it could not do what was asked for.
+    /// Code 8: a client command failed.
     Client(String),
 }
 
 impl Exit {
-    /// A failed start.
+    /// The exit for a failed broker start.
     pub fn start(error: &StartError, data_dir: &Path) -> Exit {
         match error {
             StartError::Settings(why) => Exit::Usage(why.clone()),
@@ -52,7 +52,7 @@ impl Exit {
         }
     }
 
-    /// The code to end with.
+    /// The process exit code.
     pub fn code(&self) -> ExitCode {
         ExitCode::from(match self {
             Exit::Unwell => 1,
@@ -86,7 +86,7 @@ impl fmt::Display for Exit {
     }
 }
 
-/// What to do about an address that can't be listened on.
+/// The remedy to append to a bind error.
 fn about_address(why: ErrorKind) -> &'static str {
     match why {
         ErrorKind::AddrInUse => "; if it is another broker: end that, or choose another address by listeners",

@@ -1,4 +1,4 @@
-//! What a start says that fails.
+//! Tests the messages of a failed start.
 
 use super::*;
 use std::io;

@@ -1,5 +1,5 @@
-//! What the process writes of what it does, on standard error: `info`, and what `TIDEMARK_LOG` says otherwise. The loggers of a
-//! running broker can be told more.
+//! Logging to standard error. The level is `info` unless `TIDEMARK_LOG` overrides it, and can be changed at
+//! run time through the broker's loggers.
 
 use model::text::escape;
 use runtime::{LogLevel, Loggers};
@@ -14,14 +14,14 @@ use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::reload::{self, Handle};
 use tracing_subscriber::util::SubscriberInitExt;
 
-/// What the names of all that writes here begin with.
+/// The prefix of every log target in this binary.
 const OURS: &str = "tidemark";
 
-/// The log of this process.
+/// A handle for reading and changing the log levels.
 pub struct Logging(Handle<Targets, Registry>);
 
 impl Logging {
-    /// Begins to write, once in a process.
+    /// Installs the global subscriber. Call it once per process.
     pub fn start(wanted: &str) -> Logging {
         let (levels, handle) = reload::Layer::new(levels(wanted));
         let lines = tracing_subscriber::fmt::layer()
@@ -29,7 +29,7 @@ impl Logging {
             .with_target(false)
             .with_ansi(std::io::stderr().is_terminal())
             .with_writer(std::io::stderr)
-            // Whoever read the log may be gone: no reason to end.
+            // Ignore write errors: a closed standard error is no reason to exit.
             .log_internal_errors(false);
         tracing_subscriber::registry().with(levels).with(lines).init();
         Logging(handle)
@@ -60,8 +60,8 @@ impl Loggers for Logging {
     }
 }
 
-/// What is written: `info`, but for what `wanted` says otherwise. Whoever wants more of one crate, or mistypes its name, hears the
-/// others all the same.
+/// Parses `wanted` on top of the default level `info`. A directive for one crate, or a misspelt one, does not
+/// silence the other crates.
 fn levels(wanted: &str) -> Targets {
     let mut levels = Targets::new().with_default(LevelFilter::INFO);
     for part in parts(wanted) {
@@ -74,7 +74,8 @@ fn levels(wanted: &str) -> Targets {
     levels
 }
 
-/// The parts of `wanted` that change nothing, because there is no such level, or nothing of that name. A word by itself may be either.
+/// The directives in `wanted` that have no effect, because the level or the target does not exist. A bare
+/// word may be either.
 pub fn idle(wanted: &str) -> Vec<&str> {
     let is_idle = |part: &&str| match part.parse::<Targets>() {
         Ok(levels) => levels.iter().any(|(name, _)| !name.starts_with(OURS)),
@@ -87,7 +88,7 @@ fn parts(wanted: &str) -> impl Iterator<Item = &str> {
     wanted.split(',').map(str::trim).filter(|part| !part.is_empty())
 }
 
-/// The levels after a change. They are put together anew: one that is there can't be taken away.
+/// The levels after a change. The filter is rebuilt, because `Targets` cannot remove a directive.
 fn changed(levels: &Targets, wanted: &[(&str, Option<LogLevel>)]) -> Targets {
     let mut root = levels.default_level().unwrap_or(LevelFilter::OFF);
     let mut named: BTreeMap<&str, LevelFilter> = levels.iter().collect();
@@ -113,7 +114,7 @@ fn level(levels: &Targets, name: &str) -> LogLevel {
     most.map_or(LogLevel::Fatal, |(_, level)| level)
 }
 
-/// Why the process ends is written in any case.
+/// `Fatal` maps to `OFF`, because the reason for an exit is printed at every level.
 fn filter(level: LogLevel) -> LevelFilter {
     match level {
         LogLevel::Fatal => LevelFilter::OFF,

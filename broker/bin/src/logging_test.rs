@@ -1,4 +1,4 @@
-//! TIDEMARK_LOG adds to what is logged, and takes from it only what it names; loggers change it afterwards.
+//! Tests that `TIDEMARK_LOG` changes only the targets it names, and that levels can be changed at run time.
 
 use super::*;
 
@@ -10,7 +10,7 @@ fn a_filter_begins_with_info() {
     assert_eq!(of("off"), "off");
     assert_eq!(of("tidemark_server=trace"), "tidemark_server=trace,info");
     assert_eq!(of("warn, tidemark_server=trace"), "tidemark_server=trace,warn");
-    // No crate is called so, and no level.
+    // An unknown crate, and an unknown level.
     assert_eq!(of("server=trace"), "server=trace,info");
     assert_eq!(of("tidemark_server=tarce"), "info");
 }

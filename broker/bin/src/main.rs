@@ -1,8 +1,9 @@
-//! The `tidemark` binary: arguments, logging, signals, exit codes. Everything else is the server's.
+//! The `tidemark` binary: arguments, logging, signals and exit codes. The server crate does the rest.
 //!
-//! With no arguments it listens on 127.0.0.1:9092 and stores in ./tidemark-data, which it formats when empty.
+//! With no arguments it listens on 127.0.0.1:9092 and stores data in ./tidemark-data, which it formats if it
+//! is empty.
 
-// The process's own edge: here real files, threads and clocks are what the code is about.
+// This crate is outside the simulated core, so it may use real files, threads and clocks.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
 
 mod arguments;
@@ -43,7 +44,7 @@ fn main() -> ExitCode {
     let wanted = std::env::var("TIDEMARK_LOG").unwrap_or_default();
     let logging = Logging::start(&wanted);
     let idle = logging::idle(&wanted).join(", ");
-    // Nodes of one terminal leave it to who starts them.
+    // Under `tidemark local`, the parent process has already warned.
     if !idle.is_empty() && !arguments.supervised {
         warn!("TIDEMARK_LOG has no effect with {idle}: levels are off, error, warn, info, debug and trace");
     }
@@ -51,12 +52,12 @@ fn main() -> ExitCode {
         Ok(()) => ExitCode::SUCCESS,
         Err(exit) => {
             match &exit {
-                // It is on the screen.
+                // `tidemark status` has already printed the problem.
                 Exit::Unwell => {}
-                // What a client has to say is for who called it, and no log.
+                // A client command prints a plain message instead of a log line.
                 Exit::Client(why) => eprintln_escaped!("tidemark: {why}"),
                 exit if enabled!(Level::ERROR) => error!("{exit}"),
-                // Why the process ends is said, whatever the log leaves out.
+                // Print the reason for the exit even if error logging is off.
                 exit => eprintln_escaped!("tidemark: {exit}"),
             }
             exit.code()
@@ -64,8 +65,8 @@ fn main() -> ExitCode {
     }
 }
 
-/// Makes a panic the end of the process in every profile, once it is reported: what panicked may have left anything half
-/// done.
+/// Aborts the process after a panic is reported, in every build profile, because the panic may have left
+/// shared state inconsistent.
 fn end_on_panic() {
     let report = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
@@ -94,7 +95,7 @@ fn run(arguments: &Arguments, logging: Logging) -> Result<(), Exit> {
 }
 
 fn broker(loaded: settings::Loaded, supervised: bool, logging: Logging) -> Result<(), Exit> {
-    // Nodes of one terminal are told the same by who starts them.
+    // Skip this under `tidemark local`, where the parent process supplies the settings of all nodes.
     if !supervised {
         info!("{}", loaded.beginning());
     }

@@ -21,7 +21,7 @@ use std::path::Path;
 use std::sync::Arc;
 use tracing::{info, warn};
 
-/// A node's settings, and what the log says about them.
+/// A node's settings, with the warnings to log about them.
 #[derive(Debug)]
 pub struct Loaded {
     /// The settings, with every reference resolved.
@@ -123,15 +123,15 @@ impl Loaded {
     }
 }
 
-/// The pairs of a file, if there is one.
+/// The key-value pairs of the settings file, if there is one.
 pub fn pairs(file: Option<&Path>) -> Result<Vec<(String, String)>, Exit> {
     let Some(path) = file else { return Ok(Vec::new()) };
     file::pairs(path)
         .map_err(|why| Exit::Usage(format!("the settings in {} can't be read: {why}", path.display())))
 }
 
-/// Kafka advertises the machine's name for a listener without a host, and so do we. (An address of every interface
-/// that is spelled out is refused, as it is there.)
+/// Advertises the machine's hostname for a listener without a host, as Kafka does. Like Kafka, the settings
+/// reject an explicit wildcard address.
 fn advertise(settings: &mut BrokerSettings) {
     let unnamed = settings.listeners.iter().any(|listener| listener.endpoint.host.is_empty());
     if !unnamed || !settings.advertised_listeners.is_empty() {

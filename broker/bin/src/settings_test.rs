@@ -1,4 +1,4 @@
-//! What a start says of its settings.
+//! Tests the loading of settings, and the messages about them at startup.
 
 use super::*;
 use model::config::Scope;

@@ -1,19 +1,19 @@
-//! What asks the process to end: Ctrl-C, SIGTERM, and the process that started it, if that supervises it.
+//! Shutdown requests: Ctrl-C, SIGTERM and, for a supervised node, its standard input.
 
 use std::io::Read;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::mpsc;
 
-/// Everything that asks.
+/// All sources of shutdown requests.
 pub struct Signals {
     interrupted: Signal,
     terminated: Signal,
-    /// Closed when there is no supervisor, or it has said all it will.
+    /// Requests from the supervisor. Closed if there is no supervisor or standard input has ended.
     supervisor: mpsc::Receiver<()>,
 }
 
 impl Signals {
-    /// Signals alone.
+    /// Listens for SIGINT and SIGTERM.
     pub fn listen() -> Signals {
         let (_, supervisor) = mpsc::channel(1);
         let listen = |kind| signal(kind).expect("installing a signal handler");
@@ -21,7 +21,8 @@ impl Signals {
         Signals { interrupted, terminated, supervisor }
     }
 
-    /// Signals, and standard input: each byte asks, and so does its end, whatever made it end.
+    /// Listens for signals and on standard input. Each byte is a shutdown request, and so is end of input or
+    /// a read error.
     pub fn and_input() -> Signals {
         let (asking, supervisor) = mpsc::channel(1);
         std::thread::spawn(move || {
@@ -36,7 +37,7 @@ impl Signals {
         Signals { supervisor, ..Signals::listen() }
     }
 
-    /// Waits until the process is asked to end, once more if it was before.
+    /// Waits for the next shutdown request.
     pub async fn next(&mut self) {
         tokio::select! { biased;
             _ = self.interrupted.recv() => {}

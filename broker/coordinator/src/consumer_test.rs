@@ -1,7 +1,9 @@
-//! A consumer as Kafka's Java client is one: joins, asks what it gets, sends heartbeats, and joins again when it is told to.
+//! A model of Kafka's Java consumer for tests. It joins, syncs, sends heartbeats, and rejoins when the
+//! coordinator requires it.
 //!
-//! An eager one gives everything up before it joins again. A cooperative one keeps what it has, says so, and gives up what it
-//! is told to; what somebody else still has is given to nobody until it has been given up (KIP-429).
+//! An eager consumer revokes all partitions before it rejoins. A cooperative one keeps its partitions,
+//! reports them, and revokes those missing from its new assignment. The leader does not reassign a partition
+//! until its owner has revoked it (KIP-429).
 
 use crate::scene::{Scene, member, subscription};
 use crate::{Answer, Client, Join, Joined, Member, Question, Refusal, Sync, Token};
@@ -10,16 +12,16 @@ use model::Instant;
 use model::time::Duration;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Partitions that the group shares.
+/// Number of partitions that the group consumes.
 pub(crate) const PARTITIONS: u8 = 5;
 
 pub(crate) const SESSION_TIMEOUT: Duration = Duration::from_secs(10);
 pub(crate) const REBALANCE_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// How long it waits for an answer before it asks again.
+/// Time after which the consumer retries a request that has no response.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(65);
 
-/// See the module.
+/// A model consumer.
 #[derive(Clone, Debug)]
 pub(crate) struct Consumer {
     pub(crate) instance: Option<String>,
@@ -30,17 +32,17 @@ pub(crate) struct Consumer {
     pub(crate) doing: Doing,
 }
 
-/// What a consumer is doing.
+/// The consumer's position in the rebalance protocol.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Doing {
-    /// Nothing yet: it joins next.
+    /// Not in the group; sends JoinGroup next.
     Out,
-    /// It waits for an answer since then.
+    /// Waiting for the response to a request sent at this time.
     Joining(Token, Instant),
     Syncing(Token, Instant),
-    /// It reads.
+    /// Has an assignment and is consuming.
     In,
-    /// Another one has its instance id: it is not to come back.
+    /// Another consumer took its instance ID, so it must not rejoin.
     Fenced,
 }
 
@@ -60,7 +62,8 @@ impl Consumer {
         Member { instance: self.instance.clone(), ..member("g", &self.id, self.generation) }
     }
 
-    /// Does what is next. What it has asked is noted. True if it has learned what it gets.
+    /// Takes the next step, and appends any request that it sends to the list. Returns true if it received an
+    /// assignment.
     pub(crate) fn act(&mut self, scene: &mut Scene, asked: &mut Vec<Question>) -> bool {
         let mut ask = |scene: &mut Scene, question: Question| {
             asked.push(question.clone());
@@ -106,7 +109,7 @@ impl Consumer {
     }
 
     fn wait(&mut self, scene: &Scene, token: Token, since: Instant) {
-        // A coordinator that has gone answers nobody: the connection ends, or the request times out.
+        // A coordinator that has failed never responds: the connection closes or the request times out.
         if !scene.is_owed(token) || scene.now - since > REQUEST_TIMEOUT {
             self.doing = Doing::Out;
         }
@@ -127,7 +130,7 @@ impl Consumer {
     }
 
     fn join(&self) -> Join {
-        // What it owns follows its subscription, as user data do.
+        // The owned partitions follow the subscription, in the position of the user data.
         let owned: Vec<u8> = self.owned.iter().copied().filter(|_| self.cooperative).collect();
         let metadata = Bytes::from([&subscription(&["t"])[..], &owned].concat());
         Join {
@@ -144,7 +147,7 @@ impl Consumer {
         }
     }
 
-    /// The leader gives every partition to one member, in turn; but not what another one still has.
+    /// The leader assigns partitions round-robin, but leaves out those that another member still owns.
     fn sync(&self, joined: &Joined) -> Sync {
         let fixed = subscription(&["t"]).len();
         let owners: BTreeMap<u8, &String> = joined

@@ -1,4 +1,4 @@
-//! Groups for people: DescribeGroups, ListGroups, and what they have read for those who watch them.
+//! Read-only views of a group: DescribeGroups, ListGroups, and committed offsets for monitoring.
 
 use crate::classic::group::{Group, State};
 use crate::{DescribedMember, Description, List, Listed, Surveyed};
@@ -42,7 +42,7 @@ impl Group {
         Surveyed { group: self.id.clone(), members: self.members.len(), offsets }
     }
 
-    /// The group in a list, if it is wanted there.
+    /// The group's ListGroups entry, if it matches the request's filters.
     pub(crate) fn list(&self, list: &List) -> Option<Listed> {
         let wanted = |names: &[String], name: &str| {
             names.is_empty() || names.iter().any(|wanted| wanted.trim().eq_ignore_ascii_case(name))

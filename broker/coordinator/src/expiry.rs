@@ -1,10 +1,12 @@
-//! Offsets expire, and groups with their last one (KIP-211).
+//! Expires committed offsets, and deletes an empty group with its last offset (KIP-211).
 //!
-//! An offset is kept for `offsets.retention.minutes` after its group became empty; where nobody ever joined, or where members no
-//! longer read its topic, after it was committed. A client of old may have said how long (OffsetCommit 2 to 4): then that counts.
+//! An offset is kept for `offsets.retention.minutes` after its group became empty. If the group never had
+//! members, or no member subscribes to the topic any more, the period starts at the commit. A retention time
+//! set by an old client (OffsetCommit versions 2 to 4) takes precedence.
 //!
-//! Every `offsets.retention.check.interval.ms` all groups are looked at, some at a time, so that nobody has to wait for it. A wall clock
-//! that jumps ahead costs nobody his offsets before it has stayed there ([`Calendar`]).
+//! All groups are scanned every `offsets.retention.check.interval.ms`, in chunks so that requests are not
+//! delayed. A forward jump of the wall clock expires no offsets until the clock has stayed there
+//! ([`Calendar`]).
 
 use crate::classic::group::{Group, State};
 use crate::groups::ById;
@@ -15,31 +17,31 @@ use model::{Calendar, Instant, Timestamp};
 use records::group::{GroupRecord, OffsetCommitKey, OffsetCommitValue};
 use std::ops::Bound;
 
-/// Groups looked at in one go.
+/// Number of groups scanned in one step.
 const GROUPS_AT_ONCE: usize = 100;
 
-/// Pause until the next ones are.
+/// Pause between two steps of a scan.
 const PAUSE: Duration = Duration::from_millis(10);
 
-/// How far the look at all groups has come.
+/// The progress of the expiry scan.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Sweep {
-    /// When it goes on. None before the groups are loaded.
+    /// Time of the next step, or `None` until the groups are loaded.
     pub(crate) next: Option<Instant>,
-    /// The last group that was looked at; none before the first.
+    /// The last group scanned, or `None` at the start of a scan.
     after: Option<String>,
     calendar: Calendar,
 }
 
 impl Sweep {
-    /// The groups are loaded: they are looked at from time to time from now on.
+    /// Schedules the first scan, once the groups are loaded.
     pub(crate) fn begin(&mut self, turn: &Turn) {
         self.next = Some(turn.now + turn.settings.expiry_check_every);
         self.calendar = turn.settings.calendar;
         self.calendar.read(turn.now, turn.wall);
     }
 
-    /// Looks at the next groups, if it is time to.
+    /// Scans the next chunk of groups, if a step is due.
     pub(crate) fn go_on(&mut self, groups: &mut ById, turn: &mut Turn) {
         if self.next.is_none_or(|next| next > turn.now) {
             return;
@@ -68,7 +70,7 @@ impl Sweep {
 }
 
 impl Group {
-    /// Forgets what has expired at `wall`. True when the group is gone with it.
+    /// Deletes the offsets that have expired at `wall`. Returns true if the group was deleted too.
     fn expire(&mut self, wall: Timestamp, turn: &mut Turn) -> bool {
         let expired = self.expired(wall, turn);
         for key in expired {
@@ -95,7 +97,8 @@ impl Group {
             if value.expire_timestamp != -1 {
                 return wall.0 >= value.expire_timestamp;
             }
-            // What is committed for a group without members is kept as long as any other offset: in Kafka it goes with those before.
+            // An offset committed to an empty group gets the full retention period. Kafka expires it together
+            // with the earlier offsets.
             let since = emptied.unwrap_or(i64::MIN).max(value.commit_timestamp);
             wall.0.saturating_sub(since) >= retention
         };
@@ -104,7 +107,7 @@ impl Group {
             let over = partitions.iter().filter(|(_, value)| is_over(value));
             expired.extend(over.map(|(partition, _)| self.offset_key(topic, *partition)));
         }
-        // Most often nothing is, and then it doesn't matter what members read.
+        // Usually nothing has expired, so the subscriptions need not be parsed.
         if !expired.is_empty() {
             let read = self.kept();
             expired.retain(|key| !read.has(&key.topic));
@@ -112,7 +115,7 @@ impl Group {
         expired
     }
 
-    /// Topics whose offsets don't expire.
+    /// The topics whose offsets do not expire.
     fn kept(&self) -> Subscribed {
         match self.state {
             State::Empty => Subscribed::To(Default::default()),

@@ -1,4 +1,4 @@
-//! How long offsets are kept, and groups.
+//! Tests the expiry of offsets and groups.
 
 use crate::scene::{Scene, commit, join, member, sync};
 use crate::{Commit, Join, Leave, Question, Settings};
@@ -6,17 +6,17 @@ use model::time::Duration;
 
 const HOUR: Duration = Duration::from_secs(3600);
 
-/// A day of retention, an hour between looks.
+/// A fixture with one day of retention and an hourly expiry scan.
 fn scene() -> Scene {
     Scene::new(Settings { offsets_retention: 24 * HOUR, expiry_check_every: HOUR, ..Settings::default() })
 }
 
-/// A member that sends a heartbeat every 20 minutes.
+/// A JoinGroup whose session timeout allows a heartbeat every 20 minutes.
 fn patient() -> Join {
     Join { session_timeout_ms: 1_800_000, ..join("g", "") }
 }
 
-/// The partitions of `t` for which a group has something.
+/// The partitions of `t` for which a group has a committed offset.
 fn kept(scene: &mut Scene, group: &str) -> Vec<i32> {
     let (_, recorded) = scene.groups.recorded().find(|(id, _)| *id == group).unwrap();
     recorded.offsets().values().flat_map(|partitions| partitions.keys().copied()).collect()
@@ -81,7 +81,7 @@ fn an_offset_of_a_topic_that_members_no_longer_read_is_kept_for_a_day() {
         assert_eq!(scene.beat(member("g", &ids[0], 1)), Ok(()));
     }
     assert_eq!(kept(&mut scene, "g"), [0], "it reads t, not u");
-    // While members join, nobody knows what they will read.
+    // During a rebalance, the subscriptions are unknown.
     let token = scene.ask(Question::Join(join("g", &ids[0])));
     assert_eq!(scene.joined(token).generation, 2);
     assert_eq!(scene.gets(sync(member("g", &ids[0], 2), &[])), Ok(String::new()));

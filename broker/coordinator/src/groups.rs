@@ -1,4 +1,4 @@
-//! All groups of one partition of `__consumer_offsets`: whom a question is for, and whose time has come.
+//! All groups of one `__consumer_offsets` partition. Routes requests and timers to the right group.
 
 use crate::classic::group::Group;
 use crate::expiry::Sweep;
@@ -13,7 +13,7 @@ use model::{Instant, Timestamp, TopicId, Uuid};
 use records::group::GroupRecord;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// See the [crate].
+/// The group coordinator for one partition of `__consumer_offsets`. See the [crate] documentation.
 #[derive(Clone, Debug)]
 pub struct Groups {
     settings: Settings,
@@ -24,11 +24,11 @@ pub struct Groups {
     memory: Memory,
 }
 
-/// Groups by their ids.
+/// Groups by group ID.
 pub(crate) type ById = BTreeMap<String, Group>;
 
 impl Groups {
-    /// Without any group. Records are replayed then, and [`Groups::loaded`] says that those were all.
+    /// Creates a coordinator without groups. Replay the log next, then call [`Groups::loaded`].
     pub fn new(settings: Settings) -> Groups {
         Groups {
             settings,
@@ -40,7 +40,8 @@ impl Groups {
         }
     }
 
-    /// Applies a record from the log, before the groups are loaded. What is decided later is applied when it is decided.
+    /// Applies a record from the log during loading. Records generated later are applied as they are
+    /// generated.
     pub fn replay(&mut self, record: &GroupRecord) {
         assert_eq!(self.sweep.next, None, "the log is replayed before anybody asks");
         let Some(id) = group_of(record) else { return };
@@ -51,7 +52,8 @@ impl Groups {
         }
     }
 
-    /// As [`Groups::replay`], of a record that is not known to be committed. Nor is any that follows: [`Groups::committed`] counts them.
+    /// Like [`Groups::replay`], for a record that is not known to be committed. All later records must be
+    /// replayed this way too, and reported through [`Groups::committed`].
     pub fn replay_uncommitted(&mut self, record: &GroupRecord) {
         let nothing = Recorded::default();
         let known = group_of(record).and_then(|id| self.by_id.get(id));
@@ -59,7 +61,7 @@ impl Groups {
         self.replay(record);
     }
 
-    /// Everything that is in the log was replayed. Members that it knows have a session that begins now.
+    /// Finishes loading after the whole log was replayed, and starts a session for each persisted member.
     pub fn loaded(&mut self, now: Instant, wall: Timestamp) -> Effects {
         let Groups { settings, by_id, timers, sweep, uncommitted, memory } = self;
         let mut turn = Turn { settings, timers, uncommitted, memory, now, wall, effects: Effects::default() };
@@ -72,7 +74,8 @@ impl Groups {
         turn.effects
     }
 
-    /// Deals with a question; `drawn` is random. The answer is among the effects, or among those of a later call.
+    /// Handles a request. The UUID must be random, because it may become part of a member ID. The response is
+    /// in the effects of this call or of a later one.
     pub fn ask(
         &mut self,
         token: Token,
@@ -97,7 +100,8 @@ impl Groups {
         turn.effects
     }
 
-    /// Deals with whatever time has brought. To be called at [`Groups::next_deadline`], after the questions that have arrived.
+    /// Runs expired timers and the expiry scan. Call it at [`Groups::next_deadline`], after handling the
+    /// requests that have arrived.
     pub fn tick(&mut self, now: Instant, wall: Timestamp) -> Effects {
         let Groups { settings, by_id, timers, sweep, uncommitted, memory } = self;
         let mut turn = Turn { settings, timers, uncommitted, memory, now, wall, effects: Effects::default() };
@@ -111,8 +115,8 @@ impl Groups {
         turn.effects
     }
 
-    /// So many more of the records that were decided, or replayed as uncommitted, are in the log for good, the oldest first. To be said
-    /// before anybody is told.
+    /// Marks the oldest `records` uncommitted records, generated or replayed, as committed. Call it before
+    /// sending the responses that waited for them.
     pub fn committed(&mut self, records: usize) {
         self.uncommitted.commit(records);
     }
@@ -128,7 +132,8 @@ impl Groups {
         (self.memory.limit, self.memory.elsewhere) = (limit, elsewhere);
     }
 
-    /// The topics for which groups have committed something. Those that are gone are to be told of, whenever they went.
+    /// The topics with committed offsets. The caller must report those that no longer exist, however long ago
+    /// they were deleted.
     pub fn topics(&self) -> Topics {
         let mut topics: BTreeSet<(&str, TopicId)> = BTreeSet::new();
         for group in self.by_id.values() {
@@ -146,7 +151,7 @@ impl Groups {
     }
 }
 
-/// The group that a record is about, if it is about one.
+/// The ID of the group that a record belongs to, if any.
 fn group_of(record: &GroupRecord) -> Option<&str> {
     match record {
         GroupRecord::Group(key, _) => Some(&key.group),
@@ -156,7 +161,8 @@ fn group_of(record: &GroupRecord) -> Option<&str> {
     }
 }
 
-/// Does something with a group, or says why there is none: `missing`, if its id is one.
+/// Runs `act` on a group. Fails with `InvalidGroupId` if the ID is empty, and with `missing` if the group
+/// does not exist.
 fn with<R>(
     by_id: &mut ById,
     id: &str,
@@ -172,7 +178,7 @@ fn with<R>(
     Ok(result)
 }
 
-/// Finds whom a question is for.
+/// Dispatches a request to its group.
 fn answer(by_id: &mut ById, token: Token, question: Question, drawn: Uuid, turn: &mut Turn) {
     match question {
         Question::Join(join) => join_group(by_id, token, &join, drawn, turn),
@@ -191,7 +197,7 @@ fn answer(by_id: &mut ById, token: Token, question: Question, drawn: Uuid, turn:
         }
         Question::Leave(leave) => {
             let left = leave_group(by_id, &leave, turn);
-            // The last one takes the generation along, which is written down.
+            // When the last member leaves, an empty generation is persisted.
             turn.answer_committed(token, Answer::Left(left));
         }
         Question::Commit(commit) => {
@@ -206,7 +212,7 @@ fn answer(by_id: &mut ById, token: Token, question: Question, drawn: Uuid, turn:
             turn.answer_committed(token, Answer::OffsetsDeleted(deleted.and_then(|deleted| deleted)));
         }
         Question::Describe(id) => {
-            // Whoever looks after a cluster that can't write now must not wait for that.
+            // Respond immediately, so that an operator can inspect groups while the log cannot commit.
             let described = by_id.get(&id).map(Group::describe).ok_or(Refusal::GroupIdNotFound);
             turn.answer(token, Answer::Described(described));
         }
@@ -219,7 +225,7 @@ fn answer(by_id: &mut ById, token: Token, question: Question, drawn: Uuid, turn:
             turn.answer(token, Answer::Surveyed(surveyed));
         }
         Question::Delete(id) => {
-            // One without a name can have offsets, as in Kafka.
+            // A group with an empty ID can have offsets, as in Kafka.
             let deleted = by_id.get_mut(&id).ok_or(Refusal::GroupIdNotFound);
             let deleted = deleted.and_then(|group| group.delete(turn));
             if deleted.is_ok() {
@@ -236,7 +242,7 @@ fn answer(by_id: &mut ById, token: Token, question: Question, drawn: Uuid, turn:
     }
 }
 
-/// The first member makes its group.
+/// Handles JoinGroup. The first member creates the group.
 fn join_group(by_id: &mut ById, token: Token, join: &Join, drawn: Uuid, turn: &mut Turn) {
     let timeouts = turn.settings.session_timeout_min_ms..=turn.settings.session_timeout_max_ms;
     if !join.group.is_empty() && !timeouts.contains(&join.session_timeout_ms) {
@@ -257,7 +263,7 @@ fn join_group(by_id: &mut ById, token: Token, join: &Join, drawn: Uuid, turn: &m
     }
 }
 
-/// Nobody is in a group that is not there.
+/// Handles LeaveGroup. If the group does not exist, every member is unknown.
 fn leave_group(
     by_id: &mut ById,
     leave: &Leave,
@@ -269,7 +275,8 @@ fn leave_group(
     }
 }
 
-/// Whoever assigns partitions itself may commit for any group that nobody is in, also one that is new or has no name.
+/// Handles OffsetCommit. A client that assigns partitions itself may commit to any empty group, including a
+/// new one or one with an empty ID.
 fn commit_offsets(by_id: &mut ById, commit: &Commit, turn: &mut Turn) -> Vec<Result<(), Refusal>> {
     if commit.generation < 0 && !by_id.contains_key(&commit.group) {
         let mut group = Group::new(&commit.group);
@@ -286,8 +293,9 @@ fn commit_offsets(by_id: &mut ById, commit: &Commit, turn: &mut Turn) -> Vec<Res
     }
 }
 
-/// Tells how far a group is: by what was decided last, when that is committed, or at once by what is committed now, if that is known. A
-/// group that there is not has committed nothing.
+/// Handles OffsetFetch. Responds immediately with the replicated offsets if they are known and the request
+/// does not require stable offsets. Otherwise responds with the latest offsets once their records are
+/// committed. A group that does not exist has no offsets.
 fn fetch_offsets(by_id: &ById, token: Token, fetch: &FetchOffsets, turn: &mut Turn) {
     let nothing = Recorded::default();
     let recorded = by_id.get(&fetch.group).map_or(&nothing, |group| &group.recorded);

@@ -1,14 +1,16 @@
-//! Whatever consumers, networks and coordinators do, groups stay what they promise to be.
+//! Property test of the group protocol under consumer, network and coordinator failures.
 //!
-//! Consumers crash, come back and leave; questions come again, late; the log is committed with delay, and a coordinator that takes
-//! over has what was, maybe more, and knows of less that it is. After every step:
+//! Consumers crash, restart and leave. Requests are duplicated and delayed. The log commits with a delay. A
+//! new coordinator has all committed records and possibly more, but may know of only some that they are
+//! committed. After every step:
 //!
-//! * nobody is answered twice, and what the log says is what the coordinator holds to be durable;
-//! * a partition has one owner in a generation;
-//! * who is in an earlier generation commits nothing;
-//! * what was acknowledged is committed, and so is what is told of offsets at once.
+//! * no request gets two responses, and the log matches the coordinator's persisted state;
+//! * a partition has one owner per generation;
+//! * a member of an earlier generation cannot commit;
+//! * acknowledged offsets, and offsets in immediate OffsetFetch responses, are committed in the log.
 //!
-//! Left alone, the group is stable before the rebalance timeout is over, everything is read, and no question stays unanswered.
+//! Once the faults stop, the group is stable within the rebalance timeout, every partition is assigned, and
+//! every request gets a response.
 
 use super::*;
 use crate::consumer::{Consumer, Doing, PARTITIONS, REBALANCE_TIMEOUT, SESSION_TIMEOUT};
@@ -18,29 +20,30 @@ use model::PartitionIndex;
 use model::time::Duration;
 use proptest::prelude::*;
 
-/// What happens next.
+/// One step of a test case.
 #[derive(Clone, Debug)]
 enum Step {
-    /// A consumer does what is next.
+    /// A consumer takes its next protocol step.
     Act(usize),
-    /// It is gone, without a word.
+    /// A consumer crashes without leaving the group.
     Crash(usize),
-    /// It is started, unless it runs.
+    /// A consumer starts, unless it is running.
     Start(usize),
     Leave(usize),
     Commit(usize),
-    /// Something that was asked before arrives again.
+    /// An earlier request arrives again.
     Again(u16),
-    /// Time passes: milliseconds.
+    /// Time advances by this many milliseconds.
     Pass(u64),
-    /// So much of what is not committed yet is now, in 255ths.
+    /// This fraction of the uncommitted records is committed, in 255ths.
     Write(u8),
-    /// Another coordinator takes over, with so much of what was not committed, and knows so much of what was to be, in 255ths.
+    /// A new coordinator takes over. It keeps the fraction `kept` of the uncommitted records, and knows that
+    /// the fraction `known` of the committed ones is committed. Both are in 255ths.
     FailOver {
         kept: u8,
         known: u8,
     },
-    /// Somebody commits without being a member.
+    /// A client commits without being a member.
     CommitAlone {
         group: usize,
         partition: i32,
@@ -52,10 +55,10 @@ enum Step {
     TopicDeleted,
 }
 
-/// Groups: that of the consumers, and one that has no members.
+/// The consumers' group, and a group without members.
 const GROUPS: [&str; 2] = ["g", "alone"];
 
-/// Consumers; the first ones are static members.
+/// Number of consumers. The first `STATIC` of them are static members.
 const CONSUMERS: usize = 5;
 const STATIC: usize = 2;
 
@@ -81,23 +84,23 @@ fn step() -> impl Strategy<Value = Step> {
     ]
 }
 
-/// Consumers and their coordinator.
+/// The consumers and their coordinator.
 struct Town {
     scene: Scene,
     cooperative: bool,
     consumers: Vec<Option<Consumer>>,
-    /// Everything that they have asked.
+    /// All requests sent so far.
     asked: Vec<Question>,
-    /// Commits that were not answered yet, with what they commit.
+    /// OffsetCommit requests without a response yet, with their offsets.
     commits: Vec<(Token, i64)>,
-    /// Offsets are committed in this order.
+    /// The last offset sent. Each commit uses the next one.
     next_offset: i64,
 }
 
 impl Town {
     fn new(cooperative: bool) -> Town {
         let settings = Settings {
-            // So that some expire while the test runs.
+            // Short enough for some offsets to expire during the test.
             offsets_retention: Duration::from_secs(90),
             expiry_check_every: Duration::from_secs(20),
             ..Settings::default()
@@ -166,7 +169,7 @@ impl Town {
         }
     }
 
-    /// A part of what is not committed yet.
+    /// The log position that includes this fraction of the uncommitted records, in 255ths.
     fn up_to(&self, share: u8) -> usize {
         let open = self.scene.log.len() - self.scene.committed;
         self.scene.committed + open * usize::from(share) / 255
@@ -202,7 +205,7 @@ impl Town {
         assert!(self.scene.log[..self.scene.committed].iter().any(has_it), "what is told is committed");
     }
 
-    /// What holds after every step.
+    /// Checks the invariants that hold after every step.
     fn check(&mut self) {
         self.scene.check_log();
         self.scene.check_told(&GROUPS);
@@ -221,12 +224,13 @@ impl Town {
         }
     }
 
-    /// A partition has one owner in a generation. A static member that is back is the same owner.
+    /// Checks that a partition has one owner per generation. A returning static member counts as the same
+    /// owner.
     fn check_owners(&self) {
         let mut owners: BTreeMap<(i32, u8), &String> = BTreeMap::new();
         for record in &self.scene.log {
             let GroupRecord::Group(_, value) = record else { continue };
-            // A group that begins anew counts its generations anew.
+            // A recreated group restarts its generation numbers.
             let Some(value) = value else {
                 owners.clear();
                 continue;
@@ -241,7 +245,7 @@ impl Town {
         }
     }
 
-    /// Everybody goes on, and nothing happens to them.
+    /// Runs all consumers without faults until the group must be stable.
     fn settle(&mut self) {
         let until = self.scene.now + SESSION_TIMEOUT + REBALANCE_TIMEOUT;
         while self.scene.now < until {
@@ -284,7 +288,7 @@ proptest! {
         }
         town.settle();
         town.check();
-        // Nobody asks any more: whoever still waits is answered when all that there was to wait for is over.
+        // With no further requests, every delayed request gets its response once all timeouts have expired.
         town.scene.pass(Duration::from_secs(600));
         town.check();
         prop_assert_eq!(&town.scene.waiting, &BTreeSet::new());

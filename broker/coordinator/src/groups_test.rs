@@ -1,4 +1,4 @@
-//! Groups as their clients see them: join, share, commit, leave.
+//! Tests a group's life cycle from the client's side, and provides whole-state checks for other tests.
 
 use super::*;
 use crate::Synced;
@@ -7,12 +7,12 @@ use bytes::Bytes;
 use model::time::Duration;
 
 impl Groups {
-    /// What the log says of every group.
+    /// The persisted state of every group.
     pub(crate) fn recorded(&self) -> impl Iterator<Item = (&String, &Recorded)> {
         self.by_id.iter().map(|(id, group)| (id, &group.recorded))
     }
 
-    /// Looks at everything, which is too much to be done after each question.
+    /// Checks all invariants, including those that are too expensive to check after each request.
     pub(crate) fn audit(&self) {
         let mut alarms = 0;
         for (id, group) in &self.by_id {
@@ -38,7 +38,7 @@ fn two_members_share_what_they_read() {
     let (a, b) = (scene.id_of("g"), scene.id_of("g"));
     let tokens = [&a, &b].map(|id| scene.ask(Question::Join(join("g", id))));
     assert_eq!(scene.answer_to(tokens[0]), None, "others may come");
-    // The second one extends the wait.
+    // The second member extends the initial delay.
     scene.pass(Duration::from_secs(6));
     let joined = tokens.map(|token| scene.joined(token));
     let leader = joined[0].leader.clone();

@@ -1,18 +1,20 @@
-//! The group coordinator as a pure core: what clients ask in, records and answers out.
+//! The group coordinator as a pure core: it takes client requests and returns records and responses.
 //!
-//! [`Groups`] is one partition of `__consumer_offsets`: every group whose id hashes there, with what it has committed. Its
-//! state is split in two. What is *durable* changes by [`Groups::replay`] only, with a record that is in the log, or about to
-//! be; members' sessions, timers and whoever waits are *volatile*, and a new coordinator begins without them.
+//! [`Groups`] is one partition of `__consumer_offsets`: every group whose ID hashes to it, with its committed
+//! offsets. The state has two parts. The *persisted* part changes only by replaying a record that is in the
+//! log or about to be ([`Groups::replay`]). Sessions, timers and delayed requests are *volatile*, and a new
+//! coordinator starts without them.
 //!
-//! Whoever calls appends the records of each [`Effects`] as one batch, in the order in which they were decided, and hands
-//! out answers [`When`] they say. If an append fails, what was decided since is not what is in the log: the whole [`Groups`]
-//! is thrown away and loaded anew. What is committed is said by [`Groups::committed`], before anybody is told; until then it makes
-//! no difference who has decided it, this coordinator or the one before.
+//! The caller appends the records of each [`Effects`] as one batch, in the order in which they were
+//! generated, and sends each response as its [`When`] allows. If an append fails, the state no longer matches
+//! the log, so the caller must drop the [`Groups`] and load it again. The caller reports commits through
+//! [`Groups::committed`] before it sends the responses that waited for them. This applies equally to records
+//! of this coordinator and of the previous one.
 //!
 //! ```text
-//! questions ──▶ groups ──▶ group: join, sync, leave, offsets, describe, expiry ──▶ records, answers
-//!                 ▲          ├ members    who is in it
-//!        time ────┘          └ recorded   what the log says of it, part of which is still uncommitted
+//! requests ──▶ groups ──▶ group: join, sync, leave, offsets, describe, expiry ──▶ records, responses
+//!                ▲          ├ members     the current members
+//!       time ────┘          └ persisted   the state in the log, part of which may be uncommitted
 //! ```
 
 mod classic;

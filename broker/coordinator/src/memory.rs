@@ -17,21 +17,21 @@ use std::collections::BTreeMap;
 /// The fraction in the table above.
 const SHARES: usize = 1024;
 
-/// Estimated bytes of a group's structures, beside its texts.
+/// Estimated bytes of a group's structures, besides its strings.
 pub(crate) const GROUP_BYTES: usize = 2048;
 
-/// Estimated bytes of a member's or a pending id's structures, beside its texts.
+/// Estimated bytes of a member's or a pending ID's structures, besides its strings.
 pub(crate) const MEMBER_BYTES: usize = 512;
 
-/// See the module.
+/// Accounts for the memory of group metadata, and enforces its limit.
 #[derive(Clone, Debug)]
 pub(crate) struct Memory {
     pub(crate) limit: usize,
     /// Bytes that other coordinators hold.
     pub(crate) elsewhere: usize,
-    /// Invariant: the sum of [`Group::counted`], and of `by_creator`.
+    /// Bytes in use. Invariant: the sum of [`Group::charged_bytes`] over all groups, and of `by_creator`.
     used: usize,
-    /// By host and client id. Invariant: no entry is zero.
+    /// Bytes in use by the host and client ID of each group's creator. Invariant: no entry is zero.
     by_creator: BTreeMap<(String, String), usize>,
 }
 
@@ -58,7 +58,7 @@ impl Memory {
         bytes / members.max(1) <= free / SHARES && (free >= self.limit / 8 || created <= self.limit / SHARES)
     }
 
-    /// Counts what a group holds now.
+    /// Updates the bytes charged for a group.
     pub(crate) fn recount(&mut self, group: &mut Group) {
         let bytes = group.metadata_bytes();
         self.count(group, bytes);
@@ -88,7 +88,8 @@ fn key(client: &Client) -> (String, String) {
 }
 
 impl Group {
-    /// Estimated bytes of its metadata. Committed offsets do not count, nor does a group that has nothing else.
+    /// Estimated bytes of the group's metadata. Committed offsets do not count, nor does a group that has
+    /// only offsets.
     fn metadata_bytes(&self) -> usize {
         let pending: usize = self.pending.keys().map(|id| id.len()).sum();
         // Each member and each pending id has a timer, which repeats the group's id.

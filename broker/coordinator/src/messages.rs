@@ -1,48 +1,48 @@
-//! What the coordinator is asked and what it answers: values, one pair for each question.
+//! The coordinator's request and response types.
 //!
-//! Questions are those of Kafka's group APIs without their wire format: the server turns error codes and versions into
-//! these and back.
+//! They mirror Kafka's group APIs without the wire format. The server converts between them and the versioned
+//! protocol messages and error codes.
 
 use bytes::Bytes;
 use model::{LeaderEpoch, Offset, PartitionIndex, TopicId};
 use records::group::GroupRecord;
 use std::collections::BTreeSet;
 
-/// Tells an answer's asker from others. The caller's to choose; each is answered once, or never if the coordinator is
-/// thrown away.
+/// Matches a response to its request. The caller chooses it. Each token gets one response, or none if the
+/// coordinator is dropped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Token(pub u64);
 
-/// What follows from a question or from time that has passed.
+/// The output of a request or a timer tick.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Effects {
-    /// To be appended as one batch. They are replayed already.
+    /// Records to append as one batch. The coordinator has already applied them.
     pub records: Vec<GroupRecord>,
-    /// To be handed out.
+    /// Responses to send.
     pub answers: Vec<Answered>,
 }
 
-/// An answer and whose it is.
+/// A response, with its request's token and the condition for sending it.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Answered {
-    /// Who asked.
+    /// The token of the request.
     pub token: Token,
-    /// When it may leave.
+    /// When the response may be sent.
     pub when: When,
-    /// What it says.
+    /// The response.
     pub answer: Answer,
 }
 
-/// When an answer may leave.
+/// The condition for sending a response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum When {
-    /// At once: it tells of nothing that could still be lost.
+    /// Immediately, because the response reveals nothing that could still be lost.
     Now,
-    /// When everything decided so far is committed, these records included.
+    /// Once all records generated so far are committed, including those in the same effects.
     Committed,
 }
 
-/// A question.
+/// A request to the coordinator.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Question {
     /// JoinGroup.
@@ -59,58 +59,60 @@ pub enum Question {
     Fetch(FetchOffsets),
     /// OffsetDelete.
     DeleteOffsets(DeleteOffsets),
-    /// DescribeGroups, of one group.
+    /// DescribeGroups, for one group.
     Describe(String),
     /// ListGroups.
     List(List),
-    /// How far all groups are, for whoever watches them.
+    /// Lists the member count and committed offsets of all groups, for monitoring.
     Survey,
-    /// DeleteGroups, of one group.
+    /// DeleteGroups, for one group.
     Delete(String),
-    /// Topics have been deleted: what was committed for them goes.
+    /// Deletes the committed offsets of these deleted topics.
     TopicsDeleted(Topics),
 }
 
-/// Topics by name and id. Zero stands for whatever was committed under the name without an id.
+/// A set of topics, by name and ID. The zero ID matches offsets that were committed under that name without
+/// an ID.
 pub type Topics = BTreeSet<(String, TopicId)>;
 
-/// An answer: the variant of the question.
+/// The response to a [`GroupRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub enum Answer {
-    /// To a Join: the group, or why not.
+    /// Response to `Join`.
     Joined(Result<Joined, JoinRefused>),
-    /// To a Sync.
+    /// Response to `Sync`.
     Synced(Result<Synced, Refusal>),
-    /// To a Heartbeat.
+    /// Response to `Heartbeat`.
     Alive(Result<(), Refusal>),
-    /// To a Leave: one for each member named, in order; or the whole is refused.
+    /// Response to `Leave`: one result per member in request order, or an error for the whole request.
     Left(Result<Vec<Result<(), Refusal>>, Refusal>),
-    /// To a Commit: one for each offset, in order.
+    /// Response to `Commit`: one result per offset, in request order.
     Committed(Vec<Result<(), Refusal>>),
-    /// To a Fetch.
+    /// Response to `Fetch`.
     Offsets(Result<Offsets, Refusal>),
-    /// To a DeleteOffsets: one for each partition, in order; or the whole is refused.
+    /// Response to `DeleteOffsets`: one result per partition in request order, or an error for the whole
+    /// request.
     OffsetsDeleted(Result<Vec<Result<(), Refusal>>, Refusal>),
-    /// To a Describe.
+    /// Response to `Describe`.
     Described(Result<Description, Refusal>),
-    /// To a List.
+    /// Response to `List`.
     Listed(Vec<Listed>),
-    /// To a Survey.
+    /// Response to `Survey`.
     Surveyed(Vec<Surveyed>),
-    /// To a Delete, and to TopicsDeleted.
+    /// Response to `Delete` and to `TopicsDeleted`.
     Deleted(Result<(), Refusal>),
 }
 
-/// Why something is refused. The server has an error code for each.
+/// The reason why a request is rejected. The server maps each variant to a Kafka error code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Refusal {
     /// INVALID_GROUP_ID.
     InvalidGroupId,
     /// UNKNOWN_MEMBER_ID.
     UnknownMemberId,
-    /// MEMBER_ID_REQUIRED: join again with the id that is told (KIP-394).
+    /// MEMBER_ID_REQUIRED: the client must join again with the ID in the response (KIP-394).
     MemberIdRequired,
-    /// FENCED_INSTANCE_ID: another member has the instance's place (KIP-345).
+    /// FENCED_INSTANCE_ID: another member has taken over the instance ID (KIP-345).
     FencedInstanceId,
     /// ILLEGAL_GENERATION.
     IllegalGeneration,
@@ -130,140 +132,141 @@ pub enum Refusal {
     GroupSubscribedToTopic,
     /// OFFSET_METADATA_TOO_LARGE.
     OffsetMetadataTooLarge,
-    /// INVALID_COMMIT_OFFSET_SIZE: the records of a commit are too long together.
+    /// INVALID_COMMIT_OFFSET_SIZE: the records of the commit are too large in total.
     InvalidCommitOffsetSize,
     /// MESSAGE_TOO_LARGE: a member's metadata, or a generation with its assignments, does not fit into a record.
     RecordTooLarge,
     /// UNSTABLE_OFFSET_COMMIT: a transaction's offsets are pending (KIP-447).
     UnstableOffsetCommit,
-    /// UNKNOWN_TOPIC_OR_PARTITION: of a partition for which nothing is committed.
+    /// UNKNOWN_TOPIC_OR_PARTITION: the partition has no committed offset.
     UnknownTopicOrPartition,
     /// GROUP_MAX_SIZE_REACHED: the broker's limit on group metadata does not admit the request.
     MetadataLimitReached,
 }
 
-/// JoinGroup.
+/// A JoinGroup request.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Join {
-    /// The group.
+    /// The group ID.
     pub group: String,
-    /// The member's id; empty for one that has none yet.
+    /// The member ID, or empty if the member has none yet.
     pub member: String,
-    /// Its instance id, of a static member (KIP-345).
+    /// The instance ID of a static member (KIP-345).
     pub instance: Option<String>,
-    /// The client's id and host, for people.
+    /// The client's ID and host.
     pub client: Client,
-    /// Milliseconds without a heartbeat after which it is dead.
+    /// Time without a heartbeat after which the member is removed, in milliseconds.
     pub session_timeout_ms: i32,
-    /// Milliseconds in which it joins again when the group rebalances.
+    /// Time that the member has to rejoin during a rebalance, in milliseconds.
     pub rebalance_timeout_ms: i32,
-    /// What kind of group: `consumer`, `connect`, …
+    /// The protocol type, for example `consumer` or `connect`.
     pub protocol_type: String,
-    /// The assignors that it knows, the best first, with what they are to know of it.
+    /// The supported assignors in order of preference, each with the member's metadata for it.
     pub protocols: Vec<(String, Bytes)>,
-    /// Whether it has to join again with the id that it is given (version 4 on).
+    /// Whether a new dynamic member must join again with the ID that it is issued (version 4 and later).
     pub id_first: bool,
-    /// Whether a static leader that comes back can be told to assign nothing (version 9 on, KIP-814).
+    /// Whether a returning static leader supports skipping the assignment (version 9 and later, KIP-814).
     pub can_skip_assignment: bool,
 }
 
-/// A client, for people.
+/// The identity of a client, as DescribeGroups shows it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Client {
-    /// Its `client.id`.
+    /// The `client.id`.
     pub id: String,
-    /// Its address, as Kafka writes it: `/127.0.0.1`.
+    /// The address in Kafka's format, for example `/127.0.0.1`.
     pub host: String,
 }
 
-/// A group that was joined.
+/// A successful JoinGroup response.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Joined {
-    /// The generation.
+    /// The generation ID.
     pub generation: i32,
-    /// What kind of group.
+    /// The group's protocol type.
     pub protocol_type: String,
-    /// The assignor that all know.
+    /// The selected assignor, which all members support.
     pub protocol: String,
-    /// Who assigns.
+    /// The member ID of the leader, which computes the assignments.
     pub leader: String,
-    /// The leader is not to assign anything (KIP-814).
+    /// Whether the leader must skip computing the assignments (KIP-814).
     pub skip_assignment: bool,
-    /// Who the asker is.
+    /// The requester's member ID.
     pub member: String,
-    /// For the leader: everybody, with instance id and what the assignor is to know. Empty for the others.
+    /// For the leader, each member's ID, instance ID and metadata. Empty for other members.
     pub members: Vec<(String, Option<String>, Bytes)>,
 }
 
-/// A JoinGroup that was refused.
+/// A failed JoinGroup response.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct JoinRefused {
-    /// Why.
+    /// The error.
     pub refusal: Refusal,
-    /// The member's id: the one that it came with, or the one to come with.
+    /// The member ID from the request, or the ID to use in the next request.
     pub member: String,
 }
 
-/// A member of a generation.
+/// Identifies a member of one generation.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Member {
-    /// The group.
+    /// The group ID.
     pub group: String,
-    /// Its id.
+    /// The member ID.
     pub member: String,
-    /// Its instance id, if it has one.
+    /// The instance ID of a static member.
     pub instance: Option<String>,
-    /// The generation.
+    /// The generation ID.
     pub generation: i32,
 }
 
-/// SyncGroup.
+/// A SyncGroup request.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Sync {
-    /// Who.
+    /// The member that sent the request.
     pub who: Member,
-    /// What kind of group it takes this for, and by which assignor, if it says so (version 5 on).
+    /// The protocol type that the member expects (version 5 and later).
     pub protocol_type: Option<String>,
-    /// See above.
+    /// The assignor that the member expects (version 5 and later).
     pub protocol: Option<String>,
-    /// From the leader: what each member gets.
+    /// Each member's assignment. Only the leader sends these.
     pub assignments: Vec<(String, Bytes)>,
 }
 
-/// What a member gets.
+/// A successful SyncGroup response.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Synced {
-    /// What kind of group.
+    /// The group's protocol type.
     pub protocol_type: String,
     /// The assignor.
     pub protocol: String,
-    /// The assignment.
+    /// The member's assignment.
     pub assignment: Bytes,
 }
 
-/// LeaveGroup.
+/// A LeaveGroup request.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Leave {
-    /// The group.
+    /// The group ID.
     pub group: String,
-    /// Who leaves: id and instance id. An administrator names static members by their instance id alone.
+    /// The member ID and instance ID of each leaving member. An administrator may name a static member by its
+    /// instance ID alone.
     pub members: Vec<(String, Option<String>)>,
 }
 
-/// OffsetCommit.
+/// An OffsetCommit request.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Commit {
-    /// The group.
+    /// The group ID.
     pub group: String,
-    /// The member, its instance and its generation; a generation below zero and no id from whom assigns partitions itself.
+    /// The member ID. Empty for a client that assigns partitions itself.
     pub member: String,
-    /// See above.
+    /// The instance ID of a static member.
     pub instance: Option<String>,
-    /// See above.
+    /// The generation ID. Negative for a client that assigns partitions itself.
     pub generation: i32,
-    /// Milliseconds for which they are kept, if the client says so (versions 2 to 4).
+    /// The retention time that the client requests, in milliseconds (versions 2 to 4).
     pub retention_ms: Option<i64>,
-    /// What to commit.
+    /// The offsets to commit.
     pub offsets: Vec<CommitOffset>,
 }
 
@@ -272,115 +275,115 @@ pub struct Commit {
 pub struct CommitOffset {
     /// The topic's name.
     pub topic: String,
-    /// Its id; zero where it is not known.
+    /// The topic ID, or zero if it is unknown.
     pub topic_id: TopicId,
     /// The partition.
     pub partition: PartitionIndex,
-    /// The next record to read.
+    /// The offset of the next record to read.
     pub offset: Offset,
-    /// The epoch of the last one that was read, or unknown.
+    /// The leader epoch of the last record read, or unknown.
     pub epoch: LeaderEpoch,
-    /// What the client wants to keep beside.
+    /// Opaque client metadata that is stored with the offset.
     pub metadata: String,
 }
 
-/// OffsetFetch, of one group.
+/// An OffsetFetch request for one group.
 #[derive(Clone, Debug, PartialEq)]
 pub struct FetchOffsets {
-    /// The group.
+    /// The group ID.
     pub group: String,
-    /// The member and its epoch, if it says so (version 9 on). No group of the classic protocol looks at them.
+    /// The member ID and member epoch (version 9 and later). Classic groups ignore them.
     pub member: Option<(String, i32)>,
-    /// Which partitions of which topics; `None` for all that there is. What was committed for another topic of the same name is
-    /// not told, unless the id is zero.
+    /// The partitions to fetch, or `None` for all. Offsets committed for another topic of the same name are
+    /// omitted, unless either ID is zero.
     pub topics: Option<Vec<(String, TopicId, Vec<PartitionIndex>)>>,
-    /// What was committed last is told, as soon as the log has it for good; else at once what it has for good by now, if that is
-    /// known (KIP-447).
+    /// If set, return the latest offsets once their records are committed in the log. Otherwise return the
+    /// already replicated offsets immediately, if they are known (KIP-447).
     pub stable: bool,
 }
 
-/// What is committed: by topic, partition by partition, in the order asked for; `None` where there is nothing.
+/// Committed offsets by topic and partition, in request order. `None` for a partition without an offset.
 pub type Offsets = Vec<(String, Vec<(PartitionIndex, Option<CommittedOffset>)>)>;
 
-/// What a group has committed for a partition.
+/// A group's committed offset for one partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CommittedOffset {
-    /// The topic for which it was committed; zero if that is not known.
+    /// The ID of the topic for which it was committed, or zero if that is unknown.
     pub topic_id: TopicId,
-    /// The next record to read.
+    /// The offset of the next record to read.
     pub offset: Offset,
-    /// The epoch of the last one that was read, or unknown.
+    /// The leader epoch of the last record read, or unknown.
     pub epoch: LeaderEpoch,
-    /// What the client keeps beside.
+    /// Opaque client metadata that is stored with the offset.
     pub metadata: String,
 }
 
-/// OffsetDelete.
+/// An OffsetDelete request.
 #[derive(Clone, Debug, PartialEq)]
 pub struct DeleteOffsets {
-    /// The group.
+    /// The group ID.
     pub group: String,
-    /// Which partitions.
+    /// The partitions whose offsets to delete.
     pub partitions: Vec<(String, PartitionIndex)>,
 }
 
-/// ListGroups. Empty lists select everything.
+/// A ListGroups request. An empty filter matches all groups.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct List {
-    /// States by their names, case ignored.
+    /// State names to match, ignoring case.
     pub states: Vec<String>,
-    /// Types by their names: `classic`, `consumer`; case ignored.
+    /// Group types to match, `classic` or `consumer`, ignoring case.
     pub types: Vec<String>,
 }
 
-/// A group in a list.
+/// One entry of a ListGroups response.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Listed {
-    /// Its id.
+    /// The group ID.
     pub group: String,
-    /// What kind of group; empty for one that only commits offsets.
+    /// The protocol type. Empty for a group that only commits offsets.
     pub protocol_type: String,
-    /// `Empty`, `PreparingRebalance`, `CompletingRebalance`, `Stable`, `Dead`.
+    /// The state: `Empty`, `PreparingRebalance`, `CompletingRebalance`, `Stable` or `Dead`.
     pub state: &'static str,
-    /// `classic`.
+    /// The group type, always `classic`.
     pub group_type: &'static str,
 }
 
-/// A group for people.
+/// One group of a DescribeGroups response.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Description {
-    /// As in [`Listed`].
+    /// The state, as in [`Listed`].
     pub state: &'static str,
-    /// What kind of group.
+    /// The protocol type.
     pub protocol_type: String,
-    /// The assignor, of a stable group; else empty.
+    /// The assignor if the group is stable, and empty otherwise.
     pub protocol: String,
-    /// Its members.
+    /// The members.
     pub members: Vec<DescribedMember>,
 }
 
-/// How far a group is.
+/// A group's member count and offsets, for monitoring.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Surveyed {
-    /// Its id.
+    /// The group ID.
     pub group: String,
-    /// How many members it has.
+    /// Number of members.
     pub members: usize,
-    /// What was committed last, by topic and partition.
+    /// The latest committed offsets, by topic and partition.
     pub offsets: Vec<(String, PartitionIndex, Offset)>,
 }
 
-/// A member for people.
+/// One member of a described group.
 #[derive(Clone, Debug, PartialEq)]
 pub struct DescribedMember {
-    /// Its id.
+    /// The member ID.
     pub member: String,
-    /// Its instance id.
+    /// The instance ID of a static member.
     pub instance: Option<String>,
-    /// Who it is.
+    /// The client's ID and host.
     pub client: Client,
-    /// What the assignor is to know of it; empty unless the group is stable.
+    /// The member's metadata for the assignor. Empty unless the group is stable.
     pub metadata: Bytes,
-    /// What it gets, or has got in the last generation that was stable.
+    /// The member's assignment in the current generation or, during a rebalance, in the last stable one.
     pub assignment: Bytes,
 }

@@ -1,4 +1,4 @@
-//! What groups commit: OffsetCommit, OffsetFetch and OffsetDelete.
+//! Committed offsets: OffsetCommit, OffsetFetch and OffsetDelete.
 
 use crate::classic::group::{Group, State};
 use crate::classic::subscription;
@@ -12,12 +12,13 @@ use model::{LeaderEpoch, Offset, PartitionIndex, TopicId, Uuid};
 use records::group::{GroupRecord, OffsetCommitKey, OffsetCommitValue};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Bytes of names and metadata that the records of one commit have together. Each of them repeats the group's name, which the request has
-/// once. Kafka writes a commit as one batch, which by default can't be longer.
+/// Maximum total bytes of names and metadata in the records of one commit. Each record repeats the group ID,
+/// which the request holds only once. Kafka writes a commit as one batch, which has about this limit by
+/// default.
 const COMMIT_BYTES_MAX: usize = 1024 * 1024;
 
 impl Group {
-    /// A member commits how far it is, or somebody who assigns partitions itself.
+    /// Handles OffsetCommit from a member, or from a client that assigns partitions itself.
     pub(crate) fn commit(&mut self, commit: &Commit, turn: &mut Turn) -> Vec<Result<(), Refusal>> {
         if let Err(refusal) = self.check_commit(commit) {
             return vec![Err(refusal); commit.offsets.len()];
@@ -32,7 +33,7 @@ impl Group {
         commit.offsets.iter().map(|offset| self.commit_one(offset, keep, turn)).collect()
     }
 
-    /// How much text the records of a commit would have.
+    /// Total bytes of the strings in a commit's records.
     fn bytes_of(&self, commit: &Commit, turn: &Turn) -> usize {
         let written = commit.offsets.iter().filter(|offset| !says_too_much(offset, turn));
         written.map(|offset| self.id.len() + offset.topic.len() + offset.metadata.len()).sum()
@@ -45,7 +46,7 @@ impl Group {
             return Ok(());
         }
         if commit.generation < 0 && commit.member.is_empty() && commit.instance.is_none() {
-            // Others share the partitions of this group.
+            // The group has members, so a client outside it must not commit.
             return Err(Refusal::UnknownMemberId);
         }
         self.check_member(&Member {
@@ -55,7 +56,7 @@ impl Group {
             generation: commit.generation,
         })?;
         match self.state {
-            // Nobody has got anything in this generation yet.
+            // No member has an assignment in this generation yet.
             State::CompletingRebalance => Err(Refusal::RebalanceInProgress),
             _ => Ok(()),
         }
@@ -65,7 +66,7 @@ impl Group {
         if says_too_much(offset, turn) {
             return Err(Refusal::OffsetMetadataTooLarge);
         }
-        // A record that says when its offset expires can't say of which epoch and topic it is.
+        // The record version with an expiry timestamp has no leader epoch or topic ID.
         let (epoch, topic) = if keep == -1 {
             (offset.epoch.0, offset.topic_id.0)
         } else {
@@ -84,7 +85,7 @@ impl Group {
         Ok(())
     }
 
-    /// Forgets offsets; not those of topics that members read.
+    /// Deletes offsets, except those of subscribed topics.
     pub(crate) fn delete_offsets(
         &mut self,
         delete: &DeleteOffsets,
@@ -106,7 +107,7 @@ impl Group {
         Ok(deleted.collect())
     }
 
-    /// Forgets what was committed for topics that are gone. What was committed for a later topic of the same name stays.
+    /// Deletes the offsets of deleted topics. Offsets of a later topic with the same name remain.
     pub(crate) fn forget_topics(&mut self, gone: &Topics, turn: &mut Turn) {
         let mut keys = Vec::new();
         for (topic, partitions) in self.recorded.offsets() {
@@ -125,12 +126,12 @@ impl Group {
         OffsetCommitKey { group: self.id.clone(), topic: topic.to_owned(), partition }
     }
 
-    /// Whether members say in Kafka's own words what they read.
+    /// Whether the members use the consumer protocol, whose subscriptions the coordinator can parse.
     pub(crate) fn is_of_consumers(&self) -> bool {
         self.protocol_type == "consumer"
     }
 
-    /// What the members read.
+    /// The topics that the members subscribe to.
     pub(crate) fn subscribed(&self) -> Subscribed {
         if !self.is_of_consumers() || matches!(self.state, State::Empty) {
             return Subscribed::To(BTreeSet::new());
@@ -138,7 +139,7 @@ impl Group {
         let Some(protocol) = &self.protocol else { return Subscribed::Unknown };
         let mut all = BTreeSet::new();
         for (_, member) in self.members.iter() {
-            // Who has joined with other assignors since has not said so in this generation.
+            // A member that has rejoined with other assignors has no metadata for this generation's assignor.
             let Some(metadata) = member.terms.metadata(protocol) else { continue };
             let Some(topics) = subscription::topics(metadata) else { return Subscribed::Unknown };
             all.extend(topics);
@@ -147,16 +148,16 @@ impl Group {
     }
 }
 
-/// Whether its metadata is too long. Kafka counts characters, as Java has them.
+/// Whether the offset's metadata is too long. Kafka counts UTF-16 code units, as Java does.
 fn says_too_much(offset: &CommitOffset, turn: &Turn) -> bool {
     offset.metadata.encode_utf16().count() > turn.settings.offset_metadata_bytes_max
 }
 
-/// Topics that a group reads.
+/// The topics that a group subscribes to.
 pub(crate) enum Subscribed {
-    /// Members have not said yet, or not so that it can be understood: it may be any.
+    /// The subscriptions are not known yet or cannot be parsed, so any topic may be subscribed.
     Unknown,
-    /// These.
+    /// Exactly these topics.
     To(BTreeSet<String>),
 }
 
@@ -170,7 +171,8 @@ impl Subscribed {
 }
 
 impl Recorded {
-    /// What is committed of what is asked for, with what there was `before` in the place of what may be lost.
+    /// The requested offsets. Values in `before` take the place of changes that are not committed in the log
+    /// yet.
     pub(crate) fn fetch(&self, fetch: &FetchOffsets, before: &Before<'_>) -> Offsets {
         let committed = |topic: &str, partition: i32| {
             let before = before.get(topic).and_then(|partitions| partitions.get(&partition));
@@ -188,7 +190,7 @@ impl Recorded {
         let asked = topics.iter().map(|(topic, id, partitions)| {
             let offset = |partition: &PartitionIndex| {
                 let value = committed(topic, partition.0)?;
-                // It may be of an earlier topic of the same name.
+                // The offset may belong to an earlier topic with the same name.
                 let same = value.topic_id == Uuid::ZERO || id.0 == Uuid::ZERO || value.topic_id == id.0;
                 same.then(|| told(value))
             };
@@ -197,7 +199,7 @@ impl Recorded {
         asked.collect()
     }
 
-    /// The partitions for which there is an offset, or was one before, by topic.
+    /// The partitions with a current offset or an entry in `before`, by topic.
     fn known<'a>(&'a self, before: &Before<'a>) -> BTreeMap<&'a str, BTreeSet<i32>> {
         let mut known: BTreeMap<&str, BTreeSet<i32>> = BTreeMap::new();
         for (topic, partitions) in self.offsets() {

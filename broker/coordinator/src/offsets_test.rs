@@ -1,4 +1,4 @@
-//! Who may commit, and who is told what.
+//! Tests which commits are accepted and which offsets OffsetFetch returns.
 
 use crate::scene::{Scene, TOPIC, commit, join, member, subscription, sync};
 use crate::{
@@ -15,7 +15,7 @@ fn committed(scene: &mut Scene, commit: Commit) -> Result<(), Refusal> {
     }
 }
 
-/// What is committed for a partition of `t`, asked with its id.
+/// Fetches the committed offset of a partition of `t`, using this topic ID.
 fn offset(scene: &mut Scene, group: &str, id: TopicId, partition: i32) -> Option<i64> {
     let topics = Some(vec![("t".to_owned(), id, vec![PartitionIndex(partition)])]);
     let fetch = FetchOffsets { group: group.into(), member: None, topics, stable: true };
@@ -37,7 +37,7 @@ fn whoever_assigns_partitions_itself_commits_while_nobody_is_in_the_group() {
     assert_eq!(offset(&mut scene, "g", TOPIC, 0), Some(5));
 }
 
-/// What is told at once of everything that a group has committed, by partition.
+/// Fetches all of a group's offsets without requiring stable ones, and expects an immediate response.
 fn at_once(scene: &mut Scene, group: &str) -> Vec<(i32, i64)> {
     let fetch = FetchOffsets { group: group.into(), member: None, topics: None, stable: false };
     let token = scene.send(Question::Fetch(fetch));
@@ -97,7 +97,7 @@ fn what_was_committed_last_is_told_when_the_log_has_it() {
     assert_eq!(scene.answer_to(fetch), Some(Answer::Offsets(Ok(told))));
 }
 
-/// Tools that watch groups, and clients that can't ask for stable offsets (before version 7).
+/// Monitoring tools, and clients before version 7, do not request stable offsets.
 #[test]
 fn who_does_not_insist_on_the_latest_offsets_is_told_at_once_what_is_committed() {
     let mut scene = Scene::new(Settings::default());
@@ -116,7 +116,7 @@ fn who_does_not_insist_on_the_latest_offsets_is_told_at_once_what_is_committed()
     assert!(at_once(&mut scene, "g").is_empty());
 }
 
-/// A new leader hears last of what the one before has acknowledged.
+/// A new leader's high watermark lags behind what the previous leader acknowledged.
 #[test]
 fn whoever_takes_over_tells_neither_what_is_over_nor_what_may_be_lost() {
     let mut scene = Scene::new(Settings::default());
@@ -166,7 +166,7 @@ fn nobody_is_told_an_offset_of_another_topic_of_the_same_name() {
     assert_eq!(committed(&mut scene, commit(member("g", "", -1), 0, 5)), Ok(()));
     let (later, unknown) = (TopicId(Uuid([8; 16])), TopicId(Uuid::ZERO));
     assert_eq!([TOPIC, later, unknown].map(|id| offset(&mut scene, "g", id, 0)), [Some(5), None, Some(5)]);
-    // The later one is deleted: that does not concern what was committed for the earlier one.
+    // Deleting the later topic does not affect the offsets of the earlier one.
     scene.answer(Question::TopicsDeleted(topics(&[("t", later), ("u", TOPIC)])));
     assert_eq!(offset(&mut scene, "g", TOPIC, 0), Some(5));
     scene.answer(Question::TopicsDeleted(topics(&[("t", later), ("t", TOPIC)])));
@@ -174,7 +174,7 @@ fn nobody_is_told_an_offset_of_another_topic_of_the_same_name() {
     assert!(matches!(scene.log.last(), Some(GroupRecord::Offset(_, None))));
 }
 
-/// A record that says when its offset expires has no room for the topic's id.
+/// The record version with an expiry timestamp has no topic ID.
 #[test]
 fn what_was_committed_without_an_id_stays_where_only_an_earlier_topic_is_known_to_be_gone() {
     let mut scene = Scene::new(Settings::default());
@@ -211,7 +211,7 @@ fn offsets_of_topics_that_members_read_are_not_deleted() {
     assert_eq!((delete(&mut scene, "c", "v"), ids.len()), (Err(Refusal::NonEmptyGroup), 1));
 }
 
-/// A request of 100 KB had 158 MB written.
+/// Without the limit, a request of 100 KB could write 158 MB.
 #[test]
 fn a_commit_whose_records_would_be_too_long_is_refused_whole() {
     let mut scene = Scene::new(Settings::default());

@@ -1,24 +1,25 @@
-//! What the log says of a group: its last generation, and what it has committed.
+//! The persisted state of a group: its last generation and its committed offsets.
 //!
-//! [`Recorded::replay`] is all that changes it, with records that are in the log or about to be. Whatever else is known of a group
-//! is lost with its coordinator.
+//! Only [`PersistedGroup::replay`] changes it, with records that are in the log or about to be. All other
+//! group state is lost when the coordinator changes.
 
 use crate::classic::group::bytes_of;
 use model::Uuid;
 use records::group::{GroupMetadataValue, GroupRecord, MemberMetadata, OffsetCommitValue};
 use std::collections::BTreeMap;
 
-/// What a group has committed for a topic, by partition.
+/// A group's committed offsets for one topic, by partition.
 pub(crate) type Partitions = BTreeMap<i32, OffsetCommitValue>;
 
-/// See the module.
+/// The state of a group according to the log.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Recorded {
-    /// None of a group that only commits offsets. Invariant: members ascend by their ids.
+    /// The last generation, or `None` for a group that only commits offsets. Invariant: members are sorted by
+    /// ID.
     generation: Option<GroupMetadataValue>,
     /// The size of `generation` as a record.
     generation_bytes: usize,
-    /// By topic. Invariant: none of them is empty.
+    /// Committed offsets by topic. Invariant: no topic is empty.
     offsets: BTreeMap<String, Partitions>,
 }
 
@@ -66,7 +67,7 @@ impl Recorded {
         }
     }
 
-    /// True if nothing of the group is in the log.
+    /// Whether the log holds nothing for this group.
     pub(crate) fn is_empty(&self) -> bool {
         self.generation.is_none() && self.offsets.is_empty()
     }
@@ -76,24 +77,24 @@ impl Recorded {
         self.generation.as_ref()
     }
 
-    /// Its size as a record.
+    /// The size of the last generation as a record, in bytes.
     pub(crate) fn generation_bytes(&self) -> usize {
         self.generation_bytes
     }
 
-    /// A member of it.
+    /// A member of the last generation.
     pub(crate) fn member(&self, id: &str) -> Option<&MemberMetadata> {
         let members = &self.generation.as_ref()?.members;
         let at = members.binary_search_by(|member| member.member_id.as_str().cmp(id)).ok()?;
         Some(&members[at])
     }
 
-    /// Everything that is committed, by topic.
+    /// All committed offsets, by topic.
     pub(crate) fn offsets(&self) -> &BTreeMap<String, Partitions> {
         &self.offsets
     }
 
-    /// What is committed for a partition.
+    /// The committed offset of a partition.
     pub(crate) fn offset(&self, topic: &str, partition: i32) -> Option<&OffsetCommitValue> {
         self.offsets.get(topic)?.get(&partition)
     }

@@ -1,6 +1,7 @@
-//! A coordinator with a clock and a log, asked as its server asks it.
+//! Test fixture: a coordinator with a clock and a log, driven as the server drives it.
 //!
-//! Nobody is answered twice, and an answer that waits for the log leaves when it is committed as far as it was then.
+//! It asserts that no request gets two responses, and holds back a response that waits for the log until the
+//! log is committed up to that point.
 
 use super::*;
 use crate::persisted_group::Recorded;
@@ -10,31 +11,31 @@ use model::{Instant, LeaderEpoch, Offset, PartitionIndex, Timestamp, TopicId, Uu
 use records::group::GroupRecord;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What the wall clock says when the other one begins.
+/// The wall-clock time at monotonic time zero, in milliseconds.
 const EPOCH_MS: i64 = 1_700_000_000_000;
 
-/// See the module.
+/// A coordinator with a simulated clock and log.
 pub(crate) struct Scene {
     pub(crate) groups: Groups,
     settings: Settings,
     pub(crate) now: Instant,
-    /// By how much the wall clock is ahead of what it would say by itself.
+    /// Offset added to the wall clock, in milliseconds.
     pub(crate) ahead_ms: i64,
-    /// Everything that was decided.
+    /// All records generated so far.
     pub(crate) log: Vec<GroupRecord>,
-    /// How much of it is committed.
+    /// Number of committed records.
     pub(crate) committed: usize,
-    /// How much of that this coordinator knows to be. Whoever takes over hears last of it.
+    /// Number of records that this coordinator knows to be committed. It lags after a failover.
     known: usize,
-    /// How much of it was there when this coordinator took over.
+    /// Length of the log when this coordinator took over.
     inherited: usize,
-    /// Answers that wait until so much is committed.
+    /// Responses that wait for the log, each with the number of records that must be committed.
     held: Vec<(usize, Answered)>,
-    /// Answers that nobody has looked at yet.
+    /// Responses that the test has not taken yet.
     answers: BTreeMap<Token, Answer>,
-    /// Who has asked this coordinator and was not answered.
+    /// Requests to this coordinator that have no response yet.
     pub(crate) waiting: BTreeSet<Token>,
-    /// The latest generation in which this coordinator told anybody to be.
+    /// The highest generation in any JoinGroup response of this coordinator.
     pub(crate) told: i32,
     next_token: u64,
 }
@@ -60,56 +61,56 @@ impl Scene {
         scene
     }
 
-    /// Asks, and leaves the answer to be looked at. Nothing more is committed.
+    /// Sends a request without committing the log. The response can be taken later.
     pub(crate) fn send(&mut self, question: Question) -> Token {
         let token = Token(self.next_token);
         self.next_token += 1;
         self.waiting.insert(token);
-        // Ids are as different as tokens.
+        // Distinct tokens give distinct member IDs.
         let drawn = Uuid::from_draws(token.0, token.0);
         let effects = self.groups.ask(token, question, self.now, self.wall(), drawn);
         self.take(effects);
         token
     }
 
-    /// Asks a coordinator whose log is committed at once.
+    /// Sends a request, then commits the whole log.
     pub(crate) fn ask(&mut self, question: Question) -> Token {
         let token = self.send(question);
         self.commit(self.log.len());
         token
     }
 
-    /// Asks, and expects the answer at once.
+    /// Sends a request, commits the log, and expects a response.
     pub(crate) fn answer(&mut self, question: Question) -> Answer {
         let token = self.ask(question);
         self.answer_to(token).expect("an answer at once")
     }
 
-    /// The answer to an earlier question, if it is there.
+    /// Takes the response to an earlier request, if it has arrived.
     pub(crate) fn answer_to(&mut self, token: Token) -> Option<Answer> {
         self.answers.remove(&token)
     }
 
-    /// Whether an answer may still come.
+    /// Whether a response may still arrive.
     pub(crate) fn is_owed(&self, token: Token) -> bool {
         self.waiting.contains(&token) || self.held.iter().any(|(_, answered)| answered.token == token)
     }
 
-    /// A JoinGroup that is answered with a generation.
+    /// Takes a successful JoinGroup response.
     pub(crate) fn joined(&mut self, token: Token) -> Joined {
         let answer = self.answer_to(token);
         let Some(Answer::Joined(Ok(joined))) = answer else { panic!("{answer:?}") };
         joined
     }
 
-    /// A JoinGroup that is refused, and the id that goes with it.
+    /// Takes a failed JoinGroup response, and returns its error and member ID.
     pub(crate) fn not_joined(&mut self, token: Token) -> (Refusal, String) {
         let answer = self.answer_to(token);
         let Some(Answer::Joined(Err(refused))) = answer else { panic!("{answer:?}") };
         (refused.refusal, refused.member)
     }
 
-    /// The id that a new member is given to join with.
+    /// Obtains a pending member ID.
     pub(crate) fn id_of(&mut self, group: &str) -> String {
         let token = self.ask(Question::Join(join(group, "")));
         let (refusal, id) = self.not_joined(token);
@@ -117,12 +118,13 @@ impl Scene {
         id
     }
 
-    /// A stable group of generation 1: its members' ids, the leader's first. Each gets its place in that order.
+    /// Creates a stable group of generation 1. Returns the member IDs, the leader's first. Each member's
+    /// assignment is its index in that list.
     pub(crate) fn stable(&mut self, group: &str, joins: Vec<Join>) -> Vec<String> {
         self.stable_of(group, "consumer", joins)
     }
 
-    /// As [`Scene::stable`], of another kind.
+    /// Like [`Fixture::stable`], with another protocol type.
     pub(crate) fn stable_of(&mut self, group: &str, kind: &str, joins: Vec<Join>) -> Vec<String> {
         let mut tokens = Vec::new();
         for mut join in joins {
@@ -153,7 +155,7 @@ impl Scene {
         described.members.into_iter().find(|member| member.member == id)?.instance
     }
 
-    /// What a SyncGroup that is answered at once brings.
+    /// Sends a SyncGroup, expects an immediate response, and returns the assignment.
     pub(crate) fn gets(&mut self, sync: Sync) -> Result<String, Refusal> {
         match self.answer(Question::Sync(sync)) {
             Answer::Synced(Ok(synced)) => Ok(String::from_utf8(synced.assignment.to_vec()).unwrap()),
@@ -162,7 +164,7 @@ impl Scene {
         }
     }
 
-    /// The answer to a Heartbeat.
+    /// Sends a Heartbeat and returns its result.
     pub(crate) fn beat(&mut self, who: Member) -> Result<(), Refusal> {
         match self.answer(Question::Heartbeat(who)) {
             Answer::Alive(alive) => alive,
@@ -179,7 +181,7 @@ impl Scene {
         }
     }
 
-    /// Time passes, and the coordinator is called whenever it wants to be.
+    /// Advances the clock, and ticks the coordinator at each of its deadlines.
     pub(crate) fn pass(&mut self, time: Duration) {
         let until = self.now + time;
         while let Some(next) = self.groups.next_deadline().filter(|next| *next <= until) {
@@ -190,7 +192,7 @@ impl Scene {
         self.now = until;
     }
 
-    /// The log is committed up to here.
+    /// Commits the log up to this many records.
     pub(crate) fn commit(&mut self, committed: usize) {
         assert!(self.committed <= committed && committed <= self.log.len());
         self.groups.committed(committed - self.known);
@@ -198,7 +200,7 @@ impl Scene {
         self.hand_out();
     }
 
-    /// Hands out the answers that need not wait any longer.
+    /// Delivers the responses whose records are committed.
     fn hand_out(&mut self) {
         let known = self.known;
         for (_, answered) in self.held.extract_if(.., |(needs, _)| *needs <= known) {
@@ -206,25 +208,25 @@ impl Scene {
         }
     }
 
-    /// The broker is held up: time passes, and nobody is called before it is over.
+    /// Simulates a broker stall: advances the clock, and ticks the coordinator only at the end.
     pub(crate) fn sleep(&mut self, time: Duration) {
         self.now = self.now + time;
         self.pass(Duration::ZERO);
     }
 
-    /// Another coordinator takes over whose settings are others.
+    /// Fails over to a coordinator with other settings.
     pub(crate) fn fail_over_with(&mut self, settings: Settings) {
         self.settings = settings;
         self.fail_over(self.log.len());
     }
 
-    /// Another coordinator takes over, with so much of the log, all of which it knows to be committed.
+    /// Fails over to a coordinator that has `kept` records and knows that all are committed.
     pub(crate) fn fail_over(&mut self, kept: usize) {
         self.take_over(kept, kept);
     }
 
-    /// Another coordinator takes over, with so much of the log, and knows that so much of it is committed. Whoever waits for an answer
-    /// waits for nothing.
+    /// Fails over to a coordinator that has `kept` records and knows that `known` are committed. Outstanding
+    /// requests never get a response.
     pub(crate) fn take_over(&mut self, kept: usize, known: usize) {
         assert!(self.committed <= kept && kept <= self.log.len() && known <= kept);
         self.log.truncate(kept);
@@ -237,12 +239,12 @@ impl Scene {
         self.take(effects);
     }
 
-    /// What a coordinator would have loaded that had so much of the log, all of it committed.
+    /// The state loaded from the first `kept` records, all committed.
     fn replayed(&self, kept: usize) -> Groups {
         self.read(kept, kept)
     }
 
-    /// The same of one that knows only so much to be committed.
+    /// The state loaded from the first `kept` records, of which `known` are known to be committed.
     fn read(&self, kept: usize, known: usize) -> Groups {
         let mut groups = Groups::new(self.settings.clone());
         for (at, record) in self.log[..kept].iter().enumerate() {
@@ -256,7 +258,7 @@ impl Scene {
     fn take(&mut self, effects: Effects) {
         for record in effects.records {
             if let GroupRecord::Group(_, None) = record {
-                // Generations are counted anew.
+                // A deleted group restarts its generation numbers.
                 self.told = -1;
             }
             self.log.push(record);
@@ -274,13 +276,14 @@ impl Scene {
         self.hand_out();
     }
 
-    /// The log says what is durable here.
+    /// Checks that replaying the log gives the coordinator's persisted state.
     pub(crate) fn check_log(&self) {
         assert_eq!(durable(&self.replayed(self.log.len())), durable(&self.groups));
     }
 
-    /// Who does not insist on the latest offsets is told at once what a coordinator would know that had only what is committed. He waits
-    /// where an earlier coordinator may have told of something that this one does not know to be committed.
+    /// Checks OffsetFetch without stable offsets. It must immediately return the state of the committed log,
+    /// or wait if an earlier coordinator may have exposed a change that this one does not know to be
+    /// committed.
     pub(crate) fn check_told(&mut self, groups: &[&str]) {
         let (known, nothing) = (self.replayed(self.committed), Recorded::default());
         let group_of = |record: &GroupRecord| match record {
@@ -308,12 +311,12 @@ impl Scene {
     }
 }
 
-/// What another coordinator would know.
+/// The state that a new coordinator would load.
 fn durable(groups: &Groups) -> BTreeMap<&String, &Recorded> {
     groups.recorded().filter(|(_, recorded)| !recorded.is_empty()).collect()
 }
 
-/// What a consumer asks that reads `t`.
+/// The JoinGroup request of a consumer that subscribes to `t`.
 pub(crate) fn join(group: &str, member: &str) -> Join {
     Join {
         group: group.into(),
@@ -329,7 +332,7 @@ pub(crate) fn join(group: &str, member: &str) -> Join {
     }
 }
 
-/// What a static member asks.
+/// The JoinGroup request of a static member.
 pub(crate) fn static_join(group: &str, instance: &str) -> Join {
     Join { instance: Some(instance.into()), ..join(group, "") }
 }
@@ -349,7 +352,7 @@ pub(crate) fn member(group: &str, member: &str, generation: i32) -> Member {
     Member { group: group.into(), member: member.into(), instance: None, generation }
 }
 
-/// What a member sends after it has joined; the leader says who gets what.
+/// A SyncGroup request. Only the leader's assignments count.
 pub(crate) fn sync(who: Member, assignments: &[(&String, &str)]) -> Sync {
     let assignments = assignments.iter();
     Sync {
@@ -362,10 +365,10 @@ pub(crate) fn sync(who: Member, assignments: &[(&String, &str)]) -> Sync {
     }
 }
 
-/// The topic `t`.
+/// The ID of topic `t`.
 pub(crate) const TOPIC: TopicId = TopicId(Uuid([7; 16]));
 
-/// What a member commits: this offset for a partition of `t`.
+/// An OffsetCommit request for one partition of `t`.
 pub(crate) fn commit(who: Member, partition: i32, offset: i64) -> Commit {
     Commit {
         group: who.group,

@@ -1,16 +1,17 @@
-//! How the broker is configured, as far as groups are concerned.
+//! The broker settings that apply to groups.
 
 use model::Calendar;
 use model::time::Duration;
 
-/// Kafka's settings of the group coordinator.
+/// Kafka's group coordinator settings.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Settings {
     /// `group.min.session.timeout.ms`.
     pub session_timeout_min_ms: i32,
     /// `group.max.session.timeout.ms`.
     pub session_timeout_max_ms: i32,
-    /// `group.initial.rebalance.delay.ms`: how long an empty group waits for more members when the first one has come.
+    /// `group.initial.rebalance.delay.ms`: how long an empty group waits for more members after the first one
+    /// joins.
     pub initial_rebalance_delay: Duration,
     /// `group.max.size`.
     pub size_max: usize,
@@ -20,9 +21,10 @@ pub struct Settings {
     pub offsets_retention: Duration,
     /// `offsets.retention.check.interval.ms`.
     pub expiry_check_every: Duration,
-    /// Bytes that a record may have, key and value: a bit less than `max.message.bytes` of `__consumer_offsets`.
+    /// Maximum size of a record's key and value, in bytes: slightly less than `max.message.bytes` of
+    /// `__consumer_offsets`.
     pub record_bytes_max: usize,
-    /// Nobody configures it: by what time is judged what has expired, to begin with.
+    /// The initial state of the clock that offset expiry uses. Not configurable.
     pub calendar: Calendar,
 }
 

@@ -1,4 +1,5 @@
-//! One question, or one alarm, being dealt with: what it may look at, and what follows from it.
+//! The context for handling one request or timer tick: shared coordinator state, the time, and the effects so
+//! far.
 
 use crate::memory::Memory;
 use crate::settings::Settings;
@@ -13,23 +14,23 @@ pub(crate) struct Turn<'a> {
     pub(crate) uncommitted: &'a mut Uncommitted,
     pub(crate) memory: &'a mut Memory,
     pub(crate) now: Instant,
-    /// For records only.
+    /// The wall-clock time, used only for records.
     pub(crate) wall: Timestamp,
     pub(crate) effects: Effects,
 }
 
 impl Turn<'_> {
-    /// Answers at once.
+    /// Responds immediately.
     pub(crate) fn answer(&mut self, token: Token, answer: Answer) {
         self.effects.answers.push(Answered { token, when: When::Now, answer });
     }
 
-    /// Answers when everything decided so far is committed.
+    /// Responds once all records generated so far are committed.
     pub(crate) fn answer_committed(&mut self, token: Token, answer: Answer) {
         self.effects.answers.push(Answered { token, when: When::Committed, answer });
     }
 
-    /// Refuses a JoinGroup, and says which id to come with.
+    /// Rejects a JoinGroup, and names the member ID for the next attempt.
     pub(crate) fn refuse_join(&mut self, token: Token, refusal: Refusal, member: String) {
         self.answer(token, Answer::Joined(Err(JoinRefused { refusal, member })));
     }

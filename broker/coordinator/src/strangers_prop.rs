@@ -1,7 +1,8 @@
-//! Whatever strangers ask, and whatever stands in the log, a coordinator neither panics nor forgets anybody.
+//! Property test: with arbitrary requests and arbitrary log contents, the coordinator does not panic and
+//! responds to every request.
 //!
-//! Nothing here makes sense as a whole: members join twice, under others' instance ids, with other assignors, ask for what
-//! is over, and say how long they wait: not at all, or for weeks.
+//! The requests follow no protocol. Members join twice, use other members' instance IDs, change assignors,
+//! name old generations, and use rebalance timeouts from zero to weeks.
 
 use crate::scene::{Scene, commit, subscription};
 use crate::{Answer, Join, Leave, Member, Question, Settings, Sync, Token};
@@ -11,13 +12,13 @@ use proptest::prelude::*;
 use records::group::{GroupMetadataKey, GroupMetadataValue, GroupRecord, MemberMetadata};
 use std::collections::BTreeSet;
 
-/// Who says that it asks.
+/// The identity that a request claims.
 #[derive(Clone, Debug)]
 struct Who {
-    /// One of the ids that were given out: the leader's first, then the latest.
+    /// An index into the issued member IDs: the leader's first, then from newest to oldest.
     id: Option<usize>,
     instance: Option<u8>,
-    /// The present one, if it is none.
+    /// The generation, or `None` for the current one.
     generation: Option<i32>,
 }
 
@@ -61,7 +62,7 @@ fn step() -> impl Strategy<Value = Step> {
     ]
 }
 
-/// A coordinator, and the ids that it has given to anybody.
+/// A coordinator, and the member IDs that it has issued.
 struct Street {
     scene: Scene,
     ids: Vec<String>,
@@ -130,7 +131,7 @@ impl Street {
         }
     }
 
-    /// Notes the ids that were given out, and looks at everything.
+    /// Collects newly issued member IDs, and checks all invariants.
     fn check(&mut self) {
         for token in std::mem::take(&mut self.joining) {
             let id = match self.scene.answer_to(token) {
@@ -153,13 +154,13 @@ impl Street {
     }
 }
 
-/// A generation that no coordinator in its right mind has written.
+/// A persisted generation that a correct coordinator would never write.
 fn odd_generation() -> impl Strategy<Value = GroupMetadataValue> {
     let name = || prop::option::of((0..3u8).prop_map(|name| name.to_string()));
     let timeout = prop_oneof![Just(-1), Just(0), 1..20_000i32];
     let member = (0..3u8, name(), timeout.clone(), timeout).prop_map(
         |(id, group_instance_id, rebalance_timeout, session_timeout)| MemberMetadata {
-            // Nobody has no id, but a record can say so.
+            // A real member never has an empty ID, but a record can.
             member_id: if id == 0 { String::new() } else { id.to_string() },
             group_instance_id,
             rebalance_timeout,
@@ -199,7 +200,7 @@ proptest! {
             street.take(step);
             street.check();
         }
-        // The longest that anybody has asked for is 25 days.
+        // The longest rebalance timeout in any request is 25 days.
         street.scene.pass(Duration::from_secs(60 * 24 * 3600));
         street.check();
         prop_assert_eq!(&street.scene.waiting, &BTreeSet::new());

@@ -1,26 +1,26 @@
-//! Alarms: when a member's session is over, or a group has waited long enough.
+//! Timers for session timeouts and rebalance deadlines.
 //!
-//! Heartbeats put their members' alarms off thousands of times a second. So an alarm that is put off stays listed for the time
-//! that it had, and is listed anew when that has come; only one that is brought forward moves at once. There is one entry for
-//! every alarm that is set, and no other.
+//! Heartbeats postpone session timers thousands of times per second. A postponed timer therefore keeps its
+//! queue entry, and is queued again when that entry comes due. Only a timer that is moved earlier is requeued
+//! immediately. The queue has exactly one entry per timer that is set.
 
 use model::Instant;
 use model::time::Duration;
 use std::collections::BTreeSet;
 
-/// How late an alarm may ring. If one is later, the broker itself was held up, and what would have put alarms off may still lie in
-/// sockets. That holds for all of them, also for those that are due just now: none rings before as long has passed again.
+/// Maximum lateness of a timer. A later one means that the broker stalled, and heartbeats may still be unread
+/// in the sockets. No timer then fires for this long, including timers that have only just come due.
 const LATE_MAX: Duration = Duration::from_secs(1);
 
-/// Whose alarm it is: a group's, or a member's in it.
+/// Identifies a timer by its group and member.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Whose {
     pub(crate) group: String,
-    /// Empty for the group's own.
+    /// The member ID, or empty for the group's own timer.
     pub(crate) member: String,
 }
 
-/// Somebody's alarm.
+/// A timer of a member or a group.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Alarm {
     set: Option<Times>,
@@ -28,34 +28,34 @@ pub(crate) struct Alarm {
 
 #[derive(Clone, Copy, Debug)]
 struct Times {
-    /// When it is to ring.
+    /// When the timer should fire.
     due: Instant,
-    /// Where it is listed. Invariant: not after `due`.
+    /// The time of its queue entry. Invariant: not after `due`.
     listed: Instant,
 }
 
-/// All alarms that are set.
+/// The queue of all timers that are set.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Timers {
     listed: BTreeSet<(Instant, Whose)>,
-    /// No alarm rings before: the broker was held up.
+    /// The end of the grace period after a stall. No timer fires before it.
     quiet_until: Instant,
 }
 
 impl Alarm {
-    /// Whether it will ring.
+    /// Whether the timer is set.
     pub(crate) fn is_set(&self) -> bool {
         self.set.is_some()
     }
 }
 
 impl Timers {
-    /// When to look for alarms that ring; maybe none does then.
+    /// The time of the earliest queue entry. Its timer may have been postponed.
     pub(crate) fn next(&self) -> Option<Instant> {
         self.listed.first().map(|(at, _)| *at)
     }
 
-    /// Sets an alarm, or moves it.
+    /// Sets or moves a timer.
     pub(crate) fn set(&mut self, alarm: &mut Alarm, group: &str, member: &str, due: Instant) {
         if let Some(times) = &mut alarm.set
             && times.listed <= due
@@ -67,7 +67,7 @@ impl Timers {
         self.list(alarm, Whose::new(group, member), due);
     }
 
-    /// It does not ring any more.
+    /// Cancels a timer.
     pub(crate) fn clear(&mut self, alarm: &mut Alarm, group: &str, member: &str) {
         if let Some(times) = alarm.set.take() {
             let listed = self.listed.remove(&(times.listed, Whose::new(group, member)));
@@ -75,7 +75,7 @@ impl Timers {
         }
     }
 
-    /// Takes the next entry whose time has come: it may ring.
+    /// Takes the next queue entry that is due. The caller must pass it to `fires`.
     pub(crate) fn take(&mut self, now: Instant) -> Option<Whose> {
         let (at, _) = self.listed.first()?;
         if *at > now {
@@ -87,7 +87,7 @@ impl Timers {
         self.listed.pop_first().map(|(_, whose)| whose)
     }
 
-    /// Whether the alarm whose entry was taken rings now. If not, it is listed again.
+    /// Whether the timer of a dequeued entry fires now. If not, it is queued again.
     pub(crate) fn rings(&mut self, alarm: &mut Alarm, whose: Whose, now: Instant) -> bool {
         let due = alarm.set.take().expect("only alarms that are set are listed").due;
         if due > now {

@@ -1,15 +1,15 @@
-//! Alarms ring when they are due, however often they were put off, and never because the broker was held up.
+//! Tests that timers fire when due, however often they are postponed, and not because of a broker stall.
 
 use super::*;
 
 impl Timers {
-    /// How many alarms are listed.
+    /// Number of queued timers.
     pub(crate) fn len(&self) -> usize {
         self.listed.len()
     }
 }
 
-/// Whether the next alarm rings at a second.
+/// Whether the next timer fires at this second, or `None` if no entry is due.
 fn ring(timers: &mut Timers, alarm: &mut Alarm, second: u64) -> Option<bool> {
     let now = at(second);
     let whose = timers.take(now)?;

@@ -1,51 +1,51 @@
-//! What was decided and may still be lost, because the log does not have it for good.
+//! Tracks offset changes that are not committed in the log yet and may still be lost.
 //!
-//! Whatever is decided builds on it. Only who asks how far a group is, and does not want to wait, is told what is committed by now, as in
-//! Kafka: what there was before the oldest change that may be lost.
+//! New records always build on the latest state. Only an OffsetFetch that does not require stable offsets
+//! sees the committed state, as in Kafka: the value before the oldest uncommitted change.
 //!
-//! A coordinator that takes over finds changes at the end of the log of which it does not know whether they are committed. Whoever decided
-//! them may have known, and told it: what there was before is no answer then, and whoever asks for such a group waits. In Kafka he is told
-//! of a place that the group has long left.
+//! A new coordinator finds changes at the end of the log without knowing whether they are committed. The
+//! previous coordinator may have known and exposed them, so the earlier value would be stale, and a fetch for
+//! such a group waits. Kafka returns the stale offset in this case.
 
 use crate::persisted_group::Recorded;
 use records::group::{GroupRecord, LegacyOffsetCommitKey, OffsetCommitKey, OffsetCommitValue};
 use std::collections::{BTreeMap, VecDeque};
 
-/// Changes that are remembered at once. If there are more, whoever asks waits with those who have made them.
+/// Maximum number of tracked changes. Beyond it, fetches wait for the log to commit.
 const CHANGES_MAX: usize = 100_000;
 
-/// Changes for which there is room while there are none.
+/// Capacity that the queue keeps while it is empty.
 const CHANGES_KEPT: usize = 1_000;
 
-/// What there was in the place of a group's offsets that may be lost, by topic and partition.
+/// A group's offsets before its uncommitted changes, by topic and partition.
 pub(crate) type Before<'a> = BTreeMap<&'a str, BTreeMap<i32, Option<&'a OffsetCommitValue>>>;
 
-/// See the module.
+/// The uncommitted offset changes of all groups.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Uncommitted {
-    /// How many records were decided behind those that the log had for good when it was read.
+    /// Number of records after those that were known to be committed at load time.
     decided: usize,
-    /// How many of them are committed. Invariant: they were decided.
+    /// How many of those records are committed. Invariant: at most `appended`.
     committed: usize,
-    /// Offsets that were changed by the others, the oldest first. Bound: [`CHANGES_MAX`].
+    /// The offset changes of the uncommitted records, oldest first. Bound: [`CHANGES_MAX`].
     changes: VecDeque<Change>,
-    /// How many records have to be committed until every change behind them is remembered.
+    /// Number of records that must be committed before all remaining changes are tracked again.
     forgotten: usize,
-    /// How many records were decided by earlier coordinators, and read: the oldest ones.
+    /// Number of records inherited from earlier coordinators. They are the oldest ones.
     inherited: usize,
 }
 
-/// An offset that was changed.
+/// An uncommitted change of one offset.
 #[derive(Clone, Debug)]
 struct Change {
-    /// How many records were decided, with this one.
+    /// The record count up to and including this change.
     decided: usize,
     key: OffsetCommitKey,
     before: Option<OffsetCommitValue>,
 }
 
 impl Uncommitted {
-    /// Notes a record that is decided, of a group of which the log has said `recorded` so far.
+    /// Tracks a new record. `persisted` is the group's state before the record.
     pub(crate) fn note(&mut self, record: &GroupRecord, recorded: &Recorded) {
         self.decided += 1;
         let key = match record {
@@ -63,13 +63,14 @@ impl Uncommitted {
         self.changes.push_back(Change { decided: self.decided, key, before });
     }
 
-    /// Notes a record that is in the log and may be lost, as [`Uncommitted::note`] does. Nothing was decided here before.
+    /// Tracks a record from the log that may be uncommitted, like [`Uncommitted::track`]. Valid only before
+    /// this coordinator generates records.
     pub(crate) fn inherit(&mut self, record: &GroupRecord, recorded: &Recorded) {
         self.note(record, recorded);
         self.inherited = self.decided;
     }
 
-    /// So many more records are committed: the oldest of those that were not.
+    /// Marks the oldest `records` uncommitted records as committed.
     pub(crate) fn commit(&mut self, records: usize) {
         self.committed += records;
         assert!(self.committed <= self.decided, "what is committed was decided");
@@ -81,16 +82,16 @@ impl Uncommitted {
         }
     }
 
-    /// What there was in a group before anything that may be lost. None if that is not known.
+    /// A group's offsets before its uncommitted changes, or `None` if they are unknown or may be stale.
     pub(crate) fn before(&self, group: &str) -> Option<Before<'_>> {
         if self.committed < self.forgotten {
             return None;
         }
         let mut before = Before::new();
-        // The oldest one comes last, and counts.
+        // Iterate from newest to oldest, so that the oldest change wins.
         for change in self.changes.iter().rev().filter(|change| change.key.group == group) {
             if change.decided <= self.inherited {
-                // Somebody may have been told of it, or of what there was before.
+                // A client may already have seen either this change or the value before it.
                 return None;
             }
             let partitions = before.entry(change.key.topic.as_str()).or_default();

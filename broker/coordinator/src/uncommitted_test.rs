@@ -1,8 +1,8 @@
-//! What there was before, for as long as it may still be so.
+//! Tests which previous offsets are reported while changes are uncommitted.
 
 use super::*;
 
-/// Commits an offset for a partition of `t`, or takes it back.
+/// Writes an offset, or its tombstone, for a partition of `t`.
 fn change(uncommitted: &mut Uncommitted, recorded: &mut Recorded, partition: i32, offset: Option<i64>) {
     let key = OffsetCommitKey { group: "g".into(), topic: "t".into(), partition };
     let value = offset.map(|offset| OffsetCommitValue { offset, ..Default::default() });
@@ -11,7 +11,7 @@ fn change(uncommitted: &mut Uncommitted, recorded: &mut Recorded, partition: i32
     recorded.replay(&record);
 }
 
-/// What there was, by partition; none if that is not known.
+/// The previous offsets by partition, or `None` if they are unknown.
 fn before(uncommitted: &Uncommitted) -> Option<Vec<(i32, Option<i64>)>> {
     let before = uncommitted.before("g")?;
     let partitions = before.get("t").into_iter().flatten();

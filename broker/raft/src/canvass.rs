@@ -1,5 +1,5 @@
-//! The same question put to several replicas until each has answered: one request at a time to each, and a pause
-//! after one that failed.
+//! Tracks one request that is sent to several replicas until each has responded, with at most one in flight
+//! per replica and a backoff after a failure.
 
 use crate::effect::RequestId;
 use model::{BrokerId, Instant};
@@ -7,28 +7,28 @@ use std::collections::BTreeMap;
 
 #[derive(Clone, Debug)]
 enum Asked {
-    /// To be asked, but not before this.
+    /// The request is due at this time.
     NotBefore(Instant),
-    /// The answer is on its way, or will be told to have failed.
+    /// The request is in flight. It ends in a response or a reported failure.
     Waiting(RequestId),
-    /// It has answered.
+    /// The replica has responded.
     Done,
 }
 
-/// Who has been asked, and who has answered.
+/// The state of the request for each peer.
 #[derive(Clone, Debug)]
 pub(crate) struct Canvass {
     peers: BTreeMap<BrokerId, Asked>,
 }
 
 impl Canvass {
-    /// Everybody is to be asked at once.
+    /// Creates a tracker in which the request is due immediately for all peers.
     pub(crate) fn new(peers: impl IntoIterator<Item = BrokerId>) -> Canvass {
         let ask = |peer| (peer, Asked::NotBefore(Instant::default()));
         Canvass { peers: peers.into_iter().map(ask).collect() }
     }
 
-    /// Who is to be asked at `now`.
+    /// The peers for which the request is due at `now`.
     pub(crate) fn due(&self, now: Instant) -> Vec<BrokerId> {
         let due = |(peer, asked): (&BrokerId, &Asked)| match asked {
             Asked::NotBefore(at) if *at <= now => Some(*peer),
@@ -37,12 +37,12 @@ impl Canvass {
         self.peers.iter().filter_map(due).collect()
     }
 
-    /// `peer` was asked.
+    /// Records that request `id` was sent to `peer`.
     pub(crate) fn asked(&mut self, peer: BrokerId, id: RequestId) {
         self.peers.insert(peer, Asked::Waiting(id));
     }
 
-    /// Who was asked by this request, if its answer is still waited for.
+    /// The peer that request `id` was sent to, if it is still in flight.
     pub(crate) fn whom(&self, id: RequestId) -> Option<BrokerId> {
         let waiting = |(peer, asked): (&BrokerId, &Asked)| match asked {
             Asked::Waiting(waiting) if *waiting == id => Some(*peer),
@@ -51,22 +51,22 @@ impl Canvass {
         self.peers.iter().find_map(waiting)
     }
 
-    /// `peer` needs not be asked any more.
+    /// Stops sending the request to `peer`.
     pub(crate) fn done(&mut self, peer: BrokerId) {
         self.peers.insert(peer, Asked::Done);
     }
 
-    /// `peer` is to be asked, at `at`.
+    /// Schedules the request to `peer` for `at`.
     pub(crate) fn again(&mut self, peer: BrokerId, at: Instant) {
         self.peers.insert(peer, Asked::NotBefore(at));
     }
 
-    /// Whether an answer is waited for.
+    /// Whether any request is in flight.
     pub(crate) fn is_waiting(&self) -> bool {
         self.peers.values().any(|asked| matches!(asked, Asked::Waiting(_)))
     }
 
-    /// When the next question is due.
+    /// When the next request is due.
     pub(crate) fn next_deadline(&self) -> Option<Instant> {
         let at = |asked: &Asked| match asked {
             Asked::NotBefore(at) => Some(*at),

@@ -1,7 +1,8 @@
-//! Replicas, what their disks hold, and the network between them: a cluster that tests drive, and that asserts after
-//! every effect what must hold whatever they do to it. The invariants are those of Kafka's own
-//! `RaftEventSimulationTest`, and more: one leader per epoch, one vote per voter and epoch, what is committed stays,
-//! nothing is told to be durable that is not, and a quorum left in peace agrees.
+//! A test cluster of replicas with in-memory disks and a network, which checks invariants after every effect.
+//!
+//! The invariants include those of Kafka's `RaftEventSimulationTest`: one leader per epoch, one vote per
+//! voter and epoch, committed records never change, only durable records are reported as durable, and the
+//! quorum converges once faults stop.
 
 use crate::effect::Failure;
 use crate::log_view::{EpochStart, SnapshotId};
@@ -13,38 +14,39 @@ use model::time::Duration;
 use model::{BrokerId, DirectoryId, DurableEnd, Instant, LeaderEpoch, LogEnd, Offset, Uuid};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-/// A message on its way.
+/// A message in flight.
 #[derive(Clone, Debug)]
 pub(crate) enum Message {
     Request { from: usize, to: usize, life: u32, id: RequestId, request: Request },
     Response { from: usize, to: usize, life: u32, id: RequestId, response: Response },
 }
 
-/// A replica and what it has on disk. A log is the epochs of its records: what a leader appends in an epoch is decided
-/// by the epoch and the offset, so two logs that have the same epoch at an offset have the same record there.
+/// A replica and its disk. The log is modelled as the epoch of each record: epoch and offset determine a
+/// record, so two logs with the same epoch at an offset have the same record there.
 pub(crate) struct Replica {
     pub(crate) quorum: Option<Quorum>,
-    /// Counts the processes.
+    /// Number of the current process, incremented by each crash.
     life: u32,
-    /// Counts the disks.
+    /// Number of the current disk, incremented by each replacement.
     disk: u32,
     file: Option<ElectionState>,
     log: Vec<LeaderEpoch>,
-    /// Records that are not in the log any more, before it.
+    /// The snapshot at which the log starts.
     base: SnapshotId,
     snapshot: Option<SnapshotId>,
-    /// Epochs of the records that `base` stands for, to compare with.
+    /// Epochs of the records that `base` replaces, kept for comparison.
     before: Vec<LeaderEpoch>,
-    /// Everything below is on the disk for good.
+    /// End of the records that survive a crash.
     durable: usize,
-    /// Everything below was synced in this process's life.
+    /// End of the records that the current process has fsynced.
     synced: usize,
     written: u64,
     pub(crate) fail_append: bool,
-    /// Requests that wait for this replica's answer.
+    /// Requests that this replica has not responded to yet.
     tokens: BTreeMap<Token, (usize, u32, RequestId)>,
     next_token: u64,
-    /// Whether it votes, and its disk is as good as it was when it last did.
+    /// Whether the disk has the voter's complete election state. False from a replacement until the next
+    /// persist.
     whole: bool,
 }
 
@@ -72,15 +74,15 @@ pub(crate) struct Cluster {
     pub(crate) replicas: Vec<Replica>,
     voters: usize,
     pub(crate) network: VecDeque<Message>,
-    /// Links that are cut, one way.
+    /// Directed links that are partitioned.
     pub(crate) cut: BTreeSet<(usize, usize)>,
-    /// Processes that stand still, and what has arrived for them meanwhile.
+    /// Paused processes, with the messages that have arrived for them.
     paused: BTreeMap<usize, VecDeque<Message>>,
     pub(crate) now: Instant,
     pub(crate) draws: u64,
-    /// Who led which epoch.
+    /// The leader of each epoch.
     led: BTreeMap<LeaderEpoch, usize>,
-    /// For whom a voter voted in an epoch, by the disk that it then had.
+    /// The vote of each voter, disk and epoch.
     votes: BTreeMap<(usize, u32, LeaderEpoch), BrokerId>,
     committed: Vec<LeaderEpoch>,
 }
@@ -94,13 +96,14 @@ fn key(at: usize) -> ReplicaKey {
 }
 
 fn config(me: usize, voters: usize) -> Config {
-    // As configured by `controller.quorum.voters`: ids without directories.
+    // As with `controller.quorum.voters`, voters have IDs but no directory IDs.
     let voters = Voters::new((0..voters).map(|at| ReplicaKey { id: BrokerId(at as i32), directory: None }));
     Config { me: key(me), voters, timeouts: Timeouts::DEFAULT }
 }
 
 impl Cluster {
-    /// A cluster of `voters` voters and one observer; `formatted`: with the file that tells a new voter that it is one.
+    /// A cluster of `voters` voters and one observer. If `formatted`, each voter starts with the
+    /// `quorum-state` file that marks it as new.
     pub(crate) fn new(voters: usize, formatted: bool) -> Cluster {
         let zero = SnapshotId { end: Offset(0), epoch: LeaderEpoch(0) };
         let replica = |at: usize| Replica {
@@ -152,7 +155,7 @@ impl Cluster {
         self.arrive(message);
     }
 
-    /// A message comes to where it is sent, unless it is lost.
+    /// Delivers a message, unless its link is partitioned.
     pub(crate) fn arrive(&mut self, message: Message) {
         let (from, to) = match &message {
             Message::Request { from, to, .. } | Message::Response { from, to, .. } => (*from, *to),
@@ -181,7 +184,7 @@ impl Cluster {
         }
     }
 
-    /// Tells whoever waits for an answer that none will come.
+    /// Drops a message and reports the failure to the requester.
     pub(crate) fn lost(&mut self, message: Message, failure: Failure) {
         let (who, life, id) = match message {
             Message::Request { from, life, id, .. } => (from, life, id),
@@ -201,7 +204,7 @@ impl Cluster {
         }
     }
 
-    /// A process stands still.
+    /// Pauses a process.
     pub(crate) fn pause(&mut self, at: usize) {
         if self.replicas[at].quorum.is_some() {
             self.paused.entry(at).or_default();
@@ -212,7 +215,7 @@ impl Cluster {
         self.paused.contains_key(&at)
     }
 
-    /// It goes on: with what has arrived, before it looks at the clock.
+    /// Resumes a process. It handles the queued messages before its timers.
     pub(crate) fn resume(&mut self, at: usize) {
         for message in self.paused.remove(&at).unwrap_or_default() {
             self.arrive(message);
@@ -297,14 +300,15 @@ impl Cluster {
         }
     }
 
-    /// Replaces a disk while the disks of a majority, this one's besides, are whole: a quorum bears no more than that.
+    /// Replaces a stopped replica's disk, provided that a majority of voters besides it have intact disks.
+    /// The quorum tolerates no more.
     pub(crate) fn wipe(&mut self, at: usize) {
         let whole = |(other, replica): (usize, &Replica)| other != at && other < self.voters && replica.whole;
         let others = self.replicas.iter().enumerate().filter(|entry| whole(*entry)).count();
         if self.replicas[at].quorum.is_some() || others < self.voters / 2 + 1 {
             return;
         }
-        // What was committed by this disk and one other is on that other alone now: it must not be lost as well.
+        // Records that this disk and one other committed are now only on the other, and must survive there.
         let holds = |replica: &Replica| replica.all().starts_with(&self.committed);
         let replica = &mut self.replicas[at];
         replica.file = None;
@@ -335,7 +339,7 @@ impl Cluster {
         }
     }
 
-    /// Carries an effect out. Gives the input that it leads to.
+    /// Performs an effect, and returns the input that results from it.
     fn perform(&mut self, at: usize, effect: Effect) -> Option<Input> {
         let committed = self.committed.clone();
         let replica = &mut self.replicas[at];
@@ -376,7 +380,7 @@ impl Cluster {
                     *batches = read(replica, from.0 as usize);
                 }
                 if let Ok(Answer::SnapshotPiece(piece)) = &mut response.body {
-                    // Two pieces of one byte each.
+                    // A snapshot has two chunks of one byte each.
                     piece.size = 2;
                     piece.bytes = Bytes::from_static(&[0]);
                     if replica.snapshot != Some(piece.id) {
@@ -451,7 +455,7 @@ impl Cluster {
         None
     }
 
-    /// Everything works again: within 30 seconds all agree.
+    /// Removes all faults, and checks that all replicas converge within 30 seconds.
     pub(crate) fn heal(&mut self) {
         self.cut.clear();
         for at in 0..self.replicas.len() {
@@ -494,7 +498,7 @@ impl Cluster {
         panic!("no agreement after 30 s");
     }
 
-    /// Delivers messages and syncs logs until there are none to deliver and none to sync.
+    /// Delivers messages and fsyncs logs until nothing is left to do.
     pub(crate) fn deliver_all(&mut self) {
         loop {
             while !self.network.is_empty() {
@@ -509,18 +513,18 @@ impl Cluster {
         }
     }
 
-    /// When the first of the replicas has something to do.
+    /// The earliest deadline of any replica.
     pub(crate) fn next_deadline(&self) -> Option<Instant> {
         self.replicas.iter().filter_map(|replica| replica.quorum.as_ref()?.next_deadline()).min()
     }
 
     pub(crate) fn leader(&self) -> Option<usize> {
-        // An old leader may not know yet that it is one.
+        // A deposed leader may not know about the new epoch yet.
         let epoch = |at: &usize| self.replicas[*at].quorum.as_ref().map(Quorum::epoch);
         (0..self.replicas.len()).filter(|at| self.leads(*at)).max_by_key(epoch)
     }
 
-    /// Up to where `leader` knows the log of `voter` to be durable.
+    /// The durable end of `voter`'s log, as far as `leader` knows.
     pub(crate) fn knows(&self, leader: usize, voter: usize) -> usize {
         let voters = self.replicas[leader].quorum.as_ref().and_then(Quorum::voters);
         let progress = voters.and_then(|voters| voters.get(&BrokerId(voter as i32)));
@@ -532,7 +536,7 @@ impl Cluster {
     }
 }
 
-/// Up to three records from `from` on, as a leader's log gives them.
+/// Reads up to three records starting at `from`, as the leader's log would.
 fn read(replica: &Replica, from: usize) -> Option<Batches> {
     let at = from.checked_sub(replica.before.len()).expect("read below the log's start");
     let records = &replica.log[at..replica.log.len().min(at + 3)];

@@ -1,45 +1,45 @@
-//! What a replica is told at its start: who it is, with whom it votes, and how patient it is.
+//! A replica's configuration: its identity, the voter set and the timeouts.
 
 use crate::voters::{ReplicaKey, Voters};
 use model::time::Duration;
 
-/// Who this replica is and with whom it votes.
+/// The static configuration of a replica.
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// This replica. One that is not among the voters is an observer: it follows, and has no say.
+    /// This replica. If it is not a voter, it is an observer, which replicates the log but does not vote.
     pub me: ReplicaKey,
     /// All voters.
     pub voters: Voters,
-    /// How long it waits for what.
+    /// The election and fetch timeouts.
     pub timeouts: Timeouts,
 }
 
 impl Config {
-    /// Whether this replica votes.
+    /// Whether this replica is a voter.
     pub fn is_voter(&self) -> bool {
         self.voters.contains(self.me)
     }
 
-    /// The voters besides this replica, in the order of their ids.
+    /// The voters other than this replica, sorted by ID.
     pub fn peers(&self) -> impl Iterator<Item = ReplicaKey> + '_ {
         self.voters.iter().filter(|voter| voter.id != self.me.id)
     }
 }
 
-/// How long a replica waits. Names in brackets are Kafka's settings, and the defaults are Kafka's.
+/// The quorum's timeouts. The corresponding Kafka settings are in parentheses, and the defaults are Kafka's.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Timeouts {
-    /// Without a leader, at least so long and less than twice as long passes before an election
+    /// A voter without a leader waits between one and two times this long before it starts an election
     /// (`controller.quorum.election.timeout.ms`).
     pub election: Duration,
-    /// A follower that could not fetch for so long stands for election; a leader that a majority has not fetched
-    /// from for half as long again resigns (`controller.quorum.fetch.timeout.ms`).
+    /// Time without a successful fetch after which a follower starts an election. A leader resigns after 1.5
+    /// times this long without fetches from a majority (`controller.quorum.fetch.timeout.ms`).
     pub fetch: Duration,
-    /// At most so long passes between a lost election and the next (`controller.quorum.election.backoff.max.ms`).
+    /// Maximum backoff between a lost election and the next (`controller.quorum.election.backoff.max.ms`).
     pub election_backoff_max: Duration,
-    /// Between a failed request and the next try (`controller.quorum.retry.backoff.ms`).
+    /// Backoff before a failed request is retried (`controller.quorum.retry.backoff.ms`).
     pub backoff: Duration,
-    /// A fetch that finds nothing new waits so long at the leader, at most.
+    /// Maximum time for which the leader delays a fetch that has no new data.
     pub park: Duration,
 }
 
@@ -53,19 +53,20 @@ impl Timeouts {
         park: Duration::from_millis(500),
     };
 
-    /// After so long no candidate counts the votes that it has got: an election ends after less than twice `election`, by
-    /// the candidate's clock, which may be slower by a third.
+    /// Time after which no candidate still counts a vote that it has received. An election lasts less than
+    /// twice `election` on the candidate's clock, which may run up to a third slower.
     pub fn candidacies_over(&self) -> Duration {
         self.election * 3
     }
 
-    /// How long a leader leads without hearing from a majority: long enough for a follower's own patience to end
-    /// first, so that two leaders are seldom at work at once.
+    /// Time without fetches from a majority after which a leader resigns. It exceeds the followers' fetch
+    /// timeout, so that they time out first and two leaders are rarely active at once.
     pub fn check_quorum(&self) -> Duration {
         self.fetch * 3 / 2
     }
 
-    /// How long a fetch may wait for news: it has to be back before whoever asks takes its leader for dead.
+    /// The maximum wait that a follower requests in a fetch. The response must arrive before the follower's
+    /// fetch timeout expires.
     pub fn wait(&self) -> Duration {
         self.park.min(self.fetch / 2)
     }

@@ -1,4 +1,4 @@
-//! What goes into the quorum and what comes out.
+//! The inputs and effects of the quorum state machine.
 
 use crate::ElectionState;
 use crate::log_view::SnapshotId;
@@ -7,124 +7,125 @@ use model::{BrokerId, DurableEnd, LeaderEpoch, LogEnd, Offset};
 use records::control::LeaderChangeMessage;
 use std::fmt;
 
-/// Names a request that this replica sent, to match its answer with. Never used twice by a process.
+/// Identifies a request that this replica sent, to match it with its response. Unique within a process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct RequestId(pub u64);
 
-/// Names a request that this replica received and has to answer. Chosen by whoever received it.
+/// Identifies a request that this replica received and must respond to. The caller chooses it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Token(pub u64);
 
-/// Something that happened. (Proposals have an answer of their own: [`crate::Quorum::propose`].)
+/// An event for the state machine. Proposals use [`crate::Quorum::propose`] instead, which returns a result.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Input {
-    /// The process is ready: take part.
+    /// The process is ready to take part in the quorum.
     Start,
-    /// Time has passed: [`crate::Quorum::next_deadline`] is here.
+    /// The time from [`crate::Quorum::next_deadline`] has been reached.
     Tick,
-    /// A replica asks. It is answered by an [`Effect::Reply`] with the same token, at once or later.
+    /// A request from another replica. It gets an [`Effect::Reply`] with the same token, immediately or
+    /// later.
     Request(Token, Request),
-    /// The answer to an [`Effect::Send`]. Each gets an answer or a failure, once.
+    /// The response to an [`Effect::Send`]. Each request ends in exactly one response or failure.
     Response(RequestId, Response),
-    /// A request was not answered.
+    /// A request failed without a response.
     Failed(RequestId, Failure),
-    /// Records were appended to the log, everything below `end` is in it: the leader's own, or those of an
-    /// [`Effect::Append`].
+    /// The log now has all records below `end`: the leader's own, or those of an [`Effect::Append`].
     Appended {
         /// One past the last record.
         end: LogEnd,
     },
-    /// Records that the quorum had placed, or told to append, could not be appended.
+    /// Appending proposed or fetched records failed.
     AppendFailed,
-    /// A sync of the log finished.
+    /// An fsync of the log completed.
     Synced {
         /// One past the last durable record.
         end: DurableEnd,
     },
-    /// A snapshot of this replica's own log was taken, and is durable.
+    /// A snapshot of this replica's own log is durable.
     SnapshotTaken(SnapshotId),
-    /// The log's records below the end of this snapshot were removed.
+    /// The log start offset advanced to the end of this snapshot.
     Trimmed(SnapshotId),
-    /// An [`Effect::InstallSnapshot`] was carried out: the log begins, empty, where this snapshot ends.
+    /// An [`Effect::InstallSnapshot`] completed. The log is empty and starts at the snapshot's end.
     SnapshotInstalled(SnapshotId),
-    /// A piece of this snapshot could not be written, or all of them together are no snapshot. What was written is
-    /// lost, the log is as it was.
+    /// A chunk of this snapshot could not be written, or the complete snapshot is invalid. The partial file
+    /// is discarded and the log is unchanged.
     SnapshotFailed(SnapshotId),
-    /// The process is about to stop: give leadership up, and take no more part.
+    /// The process is shutting down: resign leadership and stop taking part.
     Resign,
 }
 
-/// Why a request has no answer.
+/// The reason why a request got no response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Failure {
-    /// Nobody listens there: the process is gone.
+    /// The connection was refused, so the peer's process is not running.
     Refused,
-    /// The connection broke, or could not be made.
+    /// The connection broke or could not be established.
     Lost,
-    /// No answer came in time.
+    /// The request timed out.
     TimedOut,
-    /// Nor did any to questions that a process answers by itself: it stands still, or can't be reached.
+    /// The peer did not respond to liveness probes either, so it is stalled or unreachable.
     Mute,
 }
 
-/// Something to do. **Effects are carried out one after the other, each to its end before the next begins**: what
-/// follows an [`Effect::Persist`] leaves when the state is durable. A process that dies, or whose disk fails, carries
-/// out none of the rest.
+/// An action for the caller to perform. **Perform effects in order, and finish each before starting the
+/// next**: a message after an [`Effect::Persist`] may be sent only once the state is durable. After a crash
+/// or a disk failure, none of the remaining effects may be performed.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Effect {
     /// Make this state durable.
     Persist(ElectionState),
-    /// Ask another replica, by this node's id. Say [`Input::Response`] or [`Input::Failed`] when that is known.
+    /// Send a request to this node. Report the outcome with [`Input::Response`] or [`Input::Failed`].
     Send(BrokerId, RequestId, Request),
-    /// Answer a request that was received.
+    /// Respond to a received request.
     Reply(Token, Response),
-    /// Append this control record in a batch of its own, at this offset and in this epoch; then say
-    /// [`Input::Appended`], and sync the log.
+    /// Append this control record in a batch of its own, at this offset and epoch. Then report
+    /// [`Input::Appended`] and fsync the log.
     AppendLeaderChange {
-        /// Where: the end of the log.
+        /// The record's offset, which is the log end.
         base: Offset,
         /// The new epoch.
         epoch: LeaderEpoch,
         /// The record.
         message: LeaderChangeMessage,
     },
-    /// Append these batches of the leader's as they are; then say [`Input::Appended`], and sync the log.
+    /// Append these batches from the leader unchanged. Then report [`Input::Appended`] and fsync the log.
     Append(Batches),
-    /// Remove everything from this offset on from the log, durably: another leader's records come here.
+    /// Durably truncate the log to this offset, because the leader has different records from here on.
     Truncate(Offset),
-    /// Write this piece of a snapshot that is being fetched, in order; the first one begins a new file. Say
-    /// [`Input::SnapshotFailed`] if that can't be done.
+    /// Write the next chunk of the snapshot that is being fetched. The first chunk starts a new file. Report
+    /// [`Input::SnapshotFailed`] on an error.
     WriteSnapshot(SnapshotPiece),
-    /// The snapshot is complete: make it durable, replace the whole log by it, and load it; then say
-    /// [`Input::SnapshotInstalled`], or [`Input::SnapshotFailed`].
+    /// Make the completely fetched snapshot durable, replace the whole log with it, and load it. Then report
+    /// [`Input::SnapshotInstalled`] or [`Input::SnapshotFailed`].
     InstallSnapshot(SnapshotId),
-    /// This replica leads from now on: records may be proposed, but none of the new epoch is committed.
+    /// This replica became the leader. It accepts proposals, but no record of the new epoch is committed yet.
     BecameLeader {
-        /// In which epoch.
+        /// The epoch that it leads.
         epoch: LeaderEpoch,
         /// Offset of the epoch's first record.
         start: Offset,
     },
-    /// The leader's first record is committed, and with it all before: the controller may take over.
+    /// The leader's first record is committed, and with it all earlier records. The controller may become
+    /// active.
     LeaderAccepted {
-        /// In which epoch.
+        /// The epoch that this replica leads.
         epoch: LeaderEpoch,
     },
-    /// This replica follows a leader from now on.
+    /// This replica became a follower.
     BecameFollower {
-        /// In which epoch.
+        /// The leader's epoch.
         epoch: LeaderEpoch,
-        /// Whom.
+        /// The leader.
         leader: BrokerId,
     },
-    /// Everything below this offset is committed.
+    /// The high watermark advanced.
     HighWatermark {
         /// One past the last committed record.
         to: Offset,
     },
-    /// This replica does not lead any more: what was proposed and is not committed may be lost.
+    /// This replica is no longer the leader. Uncommitted proposals may be lost.
     Resigned {
-        /// In which epoch it did.
+        /// The epoch that it led.
         epoch: LeaderEpoch,
     },
 }

@@ -1,10 +1,11 @@
-//! What a replica must not forget about elections: the epoch, its vote in it, and who leads.
+//! A replica's durable election state: the epoch, its vote in that epoch, and the leader.
 //!
-//! Stored in the file `quorum-state`, one line of JSON as Kafka's `FileQuorumStateStore` writes it
-//! (`QuorumStateData.json`): data_version 0, that of static voters; version 1, of KIP-853's dynamic ones, is read as well.
+//! It is stored in the file `quorum-state` as one line of JSON, as Kafka's `FileQuorumStateStore` writes it
+//! (`QuorumStateData.json`). Tidemark writes data_version 0, for static voters, and also reads version 1, for
+//! KIP-853's dynamic voters.
 //!
-//! The file is replaced, never changed: written beside, synced, renamed, and the directory synced. Reading
-//! and writing files is the server's.
+//! The server does the file I/O. It replaces the file atomically: write a temporary file, fsync it, rename
+//! it, and fsync the directory.
 
 use crate::json::{self, JsonError, Value};
 use crate::voters::ReplicaKey;
@@ -13,38 +14,39 @@ use std::fmt;
 
 /// Name of the file in the metadata log's partition directory.
 pub const ELECTION_FILE_NAME: &str = "quorum-state";
-/// More than a sane file has: a version 0 file lists its voters.
+/// Maximum accepted file size, in bytes. It leaves ample space for the voter list of version 0.
 pub const ELECTION_FILE_BYTES_MAX: usize = 64 * 1024;
 
-/// A replica's durable knowledge of the current epoch.
+/// A replica's durable state for the current epoch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ElectionState {
-    /// The highest epoch that this replica has heard of.
+    /// The highest epoch that this replica has seen.
     pub epoch: LeaderEpoch,
-    /// Who leads in it, once known.
+    /// The leader of that epoch, if known.
     pub leader: Option<BrokerId>,
-    /// Whom this replica voted for in it.
+    /// The candidate that this replica voted for in that epoch.
     pub voted: Option<ReplicaKey>,
 }
 
-/// The file is not a quorum state.
+/// The reason why a `quorum-state` file is invalid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ElectionError {
     /// Longer than [`ELECTION_FILE_BYTES_MAX`].
     TooLong,
     /// Not JSON, or JSON that Kafka would not write.
     Json(JsonError),
-    /// A field that its version needs is missing, or of the wrong type or out of range.
+    /// A required field is missing, has the wrong type or is out of range.
     Field(&'static str),
-    /// A version that this program does not know.
+    /// The `data_version` is not supported.
     DataVersion(i64),
 }
 
 impl ElectionState {
-    /// Before any election.
+    /// The state before any election.
     pub const NONE: ElectionState = ElectionState { epoch: LeaderEpoch(0), leader: None, voted: None };
 
-    /// The file's content, without a line end. Of whom this replica voted for the id remains: static voters have no more.
+    /// Encodes the file's content, without a line ending. Only the ID of the voted candidate is stored,
+    /// because static voters have no directory ID.
     pub fn encode(&self, voters: impl IntoIterator<Item = BrokerId>) -> String {
         let leader = self.leader.unwrap_or(BrokerId::NONE);
         let voted = self.voted.map_or(BrokerId::NONE, |voted| voted.id);
@@ -57,7 +59,7 @@ impl ElectionState {
         )
     }
 
-    /// Reads the file's content. As Kafka, looks at the first line only.
+    /// Decodes the file's content. Like Kafka, it reads only the first line.
     pub fn decode(text: &str) -> Result<ElectionState, ElectionError> {
         if text.len() > ELECTION_FILE_BYTES_MAX {
             return Err(ElectionError::TooLong);
@@ -78,7 +80,7 @@ impl ElectionState {
 struct Fields(Vec<(String, Value)>);
 
 impl Fields {
-    /// The last field of this name, as JSON libraries have it.
+    /// The last field with this name. JSON libraries also let the last duplicate win.
     fn get(&self, name: &'static str) -> Result<&Value, ElectionError> {
         let field = self.0.iter().rev().find(|(key, _)| key == name);
         field.map(|(_, value)| value).ok_or(ElectionError::Field(name))
@@ -98,7 +100,7 @@ impl Fields {
         }
     }
 
-    /// A node's id, or none for -1.
+    /// A node ID, or `None` for -1.
     fn id(&self, name: &'static str) -> Result<Option<BrokerId>, ElectionError> {
         match i32::try_from(self.integer(name)?) {
             Ok(-1) => Ok(None),

@@ -1,4 +1,4 @@
-//! The file `quorum-state`, against lines that Kafka's own sources show, and there and back for any state.
+//! Tests the `quorum-state` format against examples from Kafka's sources, and by round trips.
 
 use super::*;
 use proptest::prelude::*;

@@ -1,15 +1,15 @@
-//! As much JSON as Kafka's `quorum-state` file holds: one object of integers and strings, other values skipped.
+//! A minimal JSON parser for Kafka's `quorum-state` file: one object of integers and strings. Other values
+//! are skipped.
 //!
-//! Written by hand rather than taken from a library: it keeps serialization frameworks out of the cores, the
-//! grammar needed is small, and its bounds (depth, no floating point, nothing allocated but the strings that
-//! the text pays for) are all here to see.
+//! It uses no library, which keeps serialization frameworks out of the cores. The grammar is small, and its
+//! limits are visible here: bounded depth, no floating point, and allocation proportional to the input.
 
 use std::fmt;
 
-/// The text is not an object of the kind expected.
+/// The text is not a JSON object that this parser supports.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct JsonError {
-    /// Byte of the text at which reading it failed.
+    /// The byte position at which parsing failed.
     pub at: usize,
 }
 
@@ -19,19 +19,19 @@ impl fmt::Display for JsonError {
     }
 }
 
-/// A value of a field.
+/// The value of a field.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Value {
     Integer(i64),
     Text(String),
-    /// Anything else: checked for its form, not kept.
+    /// Any other value, which is validated and discarded.
     Other,
 }
 
-/// Deepest nesting that is followed.
+/// Maximum nesting depth.
 const DEPTH_MAX: usize = 8;
 
-/// The fields of the object that `text` is, in order.
+/// Parses `text` as an object, and returns its fields in order.
 pub(crate) fn object(text: &str) -> Result<Vec<(String, Value)>, JsonError> {
     let mut parser = Parser { text: text.as_bytes(), at: 0 };
     let mut fields = Vec::new();
@@ -69,7 +69,7 @@ impl Parser<'_> {
         Ok(())
     }
 
-    /// An object's braces and what is between them.
+    /// Parses an object, including its braces.
     fn members(&mut self, depth: usize, found: &mut dyn FnMut(String, Value)) -> Result<(), JsonError> {
         self.take(b'{')?;
         self.list(b'}', &mut |parser| {
@@ -83,7 +83,7 @@ impl Parser<'_> {
         })
     }
 
-    /// Elements separated by commas, up to and including `close`.
+    /// Parses comma-separated elements, up to and including `close`.
     fn list(
         &mut self,
         close: u8,
@@ -138,7 +138,7 @@ impl Parser<'_> {
         digits.parse().map_err(|_| JsonError { at: start })
     }
 
-    /// A string. Of the escapes, those that a name or an id could need.
+    /// Parses a string. Supports only the escapes that a name or an ID could need.
     fn string(&mut self) -> Result<String, JsonError> {
         self.take(b'"')?;
         let mut bytes = Vec::new();

@@ -1,15 +1,15 @@
 //! The metadata quorum (KRaft) as a pure core: inputs in, effects out.
 //!
-//! [`Quorum::step`] takes what happened (a file is durable, records were appended, a sync finished) and returns
-//! what to do about it. It never reads the log: it is told offsets. It knows no clock, disk, network or task, so
-//! that every history of it can be written down and replayed (`testdata/`).
+//! [`Quorum::step`] takes an event, such as a request, an append or a completed fsync, and returns the
+//! effects to perform. It never reads the log; the caller reports offsets. It uses no clock, disk, network or
+//! task, so every execution can be scripted and replayed (`testdata/`).
 //!
-//! - [`Quorum`]: the state machine; its file opens with the transition table.
-//! - [`Request`] and [`Response`]: what replicas say to each other (Vote, BeginQuorumEpoch, EndQuorumEpoch, Fetch,
-//!   FetchSnapshot), as values.
-//! - [`LogView`]: what the quorum knows of the log.
-//! - [`ElectionState`]: what must be durable, and its form in the file `quorum-state`.
-//! - [`Voters`] and [`ReplicaKey`]: who votes. [`Config`] and [`Timeouts`]: what a replica is told at its start.
+//! - [`Quorum`]: the state machine. Its module starts with the transition table.
+//! - [`Request`] and [`Response`]: Vote, BeginQuorumEpoch, EndQuorumEpoch, Fetch and FetchSnapshot.
+//! - [`LogView`]: the offsets and epochs of the log.
+//! - [`ElectionState`]: the durable state, and its format in the file `quorum-state`.
+//! - [`Voters`] and [`ReplicaKey`]: the voter set.
+//! - [`Config`] and [`Timeouts`]: a replica's configuration.
 
 mod canvass;
 mod config;

@@ -1,30 +1,31 @@
-//! What the quorum knows of its replica's log: its ends, where each epoch begins, and the latest snapshot. The
-//! log itself is elsewhere; this is told what happens to it.
+//! The quorum's view of the local log: its start and end, the start of each epoch, and the latest snapshot.
+//! The log itself is in the server, which reports every change.
 
 use model::{DurableEnd, LeaderEpoch, LogEnd, Offset};
 pub use model::{EpochEnd, EpochStart, SnapshotId};
 use std::fmt;
 
-/// How a fetch fits the leader's log.
+/// The result of validating a fetch position against the leader's log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Fit {
-    /// Everything before its offset is the same here.
+    /// The logs match up to the fetch offset.
     Valid,
-    /// It is not: here is where the asker's last epoch, or the one before, ends.
+    /// The logs diverge. Holds the end of the follower's last epoch, or of the closest earlier one, in this
+    /// log.
     Diverging(EpochEnd),
-    /// What comes next is not in the log any more.
+    /// The next records are no longer in the log, so the follower needs this snapshot.
     Snapshot(SnapshotId),
 }
 
-/// A log's start, end, epochs and snapshot do not fit each other.
+/// A log's start, end, epochs and snapshot are inconsistent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct UnfitLog;
 
-/// What recovery found in the metadata log, or what the quorum has been told since.
+/// The offsets and epochs of the metadata log, initialized by recovery and updated by inputs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogView {
-    /// What stands before the log's first record: the snapshot at which the log begins; offset 0 in epoch 0 when it
-    /// is whole. Invariant: `base.end <= durable <= end`.
+    /// The snapshot at which the log starts, or offset 0 in epoch 0 for a complete log. Invariant: `base.end
+    /// <= durable <= end`.
     base: SnapshotId,
     /// The latest snapshot. Invariant: present when `base.end > 0`, and at or above it.
     snapshot: Option<SnapshotId>,
@@ -44,8 +45,8 @@ impl LogView {
         epochs: Vec::new(),
     };
 
-    /// What recovery found: nothing of it counts as durable before it is synced again. Refused when the parts do not fit
-    /// each other, as after somebody's surgery on the files.
+    /// The view of a recovered log. No record counts as durable until the next fsync. Fails if the parts are
+    /// inconsistent, for example after the files were edited by hand.
     pub fn recovered(
         base: SnapshotId,
         snapshot: Option<SnapshotId>,
@@ -56,7 +57,7 @@ impl LogView {
         if view.fits_together() { Ok(view) } else { Err(UnfitLog) }
     }
 
-    /// The first offset kept.
+    /// The log start offset.
     pub fn start(&self) -> Offset {
         self.base.end
     }
@@ -81,13 +82,13 @@ impl LogView {
         self.snapshot
     }
 
-    /// The last record's epoch and where it ends; epoch 0 in a log that never had one.
+    /// The epoch of the last record, and the log end. The epoch is 0 if the log never had a record.
     pub fn last(&self) -> EpochEnd {
         let epoch = self.epochs.last().map_or(self.base.epoch, |last| last.epoch);
         EpochEnd { epoch, end: self.end.0 }
     }
 
-    /// Where `epoch`, or the last epoch before it that has records, ends.
+    /// The end of `epoch`, or of the closest earlier epoch that has records.
     pub(crate) fn end_of(&self, epoch: LeaderEpoch) -> EpochEnd {
         let after = self.epochs.partition_point(|entry| entry.epoch <= epoch);
         let end = self.epochs.get(after).map_or(self.end.0, |next| next.start);
@@ -98,13 +99,13 @@ impl LogView {
         EpochEnd { epoch, end }
     }
 
-    /// Whether a record of `epoch` stands below `offset`.
+    /// Whether there is a record of `epoch` below `offset`.
     pub(crate) fn has_epoch_below(&self, epoch: LeaderEpoch, offset: Offset) -> bool {
         let in_log = self.epochs.iter().any(|entry| entry.epoch == epoch && entry.start < offset);
         in_log || (self.base.epoch == epoch && self.base.end > Offset::ZERO && self.base.end <= offset)
     }
 
-    /// How a log that ends at `from` with a record of `last_epoch` fits this one (KIP-595, KIP-630).
+    /// Validates the position of a follower whose log ends at `from` in `last_epoch` (KIP-595, KIP-630).
     pub(crate) fn fit(&self, from: Offset, last_epoch: LeaderEpoch) -> Fit {
         let below = from < self.base.end || last_epoch < self.base.epoch;
         let other_base = from == self.base.end && last_epoch != self.base.epoch;
@@ -120,18 +121,18 @@ impl LogView {
         Fit::Valid
     }
 
-    /// How far this log may agree with one in which `theirs.epoch` ends at `theirs.end`.
+    /// The offset to truncate to, given the diverging epoch from the leader.
     pub(crate) fn agreement(&self, theirs: EpochEnd) -> Offset {
         let ours = self.end_of(theirs.epoch);
         if ours.epoch == theirs.epoch { ours.end.min(theirs.end) } else { ours.end }
     }
 
-    /// Records of these epochs were appended.
+    /// Records an append of batches with these epochs.
     pub(crate) fn appended(&mut self, epochs: &[EpochStart], end: LogEnd) {
         assert!(end >= self.end, "the log shrank from {} to {end}", self.end);
         for entry in epochs {
             if self.epochs.last().is_none_or(|last| entry.epoch > last.epoch) {
-                // An epoch that began below the log's start goes on here.
+                // An epoch that began below the log start gets its entry here.
                 self.epochs.push(EpochStart { epoch: entry.epoch, start: entry.start.max(self.end.0) });
             }
         }
@@ -139,14 +140,14 @@ impl LogView {
         self.assert_invariants();
     }
 
-    /// A sync finished.
+    /// Records a completed fsync.
     pub(crate) fn synced(&mut self, end: DurableEnd) {
         assert!(end.0 <= self.end.0, "durable up to {end}, appended up to {}", self.end);
-        // A log's own knowledge may begin below its start.
+        // The log may report a durable end below its start.
         self.durable = self.durable.max(end);
     }
 
-    /// Everything from `to` on was removed, durably.
+    /// Records a durable truncation to `to`.
     pub(crate) fn truncated(&mut self, to: Offset) {
         assert!(self.base.end <= to && to <= self.end.0, "truncated to {to}: {self:?}");
         self.end = LogEnd(to);
@@ -155,18 +156,18 @@ impl LogView {
         self.assert_invariants();
     }
 
-    /// A snapshot of this log was taken.
+    /// Records a new snapshot of this log.
     pub(crate) fn snapshot_taken(&mut self, id: SnapshotId) {
         assert!(self.base.end <= id.end && id.end <= self.end.0, "a snapshot of what is not here: {id:?}");
         self.snapshot = self.snapshot.max(Some(id));
     }
 
-    /// Records below the snapshot `base` were removed.
+    /// Records that the log start offset advanced to the end of the snapshot `base`.
     pub(crate) fn trimmed(&mut self, base: SnapshotId) {
         assert!(Some(base) <= self.snapshot, "trimmed up to {base:?}, which no snapshot replaces");
         assert!(self.base.end <= base.end && base.end <= self.durable.0, "trimmed to {base:?}: {self:?}");
         let kept = self.epochs.partition_point(|entry| entry.start <= base.end);
-        // The epoch that goes on across the new start begins there.
+        // The epoch that spans the new log start now begins there.
         let across = self.epochs[..kept].last().map(|entry| entry.epoch);
         self.epochs.drain(..kept);
         if let Some(epoch) = across
@@ -178,7 +179,8 @@ impl LogView {
         self.assert_invariants();
     }
 
-    /// The log was replaced by a snapshot from the leader, durably: it begins, empty, where that ends.
+    /// Records that a snapshot from the leader durably replaced the log, which is now empty and starts at the
+    /// snapshot's end.
     pub(crate) fn replaced(&mut self, id: SnapshotId) {
         *self = LogView {
             base: id,

@@ -1,9 +1,9 @@
-//! Where epochs end, how logs fit, and what is left after truncation and trimming: against a log written out.
+//! Tests epoch ends, divergence, truncation and log start changes against an explicit list of records.
 
 use super::*;
 use proptest::prelude::*;
 
-/// A log as the epochs of all its records ever; those below `start` are gone.
+/// The view of a log given as the epoch of every record. Records below `start` have been deleted.
 fn view(records: &[i32], start: usize) -> LogView {
     let mut epochs: Vec<EpochStart> = Vec::new();
     for (at, epoch) in records.iter().enumerate().skip(start) {
@@ -39,7 +39,7 @@ proptest! {
     fn two_logs_that_share_a_beginning_find_where_it_ends(
         shared in records(), ours in records(), theirs in records(),
     ) {
-        // An epoch's records are written by one leader: what differs is of different epochs.
+        // One leader writes all records of an epoch, so diverging records have different epochs.
         let last = shared.last().copied().unwrap_or(0);
         let join = |tail: &[i32], by: i32| -> Vec<i32> {
             shared.iter().copied().chain(tail.iter().map(|epoch| epoch * 2 + last * 2 + by)).collect()
@@ -84,7 +84,7 @@ proptest! {
             expected.snapshot_taken(id(kept, 0));
         }
         prop_assert_eq!(&known, &expected);
-        // Appending goes on, in the last epoch and in a new one.
+        // Append in the last epoch and in a new one.
         let mut longer = kept.to_vec();
         longer.extend([known.last().epoch.0.max(1), known.last().epoch.0.max(1) + 1]);
         let appended = view(&longer, to);
@@ -99,7 +99,7 @@ fn below_the_logs_start_there_is_the_snapshot() {
     let snapshot = Fit::Snapshot(SnapshotId { end: Offset(3), epoch: LeaderEpoch(2) });
     assert_eq!(log.fit(Offset(0), LeaderEpoch(0)), snapshot);
     assert_eq!(log.fit(Offset(2), LeaderEpoch(1)), snapshot);
-    // As long as the snapshot, but another history.
+    // The same end offset as the snapshot, but another epoch.
     assert_eq!(log.fit(Offset(3), LeaderEpoch(1)), snapshot);
     assert_eq!(log.fit(Offset(3), LeaderEpoch(2)), Fit::Valid);
     assert_eq!(log.fit(Offset(4), LeaderEpoch(2)), Fit::Valid);

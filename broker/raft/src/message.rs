@@ -1,5 +1,5 @@
-//! What replicas say to each other, as values: Vote, BeginQuorumEpoch, EndQuorumEpoch, Fetch and FetchSnapshot
-//! (KIP-595, 630, 996) without their wire formats, which are the server's.
+//! The messages between replicas: Vote, BeginQuorumEpoch, EndQuorumEpoch, Fetch and FetchSnapshot (KIP-595,
+//! KIP-630, KIP-996). The server implements their wire formats.
 
 use crate::log_view::{EpochEnd, EpochStart, SnapshotId};
 use crate::voters::ReplicaKey;
@@ -8,161 +8,163 @@ use model::time::Duration;
 use model::{BrokerId, LeaderEpoch, Offset};
 use std::fmt;
 
-/// A question from one replica to another.
+/// A request from one replica to another.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Request {
-    /// Will you vote for me?
+    /// Vote: requests a vote or a pre-vote.
     Vote(Vote),
-    /// I lead this epoch.
+    /// BeginQuorumEpoch: announces the leader of an epoch.
     BeginEpoch {
         /// The epoch.
         epoch: LeaderEpoch,
-        /// Who leads it.
+        /// The leader of the epoch.
         leader: BrokerId,
     },
-    /// I led this epoch and give it up.
+    /// EndQuorumEpoch: announces that the leader has resigned.
     EndEpoch {
         /// The epoch.
         epoch: LeaderEpoch,
-        /// Who led it.
+        /// The resigning leader.
         leader: BrokerId,
-        /// Who should stand for election, the best first.
+        /// The preferred candidates for the next election, best first.
         successors: Vec<BrokerId>,
     },
-    /// What comes after this in the log?
+    /// Fetch: requests the records after the sender's log end.
     Fetch(Fetch),
-    /// A piece of a snapshot.
+    /// FetchSnapshot: requests a chunk of a snapshot.
     FetchSnapshot(FetchSnapshot),
 }
 
-/// A candidate's plea.
+/// A Vote request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Vote {
-    /// The epoch of the election; of a pre-vote, the epoch that the asker is in.
+    /// The epoch of the election or, for a pre-vote, the sender's current epoch.
     pub epoch: LeaderEpoch,
-    /// Who asks.
+    /// The sender.
     pub candidate: ReplicaKey,
-    /// One past the last record of the asker's log, and that record's epoch.
+    /// The sender's log end, and the epoch of its last record.
     pub last: EpochEnd,
-    /// Whether it only asks if it would be elected (KIP-996).
+    /// Whether this is a pre-vote, which only checks that the sender could win (KIP-996).
     pub pre_vote: bool,
 }
 
-/// A follower's question for more, and its word that everything below `from` is durable with it.
+/// A Fetch request. It also acknowledges that all records below `from` are durable on the sender.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Fetch {
-    /// Who asks.
+    /// The sender.
     pub replica: ReplicaKey,
-    /// The epoch that the asker is in.
+    /// The sender's current epoch.
     pub epoch: LeaderEpoch,
-    /// One past its last record.
+    /// The fetch offset, which is the sender's log end.
     pub from: Offset,
-    /// The epoch of that record; 0 without one.
+    /// The epoch of the sender's last record, or 0 if it has none.
     pub last_epoch: LeaderEpoch,
-    /// What it knows to be committed (KIP-1166): a leader that knows more answers at once.
+    /// The sender's high watermark (KIP-1166). A leader with a higher one responds immediately.
     pub high_watermark: Option<Offset>,
-    /// How long the leader may wait for news.
+    /// Maximum time for which the leader may delay the response.
     pub wait: Duration,
 }
 
-/// A follower's question for a piece of a snapshot.
+/// A FetchSnapshot request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FetchSnapshot {
-    /// Who asks.
+    /// The sender.
     pub replica: ReplicaKey,
-    /// The epoch that the asker is in.
+    /// The sender's current epoch.
     pub epoch: LeaderEpoch,
-    /// Which snapshot.
+    /// The snapshot to fetch.
     pub id: SnapshotId,
-    /// First byte wanted.
+    /// The position of the first requested byte.
     pub position: u64,
 }
 
-/// An answer, with what the answering replica knows about who leads: that is told in every case.
+/// A response. It always includes the responder's epoch and leader, also with an error.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Response {
-    /// The epoch that the answering replica is in.
+    /// The responder's current epoch.
     pub epoch: LeaderEpoch,
-    /// Who leads it, if known.
+    /// The leader of that epoch, if known.
     pub leader: Option<BrokerId>,
-    /// The answer, or why there is none.
+    /// The result of the request.
     pub body: Result<Answer, Rejection>,
 }
 
-/// What was asked for.
+/// The body of a successful response.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Answer {
-    /// To a vote.
+    /// Response to Vote.
     Vote {
-        /// Whether it is given.
+        /// Whether the vote is granted.
         granted: bool,
     },
-    /// To the beginning or the end of an epoch.
+    /// Response to BeginQuorumEpoch and EndQuorumEpoch.
     Noted,
-    /// To a fetch: what comes next.
+    /// Response to Fetch: the next records.
     Records(Records),
-    /// To a fetch: the logs differ before `from`. Up to here they may agree.
+    /// Response to Fetch: the logs diverge before the fetch offset. They match at most up to this epoch end.
     Diverging(EpochEnd),
-    /// To a fetch: what comes next is in this snapshot.
+    /// Response to Fetch: the follower must fetch this snapshot first.
     Snapshot(SnapshotId),
-    /// To a fetch of a snapshot.
+    /// Response to FetchSnapshot.
     SnapshotPiece(SnapshotPiece),
 }
 
-/// The answer to a fetch that fits.
+/// The response to a Fetch with a valid position.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Records {
-    /// The first offset asked for.
+    /// The fetch offset.
     pub from: Offset,
-    /// What the leader knows to be committed.
+    /// The leader's high watermark.
     pub high_watermark: Option<Offset>,
-    /// The batches. `None` as the quorum answers: whoever carries the answer reads them from the log, as many as
-    /// fit, from `from` on; and `None` when there are none.
+    /// The batches, or `None` if there are none. The quorum always emits `None`: the caller that sends the
+    /// response reads as many batches as fit from the log, starting at `from`.
     pub batches: Option<Batches>,
 }
 
-/// Batches that follow each other, checked (length, CRC, offsets, epochs in order) by whoever received them.
+/// Consecutive batches. The caller that received them has validated their lengths, CRCs, offsets and epoch
+/// order.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Batches {
-    /// Their bytes.
+    /// The encoded batches.
     pub bytes: Bytes,
     /// First offset.
     pub base: Offset,
     /// One past the last offset.
     pub end: Offset,
-    /// Each epoch in them and where it begins, in order.
+    /// The start offset of each epoch in the batches, in order.
     pub epochs: Vec<EpochStart>,
 }
 
-/// A piece of a snapshot.
+/// A chunk of a snapshot.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SnapshotPiece {
-    /// Of which snapshot.
+    /// The snapshot.
     pub id: SnapshotId,
-    /// Bytes of the whole snapshot.
+    /// The size of the whole snapshot, in bytes.
     pub size: u64,
-    /// Where in it the piece begins.
+    /// The chunk's byte position in the snapshot.
     pub position: u64,
-    /// The piece; read, as its size is, by whoever carries the answer, or found to be gone.
+    /// The chunk's bytes. The caller that sends the response fills in these and `size`, or reports that the
+    /// snapshot was deleted.
     pub bytes: Bytes,
 }
 
-/// Why a question is not answered.
+/// The reason why a request is rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Rejection {
-    /// The asker's epoch is over (FENCED_LEADER_EPOCH).
+    /// The sender's epoch is stale (FENCED_LEADER_EPOCH).
     FencedEpoch,
-    /// The asker's epoch is not known here yet (UNKNOWN_LEADER_EPOCH).
+    /// The sender's epoch is newer than this replica's (UNKNOWN_LEADER_EPOCH).
     UnknownEpoch,
-    /// This replica does not lead (NOT_LEADER_OR_FOLLOWER).
+    /// This replica is not the leader (NOT_LEADER_OR_FOLLOWER).
     NotLeader,
-    /// The asker, or whom it names, is not a voter here (INCONSISTENT_VOTER_SET).
+    /// The sender, or the leader that it names, is not in this replica's voter set (INCONSISTENT_VOTER_SET).
     NotVoter,
-    /// It contradicts what is known (INVALID_REQUEST).
+    /// The request contradicts this replica's state (INVALID_REQUEST).
     Invalid,
-    /// There is no such snapshot any more (SNAPSHOT_NOT_FOUND).
+    /// The snapshot does not exist (SNAPSHOT_NOT_FOUND).
     SnapshotNotFound,
-    /// The snapshot is shorter (POSITION_OUT_OF_RANGE).
+    /// The position is beyond the end of the snapshot (POSITION_OUT_OF_RANGE).
     PositionOutOfRange,
 }
 

@@ -1,28 +1,31 @@
 //! The replica's state machine.
 //!
 //! ```text
-//! role         input                                    next role    effects
-//! unattached   election timeout (voter)                 prospective  asks for pre-votes
-//! unattached   election timeout, only voter             leader       persist epoch + 1, vote and itself; leader change
-//! unattached   vote asked by one whose log is ahead     unattached   persist the vote; granted
-//! follower     fetch timeout, or the leader is gone     prospective  asks for pre-votes
-//! prospective  majority of pre-votes                    candidate    persist epoch + 1 and its vote; asks for votes
-//! prospective  refused, or election timeout             follower of the leader it knew, else unattached
-//! candidate    majority of votes                        leader       persist itself; append the leader change
-//! candidate    refused, or election timeout             prospective  after a pause that grows
-//! leader       no majority fetches, append fails        resigned     tells the voters
-//! resigned     election timeout                         unattached
-//! any but leader   an equal or later epoch's leader     follower     persist epoch and leader; fetches
-//! any          a later epoch                            unattached   persist epoch
-//! any          Resign                                   resigned for good; a leader tells the voters
+//! role            input                                 next role    effects
+//! unattached      election timeout (voter)              prospective  request pre-votes
+//! unattached      election timeout (only voter)         leader       persist epoch + 1, vote; leader change
+//! unattached      Vote from an up-to-date candidate     unattached   persist the vote; grant it
+//! follower        fetch timeout, or the leader is down  prospective  request pre-votes
+//! prospective     majority of pre-votes                 candidate    persist epoch + 1 and vote; request votes
+//! prospective     rejected, or election timeout         follower of the last known leader, else unattached
+//! candidate       majority of votes                     leader       persist the leader; append leader change
+//! candidate       rejected, or election timeout         prospective  after a growing backoff
+//! leader          no majority fetches, or append fails  resigned     send EndQuorumEpoch
+//! resigned        election timeout                      unattached
+//! any but leader  leader of this or a later epoch       follower     persist epoch and leader; fetch
+//! any             a later epoch                         unattached   persist epoch
+//! any             Resign                                stops taking part; a leader sends EndQuorumEpoch
 //! ```
 //!
-//! An observer is unattached or follower only. Every process starts as unattached, so that each leadership is of an
-//! epoch of its own, whose number is durable before anybody can see it.
+//! An observer is only ever unattached or a follower. Every process starts unattached, so each leadership has
+//! its own epoch, which is durable before any other replica sees it.
 //!
-//! - `roles`: the transitions. `votes`: Vote, asked and answered. `epochs`: the beginning and end of epochs.
-//! - `serve`: fetches answered. `follow`: records and snapshots fetched.
-//! - `timers`: what time brings about, and the requests that are due.
+//! - `roles`: the transitions.
+//! - `votes`: sending and handling Vote.
+//! - `epochs`: sending and handling BeginQuorumEpoch and EndQuorumEpoch.
+//! - `serve`: handling fetches on the leader.
+//! - `follow`: fetching records and snapshots.
+//! - `timers`: timeouts, and sending the requests that are due.
 
 mod epochs;
 mod follow;
@@ -44,55 +47,59 @@ use model::{BrokerId, DurableEnd, Instant, LeaderEpoch, LogEnd, Offset};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-/// Where proposed records go.
+/// The offsets and epoch assigned to proposed records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Placement {
-    /// The epoch to append them in.
+    /// The epoch to append the records in.
     pub epoch: LeaderEpoch,
-    /// Offset of the first.
+    /// Offset of the first record.
     pub base: Offset,
-    /// One past the last: they are committed when the high watermark is here.
+    /// One past the last record. The records are committed once the high watermark reaches this offset.
     pub end: Offset,
 }
 
-/// A proposal is not taken.
+/// The reason why a proposal is rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Refusal {
-    /// This replica does not lead.
+    /// This replica is not the leader.
     NotLeader {
         /// The current epoch.
         epoch: LeaderEpoch,
-        /// Who leads it, if known.
+        /// The leader of that epoch, if known.
         leader: Option<BrokerId>,
     },
 }
 
-/// How far the epoch that somebody claims may be ahead: two hundred days of elections, one a second. Epochs are 31 bits
-/// wide, never go back and are remembered on disk, so that a false one costs its share of all that there will ever be.
+/// Maximum accepted jump of the epoch in a response: about 200 days of one election per second. Epochs have
+/// 31 bits, never decrease and are persisted, so a bogus epoch permanently uses up part of the range.
 const EPOCHS_AHEAD_MAX: i32 = 1 << 24;
-/// The same for what others ask of their own accord. Whoever was away for longer hears of later epochs in answers.
+/// Maximum accepted jump of the epoch in a request. A replica that is further behind learns the current epoch
+/// from responses.
 const ASKED_AHEAD_MAX: i32 = 64;
 
-/// A voter without a file does not know whether it ever voted: it may be new, or its disk may have been replaced, and then
-/// what it acknowledged is gone. It gives no vote, and writes no file, until it has everything committed, or knows that
-/// nothing can be.
+/// The state of a voter that started without a `quorum-state` file. It may be new, or its disk may have been
+/// replaced, in which case it has lost its votes and the records that it acknowledged. It grants no vote and
+/// writes no file until it has all committed records, or knows that nothing can have been committed.
 ///
-/// Nor does it follow, and so acknowledge, the first leader that it hears of: that may be one whose epoch it had left, by a
-/// vote or by following another. Whoever it voted for or followed was in that epoch by then, so it is one of the others:
-/// when it has heard all of them, it knows of an epoch as late. When one of them is down, it waits until no election can
-/// be under way any more that counts a vote of its own. An election that is over has a majority in its epoch, of which it
-/// was one at most: what it then hears from so many others that they meet every majority's others tells that epoch.
+/// It also must not follow, and thereby acknowledge, the first leader that it learns of. Before the disk was
+/// lost, it may have left that leader's epoch by voting or by following another leader. The replica that it
+/// voted for or followed had reached the later epoch, so responses from all other voters reveal an epoch at
+/// least as high.
+///
+/// If a voter is down, it instead waits until no running election can still count its lost vote. A finished
+/// election has a majority in its epoch, of which this voter is at most one member. After the wait, responses
+/// from enough voters to intersect the rest of every majority reveal that epoch.
 #[derive(Clone, Debug)]
 struct Doubt {
-    /// The voters that have not been heard to be in epoch 0.
+    /// The voters that have not been seen in epoch 0.
     later: BTreeSet<BrokerId>,
-    /// The voters that have been heard.
+    /// The voters that have responded.
     heard: BTreeSet<BrokerId>,
-    /// When no candidate counts its vote any more. `None` before the start.
+    /// The time from which no candidate can count a lost vote. `None` before the start.
     settled: Option<Instant>,
-    /// The first request sent after that: what was asked before may have been answered before.
+    /// The first request sent after that time. Responses to earlier requests may predate it.
     first_since: Option<RequestId>,
-    /// The voters that have been asked, and heard, after that.
+    /// The voters that have responded to that request or a later one.
     heard_since: BTreeSet<BrokerId>,
 }
 
@@ -102,7 +109,7 @@ impl Doubt {
         Doubt { later: peers, heard, settled: None, first_since: None, heard_since }
     }
 
-    /// `peer` has answered request `id`.
+    /// Records that `peer` responded to request `id`.
     fn hear(&mut self, peer: BrokerId, id: RequestId) {
         self.heard.insert(peer);
         if self.first_since.is_some_and(|first| first <= id) {
@@ -110,7 +117,7 @@ impl Doubt {
         }
     }
 
-    /// Whether nothing can be promised by it that this voter has not heard of.
+    /// Whether the responses so far must have revealed every epoch that this voter may have entered.
     fn has_heard_enough(&self, voters: usize, majority: usize) -> bool {
         self.heard.len() == voters - 1 || self.heard_since.len() + majority > voters
     }
@@ -120,33 +127,34 @@ impl Doubt {
 #[derive(Clone, Debug)]
 pub struct Quorum {
     config: Config,
-    /// Written by `take_role` only. Invariant: never below the log's last epoch.
+    /// The current epoch, written only by `transition`. Invariant: at least the log's last epoch.
     epoch: LeaderEpoch,
-    /// Written by `take_role` only.
+    /// The current role, written only by `transition`.
     role: Role,
-    /// What is in the file once the effects so far are carried out. Invariant: epoch, vote and leader of the role.
+    /// The content of `quorum-state` once all effects so far are performed. Invariant: matches the role's
+    /// epoch, vote and leader.
     persisted: ElectionState,
     log: LogView,
-    /// One past the last offset given to a record, appended or not. Invariant: not below the log's end.
+    /// One past the last offset assigned to a record, appended or not. Invariant: at least the log end.
     placed_end: Offset,
-    /// Written by `advance_high_watermark` only. `None` until something is known to be committed.
-    /// Invariant: not beyond the log's durable end.
+    /// The high watermark, written only by `advance_high_watermark`. `None` until a record is known to be
+    /// committed. Invariant: at most the log's durable end.
     high_watermark: Option<Offset>,
-    /// The next request's name.
+    /// The ID of the next request.
     next_request: u64,
-    /// Whether this voter knows what it has promised.
+    /// Set while this voter may have lost votes or acknowledged records.
     doubt: Option<Doubt>,
-    /// Whether the process takes part: it has started and is not about to stop.
+    /// Whether the replica has started and is not shutting down.
     running: bool,
-    /// The time of the last input; time does not go back.
+    /// The time of the last input. It never decreases.
     now: Instant,
-    /// The last input's random draw.
+    /// The random number of the last input.
     draw: u64,
 }
 
 impl Quorum {
-    /// A replica as it is when its process starts: unattached, in the highest epoch that the file or the log
-    /// knows of. `persisted` is the content of `quorum-state`, if there is one.
+    /// Creates a replica at process start: unattached, in the highest epoch found in the file or the log.
+    /// `persisted` is the content of `quorum-state`, if the file exists.
     pub fn new(config: Config, persisted: Option<ElectionState>, log: LogView) -> Quorum {
         log.assert_invariants();
         let found = persisted.unwrap_or(ElectionState::NONE);
@@ -173,8 +181,8 @@ impl Quorum {
         }
     }
 
-    /// Takes an input in at `now`, and returns what to do, in this order. `draw` is a random number, another for
-    /// each call: timeouts are drawn from it.
+    /// Handles an input at `now`, and returns the effects to perform, in order. Each call needs a fresh
+    /// random number, which is used to jitter timeouts.
     #[must_use]
     pub fn step(&mut self, now: Instant, draw: u64, input: Input) -> Vec<Effect> {
         assert!(now >= self.now, "time went back from {:?} to {now:?}", self.now);
@@ -200,9 +208,9 @@ impl Quorum {
         effects
     }
 
-    /// Gives `records` records their place behind all that were placed before. Append them there, in one batch or
-    /// several, after everything placed before; then say [`Input::Appended`], or [`Input::AppendFailed`]. What can be
-    /// tried again later is [withdrawn](Quorum::withdraw) instead.
+    /// Assigns the next offsets to `records` records. The caller appends them there, in one or more batches
+    /// and after all earlier proposals, and then reports [`Input::Appended`] or [`Input::AppendFailed`].
+    /// After a retriable error, it [withdraws](Quorum::withdraw) the proposal instead.
     pub fn propose(&mut self, records: usize) -> Result<Placement, Refusal> {
         assert!(records > 0, "a proposal of nothing");
         let Role::Leader(leader) = &self.role else {
@@ -215,8 +223,8 @@ impl Quorum {
         Ok(Placement { epoch, base, end })
     }
 
-    /// Takes a placement back, nothing of which is in the log: a full disk refused it. Only the last can be taken
-    /// back; its offsets are given out again.
+    /// Cancels a placement of which nothing was appended, for example because the disk is full. Only the last
+    /// placement can be withdrawn. Its offsets are assigned again.
     pub fn withdraw(&mut self, placement: Placement) {
         let Placement { epoch, base, end } = placement;
         assert_eq!(epoch, self.epoch, "{placement:?} withdrawn in another epoch");
@@ -236,7 +244,7 @@ impl Quorum {
         self.role.name()
     }
 
-    /// Who leads the current epoch, if known. A leader that resigned is not told any more.
+    /// The leader of the current epoch, if known. A resigned leader no longer names itself.
     pub fn leader(&self) -> Option<BrokerId> {
         match self.role {
             Role::Resigned(_) => None,
@@ -244,8 +252,9 @@ impl Quorum {
         }
     }
 
-    /// Whether somebody leads as far as can be seen from here: this replica itself, or one that it has heard and has no reason to take for
-    /// gone. A voter that finds no majority goes on naming the leader that it has lost.
+    /// Whether the quorum has a live leader as far as this replica knows: itself, or a leader that it has
+    /// heard from and does not suspect. In contrast, [`Quorum::leader`] keeps naming a lost leader while no
+    /// majority is reachable.
     pub fn is_led(&self) -> bool {
         match &self.role {
             Role::Leader(_) => true,
@@ -254,7 +263,7 @@ impl Quorum {
         }
     }
 
-    /// Whether this replica has resigned and waits for others to take note.
+    /// Whether this replica has resigned and still has EndQuorumEpoch requests in flight.
     pub fn is_telling(&self) -> bool {
         matches!(self.role, Role::Resigned(_)) && self.role.asked().is_some_and(Canvass::is_waiting)
     }
@@ -264,9 +273,10 @@ impl Quorum {
         self.high_watermark
     }
 
-    /// The last moment of which this replica knows everything that was committed then. For a leader that is when a majority last
-    /// followed it for certain: they followed nobody else yet. A follower takes its leader's word, who may have been replaced for as
-    /// long as a leader leads on unheard. `now`: no earlier than the last input.
+    /// The latest time at which this replica is known to have had all committed records. For a leader, that
+    /// is the last time at which a majority certainly followed it and no other leader. A follower relies on
+    /// its leader, which may have been deposed for up to the check-quorum timeout. `now` must not precede the
+    /// last input.
     pub fn current_at(&self, now: Instant) -> Option<Instant> {
         match &self.role {
             Role::Leader(leader) if self.high_watermark.is_none_or(|end| end <= leader.start()) => None,
@@ -277,12 +287,12 @@ impl Quorum {
         }
     }
 
-    /// What is known of the log.
+    /// The view of the local log.
     pub fn log(&self) -> &LogView {
         &self.log
     }
 
-    /// The snapshot that is being fetched: no other is written any more.
+    /// The snapshot that is being fetched. Chunks of any other snapshot are no longer written.
     pub fn fetching(&self) -> Option<SnapshotId> {
         match &self.role {
             Role::Follower(Follower { fetching: Fetching::Snapshot(download), .. }) => Some(download.id),
@@ -291,12 +301,12 @@ impl Quorum {
         }
     }
 
-    /// Who this replica is and with whom it votes.
+    /// This replica's configuration.
     pub fn config(&self) -> &Config {
         &self.config
     }
 
-    /// How far the other voters are; only the leader knows (DescribeQuorum).
+    /// The replication progress of the other voters, on the leader only (DescribeQuorum).
     pub fn voters(&self) -> Option<&BTreeMap<BrokerId, Progress>> {
         match &self.role {
             Role::Leader(leader) => Some(leader.voters()),
@@ -304,7 +314,7 @@ impl Quorum {
         }
     }
 
-    /// How far the observers are; only the leader knows (DescribeQuorum).
+    /// The replication progress of the observers, on the leader only (DescribeQuorum).
     pub fn observers(&self) -> Option<&BTreeMap<ReplicaKey, Progress>> {
         match &self.role {
             Role::Leader(leader) => Some(leader.observers()),
@@ -321,7 +331,8 @@ impl Quorum {
             doubt.settled = Some(self.now + self.config.timeouts.candidacies_over());
         }
         if let Role::Unattached(unattached) = &mut self.role {
-            // Short: whoever has a leader refuses the pre-vote, and a cluster that starts need not wait.
+            // A short delay is safe because voters with a leader reject the pre-vote, and it lets a new
+            // cluster elect a leader quickly.
             let patience = self.config.timeouts.election / 10;
             let alone = self.config.voters.is_only(self.config.me);
             let patience = if alone { Duration::ZERO } else { share(patience, self.draw) };
@@ -330,7 +341,7 @@ impl Quorum {
         }
     }
 
-    /// Gives up for good.
+    /// Stops taking part in the quorum permanently.
     fn stop(&mut self, effects: &mut Vec<Effect>) {
         self.running = false;
         match &self.role {
@@ -340,7 +351,7 @@ impl Quorum {
                 let voted = self.role.voted(self.config.me);
                 let discovery = Canvass::new([]);
                 let unattached = Unattached { voted, deadline: None, discovery };
-                // What it must remember of the epoch's leader is in the file, and its epoch does not change again.
+                // The epoch's leader is already persisted, and the epoch does not change again.
                 self.role = Role::Unattached(unattached);
             }
         }
@@ -372,7 +383,8 @@ impl Quorum {
         effects.push(self.reply(token, body));
     }
 
-    /// Whether honest elections can have led to `epoch`: what one message takes of the room for further ones is bounded.
+    /// Whether real elections could have reached `epoch`. This bounds how much of the epoch range one message
+    /// can use up.
     fn is_credible(&self, epoch: LeaderEpoch) -> bool {
         epoch.0 <= self.epoch.0.saturating_add(EPOCHS_AHEAD_MAX)
     }
@@ -397,8 +409,8 @@ impl Quorum {
         {
             doubt.hear(peer, id);
         }
-        // Whoever asked in an epoch that is over has no use for the answer; the news in it are taken in any case.
-        // What contradicts itself is not worth more than no answer.
+        // Apply the response's epoch and leader in any case, but ignore a body from a stale epoch. Treat an
+        // inconsistent response as a failed request.
         if !self.is_credible(response.epoch) || self.learn(response.epoch, response.leader, effects).is_err()
         {
             return self.retry(id);
@@ -423,7 +435,7 @@ impl Quorum {
         }
     }
 
-    /// Asks again what `id` asked, after a pause.
+    /// Retries request `id` after the backoff.
     fn retry(&mut self, id: RequestId) {
         let at = self.now + self.config.timeouts.backoff;
         if let Some(canvass) = self.role.canvass()
@@ -440,7 +452,7 @@ impl Quorum {
                 assert!(end.0 <= self.placed_end, "appended up to {end}, placed up to {}", self.placed_end);
                 let epoch = EpochStart { epoch: leader.epoch(), start: leader.start() };
                 self.log.appended(&[epoch], end);
-                // The others may have it while this replica's own sync is on its way.
+                // Followers may fetch the records while the leader's own fsync is in progress.
                 self.answer_parked(effects);
             }
             Role::Follower(Follower { fetching: fetching @ Fetching::Appending(_), .. }) => {
@@ -450,12 +462,12 @@ impl Quorum {
                 self.log.appended(&batches.epochs, end);
                 self.placed_end = end.0;
             }
-            // Told to append, and then told of a new epoch: what is in the log is in the log.
+            // Effects are performed in order, so the role cannot change between an append and its report.
             role => panic!("{} appended up to {end}", role.name()),
         }
     }
 
-    /// The log can't be written: nothing placed will be in it.
+    /// Handles a failed append. No outstanding placement will reach the log.
     fn append_failed(&mut self, effects: &mut Vec<Effect>) {
         self.placed_end = self.log.end().0;
         match &mut self.role {
@@ -473,12 +485,14 @@ impl Quorum {
         self.advance_as_follower(effects);
     }
 
-    /// Moves a leader's high watermark to what a majority has, and answers whom that is news to.
+    /// Advances a leader's high watermark to the majority's durable end, and completes the delayed fetches
+    /// that this affects.
     fn advance_as_leader(&mut self, effects: &mut Vec<Effect>) {
         let Role::Leader(leader) = &self.role else { return };
         let (voters, me) = (&self.config.voters, self.config.me.id);
         let (epoch, start) = (leader.epoch(), leader.start());
-        // A majority may have more than the leader itself has made durable; it is committed, but not yet told.
+        // A majority may have more than the leader has made durable. Those records are committed, but not
+        // reported yet.
         let Some(to) = leader.committed_end(self.log.durable(), voters, me) else { return };
         let to = to.min(self.log.durable().0);
         let first = self.high_watermark.is_none_or(|before| before <= start);
@@ -488,7 +502,7 @@ impl Quorum {
         self.answer_parked(effects);
     }
 
-    /// The only writer of the high watermark. It never goes back.
+    /// The only writer of the high watermark, which never decreases.
     fn advance_high_watermark(&mut self, to: Offset, effects: &mut Vec<Effect>) -> bool {
         if self.high_watermark.is_some_and(|from| to <= from) {
             return false;
@@ -534,7 +548,7 @@ impl Quorum {
     }
 }
 
-/// A random share of `span`.
+/// A random duration below `span`.
 fn share(span: Duration, draw: u64) -> Duration {
     let nanos = u64::try_from(span.as_nanos()).unwrap_or(u64::MAX);
     Duration::from_nanos(draw % nanos.max(1))

@@ -1,4 +1,5 @@
-//! Whatever clocks, networks, disks and processes do to a quorum: the invariants of [`crate::cluster`] hold.
+//! Property test: the invariants of [`crate::cluster`] hold under arbitrary clock, network, disk and process
+//! faults.
 
 use crate::cluster::Cluster;
 use crate::effect::Failure;
@@ -6,39 +7,38 @@ use crate::{Input, Quorum};
 use model::time::Duration;
 use proptest::prelude::*;
 
-/// One thing that happens. The numbers choose among what there is.
+/// One step of a test case. The numbers select among the existing replicas or messages.
 #[derive(Clone, Copy, Debug)]
 enum Step {
-    /// So many messages arrive; old ones may stay behind.
+    /// Several messages arrive, possibly overtaking older ones.
     Deliver(u8, u8),
-    /// A message is lost, and its sender told so.
+    /// A message is lost, and the requester gets a timeout.
     Lose(u8),
-    /// Time goes on to the next deadline of a replica, or by so many milliseconds.
+    /// Time advances to a replica's next deadline, but by at most this many milliseconds.
     Wait(u8, u16),
-    /// A leader is asked to append.
+    /// A leader gets a proposal.
     Propose(u8, u8),
-    /// A replica's log is synced.
+    /// A replica's log is fsynced.
     Sync(u8),
-    /// A process dies, this many effects into what it was doing, and with it a share (percent) of what its disk had not
-    /// synced.
+    /// A process crashes, and keeps this percentage of its unsynced records.
     Crash(u8, u8),
-    /// A process starts again.
+    /// A process restarts.
     Restart(u8),
-    /// One link, one way, is cut or restored.
+    /// One directed link is partitioned or restored.
     Link(u8, u8),
-    /// A replica, the leader if there is one and it is meant, is cut off in both ways.
+    /// A replica is partitioned from all others. Even numbers select the leader, if there is one.
     Isolate(u8),
-    /// All links work again.
+    /// All links are restored.
     Mend,
-    /// A replica takes a snapshot of what it knows to be committed, and may trim its log.
+    /// A replica takes a snapshot at its high watermark, and may advance its log start offset.
     Snapshot(u8, bool),
-    /// A stopped replica's disk is replaced, if the quorum can bear it.
+    /// A stopped replica's disk is replaced, if the quorum can tolerate that.
     Wipe(u8),
-    /// A process is told to stop; it dies afterwards.
+    /// A process resigns and then exits.
     Resign(u8),
     /// The next append fails.
     FailAppend(u8),
-    /// A process stands still, or goes on.
+    /// A process is paused or resumed.
     Pause(u8),
 }
 
@@ -83,7 +83,7 @@ fn apply(cluster: &mut Cluster, step: Step) {
             cluster.wait_until(deadline.unwrap_or(cluster.now + by).min(cluster.now + by));
         }
         Step::Propose(who, records) => {
-            // Whoever thinks that it leads, which may be several.
+            // Several replicas may consider themselves the leader.
             let leaders: Vec<usize> = (0..cluster.replicas.len()).filter(|at| cluster.leads(*at)).collect();
             if !leaders.is_empty() {
                 cluster.propose(leaders[who as usize % leaders.len()], records.into());

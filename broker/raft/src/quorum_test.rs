@@ -1,7 +1,7 @@
-//! Transcripts: `testdata/*.txt` hold inputs and the effects expected of them, one story a file.
+//! Transcript tests: each file in `testdata/*.txt` is one scenario of inputs and their expected effects.
 //!
-//! A block is one command, a line `----`, and what it prints, up to an empty line. Lines with `#` are comments. Every
-//! random draw is 0, so that timeouts are the shortest that there are.
+//! A block is one command, a line `----`, and the command's output up to an empty line. Lines that start with
+//! `#` are comments. The random number is always 0, so every timeout has its minimum length.
 
 use super::*;
 use crate::Timeouts;
@@ -106,7 +106,7 @@ fn nobody_takes_the_room_for_elections_away() {
     assert_eq!(quorum.epoch(), ahead, "somebody who was away for long is believed");
 }
 
-/// However it got there: in the last epoch nobody stands, and nobody panics.
+/// In the maximum epoch, a replica neither starts an election nor panics.
 #[test]
 fn the_last_epoch_has_no_successor() {
     for voters in ["1", "1,2,3"] {
@@ -134,7 +134,7 @@ fn key(id: i32) -> ReplicaKey {
     ReplicaKey { id: BrokerId(id), directory: Some(DirectoryId(Uuid([7; 16]))) }
 }
 
-/// Plays a transcript: the replica, and the file and log that it starts with.
+/// Runs a transcript against one replica, and holds the file that the replica starts with.
 #[derive(Default)]
 struct Player {
     quorum: Option<Quorum>,
@@ -194,7 +194,7 @@ impl Player {
                 self.now = self.now + Duration::from_millis(number(1) as u64);
                 Input::Tick
             }
-            // Time goes on, and the process does not.
+            // Time advances without a tick.
             "stand-still" => {
                 self.now = self.now + Duration::from_millis(number(1) as u64);
                 return Vec::new();

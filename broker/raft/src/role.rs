@@ -1,5 +1,4 @@
-//! The roles of a replica in the quorum. Each is a file with what only that role knows; the transitions between
-//! them are [`crate::Quorum`]'s.
+//! The roles of a replica. Each has a file with its own state. [`crate::Quorum`] implements the transitions.
 
 mod candidate;
 mod follower;
@@ -33,20 +32,20 @@ pub(crate) enum Role {
     Resigned(Resigned),
 }
 
-/// A role by name.
+/// A role without its state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RoleName {
-    /// Knows an epoch, follows nobody; may have voted.
+    /// Knows the epoch but follows no leader. May have voted.
     Unattached,
     /// Follows the epoch's leader.
     Follower,
-    /// Asks whether it would be elected (KIP-996).
+    /// Requests pre-votes to learn whether it could win an election (KIP-996).
     Prospective,
-    /// Has stood for election in the epoch and waits for votes.
+    /// Has started an election in this epoch and is waiting for votes.
     Candidate,
     /// Leads the epoch.
     Leader,
-    /// Led the epoch and will not again, nor vote in it.
+    /// Has resigned as leader, and neither leads nor votes again in this epoch.
     Resigned,
 }
 
@@ -62,7 +61,7 @@ impl Role {
         }
     }
 
-    /// Whom `me`, in this role, voted for in its epoch.
+    /// The vote that `me` has cast in the current epoch.
     pub(crate) fn voted(&self, me: ReplicaKey) -> Option<ReplicaKey> {
         match self {
             Role::Unattached(role) => role.voted,
@@ -72,7 +71,7 @@ impl Role {
         }
     }
 
-    /// Who leads, or led, the role's epoch as far as `me`, in this role, must remember.
+    /// The current or former leader of this epoch that `me` must persist.
     pub(crate) fn elected(&self, me: ReplicaKey) -> Option<BrokerId> {
         match self {
             Role::Unattached(_) | Role::Candidate(_) => None,
@@ -82,7 +81,7 @@ impl Role {
         }
     }
 
-    /// When the role ends by itself.
+    /// When the role times out.
     pub(crate) fn deadline(&self) -> Option<Instant> {
         match self {
             Role::Unattached(role) => role.deadline,
@@ -94,7 +93,7 @@ impl Role {
         }
     }
 
-    /// Questions that the role puts to several others.
+    /// The tracker for the request that this role sends to several peers.
     pub(crate) fn asked(&self) -> Option<&Canvass> {
         match self {
             Role::Unattached(role) => Some(&role.discovery),
@@ -106,7 +105,7 @@ impl Role {
         }
     }
 
-    /// The same, to note what was asked and answered.
+    /// Mutable access to the role's request tracker.
     pub(crate) fn canvass(&mut self) -> Option<&mut Canvass> {
         match self {
             Role::Unattached(role) => Some(&mut role.discovery),

@@ -1,12 +1,11 @@
-//! Claims about a whole cluster that a random walk seldom gets to: who may disturb whom, and how fast a dead leader is
-//! replaced.
+//! Cluster scenarios that random steps rarely reach: leader stability, and the speed of a failover.
 
 use crate::cluster::Cluster;
 use crate::{Input, Quorum, RoleName};
 use model::time::Duration;
 use model::{Instant, LeaderEpoch};
 
-/// Lets the cluster run for so long, all disks fast, every message there at once.
+/// Runs the cluster for `span`, with instant disks and an instant network.
 fn run(cluster: &mut Cluster, span: Duration) {
     let until = cluster.now + span;
     loop {
@@ -18,7 +17,7 @@ fn run(cluster: &mut Cluster, span: Duration) {
     cluster.wait_until(until);
 }
 
-/// A cluster of so many voters that has elected a leader, and that leader.
+/// A cluster of `voters` voters that has elected a leader, and that leader.
 fn led(voters: usize, seed: u64) -> (Cluster, usize) {
     let mut cluster = Cluster::new(voters, true);
     cluster.draws = seed;
@@ -75,7 +74,8 @@ fn a_voter_that_restarts_disturbs_nobody() {
 fn a_leader_cut_off_from_the_majority_gives_up() {
     for seed in 0..20 {
         let (mut cluster, leader) = led(5, seed);
-        // Two against three, and nobody between them who could tell it of another.
+        // Partition two voters from the other three and the observer, so that the leader cannot learn of a
+        // new epoch.
         let few = [leader, (leader + 1) % 5];
         for other in (0..6).filter(|other| !few.contains(other)) {
             cluster.cut.extend(few.iter().flat_map(|one| [(*one, other), (other, *one)]));
@@ -87,7 +87,7 @@ fn a_leader_cut_off_from_the_majority_gives_up() {
 
 #[test]
 fn a_leader_that_only_hears_is_replaced() {
-    // What it says does not arrive: its followers hear nothing, and it must not keep them from electing another.
+    // The leader's messages are lost. It must not keep its followers from electing a new leader.
     for seed in 0..20 {
         let (mut cluster, leader) = led(3, seed);
         for other in 0..4 {
@@ -173,7 +173,7 @@ fn a_longer_log_of_an_older_epoch_loses_to_a_shorter_one_of_a_newer() {
         run_until(&mut cluster, |cluster| cluster.leader().is_some_and(|new| new != old));
         let new = cluster.leader().expect("just seen");
         run(&mut cluster, Duration::from_secs(1));
-        // Committed by these two, of whom only one is left.
+        // The new leader and the third voter have committed records. Only the third voter survives.
         let other = 3 - old - new;
         assert!(end_of(&cluster, other) < end_of(&cluster, old));
         cluster.crash(new, 100);
@@ -184,17 +184,17 @@ fn a_longer_log_of_an_older_epoch_loses_to_a_shorter_one_of_a_newer() {
     }
 }
 
-/// Figure 8 of the Raft paper: what a majority has of an earlier epoch may still be replaced.
+/// Figure 8 of the Raft paper: records of an earlier epoch may be overwritten even if a majority has them.
 #[test]
 fn records_of_an_earlier_epoch_are_not_committed_by_their_number() {
     for seed in 0..20 {
         let (mut cluster, first) = led(3, seed);
-        // Five records that only their leader has.
+        // Five records that only the first leader has.
         isolate(&mut cluster, first);
         cluster.propose(first, 5);
         cluster.sync(first);
         cluster.crash(first, 100);
-        // Another leader, whose first record nobody else gets.
+        // A second leader, whose first record is not replicated.
         run_until(&mut cluster, |cluster| cluster.leader().is_some_and(|second| second != first));
         let second = cluster.leader().expect("just seen");
         let third = 3 - first - second;
@@ -204,7 +204,8 @@ fn records_of_an_earlier_epoch_are_not_committed_by_their_number() {
         cluster.crash(second, 100);
         cluster.network.clear();
         assert_eq!(end_of(&cluster, third), before);
-        // The first leads again and brings the third two of its old records, or three.
+        // The first leader is elected again, and replicates two or three of its old records to the third
+        // voter.
         cluster.cut.clear();
         isolate(&mut cluster, second);
         cluster.crash(third, 100);
@@ -215,14 +216,14 @@ fn records_of_an_earlier_epoch_are_not_committed_by_their_number() {
             cluster.leads(first) && epoch > Some(LeaderEpoch(2)) && end_of(cluster, third) > before
         });
         cluster.sync(third);
-        // Its word for them arrives, but not what comes behind them.
+        // The leader receives the acknowledgement of those records, but of none after them.
         let known = end_of(&cluster, third);
         run_until(&mut cluster, |cluster| {
             cluster.knows(first, third) >= known || end_of(cluster, third) > known
         });
         cluster.crash(first, 100);
         cluster.crash(third, 100);
-        // The second comes back with an epoch between the two, and may replace them.
+        // The second leader returns with an epoch between the two, and may overwrite the records.
         cluster.cut.clear();
         cluster.restart(second);
         cluster.restart(third);

@@ -1,5 +1,5 @@
-//! Who votes. A voter is a node together with its metadata directory (KIP-853): a node that comes back with an
-//! empty disk must not be able to vote twice in an epoch.
+//! The voter set. A voter is a node together with its metadata directory (KIP-853), because a node that
+//! returns with an empty disk must not vote twice in an epoch.
 
 use model::{BrokerId, DirectoryId};
 use std::collections::BTreeSet;
@@ -8,14 +8,15 @@ use std::fmt;
 /// A node and the incarnation of its metadata directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ReplicaKey {
-    /// The node.
+    /// The node ID.
     pub id: BrokerId,
-    /// Its directory; `None` where the voters are configured by id alone (`kraft.version` 0).
+    /// The directory ID, or `None` if voters are configured by node ID alone (`kraft.version` 0).
     pub directory: Option<DirectoryId>,
 }
 
 impl ReplicaKey {
-    /// Whether a vote recorded for `self` is a vote for `replica`: a vote without a directory is for the id.
+    /// Whether a vote recorded for `self` is a vote for `replica`. A vote without a directory ID matches by
+    /// node ID.
     pub fn is_vote_for(&self, replica: ReplicaKey) -> bool {
         self.id == replica.id && (self.directory.is_none() || self.directory == replica.directory)
     }
@@ -34,7 +35,7 @@ pub struct Voters {
 }
 
 impl Voters {
-    /// A set of voters. Panics when there is none, or the same id twice.
+    /// Creates a voter set. Panics if it is empty or has a duplicate node ID.
     pub fn new(members: impl IntoIterator<Item = ReplicaKey>) -> Voters {
         let members: BTreeSet<ReplicaKey> = members.into_iter().collect();
         let ids: BTreeSet<BrokerId> = members.iter().map(|member| member.id).collect();
@@ -43,12 +44,12 @@ impl Voters {
         Voters { members }
     }
 
-    /// The voters, in the order of their ids.
+    /// The voters, sorted by ID.
     pub fn iter(&self) -> impl Iterator<Item = ReplicaKey> + '_ {
         self.members.iter().copied()
     }
 
-    /// Whether `replica` votes: under the same directory, where the set names directories.
+    /// Whether `replica` is a voter. If the set has directory IDs, the directory must match too.
     pub fn contains(&self, replica: ReplicaKey) -> bool {
         self.iter().any(|voter| voter.is_vote_for(replica))
     }
@@ -58,13 +59,13 @@ impl Voters {
         self.members.len() == 1 && self.contains(replica)
     }
 
-    /// How many there are.
+    /// Number of voters.
     #[allow(clippy::len_without_is_empty)]
     pub fn len(&self) -> usize {
         self.members.len()
     }
 
-    /// How many make a majority.
+    /// Number of voters that form a majority.
     pub fn majority(&self) -> usize {
         self.members.len() / 2 + 1
     }

@@ -1,4 +1,4 @@
-//! Claims about a voter whose disk was replaced while others count on what was on it.
+//! Tests a voter whose disk is replaced while its vote still counts in an election.
 
 use crate::cluster::{Cluster, Message};
 use crate::effect::Failure;
@@ -6,12 +6,12 @@ use crate::message::Request;
 use crate::{Quorum, RoleName};
 use model::time::Duration;
 
-/// Whether it asks for a vote.
+/// Whether the message is a Vote request.
 fn is_vote(message: &Message) -> bool {
     matches!(message, Message::Request { request: Request::Vote(_), .. })
 }
 
-/// Lets the cluster run for so long, or until `done`; what is `lost` does not arrive.
+/// Runs the cluster for `span` or until `done`, and drops the messages that match `lost`.
 fn run(
     cluster: &mut Cluster,
     span: Duration,
@@ -41,7 +41,7 @@ fn role(cluster: &Cluster, at: usize) -> Option<RoleName> {
     cluster.replicas[at].quorum.as_ref().map(Quorum::role)
 }
 
-/// What is on its way from `from` to `to` and is an answer, or none, taken out of the network.
+/// Removes the first request, or response, from `from` to `to` from the network.
 fn take(cluster: &mut Cluster, from: usize, to: usize, answers: bool) -> Message {
     let way = |message: &Message| match message {
         Message::Request { from, to, .. } => (*from, *to, false),
@@ -51,13 +51,14 @@ fn take(cluster: &mut Cluster, from: usize, to: usize, answers: bool) -> Message
     cluster.network.remove(at.expect("it has asked, or answered")).expect("just found")
 }
 
-/// Both ways between `at` and each of `others`.
+/// The links in both directions between `at` and each of `others`.
 fn links(at: usize, others: &[usize]) -> impl Iterator<Item = (usize, usize)> {
     others.iter().filter(move |other| **other != at).flat_map(move |other| [(at, *other), (*other, at)])
 }
 
-/// A voter of five votes for a candidate and loses its disk. The candidate stands still for `span`; meanwhile the leader
-/// of the epoch before wants something committed, by the wiped voter too. Then the candidate gets one more vote.
+/// One of five voters votes for a candidate and loses its disk. The candidate is paused for `span`. Meanwhile
+/// the previous epoch's leader tries to commit a record with the wiped voter's acknowledgement. Then the
+/// candidate gets one more vote.
 fn wiped_while_its_vote_counts(seed: u64, span: Duration) {
     let mut cluster = Cluster::new(5, true);
     cluster.draws = seed;
@@ -65,7 +66,8 @@ fn wiped_while_its_vote_counts(seed: u64, span: Duration) {
     let leader = cluster.leader().expect("a leader");
     let content = (leader + 1) % 5;
 
-    // Three don't hear of the leader for a while, until one of them stands; it has got one vote and asked for others.
+    // Partition three voters from the leader until one of them becomes a candidate and sends its Vote
+    // requests.
     let impatient: Vec<usize> = (0..5).filter(|at| *at != leader && *at != content).collect();
     cluster.cut.extend(links(leader, &impatient));
     let candidate = |cluster: &Cluster| {

@@ -1,9 +1,9 @@
-//! What the disk's strategies cost on this machine: the figures behind `round.rs` and `file.rs`.
+//! Measures the disk strategies on this machine. The tables in `sync_strategy.rs` and `file.rs` come from it.
 //!
-//! `cargo xtask bench sync-many` and `cargo xtask bench inline-write` run it; the argument is the measurement's
-//! name and, optionally, the directory to measure in (default: a fresh one below the current directory).
+//! Run it with `cargo xtask bench sync-many` or `cargo xtask bench inline-write`. The arguments are the
+//! measurement's name and, optionally, the directory to use (default: a new one in the current directory).
 
-// A measuring program: clocks, files and threads are its subject.
+// This benchmark measures real clocks, files and threads.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types, missing_docs)]
 
 use bytes::Bytes;
@@ -40,7 +40,7 @@ fn main() -> ExitCode {
     ExitCode::SUCCESS
 }
 
-/// Rounds of appends of 4 KiB to each of n files, synced by each strategy in turn.
+/// Measures group commits with each strategy, after appending 4 KiB to each of n files.
 async fn sync_many(rt: TokioRuntime, dir: PathBuf) {
     const STRATEGIES: [Strategy; 5] = [
         Strategy::InTurn,
@@ -99,7 +99,7 @@ async fn dirty(files: &[TokioFile], round: u64) {
     }
 }
 
-/// Somebody else on the same file system, who dirties a megabyte after each pause and never syncs.
+/// Another writer on the same file system, which dirties a megabyte after each pause and never fsyncs.
 struct Neighbour(Arc<AtomicBool>, Option<std::thread::JoinHandle<()>>);
 
 impl Neighbour {
@@ -128,7 +128,7 @@ impl Drop for Neighbour {
     }
 }
 
-/// Appends of one size, on the worker and through the blocking pool.
+/// Measures appends of several sizes, on the worker and through the blocking pool.
 async fn inline_write(dir: PathBuf) {
     println!("microseconds per append into the page cache: median / 99th percentile / worst; CPU per append");
     for size in [100usize, 1 << 10, 16 << 10, 64 << 10, 256 << 10, 1 << 20, 4 << 20] {
@@ -137,7 +137,7 @@ async fn inline_write(dir: PathBuf) {
         for way in ["inline", "pool", "inline", "pool"] {
             let file = Arc::new(std::fs::File::create(dir.join("appended")).expect("a file can be created"));
             let block: Arc<[u8]> = vec![7; size].into();
-            // A task of its own, so that the runtime's worker is what it runs on.
+            // Spawn a task, so that the appends run on a worker thread.
             let run = tokio::spawn(async move {
                 let mut took = Vec::with_capacity(count);
                 let cpu = cpu_time();
@@ -171,7 +171,7 @@ async fn inline_write(dir: PathBuf) {
     }
 }
 
-/// What this process has used of the processors, to the clock tick.
+/// The CPU time of this process, at clock-tick resolution.
 fn cpu_time() -> Duration {
     let stat = std::fs::read_to_string("/proc/self/stat").expect("/proc is mounted");
     let fields: Vec<&str> = stat.rsplit(')').next().expect("a name in brackets").split_whitespace().collect();

@@ -1,35 +1,36 @@
-//! Buffers for large reads, used again and again.
+//! A small pool of buffers for large reads.
 //!
-//! A fresh megabyte costs more than reading into it: the allocator maps it, the kernel clears it page by page, and
-//! both caches are cold. A consumer that reads its way through a segment gets the same few buffers instead.
+//! Allocating a megabyte costs more than reading into it: the allocator maps it, the kernel zeroes each page,
+//! and the caches are cold. With the pool, a consumer that reads through a segment reuses the same few
+//! buffers.
 
 use bytes::Bytes;
 use std::sync::{Arc, Mutex};
 
-/// Shorter reads are left to the allocator, which has such sizes at hand.
+/// Minimum size of a pooled buffer, in bytes. The allocator serves smaller sizes cheaply.
 pub(crate) const REUSED_FROM: usize = 64 << 10;
-/// Longer ones are rare enough to be paid for.
+/// Maximum size of a pooled buffer, in bytes. Larger reads are rare.
 const REUSED_TO: usize = 4 << 20;
-/// Buffers kept while nobody reads.
+/// Maximum number of idle buffers.
 const KEPT_MAX: usize = 4;
 
-/// A few buffers. Every clone is the same few.
+/// A buffer pool. All clones share the same buffers.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Buffers {
-    /// Invariant: at most `KEPT_MAX`, all of whose bytes are initialized.
+    /// The idle buffers. Invariant: at most `IDLE_MAX`, all fully initialized.
     free: Arc<Mutex<Vec<Vec<u8>>>>,
 }
 
-/// A buffer that goes back when it is dropped.
+/// A buffer that returns to the pool when it is dropped.
 pub(crate) struct Lent {
     bytes: Vec<u8>,
-    /// How much of `bytes` is meant.
+    /// Length of the part of `bytes` that is in use.
     used: usize,
     home: Buffers,
 }
 
 impl Buffers {
-    /// A buffer of `len` bytes, of any content.
+    /// Takes a buffer of `len` bytes with unspecified content.
     pub(crate) fn lend(&self, len: usize) -> Lent {
         let mut bytes = Vec::new();
         if (REUSED_FROM..=REUSED_TO).contains(&len) {
@@ -37,7 +38,7 @@ impl Buffers {
             bytes = free.pop().unwrap_or_default();
         }
         if bytes.len() < len {
-            // Whatever was there is too short: a new one is cleared by the kernel, not by us.
+            // The buffer is too short. Allocate instead of growing it, so that the kernel does the zeroing.
             bytes = vec![0; len];
         }
         Lent { bytes, used: len, home: self.clone() }
@@ -45,12 +46,13 @@ impl Buffers {
 }
 
 impl Lent {
-    /// All of the buffer.
+    /// The whole buffer.
     pub(crate) fn as_mut(&mut self) -> &mut [u8] {
         &mut self.bytes[..self.used]
     }
 
-    /// Its first `used` bytes, shared; the buffer goes back with the last of them.
+    /// Converts the first `used` bytes to `Bytes`. The buffer returns to the pool when the last reference is
+    /// dropped.
     pub(crate) fn freeze(mut self, used: usize) -> Bytes {
         assert!(used <= self.used, "{used} bytes of a buffer of {}", self.used);
         self.used = used;

@@ -1,4 +1,4 @@
-//! Buffers come back, a bounded number of them, and never show more than was read.
+//! Tests that buffers are reused and that the pool is bounded.
 
 use super::*;
 

@@ -1,15 +1,15 @@
-//! What becomes of Events in production: relaxed counters, read by whoever exports metrics.
+//! Turns events into relaxed atomic counters for the metrics exporter.
 
 use runtime::{ANSWERED_WITHIN, Answered, Counted, Event, Fence};
 use sync::Counter;
 
-/// Api keys counted one by one; Kafka's highest was 92 in 2026. What is of no API has the last place.
+/// Number of per-API slots. Kafka's highest API key was 92 in 2026. The last slot counts all other requests.
 const APIS: usize = 128;
 
-/// A struct of counters whose descriptions are also what people read beside the figures.
+/// Defines a struct of counters. Each one-line doc comment is also the metric's help text.
 macro_rules! counters {
     ($( #[doc = $help:literal] $name:ident, )*) => {
-        /// Everything counted since the process started, but answers. Counts only grow.
+        /// The event counters since the process started, excluding request latencies.
         #[derive(Debug, Default)]
         struct Counters {
             $( #[doc = $help] $name: Counter, )*
@@ -26,76 +26,76 @@ macro_rules! counters {
 counters! {
     /// Logs opened.
     recovered_logs,
-    /// Logs recovered without a clean-shutdown file to vouch for them.
+    /// Logs recovered without a clean-shutdown file.
     recovered_unclean_logs,
-    /// Bytes that recovery cut off behind the last whole batch.
+    /// Bytes that recovery truncated after the last complete batch.
     truncated_bytes,
-    /// Leaderships won.
+    /// Times this process became a leader.
     leaderships_won,
-    /// Leaderships given up.
+    /// Times this process resigned as a leader.
     leaderships_given_up,
-    /// Leaders followed, of partitions and of the metadata quorum.
+    /// Times this process became a follower of a partition or of the metadata quorum.
     leaders_followed,
-    /// Replicas given up, with their topics or without.
+    /// Replicas removed from this broker by topic deletion or reassignment.
     replicas_left,
-    /// Changes of partitions that were led, most of them of who is in sync.
+    /// Partition changes applied as the leader, mostly ISR changes.
     in_sync_changes,
-    /// Votes given in the metadata quorum.
+    /// Votes cast in the metadata quorum.
     votes,
-    /// Logs cut where another leader's differs.
+    /// Logs truncated because they diverged from the leader's.
     truncated_logs,
-    /// Snapshots of the metadata written.
+    /// Metadata snapshots written.
     snapshots_taken,
     /// Metadata logs replaced by snapshots.
     snapshots_installed,
-    /// Logs whose first records were removed.
+    /// Times a log start offset advanced.
     trimmed_logs,
     /// Logs that were compacted.
     compacted_logs,
     /// Appends to logs.
     appends,
-    /// Records appended, by producers and from leaders.
+    /// Records appended as the leader or as a follower.
     appended_records,
-    /// Syncs that moved a durable end.
+    /// Fsyncs that advanced a log's durable end.
     syncs,
-    /// Moves of high watermarks.
+    /// High watermark updates.
     high_watermark_moves,
-    /// Segments begun after the first.
+    /// Log segments rolled.
     rolled_segments,
     /// Records acknowledged to producers.
     acknowledged_records,
     /// Records served to consumers and followers.
     served_records,
-    /// Changes of partitions written by this process as the active controller.
+    /// Partition changes written by this process as the active controller.
     partition_changes,
     /// Brokers fenced by this process as the active controller.
     fenced_brokers,
     /// Connections accepted.
     connections,
-    /// Connections ended.
+    /// Connections closed.
     ended_connections,
-    /// Log directories fenced because a sync failed.
+    /// Log directory failures caused by a failed fsync.
     directories_fenced_by_sync,
-    /// Log directories fenced because a write failed.
+    /// Log directory failures caused by a failed write.
     directories_fenced_by_write,
-    /// Log directories fenced because logs could not be read.
+    /// Log directory failures caused by unreadable logs.
     directories_fenced_by_read,
-    /// Log directories fenced because a log was damaged.
+    /// Log directory failures caused by a corrupt log.
     directories_fenced_by_damage,
-    /// Log directories fenced because the metadata could not be followed.
+    /// Log directory failures caused by metadata that could not be applied.
     directories_fenced_by_metadata,
-    /// Times that another process took this one's place in the cluster.
+    /// Times another process registered with this node's ID.
     displacements,
 }
 
-/// One API's answers.
+/// The latency histogram of one API.
 #[derive(Debug, Default)]
 struct ApiCounts {
     within: [Counter; ANSWERED_WITHIN.len() + 1],
     nanos: Counter,
 }
 
-/// Everything counted since the process started.
+/// All counters and latency histograms since the process started.
 #[derive(Debug)]
 pub(crate) struct Counts {
     counters: Counters,
@@ -113,7 +113,7 @@ impl Counts {
         self.counters.all()
     }
 
-    /// Of the APIs that were used.
+    /// The latency histograms of the APIs that have had requests.
     pub(crate) fn answered(&self) -> Vec<Answered> {
         let all = self.apis.iter().enumerate().map(|(place, api)| Answered {
             api: i16::try_from(place).ok().filter(|_| place < APIS - 1),
@@ -172,7 +172,8 @@ impl Counts {
     }
 }
 
-/// Records between two offsets. Offsets of compacted logs have gaps, so this counts offsets, as Kafka's meters do.
+/// Number of offsets between `from` and `to`. In a compacted log this exceeds the number of records, as in
+/// Kafka's meters.
 fn span(from: i64, to: i64) -> u64 {
     u64::try_from(to.saturating_sub(from)).unwrap_or(0)
 }

@@ -1,4 +1,4 @@
-//! What is told of what was counted.
+//! Tests the exported counters and latency histograms.
 
 use super::*;
 use runtime::Answer;

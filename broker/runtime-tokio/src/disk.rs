@@ -1,4 +1,4 @@
-//! The data directory: names and locks, all relative to one open directory.
+//! The data directory: directory operations and locks, all relative to one open directory descriptor.
 
 use crate::buffers::Buffers;
 use crate::errno::{disk_error, sync_error, uninterrupted};
@@ -15,17 +15,17 @@ use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
 use tokio::runtime::Handle;
 
-/// While more than this waits to be written to the machine's disks, everything is not synced at once: a tenth of a second's work.
+/// Maximum dirty page cache of the machine at which `sync_all` runs, in bytes. Writing it takes about 100 ms.
 const ALL_DIRTY_MAX: u64 = 64 << 20;
 
-/// The tree below the data directory. Every clone is the same tree.
+/// The tree below the data directory. All clones refer to the same tree.
 #[derive(Clone, Debug)]
 pub struct TokioDisk {
-    /// Opened before anything is written, and never again: [`Strategy::FileSystem`] says why that matters.
+    /// The data directory, opened once before any write. [`Strategy::FileSystem`] explains why that matters.
     root: Arc<OwnedFd>,
-    /// Whether `syncfs` tells of every failure there.
+    /// Whether `syncfs` reports all writeback errors on this file system.
     syncfs_tells: bool,
-    /// Whether to open a file whose name the kernel has at hand never waits.
+    /// Whether opening a file whose path is in the kernel's cache never blocks.
     opens_at_once: bool,
     handle: Handle,
     buffers: Buffers,
@@ -33,9 +33,9 @@ pub struct TokioDisk {
 
 /// The lock on a data directory: `flock` and a POSIX record lock on the same file.
 ///
-/// `flock` excludes a second Tidemark (or a second opening in this process); Apache Kafka locks its `.lock` by
-/// a record lock, so holding one too keeps the two brokers off each other's directories. On NFS and SMB, where `flock` is a record lock
-/// itself, that one has to do.
+/// `flock` excludes a second Tidemark, or a second open in this process. Apache Kafka takes a record lock on
+/// `.lock`, so holding one too keeps the two brokers out of each other's directories. On NFS and SMB, `flock`
+/// is itself a record lock, so only the record lock is taken.
 #[derive(Debug)]
 pub struct TokioLock {
     _fd: OwnedFd,
@@ -51,8 +51,8 @@ impl TokioDisk {
         Ok(TokioDisk { root, syncfs_tells, opens_at_once, handle, buffers })
     }
 
-    /// Syncs `files` by `strategy` in place of the one that measured best. An error is the whole round's: what it
-    /// synced besides does not count.
+    /// Syncs `files` with `strategy` instead of the automatically chosen one. After an error, the sync counts
+    /// as failed for every file.
     pub async fn sync_by(&self, strategy: Strategy, files: Vec<TokioFile>) -> Result<(), DiskError> {
         sync_with(strategy, files, &self.root, &self.handle).await
     }
@@ -89,7 +89,7 @@ impl Disk for TokioDisk {
         let mut at_hand = None;
         if self.opens_at_once && matches!(mode, OpenMode::Read | OpenMode::Write) {
             assert_inside(path);
-            // What never waits has to let others go first now and then.
+            // This path never blocks, so it must yield to other tasks occasionally.
             tokio::task::coop::consume_budget().await;
             at_hand = open_at_hand(self.root.as_fd(), path, flags);
         }
@@ -108,7 +108,7 @@ impl Disk for TokioDisk {
             }
             match uninterrupted(|| rustix::fs::fcntl_lock(&fd, FlockOperation::NonBlockingLockExclusive)) {
                 Ok(()) => Ok(TokioLock { _fd: fd }),
-                // POSIX lets a taken record lock be reported either way.
+                // POSIX allows either error for a record lock that is held.
                 Err(Errno::ACCESS) => Err(Errno::AGAIN),
                 Err(errno) => Err(errno),
             }
@@ -185,7 +185,7 @@ impl Disk for TokioDisk {
     }
 }
 
-/// `path`, which must name something below the data directory (or, empty, the directory itself).
+/// Copies `path`, and asserts that it is inside the data directory. An empty path is the directory itself.
 fn inside(path: &Path) -> PathBuf {
     assert_inside(path);
     path.to_path_buf()
@@ -196,9 +196,9 @@ fn assert_inside(path: &Path) {
     assert!(!leaves, "{} is not a path inside the data directory", path.display());
 }
 
-/// Opens a file that is there, if the kernel has all of its path at hand: that takes some microseconds and never waits for the device,
-/// where handing it to a blocking thread and back takes twenty. `None` where the kernel would have to look for it, or can't tell: before
-/// Linux 5.12, and behind a filter of system calls.
+/// Opens an existing file if its whole path is in the kernel's cache. That takes a few microseconds and never
+/// waits for the device, whereas a round trip to a blocking thread takes 20. Returns `None` on a cache miss,
+/// and where `RESOLVE_CACHED` is unavailable: before Linux 5.12, or behind a system call filter.
 fn open_at_hand(root: BorrowedFd<'_>, path: &Path, flags: OFlags) -> Option<rustix::io::Result<OwnedFd>> {
     let flags = flags | OFlags::CLOEXEC;
     match rustix::fs::openat2(root, path, flags, Mode::empty(), ResolveFlags::CACHED) {
@@ -213,7 +213,7 @@ fn open_file(root: BorrowedFd<'_>, path: &Path, flags: OFlags) -> rustix::io::Re
     no_directory(fd)
 }
 
-/// What was opened as a file: reading a directory's descriptor succeeds at first, and the port promises WrongKind.
+/// Rejects a directory. Opening one for reading succeeds, but the `Disk` trait requires `WrongKind`.
 fn no_directory(fd: OwnedFd) -> rustix::io::Result<OwnedFd> {
     match FileType::from_raw_mode(rustix::fs::fstat(&fd)?.st_mode) {
         FileType::Directory => Err(Errno::ISDIR),
@@ -227,20 +227,20 @@ fn open_dir(root: BorrowedFd<'_>, path: &Path) -> rustix::io::Result<OwnedFd> {
     uninterrupted(|| rustix::fs::openat(root, path, flags, Mode::empty()))
 }
 
-/// Whether everything right below the root is on the root's own file system: a mount or a link may lead a partition elsewhere, and a sync
-/// of this one does not reach it.
+/// Whether all entries of the root are on the root's file system. A mount or a symlink may put a partition on
+/// another one, which `syncfs` would miss.
 fn is_whole(root: BorrowedFd<'_>) -> rustix::io::Result<bool> {
     let here = rustix::fs::fstat(root)?.st_dev;
     let fd = open_dir(root, Path::new(""))?;
     for name in Dir::read_from(&fd)? {
         let name = name?;
-        // Where the root is a mount, that one is not on it.
+        // If the root is a mount point, its parent is on another file system.
         if name.file_name() == c".." {
             continue;
         }
         match rustix::fs::statat(&fd, name.file_name(), AtFlags::empty()) {
             Ok(stat) if stat.st_dev != here => return Ok(false),
-            // A link to nowhere.
+            // `NOENT` is a dangling symlink.
             Ok(_) | Err(Errno::NOENT) => {}
             Err(errno) => return Err(errno),
         }
@@ -248,7 +248,7 @@ fn is_whole(root: BorrowedFd<'_>) -> rustix::io::Result<bool> {
     Ok(true)
 }
 
-/// Files and directories by name; names that are not UTF-8, sockets, pipes and devices are nobody's business here.
+/// Lists files and directories, sorted by name. Skips sockets, pipes, devices and names that are not UTF-8.
 fn list_dir(root: BorrowedFd<'_>, path: &Path) -> rustix::io::Result<Vec<Entry>> {
     let mut dir = Dir::new(open_dir(root, path)?)?;
     let mut entries = Vec::new();
@@ -258,14 +258,15 @@ fn list_dir(root: BorrowedFd<'_>, path: &Path) -> rustix::io::Result<Vec<Entry>>
         if text == "." || text == ".." {
             continue;
         }
-        // The root has one for each partition, and nothing more is asked of them. Of links, and on some file systems, the type is not told.
+        // Skip the `stat` for directories, of which the root has one per partition. Symlinks, and entries on
+        // some file systems, do not report the final type.
         if name.file_type() == FileType::Directory {
             entries.push(Entry { name: text.to_string(), kind: EntryKind::Dir });
             continue;
         }
         let stat = match rustix::fs::statat(dir.fd()?, name.file_name(), AtFlags::empty()) {
             Ok(stat) => stat,
-            // Removed since the directory was read, or a link to nowhere.
+            // The entry was removed after the listing, or is a dangling symlink.
             Err(Errno::NOENT) => continue,
             Err(errno) => return Err(errno),
         };
@@ -280,13 +281,13 @@ fn list_dir(root: BorrowedFd<'_>, path: &Path) -> rustix::io::Result<Vec<Entry>>
     Ok(entries)
 }
 
-/// Creates a directory and its missing parents, and syncs the name of each into its own parent.
+/// Creates a directory and its missing parents, and fsyncs the parent of each.
 fn create_durably(dir: &Path) -> io::Result<()> {
     if dir.is_dir() {
         return Ok(());
     }
     let Some(parent) = parent(dir) else {
-        // It is there, and can't be entered: why is what the caller wants to know.
+        // The current directory exists but is inaccessible. Return the reason.
         return std::fs::metadata(dir).map(drop);
     };
     create_durably(parent)?;
@@ -297,7 +298,7 @@ fn create_durably(dir: &Path) -> io::Result<()> {
     std::fs::File::open(parent)?.sync_all()
 }
 
-/// The directory that a directory's name is in; none for the current one, which has no name.
+/// The parent of a directory, or `None` for the current directory.
 fn parent(dir: &Path) -> Option<&Path> {
     let named = dir.parent().filter(|parent| !parent.as_os_str().is_empty());
     let parent = named.unwrap_or(Path::new("."));

@@ -1,4 +1,4 @@
-//! What is particular to a real directory: paths, foreign locks, errors of the kernel.
+//! Tests behaviour specific to a real directory: path checks, locks of other processes, and kernel errors.
 
 use super::{Mode, OFlags, is_whole};
 use crate::tests::directory;
@@ -37,7 +37,7 @@ fn a_rename_may_not_lead_out() {
 #[test]
 fn another_opening_of_the_lock_file_is_seen() {
     on_disk(|rt, dir| async move {
-        // Another broker, as far as the kernel can tell: a descriptor of its own with the lock on it.
+        // To the kernel, a separate descriptor that holds the lock is the same as another broker.
         let file = std::fs::File::create(dir.join(".lock")).unwrap();
         rustix::fs::flock(&file, FlockOperation::NonBlockingLockExclusive).unwrap();
         let error = rt.disk().lock(Path::new(".lock")).await.unwrap_err();
@@ -80,7 +80,7 @@ fn what_is_at_hand_is_opened_like_anything_else() {
         std::fs::write(dir.join("file"), b"abc").unwrap();
         std::fs::create_dir(dir.join("dir")).unwrap();
         let open = async |path: &str, mode: OpenMode| rt.disk().open(Path::new(path), mode).await;
-        // The first time the kernel may have to look, the second time it knows.
+        // The first open may miss the kernel's path cache. The second one hits it.
         for _ in 0..2 {
             for mode in [OpenMode::Read, OpenMode::Write] {
                 assert_eq!(open("file", mode).await.unwrap().read_at(0, 9).await.unwrap(), "abc");

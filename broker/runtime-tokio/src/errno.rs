@@ -1,16 +1,16 @@
-//! The kernel's error numbers as the port's kinds.
+//! Maps the kernel's error numbers to `DiskError`s.
 
 use runtime::{DiskError, DiskErrorKind};
 use rustix::io::Errno;
 use std::path::Path;
 
-/// The port's error for `errno` from the operation `op` on `path` (relative to the data directory).
+/// The error for `errno` from the operation `op` on `path`, which is relative to the data directory.
 pub(crate) fn disk_error(op: &'static str, path: &Path, errno: Errno) -> DiskError {
     DiskError { kind: kind(errno), op, path: path.to_path_buf(), detail: errno.to_string() }
 }
 
-/// The port's error for a sync of `path` that failed with `errno`. It is never a lack of space: what a sync could not
-/// write is lost for whatever reason, and nothing may be tried again on that file.
+/// The error for a failed sync of `path`. It is never `NoSpace`: data that a sync could not write is lost
+/// whatever the cause, so the caller must not retry on that file.
 pub(crate) fn sync_error(path: &Path, errno: Errno) -> DiskError {
     match disk_error("sync", path, errno) {
         error if error.kind == DiskErrorKind::NoSpace => DiskError { kind: DiskErrorKind::Io, ..error },
@@ -18,7 +18,8 @@ pub(crate) fn sync_error(path: &Path, errno: Errno) -> DiskError {
     }
 }
 
-/// The port's error for a read of `path` that failed with `errno`: whatever the device says, it is about what is stored there.
+/// The error for a failed read of `path`. A device error on a read concerns the stored data, so it is
+/// `Unreadable`.
 pub(crate) fn read_error(path: &Path, errno: Errno) -> DiskError {
     match disk_error("read", path, errno) {
         error if error.kind == DiskErrorKind::Io => DiskError { kind: DiskErrorKind::Unreadable, ..error },
@@ -31,16 +32,16 @@ fn kind(errno: Errno) -> DiskErrorKind {
         Errno::NOENT => DiskErrorKind::NotFound,
         Errno::EXIST => DiskErrorKind::AlreadyExists,
         Errno::NOSPC | Errno::DQUOT => DiskErrorKind::NoSpace,
-        // Nothing was written, and there may be room again: what a full disk means too.
+        // As with a full disk, nothing was written and a retry may succeed.
         Errno::MFILE | Errno::NFILE => DiskErrorKind::NoSpace,
-        // Nothing here is opened non-blocking, so only a taken lock says this.
+        // No file is opened non-blocking, so only a held lock causes this error.
         Errno::AGAIN => DiskErrorKind::Locked,
         Errno::NOTEMPTY | Errno::NOTDIR | Errno::ISDIR => DiskErrorKind::WrongKind,
         _ => DiskErrorKind::Io,
     }
 }
 
-/// Repeats a system call until no signal interrupts it.
+/// Retries a system call until no signal interrupts it.
 pub(crate) fn uninterrupted<T>(mut call: impl FnMut() -> rustix::io::Result<T>) -> rustix::io::Result<T> {
     loop {
         match call() {

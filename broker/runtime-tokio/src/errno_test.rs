@@ -1,4 +1,4 @@
-//! A full disk is survived by whoever writes, and by nobody who syncs.
+//! Tests that the same error number maps to different kinds for writes, syncs and reads.
 
 use super::*;
 

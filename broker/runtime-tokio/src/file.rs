@@ -1,4 +1,5 @@
-//! One open file: what runs on a worker and what never does.
+//! An open file. Small writes and cached reads run on the worker thread, and everything that blocks runs on
+//! the blocking pool.
 
 use crate::buffers::{Buffers, Lent};
 use crate::errno::{disk_error, read_error, sync_error, uninterrupted};
@@ -12,10 +13,10 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use tokio::runtime::Handle;
 
-/// Operations on at most so many bytes of page cache run on the worker that asks; larger ones go to the pool.
+/// Maximum size of a write that runs on the calling worker, in bytes. Larger ones go to the blocking pool.
 ///
-/// Handing an append to a blocking thread and back costs 20 to 30 µs of latency and as much processor time.
-/// Microseconds per append, median (99th percentile), on ext4 with two cores (`cargo xtask bench inline-write`):
+/// A round trip to a blocking thread costs 20 to 30 µs of latency and as much CPU time. Microseconds per
+/// append, median (99th percentile), on ext4 with two cores (`cargo xtask bench inline-write`):
 ///
 /// ```text
 ///            on the worker      through the pool
@@ -26,17 +27,17 @@ use tokio::runtime::Handle;
 ///   4 MiB      700  (1000)      900 (10000)
 /// ```
 ///
-/// So the worker always wins; the bound keeps one task from holding it for milliseconds.
+/// The worker is always faster. The limit keeps one task from occupying it for milliseconds.
 const INLINE_BYTES_MAX: usize = 1 << 20;
 
-/// Reads of at most so many bytes are tried on the worker that asks. A consumer's usual megabyte per partition
-/// comes with what is read ahead of it to find its first batch.
+/// Maximum size of a read that is first tried on the calling worker, in bytes. It covers a consumer's usual
+/// megabyte per partition, plus the bytes read before it to find the first batch.
 const INLINE_READ_BYTES_MAX: usize = 2 << 20;
 
 /// Parts per `pwritev`: the kernel's UIO_MAXIOV.
 const PARTS_MAX: usize = 1024;
 
-/// A file of the data directory. Every clone is the same open file.
+/// A file in the data directory. All clones refer to the same open file.
 #[derive(Clone, Debug)]
 pub struct TokioFile {
     open: Arc<Open>,
@@ -51,7 +52,8 @@ struct Open {
 }
 
 impl Drop for Open {
-    /// Closing a removed file frees its blocks, which takes a large segment tens of milliseconds: not here.
+    /// Closes a removed file on a blocking thread, because freeing a large segment's blocks takes tens of
+    /// milliseconds.
     fn drop(&mut self) {
         let removed = rustix::fs::fstat(&self.fd).is_ok_and(|stat| stat.st_nlink == 0);
         if removed && let Ok(last) = rustix::io::fcntl_dupfd_cloexec(&self.fd, 0) {
@@ -90,7 +92,7 @@ impl File for TokioFile {
     async fn write_at(&self, offset: u64, parts: Vec<Bytes>) -> Result<(), DiskError> {
         let bytes: usize = parts.iter().map(Bytes::len).sum();
         if bytes <= INLINE_BYTES_MAX {
-            // What never waits has to let others go first now and then.
+            // This path never blocks, so it must yield to other tasks occasionally.
             tokio::task::coop::consume_budget().await;
             return self.open.write(offset, &parts);
         }
@@ -131,11 +133,11 @@ impl File for TokioFile {
     }
 }
 
-/// What the page cache had of a read.
+/// The result of reading from the page cache only.
 enum Cached {
-    /// All of it, up to where the file ends.
+    /// The complete result, which may end at the end of the file.
     Whole(Bytes),
-    /// The first so many bytes; the rest needs the device.
+    /// The buffer and the number of bytes read. The rest must come from the device.
     Part(Lent, usize),
 }
 
@@ -154,7 +156,7 @@ impl Open {
         Ok(stat.st_mtime as i64 * 1000 + stat.st_mtime_nsec as i64 / 1_000_000)
     }
 
-    /// Data and length: `fdatasync` flushes the inode too when its size changed, either way.
+    /// Syncs data and length. `fdatasync` also flushes the inode if the file has grown or shrunk.
     fn sync(&self) -> Result<(), DiskError> {
         uninterrupted(|| rustix::fs::fdatasync(&self.fd)).map_err(|errno| sync_error(&self.path, errno))
     }
@@ -177,7 +179,7 @@ impl Open {
         Ok(())
     }
 
-    /// Reads what can be had without waiting for the device.
+    /// Reads as much as possible without waiting for the device.
     fn read_cached(&self, offset: u64, len: usize) -> Result<Cached, DiskError> {
         let mut lent = self.buffers.lend(self.bounded(offset, len)?);
         let mut got = 0;
@@ -188,11 +190,11 @@ impl Open {
                 rustix::io::preadv2(self.fd.as_fd(), &mut slice, at, ReadWriteFlags::NOWAIT)
             });
             match read {
-                // Linux 5.9 and 5.10 say so in the midst of a file, too (preadv2(2), BUGS).
+                // Linux 5.9 and 5.10 can return 0 before the end of the file (preadv2(2), BUGS).
                 Ok(0) if at < self.len()? => return Ok(Cached::Part(lent, got)),
                 Ok(0) => break,
                 Ok(read) => got += read,
-                // Not in the page cache, or a file system that can't tell.
+                // The data is not in the page cache, or the file system does not support `NOWAIT`.
                 Err(Errno::AGAIN | Errno::OPNOTSUPP) => return Ok(Cached::Part(lent, got)),
                 Err(errno) => return Err(read_error(&self.path, errno)),
             }
@@ -200,7 +202,7 @@ impl Open {
         Ok(Cached::Whole(lent.freeze(got)))
     }
 
-    /// Reads on, after the first `got` bytes of `lent`, until it is full or the file ends.
+    /// Continues a read after the first `got` bytes, until the buffer is full or the file ends.
     fn read_on(&self, offset: u64, mut lent: Lent, mut got: usize) -> Result<Bytes, DiskError> {
         while got < lent.as_ref().len() {
             let at = offset + got as u64;
@@ -214,8 +216,8 @@ impl Open {
         Ok(lent.freeze(got))
     }
 
-    /// How much of `len` the file can fill: small reads are taken at their word, large ones are not paid for
-    /// before the file has shown its length.
+    /// The buffer size for a read of `len` bytes. A large read is capped at the bytes that the file has, and
+    /// a small one skips that check.
     fn bounded(&self, offset: u64, len: usize) -> Result<usize, DiskError> {
         if len <= 64 << 10 {
             return Ok(len);

@@ -1,4 +1,4 @@
-//! What a kernel calls itself, and how it tells of journals.
+//! Tests the parsing of kernel releases and of ext4's `journal_task`.
 
 use super::*;
 

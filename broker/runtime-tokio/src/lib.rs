@@ -1,20 +1,22 @@
-//! The Runtime in production: tokio's multi-thread runtime, kernel sockets, files under a data directory.
+//! The production `Runtime`: tokio's multi-thread runtime, kernel sockets, and files under a data directory.
 //!
 //! ```text
-//! lib.rs      TokioRuntime: clock, randomness, tasks, and where the other pieces meet
-//! threads.rs  how many threads there are, and the process's entry into the runtime
-//! net.rs      TCP with Nagle's algorithm off
-//! disk.rs     the data directory: names and locks
-//! file.rs     one open file: what runs on a worker and what never does
-//! round.rs    syncing many files at once, by the strategy that measured best
-//! errno.rs    the kernel's error numbers as the port's kinds
-//! counts.rs   what becomes of Events: relaxed counters
-//! process.rs  what the kernel tells of this process
+//! lib.rs            TokioRuntime: clock, randomness and tasks
+//! threads.rs        thread counts, and the entry point into the runtime
+//! net.rs            TCP with Nagle's algorithm off
+//! disk.rs           the data directory: directory operations and locks
+//! file.rs           an open file: inline and blocking I/O
+//! buffers.rs        the buffer pool for large reads
+//! sync_strategy.rs  group commits, with the strategy that measured fastest
+//! file_system.rs    the type of a file system and its guarantees
+//! errno.rs          error numbers as DiskErrors
+//! counters.rs       events as counters
+//! process_stats.rs  the process's resource usage
 //! ```
 //!
-//! Nothing above this crate sees tokio's tasks, timers, sockets or files; clippy refuses them there.
+//! Crates above this one must not use tokio's tasks, timers, sockets or files. Clippy enforces that.
 
-// This is the adapter that the rest of the house is kept away from clocks, files and threads by.
+// This crate is the adapter to real clocks, files and threads, which the other crates must not use directly.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
 
 #[cfg(not(target_os = "linux"))]
@@ -54,7 +56,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
 
-/// The world as the operating system gives it. Every clone is the same world.
+/// The runtime backed by tokio and the operating system. All clones share the same state.
 #[derive(Clone)]
 pub struct TokioRuntime {
     shared: Arc<Shared>,
@@ -65,16 +67,16 @@ pub struct TokioRuntime {
 struct Shared {
     handle: Handle,
     origin: std::time::Instant,
-    /// Milliseconds since the Unix epoch, at the same moment.
+    /// The wall-clock time at `origin`, in milliseconds since the Unix epoch.
     started_ms: i64,
     counts: Counts,
 }
 
 impl TokioRuntime {
-    /// The runtime of the current tokio context, its disk rooted at `data_dir`, which is created (with its
-    /// parents, durably) when it is missing. Fails when it can't be created or opened.
+    /// Creates a runtime on the current tokio context, with its disk rooted at `data_dir`. A missing
+    /// directory is created durably, with its parents. Fails if it cannot be created or opened.
     ///
-    /// Panics outside a tokio runtime with net and time enabled: see [`Threads::run`] for the whole process.
+    /// Panics outside a tokio runtime with I/O and time enabled. [`Threads::run`] sets one up.
     pub fn new(data_dir: &Path) -> io::Result<TokioRuntime> {
         let handle = Handle::current();
         let disk = TokioDisk::root_at(data_dir, handle.clone())?;
@@ -83,7 +85,7 @@ impl TokioRuntime {
         Ok(TokioRuntime { shared: Arc::new(shared), disk, loggers: None })
     }
 
-    /// The same world, in a process that has these loggers.
+    /// Attaches the process's loggers to this runtime.
     pub fn with_loggers(self, loggers: Arc<dyn Loggers>) -> TokioRuntime {
         TokioRuntime { loggers: Some(loggers), ..self }
     }
@@ -112,7 +114,8 @@ impl Runtime for TokioRuntime {
     }
 
     fn boot(&self) -> Option<String> {
-        // Linux only. In a container it is the host's, which is right: so is the page cache.
+        // Linux only. A container sees the host's boot ID, which is correct because it also shares the host's
+        // page cache.
         let id = std::fs::read_to_string("/proc/sys/kernel/random/boot_id").ok()?;
         Some(id.trim().to_owned()).filter(|id| !id.is_empty())
     }
@@ -190,17 +193,17 @@ impl<T> Future for TokioTask<T> {
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
         Pin::new(&mut self.0).poll(cx).map(|joined| match joined {
             Ok(output) => Ok(output),
-            // Binaries abort on panic; a test's harness unwinds, and there the panic goes on to the waiter.
+            // Binaries abort on a panic. Tests unwind, so propagate the panic to the awaiting task.
             Err(error) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),
             Err(_) => Err(Aborted),
         })
     }
 }
 
-/// The kernel's own generator, 32 draws per system call.
+/// Buffered output of the kernel's random number generator, 32 values per system call.
 ///
-/// Ids that must not collide between clusters and secrets that must not be guessed come out of `draw`, so it is
-/// a cryptographic generator; and the kernel has one, so no generator is kept here, and no crate for one.
+/// `draw` produces cluster IDs that must not collide and secrets that must not be guessable, so it needs a
+/// cryptographic generator. Using the kernel's avoids a dependency.
 struct Draws {
     block: [u8; 256],
     used: usize,

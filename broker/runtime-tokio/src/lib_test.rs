@@ -1,11 +1,11 @@
-//! The conformance suite on the machine's own file system and loopback, and the place where it is.
+//! Runs the conformance suite on the real file system and loopback, and provides the test directory.
 
 use super::*;
 use std::env::current_exe;
 use tempfile::TempDir;
 
-/// A directory on the file system that the build is on, and no temporary one: that may be memory, where a sync has
-/// nothing to prove. Removed when dropped.
+/// A directory on the build's file system, removed on drop. The system's temporary directory may be in
+/// memory, where an fsync tests nothing.
 pub(crate) fn directory() -> TempDir {
     let test = current_exe().unwrap();
     tempfile::tempdir_in(test.parent().expect("cargo's folder of tests")).unwrap()

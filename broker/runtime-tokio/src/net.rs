@@ -1,4 +1,4 @@
-//! TCP as the port wants it: Nagle's algorithm off, halves that different tasks own.
+//! TCP streams and listeners, with Nagle's algorithm off and halves that different tasks can own.
 
 use runtime::{Listener, Stream};
 use std::io::{self, IoSlice};
@@ -28,7 +28,7 @@ pub struct TokioStream(TcpStream);
 pub struct TokioListener(TcpListener);
 
 impl TokioStream {
-    /// Connects to `addr`; as long as the kernel tries.
+    /// Connects to `addr`, with only the kernel's own timeout.
     pub(crate) async fn connect(addr: SocketAddr) -> io::Result<TokioStream> {
         let stream = TcpStream::connect(addr).await?;
         stream.set_nodelay(true)?;

@@ -1,13 +1,13 @@
-//! What the kernel tells of this process.
+//! Reads this process's resource usage from the kernel.
 
 use crate::descriptors_max;
 use runtime::Process;
 
-/// Reads `/proc/self`; `None` where there is none.
+/// Reads `/proc/self`. Returns `None` if that is not available.
 pub(crate) fn read(started_ms: i64) -> Option<Process> {
     let pages: u64 = std::fs::read_to_string("/proc/self/statm").ok()?.split(' ').nth(1)?.parse().ok()?;
     let used = rustix::time::clock_gettime(rustix::time::ClockId::ProcessCPUTime);
-    // The directory that is being read is open as well.
+    // Do not count the descriptor that is used for this listing.
     let descriptors = std::fs::read_dir("/proc/self/fd").ok()?.count().saturating_sub(1);
     Some(Process {
         resident_bytes: pages * rustix::param::page_size() as u64,

@@ -1,4 +1,4 @@
-//! Syncing many files as one round, by the strategy that measured best for their number.
+//! Group commit: syncs many files together, with the strategy that measured fastest for their number.
 
 use crate::errno::{disk_error, sync_error};
 use crate::file::TokioFile;
@@ -10,56 +10,59 @@ use std::path::Path;
 use std::sync::Arc;
 use tokio::runtime::Handle;
 
-/// A way to sync a round of files.
+/// A strategy for syncing the files of a group commit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Strategy {
-    /// `fdatasync` of one file after the other, on one blocking thread.
+    /// Sequential `fdatasync` calls on one blocking thread.
     InTurn,
-    /// `fdatasync` on so many blocking threads at once.
+    /// Parallel `fdatasync` calls on this many blocking threads.
     AtOnce(usize),
-    /// `syncfs` of the data directory's file system, and `fdatasync` of what a link has led to another one.
+    /// `syncfs` on the data directory's file system, and `fdatasync` for files that a symlink puts on another
+    /// one.
     ///
-    /// Since Linux 5.8 it fails when the writeback of any inode has failed; which one is unknown, which is just what a
-    /// round's all-or-nothing needs. It also waits for data that others wrote to the same file system.
+    /// Since Linux 5.8, `syncfs` fails if the writeback of any inode has failed. It does not say which, and
+    /// an all-or-nothing group commit does not need to know. It also waits for data that other processes
+    /// wrote to the same file system.
     ///
-    /// Whom the kernel tells of a failure is decided by the descriptor. A file system has one `errseq_t`: the last
-    /// error, a counter, and whether anybody has seen it. A descriptor remembers the value from when it was opened,
-    /// `syncfs` reports an error if the value has changed since, and remembers the new one: each descriptor is told
-    /// of each error once, whoever was told before. But one that is opened after an error that somebody has seen
-    /// starts from there, and is never told. A segment opened a moment ago would so miss that older pages of its
-    /// neighbour are lost, because a process beside us has called `syncfs` in between. Therefore every round uses one
-    /// descriptor, the data directory's, which is opened before anything is written. An error of long ago fails the
-    /// first round after it, which is the safe side.
+    /// Error reporting depends on the descriptor. A file system has one `errseq_t`, which holds the last
+    /// error, a counter and a "seen" flag. A descriptor samples the value when it is opened. `syncfs` reports
+    /// an error if the value has changed since, and updates the sample, so each descriptor sees each error
+    /// once, regardless of other descriptors. However, a descriptor opened after an error was seen never
+    /// reports it. If another process had called `syncfs` in between, a newly opened segment would miss the
+    /// loss of another segment's older pages. Every group commit therefore uses the data directory's
+    /// descriptor, which is opened before any write. An old error then fails the next group commit, which is
+    /// safe.
     ///
-    /// `fdatasync` goes by a value of each file, kept likewise by its descriptors, which the log keeps open from the
-    /// first write to the sync.
+    /// `fdatasync` uses a per-file `errseq_t` in the same way, and the log keeps each descriptor open from
+    /// the first write until the sync.
     FileSystem,
 }
 
-/// From so many files on, `syncfs` saves more than asking the kernel whether it is safe costs.
+/// Minimum number of files for which `syncfs` saves more than the check of the dirty page cache costs.
 const FILE_SYSTEM_FROM: usize = 128;
 
-/// Foreign dirty bytes per file of the round at which `syncfs` stops paying: it saves about 20 µs a file, in
-/// which this device writes about 16 KiB.
+/// Dirty bytes of other writers, per file of the group commit, above which `syncfs` is slower. It saves about
+/// 20 µs per file, in which the measured device writes about 16 KiB.
 const DIRTY_PER_FILE: u64 = 16 << 10;
 
 impl Strategy {
-    /// What measured best for a round of `files` while `dirty_bytes` of the whole machine's page cache wait for
-    /// their writeback.
+    /// The fastest measured strategy for `files` files, given the dirty bytes in the machine's page cache.
     ///
-    /// Milliseconds per round, median, on ext4 without a journal, virtio, two cores, 4 KiB appended to each file
-    /// first; in brackets beside somebody who dirties the page cache flat out (`cargo xtask bench sync-many`):
+    /// Median milliseconds per group commit, on ext4 without a journal, virtio and two cores, after appending
+    /// 4 KiB to each file. The values in parentheses are with another process dirtying the page cache at full
+    /// speed (`cargo xtask bench sync-many`):
     ///
     /// ```text
-    ///  files      in turn   16 at once   64 at once        syncfs
-    ///      1   0.19  (0.2)   0.19 (0.2)   0.19 (0.2)   0.20   (0.7)
-    ///      8   1.4   (1.7)   0.47 (0.9)   0.47 (0.8)   0.40   (2.2)
-    ///     64  10.9  (21)     2.9  (4.8)   2.9  (5.5)   1.6  (220)
-    ///    256  48    (57)    11   (18)     9.2 (13)     4.7  (206)
-    ///   1000 185   (174)    47   (63)    39   (46)    17.5  (205)
+    /// files   sequential   16 threads   64 threads        syncfs
+    ///     1   0.19  (0.2)   0.19 (0.2)   0.19 (0.2)   0.20   (0.7)
+    ///     8   1.4   (1.7)   0.47 (0.9)   0.47 (0.8)   0.40   (2.2)
+    ///    64  10.9  (21)     2.9  (4.8)   2.9  (5.5)   1.6  (220)
+    ///   256  48    (57)    11   (18)     9.2 (13)     4.7  (206)
+    ///  1000 185   (174)    47   (63)    39   (46)    17.5  (205)
     /// ```
     ///
-    /// `syncfs` halves large rounds and ruins them in bad company, so it is taken only where little is dirty.
+    /// `syncfs` halves the time for many files, but is far slower beside a busy writer. It is therefore used
+    /// only when little is dirty.
     pub fn for_round(files: usize, dirty_bytes: impl FnOnce() -> u64) -> Strategy {
         match files {
             0 | 1 => Strategy::InTurn,
@@ -70,7 +73,7 @@ impl Strategy {
     }
 }
 
-/// How much of the machine's page cache is dirty or being written back. Everything, when the kernel won't say.
+/// Bytes of the machine's page cache that are dirty or under writeback, or `u64::MAX` if that is unknown.
 pub(crate) fn dirty_bytes() -> u64 {
     std::fs::read_to_string("/proc/meminfo").map_or(u64::MAX, |text| dirty_in(&text))
 }
@@ -86,8 +89,8 @@ fn dirty_in(meminfo: &str) -> u64 {
     }
 }
 
-/// Syncs `files` by `strategy`, `root` being the data directory, opened before any of them was written to. An error is
-/// the whole round's: what it synced besides does not count.
+/// Syncs `files` with `strategy`. `root` is the data directory, opened before any of them was written. After
+/// an error, the sync counts as failed for every file.
 pub(crate) async fn sync_with(
     strategy: Strategy,
     files: Vec<TokioFile>,

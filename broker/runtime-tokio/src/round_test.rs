@@ -1,4 +1,4 @@
-//! Which strategy a round gets, and that each of them syncs.
+//! Tests the choice of sync strategy, and that each strategy succeeds and reports errors.
 
 use super::*;
 use crate::Threads;
@@ -56,8 +56,8 @@ fn one_failed_file_fails_the_round() {
     Threads::default()
         .run(dir.path(), |rt| async move {
             let good = rt.disk().open(Path::new("good"), OpenMode::CreateNew).await.unwrap();
-            // A pipe's end can be written but not synced: EINVAL. Nor is it on the data directory's file system, so
-            // that a sync of that does not pass over it.
+            // Syncing a pipe fails with EINVAL. It is not on the data directory's file system, so the
+            // `syncfs` strategy syncs it individually too.
             let (_reader, writer) = rustix::pipe::pipe().unwrap();
             let bad = TokioFile::new(writer, Path::new("bad"), Handle::current(), Buffers::default());
             for strategy in [Strategy::InTurn, Strategy::AtOnce(4), Strategy::FileSystem] {

@@ -1,4 +1,4 @@
-//! How many threads the process has, and its entry into the runtime.
+//! The process's thread counts, and its entry point into the runtime.
 
 use crate::TokioRuntime;
 use std::future::Future;
@@ -10,10 +10,10 @@ use tokio::task::JoinHandle;
 /// The threads of one broker process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Threads {
-    /// Workers that run tasks. 0: as many as there are cores.
+    /// Number of worker threads that run tasks. 0 means one per core.
     pub workers: usize,
-    /// At most so many threads for what blocks: syncs, reads that miss the page cache, names. Further work
-    /// waits its turn. Idle ones end after ten seconds.
+    /// Maximum number of threads for blocking calls: fsyncs, reads that miss the page cache, and directory
+    /// operations. Further calls are queued. An idle thread exits after ten seconds.
     pub blocking_max: usize,
 }
 
@@ -24,9 +24,9 @@ impl Default for Threads {
 }
 
 impl Threads {
-    /// Builds the runtime over `data_dir` (created when missing) and runs `main` to its end on the calling
-    /// thread. What `main` left running is dropped at its next suspension point; disk operations already handed
-    /// to a blocking thread are given a second to finish.
+    /// Builds the runtime on `data_dir`, which is created if missing, and runs `main` to completion on the
+    /// calling thread. Remaining tasks are dropped at their next suspension point. Disk operations that are
+    /// already on a blocking thread get one second to finish.
     pub fn run<F>(self, data_dir: &Path, main: impl FnOnce(TokioRuntime) -> F) -> io::Result<F::Output>
     where
         F: Future,
@@ -48,28 +48,28 @@ impl Threads {
     }
 }
 
-/// The output of a call that was handed to a blocking thread.
+/// Awaits a call on a blocking thread.
 pub(crate) async fn done<T>(call: JoinHandle<T>) -> T {
     match call.await {
         Ok(output) => output,
         Err(error) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),
-        // The runtime is shutting down: it took no more calls, and will not poll this task again.
+        // The runtime is shutting down. It rejected the call and will not poll this task again.
         Err(_) => std::future::pending().await,
     }
 }
 
-/// Raises the soft limit of open files to the hard one: the soft one is often 1,024, for the sake of programs that
-/// use `select`, and a broker has a descriptor for every connection and every active segment.
+/// Raises the soft limit on open files to the hard limit. The soft limit is often 1,024 for the sake of
+/// `select`, but a broker needs a descriptor for every connection and every active segment.
 fn raise_descriptor_limit() {
     use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
     let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
     if current != maximum {
-        // What is refused stays as it was.
+        // If this fails, the old limit remains.
         let _ = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum });
     }
 }
 
-/// How many files, sockets included, the process may have open: [`Threads::run`] has raised it as far as it goes.
+/// The limit on open files, including sockets. [`Threads::run`] has raised it as far as possible.
 pub fn descriptors_max() -> u64 {
     rustix::process::getrlimit(rustix::process::Resource::Nofile).current.unwrap_or(u64::MAX)
 }

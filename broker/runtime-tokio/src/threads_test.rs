@@ -1,4 +1,4 @@
-//! An orderly end while tasks still use the disk.
+//! Tests shutting down the runtime while tasks still use the disk.
 
 use super::*;
 use crate::tests::directory;

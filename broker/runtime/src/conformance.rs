@@ -1,11 +1,11 @@
-//! The suite that every Runtime passes: the traits' contract in executable form.
+//! The conformance suite that every `Runtime` implementation must pass.
 //!
-//! A runtime's own test hands it a fresh runtime with an empty data directory and runs [`all`], or one check
-//! after the other by name ([`CHECKS`], [`one`]) so that it can tell which one failed. A check panics with what
-//! it saw. Checks don't disturb each other: each works in a directory of its own and on ports that it was given
-//! by asking for port 0 at 127.0.0.1, which every runtime understands as "this process".
+//! An implementation's test passes a fresh runtime with an empty data directory to [`all`], or runs the
+//! checks one by one ([`CHECKS`], [`one`]) to report which one failed. A failing check panics. Checks are
+//! independent: each uses its own directory, and binds port 0 on 127.0.0.1, which every runtime treats as the
+//! local process.
 //!
-//! Waiting is bounded: whatever must happen is given [`PATIENCE`] of the runtime's own time.
+//! Every wait is bounded by [`HANG_TIMEOUT`], measured on the runtime's own clock.
 
 mod bytes;
 mod clock;
@@ -23,7 +23,7 @@ use std::pin::{Pin, pin};
 use std::task::Poll;
 use std::time::Duration;
 
-/// How long something that must happen may take before the suite calls it hung.
+/// Time after which the suite considers an operation hung.
 pub const PATIENCE: Duration = Duration::from_secs(30);
 
 macro_rules! checks {
@@ -32,7 +32,7 @@ macro_rules! checks {
         pub const CHECKS: &[&str] =
             &[$($(concat!(stringify!($module), "::", stringify!($check))),+),+];
 
-        /// Runs the check called `name`. Panics when it fails, hangs, or does not exist.
+        /// Runs the check called `name`. Panics if it fails, hangs or does not exist.
         pub async fn one<R: Runtime>(rt: &R, name: &str) {
             let check: Pin<Box<dyn Future<Output = ()> + Send + '_>> = match name {
                 $($(concat!(stringify!($module), "::", stringify!($check)) => Box::pin($module::$check(rt)),)+)+
@@ -124,14 +124,14 @@ checks! {
         writes_go_on_while_a_sync_runs;
 }
 
-/// Runs every check, one after the other, on a runtime whose data directory is empty.
+/// Runs all checks in order. The runtime's data directory must be empty.
 pub async fn all<R: Runtime>(rt: &R) {
     for name in CHECKS {
         one(rt, name).await;
     }
 }
 
-/// `future`'s output, or `None` when it takes longer than `patience`.
+/// The output of `future`, or `None` if it takes longer than `timeout`.
 async fn within<R: Runtime, F: Future>(rt: &R, patience: Duration, future: F) -> Option<F::Output> {
     let mut future = pin!(future);
     let mut too_late = pin!(rt.sleep_until(rt.now() + patience));
@@ -152,7 +152,7 @@ async fn pause<R: Runtime>(rt: &R, ms: u64) {
 struct Corner(PathBuf);
 
 impl Corner {
-    /// Creates the directory. Panics when it exists: the suite wants an empty disk.
+    /// Creates the directory. Panics if it exists, because the suite needs an empty data directory.
     async fn new<R: Runtime>(rt: &R, name: &str) -> Corner {
         let made = rt.disk().create_dir(Path::new(name)).await;
         made.unwrap_or_else(|error| panic!("the suite wants an empty data directory: {error}"));
@@ -173,14 +173,14 @@ impl Corner {
     }
 }
 
-/// The whole content of a file, by its handle.
+/// Reads the whole content of an open file.
 async fn content<F: File>(file: &F) -> Vec<u8> {
     let len = file.len().await.expect("a file has a length");
     let len = usize::try_from(len).expect("the suite's files are small");
     file.read_at(0, len).await.expect("a file can be read").to_vec()
 }
 
-/// The kind of the error that `result` must be.
+/// The kind of the error in `result`. Panics if the operation succeeded.
 fn refused<T>(result: Result<T, DiskError>, what: &str) -> DiskErrorKind {
     match result {
         Ok(_) => panic!("{what} succeeded"),

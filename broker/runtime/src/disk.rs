@@ -1,56 +1,58 @@
-//! The data directory, and the crash contract that every line of `log` is written against.
+//! The traits for the data directory, and the crash contract that `log` is written against.
 //!
 //! # The crash contract
 //!
-//! * A write is visible to every reader at once and durable only after a successful `sync` of that file. Until
-//!   then a crash may keep it, drop it, tear it (by 512-byte sector), reorder it against other writes, or keep
-//!   the file's new length without the data (the gap reads as zeros, or as whatever was there before).
-//! * `set_len`, creation, `remove_file`, `remove_dir` and `rename` obey the same rule. They are durable only
-//!   after `sync` of the file (its data and length) *and* `sync_dir` of the parent (its name), or a `sync_all` that says so. Truncated data
-//!   may come back. A rename within one directory is atomic: after a crash either name, never a mixture of the
-//!   two files and, if the target existed and both files were synced, never neither.
-//! * A kill of the process (not of the machine) loses nothing that was written. Of a write that it cuts short there is the beginning, up
-//!   to any byte. A power loss is a crash.
-//! * **After a failed `sync` nothing written to that file since its last good one may be trusted**, though it
-//!   reads back fine and a second `sync` may succeed. There is no retry on that file: the directory is fenced,
-//!   the recovery of the next start rewrites the suffix to a new file, and nothing is appended to the old one.
-//! * **Read back is not durable.** What recovery finds after a kill may live in the page cache only: it counts
-//!   as durable once it has been synced in this incarnation.
-//! * Reads may return corrupt bytes or fail, once or each time; writes may hit a full disk, having written any part of what
-//!   was asked; any call may take seconds.
-//! * Dropping the future of an operation does not undo it: it may have happened, not have happened, or happen
-//!   later, while the process lives. Whoever must know awaits it.
+//! * A write is visible to all readers immediately, but is durable only after a successful `sync` of that
+//!   file. Until then, a crash may keep it, drop it, tear it at a 512-byte sector, reorder it with other
+//!   writes, or keep the new file length without the data. Such a gap reads as zeros or as stale data.
+//! * The same applies to `set_len`, creation, `remove_file`, `remove_dir` and `rename`. They are durable only
+//!   after `sync` of the file (data and length) *and* `sync_dir` of the parent (name), or after a `sync_all`
+//!   that returned true. Truncated data may reappear. A rename within one directory is atomic: after a crash
+//!   the file has one of the two names, and is never a mixture of both files. If the target existed and both
+//!   files were synced, the target is never missing.
+//! * Killing the process loses no completed write. An interrupted write leaves a prefix of any length. A
+//!   power loss is a crash.
+//! * **After a failed `sync`, no data written to that file since its last successful `sync` can be trusted**,
+//!   even if it reads back correctly and a second `sync` succeeds. The caller must not retry on that file.
+//!   The log directory goes offline, recovery at the next start copies the suffix to a new file, and nothing
+//!   is appended to the old one.
+//! * **Readable does not mean durable.** Data that recovery finds after a kill may be only in the page cache.
+//!   It counts as durable once this incarnation has synced it.
+//! * Reads may return corrupt bytes or fail, once or every time. Writes may fail on a full disk after writing
+//!   any part of the data. Any call may take seconds.
+//! * Dropping an operation's future does not cancel it. It may have happened, may never happen, or may happen
+//!   later while the process lives. A caller that needs to know must await it.
 //!
-//! Paths are relative to the data directory and may not leave it (no `..`, no absolute path: implementations
-//! assert). All handles stay usable after their file was renamed or removed, as on Unix.
+//! Paths are relative to the data directory and must stay inside it. Implementations assert that a path is
+//! not absolute and has no `..`. As on Unix, a handle stays usable after its file is renamed or removed.
 
 use bytes::Bytes;
 use std::fmt;
 use std::future::Future;
 use std::path::{Path, PathBuf};
 
-/// A directory tree that survives the process. Cheap to clone.
+/// A persistent directory tree. Cheap to clone.
 pub trait Disk: Clone + Send + Sync + 'static {
     /// An open file.
     type File: File;
-    /// Proof that no other process has the directory open; released when dropped, or when the process dies.
+    /// An exclusive lock on the directory, released on drop or when the process exits.
     type Lock: Send + Sync + 'static;
 
     /// Opens a file. Its parent must exist.
     fn open(&self, path: &Path, mode: OpenMode)
     -> impl Future<Output = Result<Self::File, DiskError>> + Send;
 
-    /// Takes the exclusive lock kept in the file `path`, creating that file when it is missing.
-    /// `DiskErrorKind::Locked` when another process holds it.
+    /// Takes the exclusive lock on the file `path`, creating the file if it is missing. Fails with
+    /// `DiskErrorKind::Locked` if another process holds the lock.
     fn lock(&self, path: &Path) -> impl Future<Output = Result<Self::Lock, DiskError>> + Send;
 
-    /// Creates a directory. `AlreadyExists` when something has that name. Its parent must exist.
+    /// Creates a directory, whose parent must exist. Fails with `AlreadyExists` if the name is in use.
     fn create_dir(&self, path: &Path) -> impl Future<Output = Result<(), DiskError>> + Send;
 
-    /// The entries of a directory, sorted by name. `path` may be empty: the root.
+    /// The entries of a directory, sorted by name. An empty `path` is the root.
     fn list(&self, path: &Path) -> impl Future<Output = Result<Vec<Entry>, DiskError>> + Send;
 
-    /// Renames a file or directory, replacing a file of the new name.
+    /// Renames a file or directory, replacing an existing file of the new name.
     fn rename(&self, from: &Path, to: &Path) -> impl Future<Output = Result<(), DiskError>> + Send;
 
     /// Removes a file.
@@ -59,46 +61,47 @@ pub trait Disk: Clone + Send + Sync + 'static {
     /// Removes an empty directory.
     fn remove_dir(&self, path: &Path) -> impl Future<Output = Result<(), DiskError>> + Send;
 
-    /// Makes the names in a directory durable. `path` may be empty: the root.
+    /// Makes a directory's entries durable. An empty `path` is the root.
     fn sync_dir(&self, path: &Path) -> impl Future<Output = Result<(), DiskError>> + Send;
 
-    /// Syncs several files as one round, the cheapest way the platform has. All or nothing: an error means
-    /// that every file of the round counts as failed.
+    /// Syncs several files as one group commit, in the cheapest way that the platform offers. After an error,
+    /// the sync counts as failed for every file.
     fn sync_many(&self, files: Vec<Self::File>) -> impl Future<Output = Result<(), DiskError>> + Send;
 
-    /// Makes everything durable that has been written to the tree, names and files, whoever wrote it. `false` where the platform can't do that
-    /// in one go, where too much would have to be waited for, or when it has failed: nothing is promised then, and whoever needs it syncs
-    /// what he needs. What an earlier sync has failed to write it does not bring back.
+    /// Makes all files and names in the tree durable, whichever process wrote them. Returns `false` if the
+    /// platform cannot do that in one call, if it would take too long, or if it failed. Nothing is guaranteed
+    /// then, and the caller must sync files individually. It does not restore data that an earlier failed
+    /// sync has lost.
     fn sync_all(&self) -> impl Future<Output = bool> + Send;
 
-    /// Bytes that may still be written, as far as the platform knows: what others write, a quota or a file that gives back
-    /// what it held may prove it wrong the next moment.
+    /// Free space in bytes, as the platform reports it. This is an estimate: other writers, quotas and
+    /// deleted files can change it at any time.
     fn free(&self) -> impl Future<Output = Result<u64, DiskError>> + Send;
 
-    /// Bytes that there are, free or not; `u64::MAX` where nobody knows.
+    /// Total capacity in bytes, or `u64::MAX` if it is unknown.
     fn size(&self) -> impl Future<Output = Result<u64, DiskError>> + Send {
         std::future::ready(Ok(u64::MAX))
     }
 }
 
-/// An open file. Cheap to clone; every clone is the same file.
+/// An open file. Cheap to clone, and all clones refer to the same file.
 #[allow(clippy::len_without_is_empty)]
 pub trait File: Clone + Send + Sync + 'static {
-    /// Writes the parts one after the other from `offset` on, growing the file as needed. On an error any part
-    /// of them may have been written.
+    /// Writes the parts consecutively starting at `offset`, and extends the file as needed. After an error,
+    /// any part of the data may have been written.
     fn write_at(&self, offset: u64, parts: Vec<Bytes>) -> impl Future<Output = Result<(), DiskError>> + Send;
 
-    /// Reads up to `len` bytes from `offset` on; fewer only where the file ends.
+    /// Reads `len` bytes starting at `offset`, or fewer if the file ends first.
     fn read_at(&self, offset: u64, len: usize) -> impl Future<Output = Result<Bytes, DiskError>> + Send;
 
     /// The file's length in bytes.
     fn len(&self) -> impl Future<Output = Result<u64, DiskError>> + Send;
 
-    /// When the file was written to last, by the wall clock, in milliseconds since the epoch. Copied with nothing: a
-    /// file that takes another's place has a time of its own. After a crash, any time of its life.
+    /// The wall-clock time of the last write, in milliseconds since the Unix epoch. A file that replaces
+    /// another does not inherit its time. After a crash, it may be any time in the file's life.
     fn modified(&self) -> impl Future<Output = Result<i64, DiskError>> + Send;
 
-    /// Truncates or extends (with zeros).
+    /// Truncates the file, or extends it with zeros.
     fn set_len(&self, len: u64) -> impl Future<Output = Result<(), DiskError>> + Send;
 
     /// Makes the file's data and length durable. See the crash contract for what a failure means.
@@ -108,17 +111,17 @@ pub trait File: Clone + Send + Sync + 'static {
 /// How to open a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OpenMode {
-    /// Reading only. `NotFound` when it is missing.
+    /// Read-only. Fails with `NotFound` if the file is missing.
     Read,
-    /// Reading and writing. `NotFound` when it is missing.
+    /// Read and write. Fails with `NotFound` if the file is missing.
     Write,
-    /// Reading and writing a file that must not exist yet. `AlreadyExists` otherwise.
+    /// Read and write a new file. Fails with `AlreadyExists` if it exists.
     CreateNew,
-    /// Reading and writing; created when missing, emptied when not.
+    /// Read and write. Creates the file if it is missing, and empties it otherwise.
     Truncate,
 }
 
-/// One name in a directory.
+/// A directory entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Entry {
     /// The last component of its path.
@@ -127,7 +130,7 @@ pub struct Entry {
     pub kind: EntryKind,
 }
 
-/// What a name stands for.
+/// The type of a directory entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum EntryKind {
     /// A regular file of `len` bytes.
@@ -142,33 +145,33 @@ pub enum EntryKind {
 /// A disk operation failed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DiskError {
-    /// What went wrong, as far as callers may care.
+    /// The category of the failure.
     pub kind: DiskErrorKind,
-    /// The operation, for people: `write`, `sync`.
+    /// The operation's name for messages, for example `write` or `sync`.
     pub op: &'static str,
-    /// What it was about, relative to the data directory.
+    /// The affected path, relative to the data directory.
     pub path: PathBuf,
-    /// The platform's own words.
+    /// The platform's error message.
     pub detail: String,
 }
 
-/// The failures that callers tell apart.
+/// The categories of failure that callers distinguish.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DiskErrorKind {
     /// No such file or directory.
     NotFound,
-    /// The name is taken.
+    /// The name is already in use.
     AlreadyExists,
-    /// The disk, a quota, or the table of open files is full: there may be room later. No sync fails with this: what
-    /// it could not write is lost.
+    /// The disk, a quota or the file descriptor table is full, so a retry may succeed. A sync never fails
+    /// with this kind, because the data that it could not write is lost.
     NoSpace,
     /// Another process holds the lock.
     Locked,
-    /// The directory is not empty, or a file was met where a directory should be.
+    /// The directory is not empty, or a file was found where a directory was expected.
     WrongKind,
-    /// The device does not give back what is stored there. The rest of it may be sound.
+    /// The device cannot read the requested data. Other data on it may be intact.
     Unreadable,
-    /// Anything else: the device failed, or permission was refused.
+    /// Any other failure, such as a device error or a denied permission.
     Io,
 }
 

@@ -1,258 +1,261 @@
-//! What happened, as one closed enum.
+//! The events that a broker process reports, as one closed enum.
 //!
-//! Metrics, traces, probes, the simulator's checkers and its trace hash have no other source. An event states a
-//! fact after it became true, carries values of `model` only, and is cheap enough to leave on in production.
+//! Events are the only source for metrics, traces, probes, and the simulator's checkers and trace hash. An
+//! event is reported after the fact, carries only `model` types, and is cheap enough to leave enabled in
+//! production.
 
 use model::{BrokerEpoch, BrokerId, DurableEnd, LeaderEpoch, LogEnd, Offset, PartitionEpoch, PartitionKey};
 
-/// A fact about one broker process.
+/// An event in one broker process.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Event {
-    /// The process serves clients from now on.
+    /// The process started serving clients.
     Started {
-        /// Its id.
+        /// The node ID.
         broker: BrokerId,
-        /// Its registration; -1 where it is no broker.
+        /// The broker epoch, or -1 if the node is not a broker.
         epoch: BrokerEpoch,
     },
-    /// The process has stopped in order: everything synced, the clean-shutdown file written.
+    /// The process shut down cleanly: all logs are fsynced and the clean-shutdown file is written.
     Stopped {
-        /// Its id.
+        /// The node ID.
         broker: BrokerId,
     },
     /// A log was opened and recovered.
     Recovered {
-        /// Whose log.
+        /// The log's partition.
         partition: PartitionKey,
-        /// First offset kept.
+        /// The log start offset after recovery.
         start: Offset,
-        /// One past the last offset kept.
+        /// The log end offset after recovery.
         end: LogEnd,
-        /// Bytes cut off behind the last whole batch.
+        /// Bytes truncated after the last complete batch.
         truncated_bytes: u64,
-        /// Whether it needed no recovery: it is new, or it was shut down cleanly.
+        /// Whether the log needed no recovery, because it is new or was shut down cleanly.
         clean: bool,
     },
-    /// This broker has no replica of a partition any more: its log is set aside, durably. If it gets one again, that begins anew.
+    /// This broker no longer hosts a replica of a partition, and has durably renamed its log for deletion. A
+    /// later replica of the partition starts empty.
     Left {
-        /// Of what.
+        /// The partition.
         partition: PartitionKey,
     },
-    /// This process became leader of a partition (or of the metadata quorum, for its partition).
+    /// This process became the leader of a partition or of the metadata quorum.
     BecameLeader {
-        /// Of what.
+        /// The partition.
         partition: PartitionKey,
-        /// In which epoch.
+        /// The leader epoch.
         epoch: LeaderEpoch,
     },
-    /// This process follows the leader of a partition or of the metadata quorum.
+    /// This process became a follower of a partition or of the metadata quorum.
     BecameFollower {
-        /// Of what.
+        /// The partition.
         partition: PartitionKey,
-        /// In which epoch.
+        /// The leader epoch.
         epoch: LeaderEpoch,
-        /// Whom.
+        /// The leader.
         leader: BrokerId,
     },
-    /// The leader of a partition learnt who is in sync: everything that it commits from here on is on all of them.
+    /// A partition leader applied a new ISR. Every record that it commits from now on is on all of these
+    /// replicas.
     InSync {
-        /// Of what.
+        /// The partition.
         partition: PartitionKey,
-        /// In which epoch.
+        /// The leader epoch.
         epoch: LeaderEpoch,
-        /// As of which epoch of the partition.
+        /// The partition epoch of this ISR.
         partition_epoch: PartitionEpoch,
-        /// The in-sync replicas, itself included, ascending.
+        /// The in-sync replicas, including the leader, sorted by ID.
         members: Vec<BrokerId>,
     },
-    /// A vote of this process is durable.
+    /// This process persisted a vote.
     Voted {
-        /// In whose quorum.
+        /// The quorum's partition.
         partition: PartitionKey,
-        /// In which epoch.
+        /// The epoch of the election.
         epoch: LeaderEpoch,
-        /// For whom.
+        /// The candidate that got the vote.
         candidate: BrokerId,
     },
-    /// This process gave up its leadership.
+    /// This process resigned as leader.
     Resigned {
-        /// Of what.
+        /// The partition.
         partition: PartitionKey,
-        /// In which epoch it led.
+        /// The epoch that it led.
         epoch: LeaderEpoch,
     },
-    /// A log was cut: another leader's records come there.
+    /// A log was truncated because it diverged from the leader's.
     Truncated {
-        /// Where.
+        /// The log's partition.
         partition: PartitionKey,
-        /// One past the last record left.
+        /// The log end offset after the truncation.
         end: LogEnd,
     },
-    /// A snapshot of what is committed was written: whole, and durable.
+    /// A snapshot of committed records is complete and durable.
     SnapshotTaken {
-        /// Of what.
+        /// The snapshot's partition.
         partition: PartitionKey,
-        /// One past the last record that it stands for.
+        /// One past the last record that it covers.
         end: Offset,
         /// That record's epoch.
         epoch: LeaderEpoch,
     },
-    /// A log was replaced by a snapshot: it begins, empty, where that ends.
+    /// A log was replaced by a snapshot. It is now empty and starts at the snapshot's end.
     SnapshotInstalled {
-        /// Whose log.
+        /// The log's partition.
         partition: PartitionKey,
-        /// Where it begins.
+        /// The snapshot's end, which is the new log start offset.
         end: Offset,
-        /// The epoch of the record before.
+        /// The epoch of the last record in the snapshot.
         epoch: LeaderEpoch,
     },
-    /// The first records of a log were removed.
+    /// A log's start offset advanced.
     Trimmed {
-        /// Of which log.
+        /// The log's partition.
         partition: PartitionKey,
-        /// The first offset left.
+        /// The new log start offset.
         start: Offset,
     },
     /// A log was compacted.
     Cleaned {
-        /// Which one.
+        /// The log's partition.
         partition: PartitionKey,
-        /// Below, each key has one record.
+        /// The offset below which each key has one record.
         to: Offset,
     },
-    /// Records were appended: visible to readers of the file, not yet durable.
+    /// Records were appended. They are readable, but not durable yet.
     Appended {
-        /// Where.
+        /// The log's partition.
         partition: PartitionKey,
-        /// The leader epoch stamped on them.
+        /// The leader epoch of the records.
         epoch: LeaderEpoch,
-        /// Offset of the first.
+        /// Offset of the first record.
         base: Offset,
-        /// One past the last.
+        /// One past the last record.
         end: LogEnd,
         /// CRC-32C of the last batch, as stored.
         crc: u32,
     },
-    /// A sync finished: everything below `end` survives a power cut.
+    /// An fsync completed, so all records below `end` survive a power loss.
     Synced {
-        /// Where.
+        /// The log's partition.
         partition: PartitionKey,
         /// One past the last durable record.
         end: DurableEnd,
     },
     /// The high watermark moved.
     HighWatermark {
-        /// Where.
+        /// The partition.
         partition: PartitionKey,
         /// One past the last committed record.
         to: Offset,
     },
-    /// A segment file was closed and another one begun.
+    /// A log rolled to a new segment.
     Rolled {
-        /// Where.
+        /// The log's partition.
         partition: PartitionKey,
         /// The new segment's base offset.
         base: Offset,
     },
-    /// A produce answer is about to leave.
+    /// A Produce response is about to be sent.
     Acknowledged {
-        /// Where.
+        /// The partition.
         partition: PartitionKey,
         /// Offset of the first record acknowledged.
         base: Offset,
-        /// One past the last.
+        /// One past the last record acknowledged.
         end: Offset,
-        /// What the producer asked for.
+        /// The request's `acks`.
         acks: Acks,
     },
-    /// Records are about to leave in a fetch answer.
+    /// Records are about to be sent in a Fetch response.
     Served {
-        /// Where.
+        /// The partition.
         partition: PartitionKey,
-        /// Offset asked for.
+        /// The fetch offset.
         from: Offset,
         /// One past the last record served.
         to: Offset,
-        /// The high watermark told along with them.
+        /// The high watermark in the response.
         high_watermark: Offset,
     },
-    /// An answer left, or a request that wants none was done.
+    /// A response was sent, or a request that needs no response was completed.
     Answered(Answer),
-    /// This process, the active controller, has written of a partition something else than before: what it commits must be on all
-    /// of these, whether its leader has heard of it or not.
+    /// This process, as the active controller, wrote a partition change. Records that the leader commits from
+    /// now on must be on all of these replicas, even if it has not seen the change yet.
     IsrWritten {
-        /// Of what.
+        /// The partition.
         partition: PartitionKey,
-        /// Its leader's epoch.
+        /// The leader epoch.
         epoch: LeaderEpoch,
-        /// Its own, from now on.
+        /// The new partition epoch.
         partition_epoch: PartitionEpoch,
-        /// The in-sync replicas, ascending.
+        /// The in-sync replicas, sorted by ID.
         members: Vec<BrokerId>,
     },
-    /// This process, the active controller, has written that a broker is no longer available.
+    /// This process, as the active controller, wrote a record that fences a broker.
     BrokerFenced {
-        /// Which broker.
+        /// The fenced broker.
         broker: BrokerId,
-        /// In which registration.
+        /// Its broker epoch.
         epoch: BrokerEpoch,
-        /// Why.
+        /// The reason for fencing it.
         sign: Sign,
     },
     /// A client connected.
     Connected,
-    /// A client's connection ended.
+    /// A client connection closed.
     Disconnected,
-    /// A log directory may no longer be written: its state on disk can't be trusted until the next recovery.
+    /// The log directory went offline. It must not be written to or trusted until the next recovery.
     Fenced(Fence),
 }
 
-/// One request's answer.
+/// The API and latency of a completed request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Answer {
     /// Kafka's API key.
     pub api: i16,
-    /// The version asked for.
+    /// The request's API version.
     pub version: i16,
-    /// Nanoseconds from the last byte of the request to the answer's hand-over to the socket.
+    /// Nanoseconds from receiving the request's last byte until the response was passed to the socket.
     pub nanos: u64,
 }
 
-/// By what a broker is known to be dead.
+/// The evidence on which the controller fenced a broker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Sign {
-    /// Its address refuses: there is no process.
+    /// Connections to its address are refused, so the process is not running.
     Refused,
-    /// It does not answer, and nothing else has come from it for a while.
+    /// It does not respond to probes, and has sent nothing else for a while.
     Unanswered,
-    /// It has not been heard of for `broker.session.timeout.ms`.
+    /// It has sent no heartbeat for `broker.session.timeout.ms`.
     Silent,
 }
 
-/// What a producer asked to wait for.
+/// The `acks` setting of a Produce request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Acks {
-    /// `acks=0`: no answer at all.
+    /// `acks=0`: no response.
     None,
-    /// `acks=1`: the leader's own log.
+    /// `acks=1`: wait for the leader's log.
     Leader,
-    /// `acks=all` (-1): every in-sync replica.
+    /// `acks=all` (-1): wait for all in-sync replicas.
     All,
 }
 
-/// Why a log directory was fenced.
+/// The reason why a log directory went offline, which ends the process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Fence {
-    /// A sync failed: what was written since the last good one can't be trusted.
+    /// An fsync failed, so data written since the last successful one cannot be trusted.
     SyncFailed,
-    /// A write failed for another reason than a full disk.
+    /// A write failed for a reason other than a full disk.
     WriteFailed,
-    /// The disk does not give back what is stored in a log, or in too many.
+    /// The disk cannot read a log, or too many logs.
     Unreadable,
-    /// A log is damaged, and can't be used as it is. Whatever else was written is as it was.
+    /// A log is corrupt and cannot be used. Other data is unaffected.
     Damaged,
-    /// The node can't follow the cluster's metadata: what is in the log means nothing to it.
+    /// The node cannot read or apply the metadata log.
     MetadataFailed,
-    /// Another process has taken the node's place in the cluster: what it would write is of no use.
+    /// Another process has registered with this node's ID, so this one must stop writing.
     Displaced,
 }

@@ -1,6 +1,7 @@
-//! What a process can tell of itself in figures, for whoever exports them: what was counted of its events, and what it uses.
+//! The metrics that a runtime provides for export: event counters, request latencies and resource usage.
 
-/// Where the classes of [`Answered::within`] end, in nanoseconds, ascending; the last class has no end.
+/// Upper bounds of the buckets in [`LatencyHistogram::within`], in nanoseconds, ascending. The last bucket is
+/// unbounded.
 pub const ANSWERED_WITHIN: [u64; 16] = [
     100_000,
     250_000,
@@ -20,51 +21,51 @@ pub const ANSWERED_WITHIN: [u64; 16] = [
     10_000_000_000,
 ];
 
-/// See the file's header. Empty where nothing is counted.
+/// A snapshot of a process's metrics. Empty if the runtime collects none.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Figures {
     /// Totals since the process started.
     pub counted: Vec<Counted>,
-    /// Answers, by API.
+    /// Request latencies, by API.
     pub answered: Vec<Answered>,
-    /// What the process uses.
+    /// The process's resource usage.
     pub process: Option<Process>,
 }
 
-/// A number that only grows.
+/// The value of a monotonic counter.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Counted {
-    /// What is counted, in the plural: `appended_records`.
+    /// The counter's name, a plural noun such as `appended_records`.
     pub name: &'static str,
-    /// The same as a sentence.
+    /// A one-sentence description.
     pub help: &'static str,
-    /// How many there were.
+    /// The count since the process started.
     pub total: u64,
 }
 
-/// The answers of one API, by how long they took: from the last byte of a request until its answer was handed to the
-/// socket. A wait that the client has asked for is part of it.
+/// The request latencies of one API, from receiving a request's last byte until its response was passed to
+/// the socket. They include any wait that the client requested.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Answered {
-    /// Kafka's number of it; `None`: requests that are not of Kafka's protocol.
+    /// The API key, or `None` for requests outside the Kafka protocol.
     pub api: Option<i16>,
-    /// How many fell into each class, whose ends are [`ANSWERED_WITHIN`].
+    /// Number of requests in each bucket of [`LATENCY_BUCKETS`].
     pub within: [u64; ANSWERED_WITHIN.len() + 1],
-    /// Nanoseconds of all of them together.
+    /// The sum of all latencies, in nanoseconds.
     pub nanos: u64,
 }
 
-/// What the operating system gives a process.
+/// The resource usage of a process.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Process {
-    /// Bytes of memory that it has.
+    /// Resident memory, in bytes.
     pub resident_bytes: u64,
-    /// Seconds of processor time that it has used.
+    /// CPU time used, in seconds.
     pub cpu_seconds: f64,
-    /// Files and sockets that are open.
+    /// Number of open file descriptors, including sockets.
     pub descriptors: u64,
-    /// How many may be.
+    /// The limit on open file descriptors.
     pub descriptors_max: u64,
-    /// When it started, in milliseconds since the Unix epoch.
+    /// The start time, in milliseconds since the Unix epoch.
     pub started_ms: i64,
 }

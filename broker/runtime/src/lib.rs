@@ -1,8 +1,8 @@
-//! The ports: everything the broker asks of the world, as traits.
+//! The runtime traits: the broker's only access to time, tasks, randomness, the network and the disk.
 //!
-//! Production implements them on tokio (`runtime-tokio`), the simulator on madsim (`sim`). Nothing above these
-//! traits knows which one it runs on, so a fault that the simulator injects is one that production code meets.
-//! `conformance` is the suite that every implementation passes; it is the traits' contract in executable form.
+//! Production implements them on tokio (`runtime-tokio`), and the simulator on madsim (`sim`). Code above
+//! these traits does not know which one it runs on, so injected faults exercise the production code. Every
+//! implementation must pass the `conformance` suite.
 
 mod disk;
 mod event;
@@ -26,7 +26,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-/// The world as one process sees it. Cheap to clone; every clone is the same world.
+/// The environment of one process. Cheap to clone, and all clones share the same state.
 pub trait Runtime: Clone + Send + Sync + 'static {
     /// A connected byte stream.
     type Stream: Stream;
@@ -40,19 +40,20 @@ pub trait Runtime: Clone + Send + Sync + 'static {
     /// The monotonic clock. Never goes back within a process.
     fn now(&self) -> Instant;
 
-    /// Milliseconds since the Unix epoch. May jump either way: for record timestamps, never for safety.
+    /// The wall clock, in milliseconds since the Unix epoch. It may jump in either direction, so use it for
+    /// record timestamps and never for safety.
     fn wall_ms(&self) -> i64;
 
-    /// Completes at `deadline` or later. At once when it has passed.
+    /// Completes at or after `deadline`, and immediately if that has passed.
     fn sleep_until(&self, deadline: Instant) -> impl Future<Output = ()> + Send;
 
-    /// Runs `future` as a task of its own. `name` is a noun for traces, not an identity.
+    /// Runs `future` as a new task. `name` is a label for traces and need not be unique.
     fn spawn<F>(&self, name: &'static str, future: F) -> Self::Task<F::Output>
     where
         F: Future + Send + 'static,
         F::Output: Send + 'static;
 
-    /// Runs `future` as a task that nobody waits for.
+    /// Runs `future` as a new task without a handle.
     fn spawn_detached<F>(&self, name: &'static str, future: F)
     where
         F: Future<Output = ()> + Send + 'static;
@@ -60,30 +61,30 @@ pub trait Runtime: Clone + Send + Sync + 'static {
     /// 64 random bits. The only source of randomness above this trait.
     fn draw(&self) -> u64;
 
-    /// Binds and listens. Port 0 asks for any free port; `Listener::local_addr` tells which.
+    /// Binds and listens. Port 0 selects a free port, which `Listener::local_addr` returns.
     fn listen(&self, addr: SocketAddr) -> impl Future<Output = io::Result<Self::Listener>> + Send;
 
-    /// Connects. May fail at once, or hang as long as the network pleases: callers bring a deadline.
+    /// Connects to `addr`. It may fail immediately or hang indefinitely, so the caller must apply a timeout.
     fn connect(&self, addr: SocketAddr) -> impl Future<Output = io::Result<Self::Stream>> + Send;
 
-    /// The addresses of a host by its name, the best first, with this port; an address is its own name. May take as
-    /// long as the network pleases: callers bring a deadline.
+    /// Resolves a host name to addresses with this port, in order of preference. An IP address resolves to
+    /// itself. It may hang indefinitely, so the caller must apply a timeout.
     fn resolve(&self, host: &str, port: u16) -> impl Future<Output = io::Result<Vec<SocketAddr>>> + Send;
 
-    /// Names the present run of the machine's kernel: while it is the same, whatever any process has written to the data
-    /// directory is there, synced or not. `None` where that can't be told.
+    /// The kernel's boot ID, or `None` if it is unknown. While it is unchanged, all writes to the data
+    /// directory are preserved, synced or not.
     fn boot(&self) -> Option<String>;
 
     /// The data directory.
     fn disk(&self) -> &Self::Disk;
 
-    /// Tells whoever watches what happened. Must not block; in production it costs a counter at most.
+    /// Reports an event. It must not block. In production it only updates counters.
     fn observe(&self, event: Event);
 
-    /// What the process can tell of itself by now.
+    /// The current metrics of the process.
     fn figures(&self) -> Figures;
 
-    /// The process's loggers; none where nobody could read what they write.
+    /// The process's loggers, or `None` if it has no log output.
     fn loggers(&self) -> Option<Arc<dyn Loggers>> {
         None
     }

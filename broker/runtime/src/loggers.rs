@@ -1,28 +1,28 @@
-//! How much a process writes of what it does, by where in the program that is done, and how it changes while the process runs.
+//! Log levels per module, which can be changed at run time.
 
-/// How much is written: each level has what those before it have.
+/// A log level. Each level includes those before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum LogLevel {
-    /// Only why the process ends.
+    /// Only the reason why the process exits.
     Fatal,
-    /// What went wrong.
+    /// Failures.
     Error,
-    /// What may go wrong.
+    /// Potential problems.
     Warn,
-    /// What whoever runs it wants to know.
+    /// Events of interest to operators.
     Info,
-    /// What whoever looks for a mistake wants to know.
+    /// Details for debugging.
     Debug,
-    /// Everything.
+    /// All messages.
     Trace,
 }
 
-/// The loggers of a process. Each is named after a module, and stands for everything whose path begins so, unless a longer
-/// name says otherwise; the empty name stands for all.
+/// The loggers of a process. A logger is named after a module and covers all module paths with that prefix.
+/// The longest matching name wins, and the empty name is the root logger.
 pub trait Loggers: Send + Sync {
-    /// The level that holds for a name.
+    /// The effective level for a name.
     fn level(&self, name: &str) -> LogLevel;
 
-    /// Gives names levels of their own, or with `None` takes them away. All of it at once.
+    /// Atomically sets the levels of these loggers. `None` removes a logger's own level.
     fn set(&self, levels: &[(&str, Option<LogLevel>)]);
 }

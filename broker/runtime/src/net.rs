@@ -1,4 +1,4 @@
-//! Byte streams and listeners. Errors are `std::io::Error`: a peer's misfortune is not ours to classify.
+//! Byte streams and listeners. Network errors are plain `std::io::Error`s and are not classified further.
 
 use std::future::Future;
 use std::io;
@@ -7,27 +7,27 @@ use tokio::io::{AsyncRead, AsyncWrite};
 
 /// A connected byte stream with Nagle's algorithm off. Dropping both halves closes it.
 pub trait Stream: AsyncRead + AsyncWrite + Send + Unpin + 'static {
-    /// The half that reads. Dropping it while the other lives closes nothing.
+    /// The read half. Dropping it while the write half exists closes nothing.
     type Reader: AsyncRead + Send + Unpin + 'static;
-    /// The half that writes. Dropping it sends FIN.
+    /// The write half. Dropping it sends FIN.
     type Writer: AsyncWrite + Send + Unpin + 'static;
 
     /// Splits into two halves that different tasks may own.
     fn into_split(self) -> (Self::Reader, Self::Writer);
 
-    /// The address of the other end.
+    /// The peer's address.
     fn peer_addr(&self) -> io::Result<SocketAddr>;
 }
 
-/// A bound, listening socket. Dropping it stops listening; accepted streams live on.
+/// A bound, listening socket. Dropping it stops listening, but accepted streams stay open.
 pub trait Listener: Send + 'static {
-    /// What `accept` gives.
+    /// The type of accepted streams.
     type Stream: Stream;
 
-    /// The next connection. An error here is about that connection (or about descriptors), not the listener:
-    /// callers log, pause and go on.
+    /// Accepts the next connection. An error concerns that connection or the descriptor limit, not the
+    /// listener, so the caller should log it, pause and continue.
     fn accept(&mut self) -> impl Future<Output = io::Result<(Self::Stream, SocketAddr)>> + Send;
 
-    /// Where it listens.
+    /// The bound address.
     fn local_addr(&self) -> io::Result<SocketAddr>;
 }

@@ -1,32 +1,33 @@
-//! How long a producer had to wait for an acknowledgement: the time that nobody was told anything while somebody waited.
+//! Measures acknowledgement gaps: periods in which a producer has records in flight and none is acknowledged.
 //!
-//! It is what a failover costs. When nothing is under way, no time counts: a producer that has nothing to say has no gap.
+//! The longest gap is the cost of a failover. Time without records in flight is not counted, so an idle
+//! producer has no gaps.
 
 use model::time::{Duration, Instant};
 
-/// The waits of one producer.
+/// The acknowledgement gaps of one producer.
 #[derive(Debug, Default)]
 pub struct Gaps {
-    /// Records that are not acknowledged yet.
+    /// Number of records in flight.
     waiting: u64,
-    /// Since when nobody has been told anything; meaningless when nobody waits.
+    /// Start of the current gap. Valid only while records are in flight.
     since: Instant,
-    /// When the first record was given.
+    /// When the first record was sent.
     began: Option<Instant>,
     longest: Option<Gap>,
 }
 
-/// A wait.
+/// A period without an acknowledgement.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Gap {
-    /// How long it was.
+    /// Length of the gap.
     pub length: Duration,
-    /// When it began, since the first record was given.
+    /// Start of the gap, relative to when the first record was sent.
     pub at: Duration,
 }
 
 impl Gaps {
-    /// A record is given.
+    /// Counts a record that was passed to the producer.
     pub fn given(&mut self, now: Instant) {
         self.began.get_or_insert(now);
         if self.waiting == 0 {
@@ -35,7 +36,7 @@ impl Gaps {
         self.waiting += 1;
     }
 
-    /// A record's fate has been told; `acknowledged`: it was delivered. The wait that ends by that.
+    /// Counts a record's result. If it was `acknowledged`, returns the gap that this ends.
     pub fn told(&mut self, acknowledged: bool, now: Instant) -> Option<Gap> {
         self.waiting = self.waiting.checked_sub(1).expect("a record that was given");
         if !acknowledged {
@@ -50,7 +51,7 @@ impl Gaps {
         Some(gap)
     }
 
-    /// The longest wait that has ended.
+    /// The longest gap that has ended.
     pub fn longest(&self) -> Option<Gap> {
         self.longest
     }

@@ -1,4 +1,4 @@
-//! Waits count while somebody waits, from the last acknowledgement on, and what is undelivered ends none.
+//! Tests that a gap counts only time with records in flight, and that only an acknowledgement ends it.
 
 use super::*;
 
@@ -18,7 +18,7 @@ fn a_wait_begins_with_the_first_record_or_the_last_acknowledgement() {
     gaps.given(at(110));
     assert_eq!(gaps.told(true, at(130)), ms(30, 0));
     assert_eq!(gaps.told(true, at(135)), ms(5, 30));
-    // Nobody waits: no time counts.
+    // Time without records in flight is not counted.
     gaps.given(at(9_000));
     assert_eq!(gaps.told(true, at(9_010)), ms(10, 8_900));
     assert_eq!(gaps.longest(), ms(30, 0));

@@ -1,4 +1,4 @@
-//! What the commands have in common that speak to a cluster as its client: where it is, and what to say when it is not.
+//! Code shared by the client commands: bootstrap servers, connecting, and common messages.
 
 use super::progress::SAID_AFTER;
 use crate::arguments::Arguments;
@@ -13,13 +13,13 @@ use runtime_tokio::{Threads, TokioRuntime};
 use std::future::Future;
 use std::path::Path;
 
-/// How long a broker that does not answer is waited for, before the next one is tried.
+/// Connection setup timeout for one broker, after which the next broker is tried.
 const SETUP_MAX: Duration = Duration::from_secs(5);
 
-/// Where the cluster is.
+/// The `--bootstrap-server` option.
 #[derive(Debug, Args)]
 pub struct Bootstrap {
-    /// Brokers to begin with, separated by commas; one that answers is enough.
+    /// Comma-separated list of brokers to connect to. At least one must be reachable.
     #[arg(
         short,
         long,
@@ -31,19 +31,19 @@ pub struct Bootstrap {
     pub bootstrap_server: Brokers,
 }
 
-/// One broker or several.
+/// A list of broker endpoints.
 #[derive(Clone, Debug)]
 pub struct Brokers(Vec<Endpoint>);
 
 impl Bootstrap {
-    /// How a command that calls itself `client_id` deals with the cluster.
+    /// The connection config for a command with this `client_id`.
     pub fn cluster(&self, client_id: &str) -> ClusterConfig {
         let Brokers(brokers) = self.bootstrap_server.clone();
         ClusterConfig { setup_timeout: SETUP_MAX, ..ClusterConfig::new(brokers, client_id) }
     }
 }
 
-/// Runs a command that is a client's.
+/// Runs a client command on a new runtime.
 pub fn run<F: Future<Output = Result<(), Exit>>>(
     arguments: &Arguments,
     command: impl FnOnce(TokioRuntime) -> F,
@@ -53,13 +53,13 @@ pub fn run<F: Future<Output = Result<(), Exit>>>(
                    gives a topic its own by --set KEY=VALUE";
         return Err(Exit::Usage(why.to_owned()));
     }
-    // A client stores nothing. Its runtime wants a directory all the same: one that everybody may open.
+    // A client stores nothing, but the runtime needs a directory, so use one that every user can open.
     let root = Path::new("/");
     let done = Threads::default().run(root, command);
     done.map_err(|error| Exit::Directory { path: root.to_owned(), why: error.to_string() })?
 }
 
-/// Refuses settings where none are meant.
+/// Rejects `--set` for a command that takes no settings.
 pub fn no_settings(arguments: &Arguments) -> Result<(), Exit> {
     match arguments.set.first() {
         None => Ok(()),
@@ -69,7 +69,7 @@ pub fn no_settings(arguments: &Arguments) -> Result<(), Exit> {
     }
 }
 
-/// Connects to any broker.
+/// Connects to one of the bootstrap brokers.
 pub async fn connect(rt: &TokioRuntime, cluster: &ClusterConfig) -> Result<Admin<TokioRuntime>, Exit> {
     let connecting = Admin::connect(rt.clone(), cluster.clone());
     let connected =
@@ -81,7 +81,7 @@ pub async fn connect(rt: &TokioRuntime, cluster: &ClusterConfig) -> Result<Admin
     })
 }
 
-/// Waits for something, and says so when it takes long.
+/// Awaits `future`, and prints a progress message if it takes longer than a second.
 pub async fn patiently<T>(
     rt: &TokioRuntime,
     words: impl FnOnce() -> String,
@@ -95,23 +95,23 @@ pub async fn patiently<T>(
     future.await
 }
 
-/// Where a cluster is, as it was given.
+/// The bootstrap servers as a comma-separated list.
 pub fn brokers(cluster: &ClusterConfig) -> String {
     let brokers: Vec<String> = cluster.bootstrap.iter().map(Endpoint::to_string).collect();
     brokers.join(",")
 }
 
-/// What to say while a topic is waited for.
+/// The progress message for a wait on a topic.
 pub fn waiting_for(topic: &str) -> String {
     format!("waiting for topic {topic}")
 }
 
-/// What to say while a change is waited for.
+/// The progress message for a wait on the controller.
 pub fn waiting_for_controller() -> String {
     "the controllers take long to answer: waiting".to_owned()
 }
 
-/// What to say when something is wrong with a topic.
+/// Converts an error about a topic into an exit with a message.
 pub fn about_topic(name: &str, error: &AdminError) -> Exit {
     Exit::Client(match error.is_unknown_topic() {
         true => format!(

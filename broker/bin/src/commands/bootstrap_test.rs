@@ -1,9 +1,9 @@
-//! What clients say of options that are not theirs.
+//! Tests that client commands reject node options with a hint.
 
 use super::*;
 use clap::Parser;
 
-/// As kafka-topics takes them.
+/// kafka-topics takes topic configs with `--config`.
 #[test]
 fn a_topics_settings_in_the_place_of_a_nodes_file_are_told_with_what_to_do() {
     let typed = "tidemark topics create tide --config retention.ms=1000";

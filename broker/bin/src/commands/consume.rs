@@ -1,4 +1,4 @@
-//! `tidemark consume`: a topic's records become lines of standard output.
+//! `tidemark consume`: prints a topic's records to standard output, one per line.
 
 use super::bootstrap;
 use super::bootstrap::Bootstrap;
@@ -18,66 +18,67 @@ use runtime_tokio::TokioRuntime;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, BufWriter, ErrorKind, Write};
 
-/// How long one poll waits: how often somebody looks whether it is over.
+/// Timeout of one poll, and therefore the interval at which the exit conditions are checked.
 pub const POLL_MAX: Duration = Duration::from_millis(200);
 
-/// What is consumed, and how it is written.
+/// Options of `tidemark consume`.
 #[derive(Debug, Args)]
 pub struct Consume {
-    /// The topic.
+    /// The topic to read.
     pub topic: String,
 
     #[command(flatten)]
     pub bootstrap: Bootstrap,
 
-    /// As a member of this consumer group: share the topic's partitions with its other members, go on where the group is, and
-    /// commit what has been written.
+    /// Join this consumer group: share the partitions with its other members, resume from its committed
+    /// offsets, and commit the offsets of printed records.
     #[arg(short, long, value_name = "GROUP", value_parser = clap::builder::NonEmptyStringValueParser::new(), conflicts_with_all = ["offset", "partition", "exit_at_end"])]
     pub group: Option<String>,
 
-    /// Begin with the first record, not with what is written from now on; with --group, where the group has committed nothing.
+    /// Start at the earliest record instead of the end. With --group, applies only to partitions without a
+    /// committed offset.
     #[arg(long, conflicts_with = "offset")]
     pub from_beginning: bool,
 
-    /// Where to begin: an offset, `earliest` or `latest`.
+    /// Start at this offset: a number, `earliest` or `latest`.
     #[arg(short, long, value_name = "OFFSET", value_parser = start, allow_hyphen_values = true)]
     pub offset: Option<Start>,
 
-    /// Only this partition; may be given several times.
+    /// Read only this partition. May be repeated.
     #[arg(short, long, value_name = "N")]
     pub partition: Vec<i32>,
 
-    /// End after so many records.
+    /// Exit after this many records.
     #[arg(long, value_name = "N")]
     pub max_messages: Option<u64>,
 
-    /// End when everything has been read that there was at the beginning.
+    /// Exit at the end offsets that the partitions had when the command started.
     #[arg(short, long)]
     pub exit_at_end: bool,
 
-    /// End when no record has come for so long.
+    /// Exit if no record arrives for this many milliseconds.
     #[arg(long, value_name = "MS")]
     pub timeout_ms: Option<u64>,
 
-    /// Write the partition first.
+    /// Print the partition at the start of each line.
     #[arg(long)]
     pub print_partition: bool,
 
-    /// Write the offset before the record.
+    /// Print the offset before the record.
     #[arg(long)]
     pub print_offset: bool,
 
-    /// Write the key before the value.
+    /// Print the key before the value.
     #[arg(long)]
     pub print_key: bool,
 
-    /// What separates a key from its value, and everything else that is written before it. Escapes: \t, \n, \r, \0,
-    /// \\, \xHH and \uHHHH.
+    /// Separator between the printed partition, offset, key and value. Escapes: \t, \n, \r, \0, \\, \xHH and
+    /// \uHHHH.
     #[arg(short = 'K', long, value_name = "TEXT", default_value = "\\t", value_parser = Separator::parse)]
     pub key_separator: Separator,
 }
 
-/// Consumes until it is enough, or a signal comes.
+/// Consumes until an exit condition is met or a signal arrives.
 pub fn run(arguments: &Arguments, how: &Consume) -> Result<(), Exit> {
     bootstrap::no_settings(arguments)?;
     bootstrap::run(arguments, |rt| consume(rt, how))
@@ -98,7 +99,7 @@ async fn consume(rt: TokioRuntime, how: &Consume) -> Result<(), Exit> {
             how.topic
         )));
     }
-    // Of a topic that is gone none is created by reading it.
+    // Consuming must not auto-create a topic that has been deleted.
     let cluster = client::ClusterConfig { create_topics: false, ..cluster };
     if let Some(group) = &how.group {
         let mut out = BufWriter::new(io::stdout().lock());
@@ -121,9 +122,9 @@ async fn consume(rt: TokioRuntime, how: &Consume) -> Result<(), Exit> {
 
 fn ended<W: Write>(how: Result<(), Ended>, out: BufWriter<W>) -> Result<(), Exit> {
     match how {
-        // Whoever read the output has had enough.
+        // The reader of the pipe has closed it, as `head` does.
         Err(Ended::Output(why)) if why.kind() == ErrorKind::BrokenPipe => {
-            // What is left in the buffer has nowhere to go.
+            // Discard the buffer instead of flushing it on drop.
             let _ = out.into_parts();
             Ok(())
         }
@@ -134,26 +135,26 @@ fn ended<W: Write>(how: Result<(), Ended>, out: BufWriter<W>) -> Result<(), Exit
     }
 }
 
-/// Why nothing more is copied.
+/// The error that stopped consuming.
 pub enum Ended {
     Output(io::Error),
     Consumer(ConsumeError),
     Group(MemberError),
 }
 
-/// Records on their way from partitions to the output.
+/// The poll loop of a consumer without a group.
 struct Copy<'a> {
     rt: TokioRuntime,
     how: &'a Consume,
     consumer: Consumer<TokioRuntime>,
-    /// Partitions that are not read to where they are to be.
+    /// Partitions that still have records to read.
     wanted: Vec<i32>,
     signals: Signals,
-    /// When a record came last.
+    /// When the last record arrived.
     last: Instant,
-    /// Nobody has said where to begin, and nothing has come: what is expected may be there already.
+    /// No start position was given and no record has arrived, so the user may be expecting existing records.
     only_new: bool,
-    /// Where the cluster is, for people.
+    /// The bootstrap servers, for messages.
     brokers: String,
     waits: Waits<Wait>,
 }
@@ -193,8 +194,9 @@ impl Copy<'_> {
         Ok(())
     }
 
-    /// Where the partitions end now, as their leaders list it: what comes with a fetch may be an old end when a leader has just
-    /// been elected. None: it is over before.
+    /// Lists the partitions' current end offsets from their leaders. The high watermark in a fetch response
+    /// is not used, because it can be stale right after an election. Returns `None` on a signal or the idle
+    /// timeout.
     async fn ends(&mut self) -> Result<Option<BTreeMap<i32, i64>>, Ended> {
         for partition in &self.wanted {
             self.consumer.locate(&self.how.topic, *partition, Start::Latest);
@@ -216,14 +218,15 @@ impl Copy<'_> {
         }
     }
 
-    /// Reads partitions no more that have been read to their ends.
+    /// Unassigns the partitions that have reached their end offsets.
     fn let_go(&mut self, ends: &BTreeMap<i32, i64>) {
         let Copy { consumer, how: Consume { topic, .. }, wanted, .. } = self;
         wanted.retain(|partition| {
             let (Some(end), Some(at)) = (ends.get(partition), consumer.position(topic, *partition)) else {
                 return true;
             };
-            // Where it was told to begin behind the end, the broker has to say whether that is a place.
+            // For a start offset past the end, wait for a fetch response, which reports an offset out of
+            // range.
             let done = at == *end || (at > *end && consumer.high_watermark(topic, *partition).is_some());
             if done {
                 consumer.unassign(topic, *partition);
@@ -232,7 +235,7 @@ impl Copy<'_> {
         });
     }
 
-    /// Says what is waited for.
+    /// Prints progress messages for long waits.
     fn speak(&mut self) {
         let (metadata, topic) = (self.consumer.metadata(), &self.how.topic);
         let mut waits = BTreeSet::new();
@@ -265,14 +268,14 @@ impl Copy<'_> {
         }
     }
 
-    /// Whether no record has come for so long that it is over.
+    /// Whether no record has arrived for `--timeout-ms`.
     fn is_quiet(&self) -> bool {
         let most = self.how.timeout_ms.map(Duration::from_millis);
         most.is_some_and(|most| self.rt.now() - self.last >= most)
     }
 }
 
-/// An error, and what can be done about it where anything can.
+/// The message for `error`, with a remedy if there is one.
 fn said(error: &ConsumeError) -> String {
     match error.trouble {
         Trouble::OutOfRange | Trouble::Truncated { .. } | Trouble::Recreated => {
@@ -284,7 +287,7 @@ fn said(error: &ConsumeError) -> String {
     }
 }
 
-/// Writes a record as it is wanted.
+/// Prints a record with the fields that the options select.
 pub fn line(how: &Consume, record: &Consumed, out: &mut impl Write) -> io::Result<()> {
     let separator = &how.key_separator.0;
     if how.print_partition {
@@ -299,7 +302,7 @@ pub fn line(how: &Consume, record: &Consumed, out: &mut impl Write) -> io::Resul
         out.write_all(record.key.as_deref().unwrap_or(b"null"))?;
         out.write_all(separator)?;
     }
-    // As Kafka's console consumer writes what is not there.
+    // Kafka's console consumer also prints `null` for a null value.
     out.write_all(record.value.as_deref().unwrap_or(b"null"))?;
     out.write_all(b"\n")
 }

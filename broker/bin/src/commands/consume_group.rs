@@ -1,8 +1,9 @@
-//! `tidemark consume --group`: the topic's records are shared with the other members of a group, and none is passed over.
+//! `tidemark consume --group`: consumes as a member of a consumer group, with at-least-once delivery.
 //!
-//! What has been written is committed: after the output was flushed, every few seconds, before partitions go to others, and at the
-//! end. So whoever reads on after a crash begins with what may not have been written. Where nothing has come yet it is committed
-//! where the reading began: else whoever reads on would begin at the end again, and pass over what has come meanwhile.
+//! Offsets are committed only for records that were printed and flushed: every few seconds, before partitions
+//! are revoked, and on exit. After a crash, the next consumer therefore starts at the first record that may
+//! not have been printed. For a partition without records, the start position is committed. Otherwise the
+//! next consumer would reset to the end again and skip the records that were produced in between.
 
 use super::consume::{Consume, Ended, POLL_MAX, line};
 use super::progress::Waits;
@@ -17,17 +18,17 @@ use runtime_tokio::TokioRuntime;
 use std::collections::BTreeSet;
 use std::io::Write;
 
-/// Between commits, while records come.
+/// Interval between offset commits.
 const COMMIT_INTERVAL: Duration = Duration::from_secs(5);
-/// How long a commit may take, and how long it may take to leave.
+/// Timeout for committing offsets and for leaving the group.
 const PATIENCE: Duration = Duration::from_secs(5);
 
-/// What a member can wait for.
+/// The conditions that a member reports waiting for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Wait {
-    /// To be let in.
+    /// Joining the group.
     Group,
-    /// A partition that no other member reads.
+    /// Being assigned at least one partition.
     Share,
 }
 
@@ -36,21 +37,22 @@ struct Copy<'a> {
     how: &'a Consume,
     group: &'a str,
     member: Member,
-    /// What has been written and is not committed.
+    /// Offsets of printed records that are not committed yet.
     written: Offsets,
-    /// Where reading has begun, as far as that was committed.
+    /// Start positions that have been committed.
     begun: Offsets,
-    /// Partitions that it has given up, until it has others: the next reader may have got on by now.
+    /// Partitions revoked or lost since the last assignment. Their new owner may already have committed later
+    /// offsets.
     left: Vec<Place>,
     committed: Instant,
-    /// When a record came last.
+    /// When the last record arrived.
     last: Instant,
-    /// How many partitions it has; none before it is in the group.
+    /// Number of assigned partitions, or `None` before the first assignment.
     share: Option<usize>,
     waits: Waits<Wait>,
 }
 
-/// Reads until it is enough, or a signal comes, and then leaves the group.
+/// Consumes until an exit condition is met or a signal arrives, then leaves the group.
 pub async fn read(
     rt: TokioRuntime,
     how: &Consume,
@@ -110,7 +112,7 @@ impl Copy<'_> {
         Ok(())
     }
 
-    /// Writes up to `most` records; how many it were.
+    /// Prints up to `limit` records and returns how many it printed.
     fn write(&mut self, records: &[Consumed], most: u64, out: &mut impl Write) -> std::io::Result<u64> {
         let records = &records[..records.len().min(usize::try_from(most).unwrap_or(usize::MAX))];
         for record in records {
@@ -139,18 +141,19 @@ impl Copy<'_> {
         }
     }
 
-    /// These are others' now.
+    /// Drops the offsets of partitions that this member no longer owns.
     fn forget(&mut self, gone: &[Place]) {
         self.written.retain(|place, _| !gone.contains(place));
         self.begun.retain(|place, _| !gone.contains(place));
         self.left.extend_from_slice(gone);
     }
 
-    /// Commits what is due. What can't be committed is read again, by whoever reads it next.
+    /// Commits the pending offsets. If the commit fails, the partition's next owner reads those records
+    /// again.
     async fn commit(&mut self) {
         self.committed = self.rt.now();
         let mut starts = self.member.starts().await;
-        // The member has them until it polls.
+        // The member still lists revoked partitions until its next poll.
         starts.retain(|place, _| !self.left.contains(place));
         let due = due(&self.written, &starts, &self.begun);
         if due.is_empty() {
@@ -162,12 +165,12 @@ impl Copy<'_> {
                 self.written.clear();
                 self.begun = starts;
             }
-            // The same offsets, or later ones, are committed next time.
+            // The next commit includes these offsets or later ones.
             Err(error) => eprintln_escaped!("not committed: {error}"),
         }
     }
 
-    /// Says what is waited for.
+    /// Prints progress messages for long waits.
     fn speak(&mut self, now: Instant) {
         let waits = match self.share {
             None => BTreeSet::from([Wait::Group]),
@@ -188,8 +191,8 @@ impl Copy<'_> {
     }
 }
 
-/// What is to be committed: how far was written, and of partitions of which nothing was, where their reading began, unless that
-/// is committed.
+/// The offsets to commit: the position after the printed records or, for a partition without any, its start
+/// position unless that is already committed.
 fn due(written: &Offsets, starts: &Offsets, begun: &Offsets) -> Offsets {
     let new = starts.iter().filter(|(place, start)| begun.get(*place) != Some(*start));
     let mut due: Offsets = new.map(|(place, start)| (place.clone(), *start)).collect();

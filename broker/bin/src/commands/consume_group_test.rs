@@ -1,4 +1,4 @@
-//! What is committed of partitions that were read, and of those that were quiet.
+//! Tests which offsets are committed for partitions with and without records.
 
 use super::*;
 use client::consumer::Progress;
@@ -15,7 +15,7 @@ fn a_quiet_partition_is_committed_where_its_reading_began_and_once() {
     let (none, starts) = (offsets(&[]), offsets(&[(0, 5), (1, 7)]));
     assert_eq!(due(&none, &starts, &none), starts);
     assert_eq!(due(&none, &starts, &starts), none);
-    // It had to begin elsewhere.
+    // The position was reset.
     assert_eq!(due(&none, &offsets(&[(0, 5), (1, 9)]), &starts), offsets(&[(1, 9)]));
 }
 

@@ -1,4 +1,5 @@
-//! `tidemark format` and `tidemark random-uuid`: as Kafka's kafka-storage does it. What is written is the server's to say.
+//! `tidemark format` and `tidemark random-uuid`, the equivalents of `kafka-storage`. The server crate writes
+//! the files.
 
 use super::local;
 use crate::arguments::{Arguments, Format};
@@ -33,8 +34,8 @@ pub fn format(arguments: &Arguments, how: &Format) -> Result<(), Exit> {
     Ok(())
 }
 
-/// An id for a new cluster.
+/// Generates an ID for a new cluster.
 pub fn random_uuid() -> ClusterId {
-    // The standard library's way to the system's random numbers.
+    // `RandomState` is the standard library's only access to the system's random numbers.
     server::random_cluster_id(|| RandomState::new().hash_one(std::process::id()))
 }

@@ -1,11 +1,11 @@
-//! `tidemark local`: a cluster on one machine, in one terminal.
+//! `tidemark local`: runs a cluster on one machine, in one terminal.
 //!
 //! ```text
-//! format ─▶ start all ─▶ all serve: ready ─▶ Ctrl-C, SIGTERM, or all have ended ─▶ stop all ─▶ the exit code
-//!               └─ one ends before that: the others are stopped
+//! format ─▶ start all ─▶ all are ready ─▶ Ctrl-C, SIGTERM, or all have exited ─▶ stop all ─▶ exit code
+//!              └─ a node exits before that: the others are stopped
 //! ```
 //!
-//! Nothing is restarted: a node that is killed stays away, which is what one may want to see.
+//! A node that is killed is not restarted, so that the user can watch the cluster run without it.
 
 use super::local_node::{Change, Node};
 use crate::arguments::{Arguments, Local, NODES_MAX};
@@ -24,20 +24,21 @@ use std::process::ExitStatus;
 use tokio::sync::mpsc;
 use tracing::{error, info, warn};
 
-/// What may have happened to nodes and is not looked at yet.
+/// Capacity of the channel for node events.
 const CHANGES_MAX: usize = 64;
 
-/// Replicas of a topic where nobody says how many, and there are enough nodes.
+/// Default replication factor, if the cluster has enough nodes.
 const REPLICAS: u16 = 3;
 
-/// Runs the cluster until it is told to stop, or has ended.
+/// Runs the cluster until a signal stops it or all nodes have exited.
 pub fn run(arguments: &Arguments, how: &Local) -> Result<(), Exit> {
     let refuse = |why: &str| Exit::Directory { path: how.data.clone(), why: why.to_owned() };
     if how.data.join("meta.properties").exists() {
         return Err(refuse("a node stores there, not a cluster: choose another with --data"));
     }
     let failed = |error: std::io::Error| refuse(&error.to_string());
-    // A first start makes the directories of all nodes before it formats any, so that the last one tells how many there are.
+    // The first start creates all node directories before it formats any, so the highest one gives the
+    // cluster's size.
     let made = (1..=NODES_MAX).rev().find(|id| dir(&how.data, *id).exists()).unwrap_or(0);
     let formatted = (1..=made).any(|id| dir(&how.data, id).join("meta.properties").exists());
     if made > how.nodes || formatted && made < how.nodes {
@@ -56,7 +57,8 @@ pub fn run(arguments: &Arguments, how: &Local) -> Result<(), Exit> {
         .map_err(failed)?
 }
 
-/// Refuses the directory of a cluster to a single node, which would take the nodes' directories for partitions of somebody's.
+/// Rejects a local cluster's directory as the data directory of a single node, which would mistake the node
+/// directories for partitions.
 pub fn keep_out(data_dir: &Path) -> Result<(), Exit> {
     let is_formatted = |dir: &Path| dir.join("meta.properties").exists();
     if is_formatted(data_dir) || !is_formatted(&dir(data_dir, 1)) {
@@ -70,8 +72,8 @@ pub fn keep_out(data_dir: &Path) -> Result<(), Exit> {
     Err(Exit::Directory { path: data_dir.to_owned(), why })
 }
 
-/// What all nodes are told besides what is in `file`: the command line's settings, and how topics are replicated where neither
-/// says it. One node may be away then, as long as there are three.
+/// The settings that all nodes get in addition to `file`: those of the command line, and replication defaults
+/// where neither sets them. With three or more nodes, the defaults tolerate the loss of one.
 fn common(arguments: &Arguments, nodes: u16, file: &[(String, String)]) -> Vec<(String, String)> {
     let replicas = nodes.min(REPLICAS);
     let fitting = [("default.replication.factor", replicas), ("min.insync.replicas", (replicas - 1).max(1))];
@@ -81,13 +83,13 @@ fn common(arguments: &Arguments, nodes: u16, file: &[(String, String)]) -> Vec<(
     fitting.chain(arguments.set.iter().cloned()).collect()
 }
 
-/// A node that is to be started.
+/// The configuration of a node to start.
 struct Planned {
     id: u16,
     dir: PathBuf,
-    /// Where clients connect to.
+    /// The client port.
     port: u16,
-    /// Its part of the settings.
+    /// The settings that the node gets on its command line.
     settings: Vec<(String, String)>,
     arguments: Vec<String>,
 }
@@ -111,7 +113,7 @@ impl Planned {
             ("node.id", id.to_string()),
             ("controller.quorum.voters", voters.join(",")),
             ("listeners", format!("PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{controller}")),
-            // A file that was written for one broker says where that one is.
+            // Override the address from a settings file that was written for a single broker.
             ("advertised.listeners", format!("PLAINTEXT://127.0.0.1:{port}")),
             ("inter.broker.listener.name", "PLAINTEXT".to_owned()),
             ("controller.quorum.bootstrap.servers", String::new()),
@@ -130,7 +132,7 @@ impl Planned {
         Planned { id, dir, port, settings, arguments: words }
     }
 
-    /// What the node will make of its arguments.
+    /// Resolves the settings as the node will.
     fn read(&self, arguments: &Arguments) -> Result<BrokerSettings, Exit> {
         settings::of(arguments.config.as_deref(), self.settings.clone())
     }
@@ -140,7 +142,7 @@ fn dir(data: &Path, id: u16) -> PathBuf {
     data.join(format!("node-{id}"))
 }
 
-/// Clients' ports, then those of the controllers.
+/// The client ports, followed by the controller ports.
 fn ports(how: &Local) -> std::io::Result<Vec<u16>> {
     let count = 2 * how.nodes;
     if how.port > 0 {
@@ -148,13 +150,14 @@ fn ports(how: &Local) -> std::io::Result<Vec<u16>> {
         let last = how.port.checked_add(count - 1).ok_or_else(beyond)?;
         return Ok((how.port..=last).collect());
     }
-    // Held until all are known, so that they differ.
+    // Keep all sockets bound until the end, so that the ports are distinct.
     let bound = (0..count).map(|_| TcpListener::bind(("127.0.0.1", 0)));
     let bound: Vec<TcpListener> = bound.collect::<Result<_, _>>()?;
     bound.iter().map(|listener| Ok(listener.local_addr()?.port())).collect()
 }
 
-/// Refuses ports that somebody else has. A node would say so too, and name a setting that is not to be chosen here.
+/// Fails if a port is in use. A node would fail too, but its message would suggest `listeners` instead of
+/// `--port`.
 fn check_free(ports: &[u16]) -> Result<(), Exit> {
     for port in ports {
         if let Err(why) = TcpListener::bind(("127.0.0.1", *port)) {
@@ -191,7 +194,8 @@ async fn supervise(rt: TokioRuntime, arguments: &Arguments, planned: Vec<Planned
     cluster.run(&mut signals, &addresses.join(",")).await
 }
 
-/// Makes the directories the nodes'. One that has lost what it stored comes back as a replacement.
+/// Formats the nodes' directories. In an existing cluster, an unformatted directory is formatted as a
+/// replacement disk.
 async fn format(rt: &TokioRuntime, arguments: &Arguments, nodes: &[Planned]) -> Result<(), Exit> {
     let failed = |node: &Planned, why: String| Exit::Directory { path: node.dir.clone(), why };
     let mut known: BTreeMap<u16, (TokioRuntime, Option<ClusterId>)> = BTreeMap::new();
@@ -221,19 +225,19 @@ async fn format(rt: &TokioRuntime, arguments: &Arguments, nodes: &[Planned]) -> 
     Ok(())
 }
 
-/// The nodes that run.
+/// The running nodes.
 struct Cluster {
-    /// Whether clients are served, of all nodes.
+    /// Whether each node has reported that it is ready.
     serving: BTreeMap<u16, bool>,
     nodes: BTreeMap<u16, Node>,
     changed: mpsc::Receiver<(u16, Change)>,
-    /// What went wrong, in words.
+    /// Failure messages for the final error.
     failed: Vec<String>,
     stopping: bool,
 }
 
 impl Cluster {
-    /// Until none runs any more.
+    /// Supervises the nodes until all have exited.
     async fn run(mut self, signals: &mut Signals, addresses: &str) -> Result<(), Exit> {
         while !self.nodes.is_empty() {
             tokio::select! { biased;
@@ -292,7 +296,7 @@ impl Cluster {
         self.nodes.values_mut().for_each(Node::stop);
     }
 
-    /// Ends what has not ended yet.
+    /// Interrupts the shutdown of the remaining nodes and waits for them to exit.
     async fn cut_short(mut self) -> Result<(), Exit> {
         self.nodes.values_mut().for_each(Node::cut_short);
         while !self.nodes.is_empty() {

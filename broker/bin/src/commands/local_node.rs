@@ -1,36 +1,37 @@
-//! One node of a local cluster: a process of this very binary, which ends when we do.
+//! One node of a local cluster: a child process of this binary that exits when the parent does.
 //!
-//! It is told to stop through its standard input, whose end tells it too: when this process is killed, its nodes
-//! stop in order. It is in a process group of its own, so that a Ctrl-C in the terminal is ours to pass on.
+//! The parent stops a node by writing to its standard input. End of input has the same effect, so the nodes
+//! shut down cleanly if the parent is killed. Each node has its own process group, so Ctrl-C reaches only the
+//! parent, which forwards it.
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::os::unix::process::CommandExt;
 use std::process::{Child, ChildStdin, Command, ExitStatus, Stdio};
 use tokio::sync::mpsc;
 
-/// What a node says on its standard output when clients are served.
+/// The line that a node prints on standard output once it serves clients.
 pub const READY: &str = "ready";
 
-/// Longest piece of a node's log that is passed on at once, in bytes.
+/// Maximum length of a forwarded log line, in bytes. Longer lines are split.
 const LINE_BYTES_MAX: u64 = 64 * 1024;
 
-/// What happens to a node.
+/// An event in the life of a node.
 pub enum Change {
-    /// Clients are served.
+    /// The node serves clients.
     Ready,
-    /// Its process has ended.
+    /// The node's process has exited.
     Ended(ExitStatus),
 }
 
-/// A node that runs, or has run.
+/// A handle to a node's process.
 pub struct Node {
-    /// None once it has been told everything there is to tell.
+    /// The node's standard input, or `None` once it has been closed.
     input: Option<ChildStdin>,
 }
 
 impl Node {
-    /// Starts node `id` with these arguments. Its log lines come out on our standard error; what happens to it, in
-    /// `changes`.
+    /// Starts node `id` with these arguments. Its log is forwarded to standard error, and its events are sent
+    /// to `changes`.
     pub fn start(
         id: u16,
         arguments: &[String],
@@ -58,20 +59,21 @@ impl Node {
         Ok(Node { input })
     }
 
-    /// Asks it to stop. Whether it has stopped already is no matter.
+    /// Requests a clean shutdown. Does nothing if the node has already exited.
     pub fn stop(&mut self) {
         if let Some(input) = &mut self.input {
             let _ = input.write_all(b".");
         }
     }
 
-    /// Asks it to end at once.
+    /// Closes the node's standard input. After `stop`, this acts as a second signal and ends the node at
+    /// once.
     pub fn cut_short(&mut self) {
         self.input = None;
     }
 }
 
-/// Passes a node's log on until its end.
+/// Forwards a node's log until the node exits, and returns its exit status.
 fn follow(id: u16, mut child: Child) -> ExitStatus {
     let mut log = BufReader::new(child.stderr.take().expect("its log is piped"));
     let mut line = Vec::new();

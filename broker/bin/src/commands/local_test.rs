@@ -1,8 +1,8 @@
-//! What each node is told, whatever all of them are told.
+//! Tests how per-node settings combine with the settings common to all nodes.
 
 use super::*;
 
-/// As Kafka's own server.properties has it.
+/// The single-broker settings from Kafka's default server.properties.
 const ONE_BROKERS: [(&str, &str); 5] = [
     ("node.id", "1"),
     ("listeners", "PLAINTEXT://:9092,CONTROLLER://:9093"),
@@ -15,7 +15,7 @@ fn pairs(of: &[(&str, &str)]) -> Vec<(String, String)> {
     of.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect()
 }
 
-/// What each of so many nodes makes of these settings on the command line and those in a file.
+/// The resolved settings of each of `count` nodes, given these command-line and file settings.
 fn nodes(count: u16, set: &[(&str, &str)], file: &[(&str, &str)]) -> Vec<BrokerSettings> {
     let arguments = Arguments {
         command: None,
@@ -34,7 +34,7 @@ fn nodes(count: u16, set: &[(&str, &str)], file: &[(&str, &str)]) -> Vec<BrokerS
     (1..=count).map(node).collect()
 }
 
-/// Replicas of a topic for which nobody asks for a number, and how many of them have to be in sync.
+/// The default replication factor and `min.insync.replicas`.
 fn replicated(settings: &BrokerSettings) -> (u16, Option<&str>) {
     (settings.default_replication_factor, settings.given.get("min.insync.replicas").map(|value| &**value))
 }
@@ -53,7 +53,7 @@ fn what_is_said_of_replicas_counts() {
     let one = [("default.replication.factor", "1"), ("min.insync.replicas", "1")];
     assert_eq!(replicated(&nodes(3, &one, &[])[0]), (1, Some("1")));
     assert_eq!(replicated(&nodes(3, &one[..1], &[])[0]), (1, Some("2")));
-    // What a file says is no setting of the command line's, which would override it.
+    // No default is put on the command line for a setting in the file, because it would override the file.
     assert_eq!(replicated(&nodes(3, &[], &one)[0]), (1, None));
 }
 

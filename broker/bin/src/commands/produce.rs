@@ -1,4 +1,4 @@
-//! `tidemark produce`: lines of standard input become records of a topic.
+//! `tidemark produce`: writes each line of standard input to a topic as a record.
 
 use super::ack_gaps::{Gap, Gaps};
 use super::bootstrap;
@@ -20,47 +20,48 @@ use runtime_tokio::TokioRuntime;
 use std::io::IsTerminal;
 use tokio::sync::mpsc;
 
-/// Records whose fate has been told and not been looked at.
+/// Capacity of the channel for delivery results.
 const FATES_MAX: usize = 1_024;
-/// How long a topic may take to be created, where the cluster creates topics that are written to.
+/// Timeout for the auto-creation of the topic.
 const TOPIC_MAX: Duration = Duration::from_secs(10);
-/// Undelivered records that are spoken of one by one.
+/// Maximum number of failed records that are reported individually.
 const COMPLAINTS_MAX: u64 = 10;
-/// A wait for an acknowledgement that is spoken of when it ends.
+/// Minimum length of an acknowledgement gap that `--report-gaps` prints when it ends.
 const GAP_MIN: Duration = Duration::from_millis(200);
 
 /// A line of up to this many bytes is always sent, and the broker decides whether the topic allows it.
 const LINE_BYTES_MIN: usize = 1 << 20;
-/// The same for a compressed line, because `max.message.bytes` applies to the compressed batch. It is also the
-/// limit when the broker does not describe the topic.
+/// The same limit for a compressed line. It is higher because `max.message.bytes` applies to the compressed
+/// batch. It also applies when the broker does not describe the topic.
 const COMPRESSED_LINE_BYTES_MIN: usize = 64 << 20;
 /// An upper bound on the bytes that a record takes in a batch besides its key and value.
 const RECORD_OVERHEAD: usize = 64;
 
-/// What is produced, and how.
+/// Options of `tidemark produce`.
 #[derive(Debug, Args)]
 pub struct Produce {
-    /// The topic.
+    /// The topic to write to.
     pub topic: String,
 
     #[command(flatten)]
     pub bootstrap: Bootstrap,
 
-    /// The partition; by the key, or any, where none is given.
+    /// Write to this partition. By default the key selects the partition, and records without a key go to
+    /// any.
     #[arg(short, long, value_name = "N")]
     pub partition: Option<i32>,
 
-    /// What separates a line's key from its value; without it, a line is a value. With it, empty lines are skipped.
-    /// Escapes: \t, \r, \0, \\, \xHH and \uHHHH.
+    /// Split each line into key and value at this separator, and skip empty lines. By default the whole line
+    /// is the value. Escapes: \t, \r, \0, \\, \xHH and \uHHHH.
     #[arg(short = 'K', long, value_name = "TEXT", value_parser = Separator::parse)]
     pub key_separator: Option<Separator>,
 
-    /// End lines at LF only, and keep every other byte. Without it, CRLF and CR end a line too, as in Kafka's console
-    /// producer, and a leading byte order mark is dropped.
+    /// Split lines at LF only, and keep every other byte. By default CRLF and CR also end a line, as in
+    /// Kafka's console producer, and a leading byte order mark is dropped.
     #[arg(long)]
     pub keep_bytes: bool,
 
-    /// Who must have a record before it counts as written.
+    /// Acknowledgements required before a record counts as delivered.
     #[arg(
         long,
         alias = "request-required-acks",
@@ -70,51 +71,52 @@ pub struct Produce {
     )]
     pub acks: Acknowledgements,
 
-    /// Records may be written twice, or in another order, when they are sent again (enable.idempotence=false); always so
-    /// with --acks 0 or 1.
+    /// Disable idempotence (enable.idempotence=false), so that retries may duplicate or reorder records.
+    /// Implied by --acks 0 and --acks 1.
     #[arg(long)]
     pub no_idempotence: bool,
 
-    /// How records are compressed.
+    /// Compression codec for record batches.
     #[arg(short = 'z', long, alias = "compression-codec", value_enum, default_value = "none")]
     pub compression_type: Codec,
 
-    /// How long records wait for others to go with.
+    /// Time to wait for more records before sending a batch (linger.ms).
     #[arg(long, value_name = "MS", default_value_t = 5)]
     pub linger_ms: u64,
 
-    /// Records of a partition go together up to this size.
+    /// Maximum size of a batch for one partition (batch.size).
     #[arg(long, value_name = "BYTES", default_value_t = 16_384, value_parser = clap::value_parser!(u32).range(1..=1 << 20))]
     pub batch_size: u32,
 
-    /// How long a record is tried to be delivered.
+    /// Time limit for delivering a record, including retries (delivery.timeout.ms).
     #[arg(long, value_name = "MS", default_value_t = 120_000)]
     pub delivery_timeout_ms: u64,
 
-    /// Tell how many records were delivered, and the longest time that nothing was acknowledged though something was under
-    /// way; each such time above 200 ms also when it ends. A failover shows there.
+    /// Print the number of delivered records and the longest time without an acknowledgement while records
+    /// were in flight. Also print each such gap of 200 ms or more when it ends. Useful for measuring a
+    /// failover.
     #[arg(long)]
     pub report_gaps: bool,
 }
 
-/// Kafka's acks.
+/// The values of Kafka's `acks` setting.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Acknowledgements {
-    /// Nobody.
+    /// Do not wait for an acknowledgement.
     #[value(name = "0")]
     None,
-    /// The partition's leader.
+    /// Wait for the partition leader.
     #[value(name = "1")]
     Leader,
-    /// Every replica in sync.
+    /// Wait for all in-sync replicas.
     #[value(name = "all", alias = "-1")]
     All,
 }
 
-/// Kafka's compressions.
+/// Kafka's compression codecs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Codec {
-    /// Not at all.
+    /// No compression.
     None,
     Gzip,
     Snappy,
@@ -122,7 +124,7 @@ pub enum Codec {
     Zstd,
 }
 
-/// Produces until standard input ends, or a signal comes.
+/// Produces until standard input ends or a signal arrives.
 pub fn run(arguments: &Arguments, how: &Produce) -> Result<(), Exit> {
     bootstrap::no_settings(arguments)?;
     if let Some(Separator(separator)) = &how.key_separator {
@@ -172,10 +174,10 @@ async fn line_bytes_max(admin: &mut Admin<TokioRuntime>, how: &Produce) -> usize
     allowed.max(if how.compression_type == Codec::None { LINE_BYTES_MIN } else { COMPRESSED_LINE_BYTES_MIN })
 }
 
-/// The number of a line, and what has become of its record.
+/// A line number and the delivery result of its record.
 type Fate = (u64, Result<Delivered, Undelivered>);
 
-/// Records on their way to a producer. While anything is waited for, fates are taken in and signals obeyed.
+/// The loop that passes lines to the producer. It handles delivery results and signals during every wait.
 struct Feed<'a> {
     rt: TokioRuntime,
     how: &'a Produce,
@@ -186,7 +188,8 @@ struct Feed<'a> {
 }
 
 impl Feed<'_> {
-    /// Gives lines to the producer until they end, a signal comes, or one is no record: what was read and not given, then.
+    /// Sends lines until the input ends, a signal arrives or a line is invalid. Returns a message if any
+    /// input was read but not sent.
     async fn run(&mut self, format: stdin_lines::Format, tell: mpsc::Sender<Fate>) -> Option<String> {
         let mut lines = stdin_lines::read(format);
         let mut number = 0_u64;
@@ -224,7 +227,8 @@ impl Feed<'_> {
         }
     }
 
-    /// Gives a record to the producer when there is room for it; its fate is told later. False: a signal came before.
+    /// Passes a record to the producer once it has buffer space. The delivery result arrives later on the
+    /// channel. Returns false if a signal arrives first.
     async fn give(&mut self, number: u64, record: Record, share: Share, tell: &mpsc::Sender<Fate>) -> bool {
         let mut giving = std::pin::pin!(self.producer.send(record));
         let delivery = loop {
@@ -238,14 +242,15 @@ impl Feed<'_> {
         let tell = tell.clone();
         self.rt.spawn_detached("delivery", async move {
             let fate = delivery.await;
-            // The command has ended.
+            // The send fails only if the command has already exited.
             let _ = tell.send((number, fate)).await;
             drop(share);
         });
         true
     }
 
-    /// Waits until everything that was given has been told of, or a signal comes, which is the second one then.
+    /// Waits for the delivery results of all sent records. A signal during this wait counts as the second one
+    /// and ends it.
     async fn flush(mut self, trouble: Option<String>) -> Result<(), Exit> {
         let mut flushing = std::pin::pin!(self.producer.flush());
         let mut flushed = false;
@@ -262,7 +267,7 @@ impl Feed<'_> {
     }
 }
 
-/// A line as a record, or why it is none.
+/// Parses a line into a record.
 fn record(how: &Produce, line: Bytes) -> Result<Record, String> {
     let (key, value) = match &how.key_separator {
         None => (None, line),
@@ -308,15 +313,15 @@ impl Produce {
     }
 }
 
-/// What the command has to say.
+/// Delivery counts, and the messages about them.
 struct Report {
     wanted: bool,
     gaps: Gaps,
     given: u64,
     delivered: u64,
-    /// Certainly not written.
+    /// Records that were definitely not written.
     undelivered: u64,
-    /// Nobody knows.
+    /// Records that may or may not have been written.
     unknown: u64,
 }
 
@@ -372,7 +377,7 @@ impl Report {
         }
     }
 
-    /// What there is to say when nothing more is waited for.
+    /// The final message after a second signal.
     fn cut(&self, trouble: Option<String>) -> String {
         let Report { given, delivered, undelivered, .. } = self;
         let unknown = given - delivered - undelivered;

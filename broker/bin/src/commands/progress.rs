@@ -1,25 +1,26 @@
-//! What a command waits for, said when it has taken a second: silence looks like a fault, and too many words are one.
+//! Progress messages. A command reports a wait once, after a second, so that it neither appears to hang nor
+//! floods the terminal.
 
 use model::time::{Duration, Instant};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What takes so long is spoken of.
+/// Time after which a wait is reported.
 pub const SAID_AFTER: Duration = Duration::from_secs(1);
 
-/// Something that is waited for.
+/// A condition that a command waits for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Wait {
-    /// Any broker that answers.
+    /// A response from any broker.
     Broker,
-    /// The topic.
+    /// The topic's metadata.
     Topic,
-    /// A leader of this partition.
+    /// A leader for this partition.
     Leader(i32),
-    /// A record that is yet to be written.
+    /// A new record.
     News,
 }
 
-/// The waits of one command, by what it can wait for.
+/// Tracks how long a command has waited for each condition, and which waits it has reported.
 #[derive(Debug)]
 pub struct Waits<W> {
     since: BTreeMap<W, Instant>,
@@ -27,12 +28,12 @@ pub struct Waits<W> {
 }
 
 impl<W: Copy + Ord> Waits<W> {
-    /// None yet.
+    /// Creates a tracker with no waits.
     pub fn new() -> Waits<W> {
         Waits { since: BTreeMap::new(), said: BTreeSet::new() }
     }
 
-    /// These go on now, and no others. Those to speak of: each once.
+    /// Sets the current waits, and returns those that are due to be reported. Each is returned only once.
     pub fn look(&mut self, waits: &BTreeSet<W>, now: Instant) -> Vec<W> {
         self.since.retain(|wait, _| waits.contains(wait));
         let mut due = Vec::new();

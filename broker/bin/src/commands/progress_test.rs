@@ -1,4 +1,4 @@
-//! After a second, once, and only what lasts.
+//! Tests that a wait is reported once, after a second without interruption.
 
 use super::*;
 
@@ -9,7 +9,7 @@ fn what_lasts_for_a_second_is_said_once() {
     let mut waits = Waits::new();
     assert_eq!(waits.look(&both, at(0)), []);
     assert_eq!(waits.look(&both, at(999)), []);
-    // It was over in between: the second begins anew.
+    // The wait for a broker is interrupted, so its timer restarts.
     waits.look(&BTreeSet::from([Wait::Leader(3)]), at(999));
     assert_eq!(waits.look(&both, at(1_000)), [Wait::Leader(3)]);
     assert_eq!(waits.look(&both, at(2_000)), [Wait::Broker]);

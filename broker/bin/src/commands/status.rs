@@ -1,4 +1,5 @@
-//! `tidemark status`: how a cluster is, on one screen. What is as it should be is counted, what is not is named.
+//! `tidemark status`: a one-screen summary of a cluster. It counts healthy partitions and lists unhealthy
+//! ones.
 
 use super::bootstrap;
 use super::bootstrap::Bootstrap;
@@ -12,17 +13,17 @@ use runtime_tokio::TokioRuntime;
 use std::fmt::Write as _;
 use std::io::{self, ErrorKind, Write as _};
 
-/// Lines for partitions that lack something, and for groups: the screen has room for both.
+/// Maximum number of lines for unhealthy partitions, and for groups, so that both lists fit on one screen.
 const LINES_MAX: usize = 10;
 
-/// Of which cluster.
+/// Options of `tidemark status`.
 #[derive(Debug, Args)]
 pub struct Status {
     #[command(flatten)]
     pub bootstrap: Bootstrap,
 }
 
-/// Tells it.
+/// Prints the cluster's status.
 pub fn run(arguments: &Arguments, how: &Status) -> Result<(), Exit> {
     bootstrap::no_settings(arguments)?;
     bootstrap::run(arguments, |rt| status(rt, how))
@@ -68,11 +69,11 @@ fn screen(status: &ClusterStatus) -> String {
     line(String::new());
     let mut lacking: Vec<_> = partitions().filter(|(_, at)| at.lacks_something()).collect();
     let is_short = |name: &str, at: &PartitionDescription| at.leader.is_some() && status.is_short(name, at);
-    // Those first that nobody can write to.
+    // List offline partitions first, then those below `min.insync.replicas`.
     lacking.sort_by_key(|(name, at)| (at.leader.is_some(), !is_short(name, at)));
     let (topics, all) = (count(topics.len(), "topic"), count(partitions().count(), "partition"));
     line(match lacking.len() {
-        // Nobody has noticed since who is gone.
+        // Without an active controller, the ISRs do not reflect later broker failures.
         0 if controller.is_none() => {
             format!("{topics}, {all}: all replicas were in sync when there was a controller")
         }
@@ -101,12 +102,12 @@ fn screen(status: &ClusterStatus) -> String {
     told
 }
 
-/// What there was no room for.
+/// The line that counts the entries beyond [`LINES_MAX`].
 fn rest(all: usize) -> Option<String> {
     all.checked_sub(LINES_MAX).filter(|more| *more > 0).map(|more| format!("  and {more} more"))
 }
 
-/// What a partition lacks that lacks something.
+/// Describes the problem of an unhealthy partition.
 fn lack(at: &PartitionDescription) -> String {
     match at.leader {
         None => "nobody leads".to_owned(),
@@ -122,7 +123,7 @@ fn count(number: usize, noun: &str) -> String {
     format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
 }
 
-/// Bytes for people.
+/// Formats a byte count with a decimal unit.
 fn size(bytes: u64) -> String {
     let units = ["B", "KB", "MB", "GB", "TB", "PB"];
     let unit = (bytes.max(1).ilog10() / 3).min(5);

@@ -1,4 +1,4 @@
-//! What the screen says of a cluster that is well, and of one that is not.
+//! Tests the status output for healthy and unhealthy clusters.
 
 use super::*;
 use client::admin::TopicDescription;
@@ -76,7 +76,7 @@ fn partitions_that_refuse_what_is_to_be_safe_are_marked_and_come_first() {
     assert!(told.contains("lack something:\n  tide-5: nobody leads\n  tide-11: "), "{told}");
 }
 
-/// An upgrade waits for this line or for the exit code, node by node.
+/// A rolling upgrade waits for this line, or for the exit code, after each node.
 #[test]
 fn all_is_in_sync_only_while_somebody_would_notice_otherwise() {
     let well = "all replicas are in sync";

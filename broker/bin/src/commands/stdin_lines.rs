@@ -1,18 +1,19 @@
-//! Lines of standard input on their way to a topic.
+//! Reads the lines of standard input for `tidemark produce`.
 //!
-//! A line may be long, and the cluster away for minutes: what is read and not told of yet is bounded by its bytes. Then nobody reads on,
-//! and whoever writes the lines waits.
+//! Lines may be long and the cluster may be unavailable for minutes, so the memory for lines without a
+//! delivery result is bounded. At the limit the reader stops, which blocks the process that writes to the
+//! pipe.
 
 use crate::encoding::{UTF8_BOM, Wide};
 use std::io::{self, BufRead};
 use std::sync::{Arc, Condvar, Mutex};
 use tokio::sync::mpsc;
 
-/// Lines that have been read and not been given to the producer.
+/// Maximum number of lines that have been read but not yet passed to the producer.
 const LINES_MAX: usize = 1_024;
-/// Memory for lines whose fate nobody knows yet, in bytes.
+/// Memory for lines without a delivery result, in bytes.
 const ROOM_BYTES: usize = 64 << 20;
-/// What a line takes besides its own bytes: a task that waits for its fate, and its places in queues.
+/// Memory per line besides its content, in bytes: the task that awaits its delivery, and its queue entries.
 const LINE_COST: usize = 512;
 
 /// How standard input is divided into lines.
@@ -29,14 +30,14 @@ pub struct Format {
 pub struct Line {
     /// The line's bytes, or its length if that exceeds [`Format::bytes_max`].
     pub bytes: Result<Vec<u8>, usize>,
-    /// To be kept until its fate is known.
+    /// The line's share of the memory budget. Hold it until the delivery result is known.
     pub share: Share,
 }
 
-/// Lines as they come. The first error is the last thing that comes.
+/// The stream of lines. It ends after the first error.
 pub type Lines = mpsc::Receiver<io::Result<Line>>;
 
-/// Reads standard input.
+/// Starts a thread that reads standard input.
 pub fn read(format: Format) -> Lines {
     let (sender, lines) = mpsc::channel(LINES_MAX);
     std::thread::spawn(move || {
@@ -55,15 +56,16 @@ pub fn read(format: Format) -> Lines {
     lines
 }
 
-/// What a signal has kept from being given, in words: `held` lines, the first of which is line `first`, and all that wait behind them.
+/// The message about lines that were read but not sent because of a signal: the `held` lines starting at line
+/// number `first`, and all lines still queued.
 pub fn left_behind(first: u64, held: u64, lines: &mut Lines) -> Option<String> {
-    // No room for more: whoever reads them may be quick.
+    // Close the channel first, or the reader thread could refill it as fast as it is drained.
     lines.close();
     let mut count = held;
     while let Ok(line) = lines.try_recv() {
         count += u64::from(line.is_ok());
     }
-    // One more may be in its reader's hands.
+    // The reader thread may hold one more line, hence "at least".
     (count > 0)
         .then(|| format!("stopped before line {first}: at least {count} that had been read were not sent"))
 }
@@ -131,14 +133,14 @@ fn check_encoding(first_line: &[u8]) -> io::Result<()> {
     }
 }
 
-/// Memory that lines share.
+/// The memory budget that all buffered lines share.
 struct Room {
     bytes: usize,
     taken: Mutex<usize>,
     given_back: Condvar,
 }
 
-/// A line's part of it, given back when it is dropped.
+/// A reservation in the memory budget, released on drop.
 pub struct Share {
     room: Arc<Room>,
     bytes: usize,
@@ -149,7 +151,7 @@ impl Room {
         Room { bytes, taken: Mutex::new(0), given_back: Condvar::new() }
     }
 
-    /// Waits until there is room for so much, or nobody else has any.
+    /// Reserves `bytes`, blocking until they are available or nothing else is reserved.
     fn take(room: &Arc<Room>, bytes: usize) -> Share {
         let taken = room.taken.lock().expect("nobody panics with it");
         let is_short = |taken: &mut usize| *taken > 0 && *taken + bytes > room.bytes;

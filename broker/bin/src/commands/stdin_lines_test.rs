@@ -1,4 +1,4 @@
-//! What is a line, how much they may take together, and that a signal leaves none behind uncounted.
+//! Tests line splitting, the memory budget, and the count of unsent lines after a signal.
 
 use super::*;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! `tidemark topics`: what kafka-topics does most.
+//! `tidemark topics`: the most common operations of kafka-topics.
 
 use super::bootstrap;
 use super::bootstrap::Bootstrap;
@@ -13,10 +13,10 @@ use model::text::escape;
 use runtime_tokio::TokioRuntime;
 use std::io::{self, ErrorKind, Write};
 
-/// Which topics, and what to do with them.
+/// Options of `tidemark topics`.
 #[derive(Debug, Args)]
 pub struct Topics {
-    /// What to do; without it: list them.
+    /// The subcommand to run. Defaults to `list`.
     #[command(subcommand)]
     pub command: Option<Command>,
 
@@ -24,41 +24,41 @@ pub struct Topics {
     pub bootstrap: Bootstrap,
 }
 
-/// What to do with topics.
+/// The subcommands of `tidemark topics`.
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// List all topics by name.
+    /// List the names of all topics.
     List,
-    /// Create a topic; --set gives it configurations of its own.
+    /// Create a topic. Use --set to override topic configs.
     Create {
-        /// Its name.
+        /// The topic to create.
         topic: String,
-        /// How many partitions; as many as the cluster gives where none is said.
+        /// Number of partitions. Defaults to the cluster's num.partitions.
         #[arg(short, long, value_name = "N")]
         partitions: Option<i32>,
-        /// How many replicas of each; as many as the cluster gives where none is said.
+        /// Number of replicas of each partition. Defaults to the cluster's default.replication.factor.
         #[arg(short, long, value_name = "N")]
         replication_factor: Option<i16>,
-        /// It may be there already.
+        /// Succeed if the topic already exists.
         #[arg(long)]
         if_not_exists: bool,
     },
-    /// Tell of a topic's partitions: who leads, who holds them, who is in sync. Without a name, of all.
+    /// Show the leader, replicas and ISR of each partition.
     Describe {
-        /// The topic.
+        /// The topic to describe. Defaults to all topics.
         topic: Option<String>,
     },
     /// Delete a topic.
     Delete {
-        /// The topic.
+        /// The topic to delete.
         topic: String,
-        /// It need not be there.
+        /// Succeed if the topic does not exist.
         #[arg(long)]
         if_exists: bool,
     },
 }
 
-/// Does it.
+/// Runs the subcommand.
 pub fn run(arguments: &Arguments, how: &Topics) -> Result<(), Exit> {
     if !matches!(how.command, Some(Command::Create { .. })) {
         bootstrap::no_settings(arguments)?;
@@ -123,7 +123,7 @@ async fn topics(rt: TokioRuntime, arguments: &Arguments, how: &Topics) -> Result
     }
 }
 
-/// Names the configs of a new topic that Tidemark stores and does not obey.
+/// Warns about the configs of a new topic that Tidemark stores but ignores.
 fn warn_of_ignored(new: &NewTopic) {
     let is_ignored = |name: &&str| matches!(lookup(Scope::Topic, name), Lookup::Known(entry) if entry.effect == Effect::AcceptedWithoutEffect);
     let ignored: Vec<&str> = new.configs.iter().map(|(name, _)| name.as_str()).filter(is_ignored).collect();
@@ -132,7 +132,7 @@ fn warn_of_ignored(new: &NewTopic) {
     }
 }
 
-/// Why there is no such topic now. A config that the cluster does not know may be misspelt.
+/// The exit for a failed topic creation, with a suggestion if an unknown config looks misspelt.
 fn not_created(new: &NewTopic, error: &AdminError) -> Exit {
     let why = bootstrap::about_topic(&new.name, error);
     let told = why.to_string();
@@ -145,7 +145,7 @@ fn not_created(new: &NewTopic, error: &AdminError) -> Exit {
     }
 }
 
-/// A topic in the words of kafka-topics.
+/// Formats a topic as `kafka-topics --describe` does.
 async fn described(admin: &mut Admin<TokioRuntime>, topic: &TopicDescription) -> Result<String, AdminError> {
     let TopicDescription { name, id, partitions, .. } = topic;
     let configs = admin.topic_configs(name).await?;

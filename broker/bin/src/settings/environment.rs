@@ -30,7 +30,7 @@ const NOT_SETTINGS: &[&str] = &[
 #[derive(Debug, Default)]
 pub struct Environment(BTreeMap<String, OsString>);
 
-/// What the variables set.
+/// The result of mapping the variables.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Mapped {
     /// The settings.

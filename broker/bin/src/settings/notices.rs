@@ -1,4 +1,4 @@
-//! The warnings of a start about settings that have no effect, or probably not the intended one.
+//! Startup warnings about settings that have no effect, or probably not the intended one.
 
 use model::config::{BrokerSettings, Notice, Roles, Scope, table};
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,7 +1,7 @@
 //! Kafka's config providers (KIP-421): `${provider:path:key}` in a value is replaced from the environment, a
 //! properties file or a directory of files.
 //!
-//! Kafka keeps a reference that it cannot resolve as literal text. Tidemark refuses it in a setting that it
+//! Kafka keeps a reference that it cannot resolve as literal text. Tidemark rejects it in a setting that it
 //! reads, so that a node never stores its data in a directory named `${env:DATA_DIR}`.
 
 use super::environment::Environment;

@@ -1,19 +1,21 @@
-//! One group: who is in it, and how it gets from one generation to the next.
+//! The state machine of one classic group: its members, and the rebalance from one generation to the next.
 //!
 //! ```text
 //! from                         when                                             to
 //! Empty                        a member joins                                   PreparingRebalance
-//! PreparingRebalance           everybody has joined, or time is up              CompletingRebalance, next generation
-//! PreparingRebalance           nobody is left                                   Empty, next generation
-//! CompletingRebalance          the leader has said who gets what                Stable
-//! CompletingRebalance, Stable  a member joins with something new, leaves,       PreparingRebalance
-//!                              dies, or does not ask for its part in time
+//! PreparingRebalance           all members have joined, or the timeout expires  CompletingRebalance, next generation
+//! PreparingRebalance           no members are left                              Empty, next generation
+//! CompletingRebalance          the leader sends the assignments                 Stable
+//! CompletingRebalance, Stable  a member joins with new metadata, leaves,        PreparingRebalance
+//!                              times out, or sends no SyncGroup in time
 //! ```
 //!
-//! A group without members stays until its last offset has expired, or until it is deleted; Kafka's `Dead` is a group that is not there.
+//! An empty group remains until its last offset expires or it is deleted. Kafka's `Dead` state corresponds to
+//! a group that does not exist.
 //!
-//! A generation is written when its assignment is known (`sync.rs`), and when it is empty. So a coordinator that takes over goes
-//! on with the last one that had an assignment, as a stable group; who was in the midst of a later one is told to join again.
+//! A generation is persisted when its assignments are known (`sync.rs`), and when it is empty. A new
+//! coordinator therefore resumes the last generation that had assignments, as a stable group. Members of a
+//! later, unfinished generation have to rejoin.
 
 use super::members::{Member, Members, Terms};
 use crate::persisted_group::Recorded;
@@ -26,78 +28,79 @@ use model::{Instant, Timestamp};
 use records::group::{GroupMetadataKey, GroupMetadataValue, GroupRecord, MemberMetadata};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// How long static members are waited for at least, whatever they say themselves, before it is looked again whether one is back.
+/// Minimum interval between checks for returning static members, however short their rebalance timeout is.
 const PATIENCE_MIN: Duration = Duration::from_secs(1);
 
-/// Bytes that a group, or a member, takes in a record beside its texts and what it says or gets.
+/// Record overhead of a group or a member, in bytes, besides its strings, subscription and assignment.
 const FIXED_BYTES: usize = 64;
 
-/// What a group is doing.
+/// The state of a group.
 #[derive(Clone, Debug)]
 pub(crate) enum State {
-    /// Nobody is in it.
+    /// The group has no members.
     Empty,
-    /// Members join, until `deadline` at the latest.
+    /// Waiting for the members to join, until `deadline` at the latest.
     PreparingRebalance {
-        /// The group was empty: members are waited for that are not known yet.
+        /// Set if the group was empty, in which case it also waits for members that it does not know yet.
         initial: Option<Initial>,
     },
-    /// The leader is to say who gets what.
+    /// Waiting for the leader's assignments.
     CompletingRebalance,
-    /// Everybody can know what it gets.
+    /// The assignments are available to the members.
     Stable,
 }
 
-/// The wait for the first members.
+/// The state of the initial rebalance delay.
 #[derive(Clone, Debug)]
 pub(crate) struct Initial {
-    /// Others have come since it was last extended.
+    /// Whether a member has joined since the delay was last extended.
     pub(crate) grew: bool,
-    /// How much longer it may take in all.
+    /// Total time by which the delay may still be extended.
     left: Duration,
 }
 
-/// An id that was given out for its owner to join with (KIP-394).
+/// A member ID that was issued but has not been used to join yet (KIP-394).
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Pending {
-    /// The others wait for its owner.
+    /// Whether a rebalance waits for this client.
     pub(crate) awaited: bool,
-    /// Until when it may be joined with.
+    /// When the ID expires.
     pub(crate) until: Instant,
-    /// When the others have waited long enough, and then when it is of no use any more.
+    /// Fires first when the rebalance stops waiting for the client, and again when the ID expires.
     pub(crate) alarm: Alarm,
 }
 
-/// See the module.
+/// A classic consumer group.
 #[derive(Clone, Debug)]
 pub(crate) struct Group {
     pub(crate) id: String,
-    /// All that another coordinator would know.
+    /// The persisted state, which is all that a new coordinator would know.
     pub(crate) recorded: Recorded,
     pub(crate) state: State,
-    /// `consumer`, `connect`, …; empty for a group that only commits offsets.
+    /// For example `consumer` or `connect`. Empty for a group that only commits offsets.
     pub(crate) protocol_type: String,
-    /// As its members know it. The log may not have it yet.
+    /// The generation that the members know, which may not be in the log yet.
     pub(crate) generation: i32,
-    /// The assignor of this generation. Invariant: some in `CompletingRebalance` and `Stable`.
+    /// The assignor of this generation. Invariant: set in `CompletingRebalance` and `Stable`.
     pub(crate) protocol: Option<String>,
-    /// Invariant: a member; some if there are members.
+    /// The leader's member ID. Invariant: names a member, and is set if the group has members.
     pub(crate) leader: Option<String>,
     pub(crate) members: Members,
-    /// Ids whose owners have not joined with them yet.
+    /// Issued member IDs that have not been used to join yet.
     pub(crate) pending: BTreeMap<String, Pending>,
-    /// Members that have not asked yet what they get in this generation.
+    /// Members that have not sent SyncGroup in this generation.
     pub(crate) unsynced: BTreeSet<String>,
-    /// Until when members may join, or ask for what they get.
+    /// The deadline for the members' JoinGroup or SyncGroup requests.
     pub(crate) deadline: Alarm,
-    /// The client whose JoinGroup created it; empty if a commit or the log did. Its metadata counts for that client.
+    /// The client whose JoinGroup created the group, and to which its metadata is charged. Empty if a commit
+    /// or log replay created it.
     pub(crate) creator: Client,
-    /// Its bytes in [`Memory`](crate::memory::Memory).
+    /// The bytes currently charged for this group in [`Memory`](crate::memory::Memory).
     pub(crate) counted: usize,
 }
 
 impl Group {
-    /// A group of which nothing is known.
+    /// Creates an empty group.
     pub(crate) fn new(id: &str) -> Group {
         Group {
             id: id.to_owned(),
@@ -116,7 +119,7 @@ impl Group {
         }
     }
 
-    /// Takes up what the log says: whoever is in the group has a session from now on.
+    /// Restores the group from its persisted generation, and starts a session for each member.
     pub(crate) fn resume(&mut self, turn: &mut Turn) {
         let Some(value) = self.recorded.generation().cloned() else { return };
         self.protocol_type = value.protocol_type;
@@ -124,7 +127,8 @@ impl Group {
         let protocol = value.protocol.unwrap_or_default();
         for member in value.members {
             let known = member.group_instance_id.as_ref().and_then(|id| self.members.of_instance(id));
-            // Nobody has no id. Whoever may write to the topic can claim so.
+            // Skip empty and duplicate IDs. Any client with write access to the topic can produce such a
+            // record.
             if member.member_id.is_empty() || known.is_some() || self.members.get(&member.member_id).is_some()
             {
                 continue;
@@ -152,12 +156,12 @@ impl Group {
         self.protocol = Some(protocol);
         self.state = State::Stable;
         if self.members.len() > turn.settings.size_max {
-            // The limit was lowered. Whoever joins last has no place.
+            // `group.max.size` was lowered. The members that rejoin last are rejected.
             self.prepare(turn);
         }
     }
 
-    /// Writes a record down: it counts at once.
+    /// Queues a record for appending, and applies it immediately.
     pub(crate) fn decide(&mut self, record: GroupRecord, turn: &mut Turn) {
         turn.uncommitted.note(&record, &self.recorded);
         self.recorded.replay(&record);
@@ -184,14 +188,14 @@ impl Group {
         Ok(())
     }
 
-    /// A member is alive: its session begins anew.
+    /// Restarts a member's session timeout.
     pub(crate) fn hear_of(&mut self, id: &str, turn: &mut Turn) {
         let member = self.members.get_mut(id).expect("a member is heard of");
         let until = turn.now + member.session_timeout();
         turn.timers.set(&mut member.session, &self.id, id, until);
     }
 
-    /// Members have changed: whoever can be is taken into the next generation.
+    /// Starts a rebalance after a membership change, or completes the current join phase if possible.
     pub(crate) fn rebalance(&mut self, turn: &mut Turn) {
         match self.state {
             State::PreparingRebalance { .. } => self.complete_if_joined(turn),
@@ -199,7 +203,7 @@ impl Group {
         }
     }
 
-    /// Everybody is to join again.
+    /// Enters `PreparingRebalance`, which requires all members to rejoin.
     fn prepare(&mut self, turn: &mut Turn) {
         self.refuse_syncs(Refusal::RebalanceInProgress, turn);
         self.unsynced.clear();
@@ -216,7 +220,8 @@ impl Group {
         }
     }
 
-    /// Goes on to the next generation if nobody is missing. A group that was empty waits for those that nobody knows yet.
+    /// Completes the join phase if all members have joined. A group that was empty waits for the initial
+    /// delay.
     pub(crate) fn complete_if_joined(&mut self, turn: &mut Turn) {
         let State::PreparingRebalance { initial } = &self.state else { return };
         let joined = self.members.joining() == self.members.len()
@@ -226,7 +231,7 @@ impl Group {
         }
     }
 
-    /// The next generation: without the dynamic members that are late.
+    /// Starts the next generation, without the dynamic members that did not rejoin in time.
     fn complete(&mut self, turn: &mut Turn) {
         for id in self.members.late() {
             self.remove(&id, turn);
@@ -235,7 +240,7 @@ impl Group {
             return self.become_empty(turn);
         }
         let Some(leader) = self.members.next_leader(self.leader.as_ref()) else {
-            // Static members only, and none of them has come back yet: until their sessions are over they may.
+            // Only static members remain and none has rejoined. They may do so until their sessions expire.
             return self.wait(self.members.rebalance_timeout().max(PATIENCE_MIN), turn);
         };
         self.generation = next_generation(self.generation);
@@ -262,7 +267,7 @@ impl Group {
         self.decide(GroupRecord::Group(self.key(), Some(value)), turn);
     }
 
-    /// What a member is told of the group that it has joined.
+    /// Builds the JoinGroup response for a member.
     pub(crate) fn joined(&self, member: &str, skip_assignment: bool) -> Joined {
         let protocol = self.protocol.clone().expect("a generation has an assignor");
         let leader = self.leader.clone().expect("a generation has a leader");
@@ -282,7 +287,7 @@ impl Group {
         }
     }
 
-    /// One of the group's alarms may ring.
+    /// Handles a dequeued timer of this group, which may have been postponed since it was queued.
     pub(crate) fn ring(&mut self, whose: Whose, turn: &mut Turn) {
         let id = whose.member.clone();
         let alarm = match (self.pending.get_mut(&id), self.members.get_mut(&id)) {
@@ -297,7 +302,7 @@ impl Group {
         }
     }
 
-    /// The time in which members could join, or ask for what they get, is over.
+    /// Handles the expiry of the JoinGroup or SyncGroup deadline.
     fn time_is_up(&mut self, turn: &mut Turn) {
         match &mut self.state {
             State::PreparingRebalance { initial: Some(initial) }
@@ -318,7 +323,7 @@ impl Group {
         }
     }
 
-    /// A session is over, or the time to join with an id that was given out.
+    /// Handles the timer of a member's session or of a pending member ID.
     fn session_over(&mut self, id: &str, turn: &mut Turn) {
         if let Some(pending) = self.pending.get_mut(id) {
             pending.awaited = false;
@@ -329,14 +334,14 @@ impl Group {
             }
             return self.complete_if_joined(turn);
         }
-        // A member that waits is given a new session with its answer.
+        // A member with a delayed request gets a new session with the response.
         if self.members.get(id).is_some_and(|member| !member.waits()) {
             self.remove(id, turn);
             self.rebalance(turn);
         }
     }
 
-    /// Takes a member out whom nobody knows any more. The group is to be rebalanced then.
+    /// Removes a member, which is unknown from then on. The caller must rebalance the group.
     pub(crate) fn remove(&mut self, id: &str, turn: &mut Turn) {
         self.dismiss(id, Refusal::UnknownMemberId, turn);
         if self.leader.as_deref() == Some(id) {
@@ -344,12 +349,12 @@ impl Group {
         }
     }
 
-    /// Takes a member out, if it is one. Whatever it waits for is refused.
+    /// Removes a member if it exists, and fails its delayed requests with the given error.
     pub(crate) fn dismiss(&mut self, id: &str, refusal: Refusal, turn: &mut Turn) {
         let Some((mut member, joining)) = self.members.remove(id) else { return };
         turn.timers.clear(&mut member.session, &self.id, id);
         if let Some(token) = joining {
-            // Who is not known is to come without an id.
+            // An unknown member must rejoin with an empty ID.
             let id = if refusal == Refusal::UnknownMemberId { "" } else { id };
             turn.refuse_join(token, refusal, id.to_owned());
         }
@@ -359,7 +364,7 @@ impl Group {
         self.unsynced.remove(id);
     }
 
-    /// Refuses every SyncGroup that waits.
+    /// Fails all delayed SyncGroup requests.
     pub(crate) fn refuse_syncs(&mut self, refusal: Refusal, turn: &mut Turn) {
         if !matches!(self.state, State::CompletingRebalance) {
             return;
@@ -380,7 +385,7 @@ impl Group {
         GroupMetadataKey { group: self.id.clone() }
     }
 
-    /// This generation as it is written down.
+    /// The record value for this generation.
     fn value(&self, since: Timestamp, assignment: impl Fn(&str) -> Bytes) -> GroupMetadataValue {
         let protocol = self.protocol.as_deref().unwrap_or_default();
         let written = |(id, member): (&String, &Member)| MemberMetadata {
@@ -403,7 +408,7 @@ impl Group {
         }
     }
 
-    /// Checked after everything that is done to the group.
+    /// Checks the invariants. Called after every operation on the group.
     pub(crate) fn assert_invariants(&self) {
         match &self.state {
             State::Empty => {
@@ -429,7 +434,7 @@ impl Group {
     }
 }
 
-/// An upper bound of the bytes that a generation takes in a record.
+/// An upper bound on the size of a generation's record, in bytes.
 pub(crate) fn bytes_of(value: &GroupMetadataValue) -> usize {
     let text = |text: &Option<String>| text.as_ref().map_or(0, String::len);
     let members = value.members.iter().map(|member| {
@@ -444,7 +449,7 @@ pub(crate) fn bytes_of(value: &GroupMetadataValue) -> usize {
     group + members.sum::<usize>()
 }
 
-/// Generations are counted from 1; none is below zero, which means "none" to clients.
+/// Generations start at 1 and wrap around to 1, because clients treat a negative generation as "none".
 fn next_generation(generation: i32) -> i32 {
     generation.checked_add(1).unwrap_or(1)
 }

@@ -1,9 +1,9 @@
-//! JoinGroup: into the group, or into its next generation.
+//! JoinGroup: adds a member to the group, or to its next generation.
 //!
-//! A new dynamic member is only given an id, and is a member when it comes again with that (KIP-394): clients that give up and
-//! try again would fill the group with members that nobody is. A static member that comes back without its id takes the place of
-//! the one that it was (KIP-345), and a stable group does not rebalance for it, even if it
-//! subscribes to other topics. Kafka's classic protocol does the same.
+//! A new dynamic member first only gets an ID, and becomes a member when it joins again with that ID
+//! (KIP-394). Otherwise clients that time out and retry would fill the group with abandoned members. A static
+//! member that returns without its member ID replaces its previous self (KIP-345). A stable group does not
+//! rebalance for that, even if the subscription has changed. Kafka's classic protocol does the same.
 
 use super::group::{Group, State};
 use super::members::{Member, Terms, millis};
@@ -15,33 +15,34 @@ use model::time::Duration;
 use model::{Timestamp, Uuid};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// How long a member that doesn't know its id yet may wait for the others. It can't send heartbeats meanwhile, so nobody knows
-/// whether it is still there: if it is, it tries again.
+/// Maximum time a new member's first JoinGroup is delayed. The member cannot send heartbeats yet, so the
+/// coordinator cannot tell whether it is alive. If it is, it retries.
 const NEW_MEMBER_WAIT_MAX: Duration = Duration::from_secs(300);
 
-/// How long the others wait for whoever was given an id. Most come back at once; librdkafka now and then asks twice and uses the
-/// second id only. Who comes later is taken in all the same: Java's consumer goes on only when its application polls, and one that
-/// polls seldom would otherwise be late with every id.
+/// Maximum time a rebalance waits for a client that was issued a member ID. Most clients rejoin immediately,
+/// but librdkafka sometimes requests two IDs and uses only the second. A client that rejoins later is still
+/// admitted: the Java consumer proceeds only when the application polls, so one that polls rarely would
+/// otherwise never get in.
 const OWNER_WAIT_MAX: Duration = Duration::from_secs(5);
 
-/// Ids given out in a group whose owners have not joined with them yet. Beyond, the group is full.
+/// Maximum number of pending member IDs per group. Beyond it, the group counts as full.
 const PENDING_MAX: usize = 10_000;
 
-/// Bytes that a text in a record may have.
+/// Maximum length of a string in a record, in bytes.
 const TEXT_BYTES_MAX: usize = i16::MAX as usize;
 
-/// Bytes of a member's id behind the client's or the instance's.
+/// Length of the UUID suffix that follows the client ID or instance ID in a member ID.
 const ID_SUFFIX_BYTES: usize = 37;
 
 impl Group {
-    /// Somebody joins. The answer comes when all others have joined too.
+    /// Handles JoinGroup. The response is delayed until all other members have joined.
     pub(crate) fn join(&mut self, token: Token, join: &Join, drawn: Uuid, turn: &mut Turn) {
         let takes_over = join.instance.as_ref().filter(|_| join.member.is_empty());
         let place = takes_over.and_then(|instance| self.members.of_instance(instance));
         let place = place.unwrap_or(&join.member).clone();
         if !self.has_room_for(&place, turn.settings.size_max) {
             self.remove(&place, turn);
-            // Nor does anybody wait for whoever was given an id in vain.
+            // The rebalance must not wait for a pending ID whose client is rejected.
             if let Some(mut pending) = self.pending.remove(&place) {
                 turn.timers.clear(&mut pending.alarm, &self.id, &place);
             }
@@ -69,7 +70,7 @@ impl Group {
         }
     }
 
-    /// Estimated bytes that a join adds, where it takes the `place` of a member if the group has that one.
+    /// Estimated bytes that a join adds. If the group already has the member `member_id`, only growth counts.
     fn added_bytes(&self, place: &str, join: &Join, terms: &Terms) -> usize {
         if let Some(member) = self.members.get(place) {
             return terms.bytes().saturating_sub(member.terms.bytes());
@@ -80,8 +81,8 @@ impl Group {
         group + MEMBER_BYTES + self.id.len() + 6 * ids + terms.bytes()
     }
 
-    /// Whether the group is small enough. While members join, those that have joined count, so that the last ones are left out
-    /// of a group that has become too large.
+    /// Whether the group has capacity for this member. During the join phase only members that have rejoined
+    /// count, so an oversized group drops those that rejoin last.
     fn has_room_for(&self, member: &str, size_max: usize) -> bool {
         match self.state {
             State::Empty => true,
@@ -94,7 +95,7 @@ impl Group {
         }
     }
 
-    /// Somebody who has no id yet, or has lost it.
+    /// Handles a JoinGroup without a member ID.
     fn join_new(&mut self, token: Token, join: &Join, terms: Terms, drawn: Uuid, turn: &mut Turn) {
         let id = member_id(join.instance.as_ref().unwrap_or(&join.client.id), drawn);
         if let Some(instance) = &join.instance {
@@ -117,7 +118,7 @@ impl Group {
         turn.refuse_join(token, Refusal::MemberIdRequired, id);
     }
 
-    /// Somebody who was given an id before.
+    /// Handles a JoinGroup with a member ID.
     fn join_again(&mut self, token: Token, join: &Join, terms: Terms, turn: &mut Turn) {
         let id = join.member.clone();
         if join.instance.is_none()
@@ -132,9 +133,9 @@ impl Group {
         let as_before = self.members.get(&id).is_some_and(|member| member.terms.protocols == terms.protocols);
         let leads = self.leader.as_ref() == Some(&id);
         let settled = match self.state {
-            // It may have missed the answer.
+            // The member may have missed the previous response.
             State::CompletingRebalance => as_before,
-            // A leader that joins again has seen something that the group does not know: other partitions, for one.
+            // A leader rejoins to trigger a new assignment, for example because a topic has new partitions.
             State::Stable => as_before && !leads,
             State::Empty | State::PreparingRebalance { .. } => false,
         };
@@ -146,7 +147,7 @@ impl Group {
         self.rebalance(turn);
     }
 
-    /// Takes a member in whom the group didn't have.
+    /// Adds a new member to the group.
     fn admit(&mut self, token: Token, join: &Join, terms: Terms, id: String, turn: &mut Turn) {
         if let State::PreparingRebalance { initial: Some(initial) } = &mut self.state {
             initial.grew = true;
@@ -163,7 +164,7 @@ impl Group {
         self.rebalance(turn);
     }
 
-    /// A static member is back under another id. Who has the old one is an impostor from now on.
+    /// Replaces a static member that returned under a new member ID. The old ID is fenced.
     fn replace(&mut self, token: Token, join: &Join, terms: Terms, old: &str, id: String, turn: &mut Turn) {
         let led_by = self.leader.clone();
         let waited_for = self.unsynced.contains(old);
@@ -176,7 +177,7 @@ impl Group {
         if waited_for {
             self.unsynced.insert(id.clone());
         }
-        // Whoever assigns may know the old id only, unless that is done.
+        // Unless the group is stable, the leader may be computing assignments for the old ID.
         let stays =
             matches!(self.state, State::Stable) && self.protocol.as_ref() == Some(&self.members.vote());
         if !(stays && self.rewrite(old, &id, turn)) {
@@ -186,14 +187,14 @@ impl Group {
         let joined = if join.can_skip_assignment {
             self.joined(&id, self.leader.as_ref() == Some(&id))
         } else {
-            // A leader that does not know that it can skip the assignment must not take itself for one (KIP-814).
+            // A leader that cannot skip the assignment must not learn that it is the leader (KIP-814).
             let leader = led_by.expect("a stable group has a leader");
             Joined { leader, members: Vec::new(), ..self.joined(&id, false) }
         };
         turn.answer_committed(token, Answer::Joined(Ok(joined)));
     }
 
-    /// Writes a stable generation down anew, in which a member has another id.
+    /// Persists the stable generation again, with one member's new ID.
     fn rewrite(&mut self, old: &str, id: &str, turn: &mut Turn) -> bool {
         let written = self.recorded.generation().expect("a stable generation is written down");
         let renamed = |known: &str| if known == old { id.to_owned() } else { known.to_owned() };
@@ -204,7 +205,7 @@ impl Group {
         self.write(since, |id| assignments.get(id).cloned().unwrap_or_default(), turn).is_ok()
     }
 
-    /// The answer waits. An earlier one of the same member won't be read, or tells it to try again.
+    /// Delays the response. An earlier delayed JoinGroup of the same member fails with a retriable error.
     fn park(&mut self, token: Token, id: &str, turn: &mut Turn) {
         if let Some(before) = self.members.wait(id, token) {
             turn.refuse_join(before, Refusal::RebalanceInProgress, id.to_owned());
@@ -212,7 +213,7 @@ impl Group {
     }
 }
 
-/// What a member says of itself. Its bytes are copied: they must not hold on to the request's.
+/// The member's join parameters. The metadata is copied, so that it does not keep the request buffer alive.
 fn terms(join: &Join) -> Terms {
     let mut names = BTreeSet::new();
     let once = join.protocols.iter().filter(|(name, _)| names.insert(name));
@@ -223,7 +224,8 @@ fn terms(join: &Join) -> Terms {
     }
 }
 
-/// The client's id, or the instance's, and a UUID: Kafka's form, which people look for in their logs.
+/// Builds a member ID in Kafka's format, which operators search their logs for: the client ID or instance ID,
+/// then a UUID.
 fn member_id(of: &str, drawn: Uuid) -> String {
     let hex: String = drawn.0.iter().map(|byte| format!("{byte:02x}")).collect();
     let of = &of[..of.floor_char_boundary(TEXT_BYTES_MAX - ID_SUFFIX_BYTES)];

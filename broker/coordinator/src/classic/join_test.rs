@@ -1,4 +1,4 @@
-//! Who gets in, who is waited for, and who takes whose place.
+//! Tests JoinGroup: admission, waiting for members, and static member replacement.
 
 use crate::scene::{Scene, join, member, static_join, subscription, sync};
 use crate::{Answer, Join, Member, Question, Refusal, Settings};
@@ -13,7 +13,7 @@ fn scene() -> Scene {
     Scene::new(Settings::default())
 }
 
-/// A JoinGroup that is refused at once.
+/// Sends a JoinGroup that must fail immediately, and returns its error and member ID.
 fn refused(scene: &mut Scene, join: Join) -> (Refusal, String) {
     let token = scene.ask(Question::Join(join));
     scene.not_joined(token)
@@ -92,7 +92,7 @@ fn an_empty_group_waits_for_as_long_as_members_come_but_no_longer_than_they_allo
     assert!(tokens.into_iter().all(|token| scene.joined(token).generation == 1));
 }
 
-/// The setting that Kafka ships for single brokers.
+/// Kafka's default server.properties sets this delay to zero.
 #[test]
 fn a_group_that_waits_for_nobody_begins_with_its_first_member() {
     let mut scene = Scene::new(Settings { initial_rebalance_delay: Duration::ZERO, ..Settings::default() });
@@ -178,7 +178,7 @@ fn members_that_are_late_are_left_out() {
         let protocols = vec![("range".into(), subscription(&["u"]))];
         scene.ask(Question::Join(Join { protocols, ..join("g", id) }))
     });
-    // The leader says that it is there, and does not join.
+    // The leader keeps sending heartbeats but does not rejoin.
     for _ in 0..12 {
         assert_eq!(scene.answer_to(tokens[0]), None);
         assert_eq!(scene.beat(member("g", &ids[0], 1)), Err(Refusal::RebalanceInProgress));
@@ -246,7 +246,7 @@ fn a_static_member_that_is_back_disturbs_nobody() {
     assert_eq!(scene.beat(who), Ok(()), "the log has its new id");
 }
 
-/// Before version 9 a client can't be told to skip the assignment (KIP-814).
+/// Before version 9, the response cannot make a leader skip the assignment (KIP-814).
 #[test]
 fn a_static_leader_of_old_that_is_back_does_not_learn_that_it_leads() {
     let mut scene = scene();
@@ -289,7 +289,8 @@ fn who_waits_under_an_id_that_was_replaced_is_fenced() {
     scene.pass(seconds(6));
     let joined = scene.joined(second);
     assert_eq!((joined.generation, joined.members.len()), (1, 1));
-    // Its successor comes while it waits to learn what it gets: another round is needed, because the leader knows the old id.
+    // The member is replaced before its SyncGroup. That needs another rebalance, because the leader knows the
+    // old ID.
     let third = scene.ask(Question::Join(static_join("g", "i")));
     assert_eq!(scene.joined(third).generation, 2);
     let who = Member { instance: Some("i".into()), ..member("g", &joined.member, 1) };

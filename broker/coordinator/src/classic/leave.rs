@@ -1,4 +1,4 @@
-//! LeaveGroup, and DeleteGroups: the ways out that nobody has to wait for.
+//! LeaveGroup and DeleteGroups.
 
 use super::group::{Group, State};
 use crate::step_context::Turn;
@@ -6,14 +6,15 @@ use crate::{Leave, Refusal};
 use records::group::{GroupRecord, OffsetCommitKey};
 
 impl Group {
-    /// Members leave; the others are to share what they had.
+    /// Removes the leaving members and rebalances the group.
     pub(crate) fn leave(&mut self, leave: &Leave, turn: &mut Turn) -> Vec<Result<(), Refusal>> {
         let (before, members) = (self.members.len(), leave.members.iter());
         let left = members.map(|(id, instance)| self.let_go(id, instance.as_deref(), turn)).collect();
         if self.members.len() < before {
             self.rebalance(turn);
         } else {
-            // Whoever was only given an id has nothing to be shared. The others may have waited for it.
+            // A pending ID has no assignment, so no rebalance is needed, but the join phase may have been
+            // waiting for it.
             self.complete_if_joined(turn);
         }
         left
@@ -21,7 +22,7 @@ impl Group {
 
     fn let_go(&mut self, id: &str, instance: Option<&str>, turn: &mut Turn) -> Result<(), Refusal> {
         if id.is_empty() {
-            // An administrator removes a static member, whatever its id.
+            // An administrator removes a static member by its instance ID alone.
             let id = instance.and_then(|instance| self.members.of_instance(instance)).cloned();
             self.remove(&id.ok_or(Refusal::UnknownMemberId)?, turn);
             return Ok(());
@@ -35,7 +36,7 @@ impl Group {
         Ok(())
     }
 
-    /// Deletes the group with all that it has committed, if nobody is in it.
+    /// Deletes the group and its offsets. Fails unless the group is empty.
     pub(crate) fn delete(&mut self, turn: &mut Turn) -> Result<(), Refusal> {
         let State::Empty = self.state else { return Err(Refusal::NonEmptyGroup) };
         let offsets = self.recorded.offsets().iter();
@@ -51,7 +52,8 @@ impl Group {
         Ok(())
     }
 
-    /// Ends a group that has neither members nor offsets. It is to be dropped then.
+    /// Writes the tombstone of a group without members or offsets, and clears its timers. The caller must
+    /// then drop the group.
     pub(crate) fn dissolve(&mut self, turn: &mut Turn) {
         if self.recorded.generation().is_some() {
             self.decide(GroupRecord::Group(self.key(), None), turn);

@@ -1,4 +1,4 @@
-//! Members that go, and groups that are deleted.
+//! Tests LeaveGroup and DeleteGroups.
 
 use crate::scene::{Scene, commit, join, member, static_join};
 use crate::{Answer, Leave, Question, Refusal, Settings};
@@ -76,7 +76,7 @@ fn only_a_group_that_nobody_is_in_is_deleted() {
     };
     assert_eq!(delete(&mut scene, "g"), Err(Refusal::GroupIdNotFound));
     assert_eq!(delete(&mut scene, ""), Err(Refusal::GroupIdNotFound));
-    // One that only commits offsets has no generation to be taken back.
+    // A group that only commits offsets needs no group tombstone.
     scene.answer(Question::Commit(commit(member("alone", "", -1), 0, 5)));
     let written = scene.log.len();
     assert_eq!(delete(&mut scene, "alone"), Ok(()));

@@ -1,4 +1,4 @@
-//! The members of a group, and what they have in common.
+//! The members of a group, and the assignors that they support.
 
 use crate::memory::MEMBER_BYTES;
 use crate::timers::Alarm;
@@ -8,41 +8,42 @@ use model::time::Duration;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-/// Bytes of an assignor beside its name and its metadata.
+/// Estimated memory overhead of an assignor entry besides its name and metadata, in bytes.
 const PROTOCOL_BYTES: usize = 64;
 
-/// A member that has joined, or that the log knows.
+/// A member that has joined or was restored from the log.
 #[derive(Clone, Debug)]
 pub(crate) struct Member {
-    /// Of a static member.
+    /// The instance ID of a static member.
     pub(crate) instance: Option<String>,
     pub(crate) client: Client,
     pub(crate) terms: Terms,
-    /// A SyncGroup that waits for the leader's.
+    /// The member's delayed SyncGroup, which waits for the leader's.
     pub(crate) syncing: Option<Token>,
-    /// It was never told its id: while it waits it can't send heartbeats, and is given up if the wait takes too long.
+    /// Whether the member has not received its first JoinGroup response. It cannot send heartbeats yet, and
+    /// is removed if the wait takes too long.
     pub(crate) new: bool,
     pub(crate) session: Alarm,
-    /// A JoinGroup that waits for the others'. [`Members`] counts them.
+    /// The member's delayed JoinGroup. Private because [`Members`] counts these.
     joining: Option<Token>,
 }
 
-/// What a member says of itself each time it joins.
+/// The parameters that a member sends in each JoinGroup.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Terms {
     pub(crate) session_timeout_ms: i32,
     pub(crate) rebalance_timeout_ms: i32,
-    /// The assignors that it knows, the best first, each once, with what they are to know of it.
+    /// The supported assignors in order of preference, without duplicates, each with the member's metadata.
     pub(crate) protocols: Vec<(String, Bytes)>,
 }
 
 impl Terms {
-    /// What they take in memory, about.
+    /// Estimated bytes in memory.
     pub(crate) fn bytes(&self) -> usize {
         self.protocols.iter().map(|(name, metadata)| name.len() + metadata.len() + PROTOCOL_BYTES).sum()
     }
 
-    /// What an assignor is to know of the member; nothing if the member does not know the assignor.
+    /// The member's metadata for an assignor, or `None` if it does not support that assignor.
     pub(crate) fn metadata(&self, protocol: &str) -> Option<&Bytes> {
         self.protocols.iter().find(|(name, _)| name == protocol).map(|(_, metadata)| metadata)
     }
@@ -67,7 +68,7 @@ impl Member {
         MEMBER_BYTES + 3 * ids + self.client.id.len() + self.client.host.len() + self.terms.bytes()
     }
 
-    /// Whether it is known to be alive without a heartbeat: it waits for others.
+    /// Whether the member has a delayed request, and so counts as alive without heartbeats.
     pub(crate) fn waits(&self) -> bool {
         !self.new && (self.joining.is_some() || self.syncing.is_some())
     }
@@ -77,15 +78,15 @@ impl Member {
     }
 }
 
-/// See the module.
+/// The members of one group, with indexes and counters over them.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Members {
     by_id: BTreeMap<String, Member>,
-    /// Static members' ids by their instance ids.
+    /// Member IDs of static members, by instance ID.
     instances: BTreeMap<String, String>,
-    /// How many members know an assignor. Invariant: at least one.
+    /// Number of members that support each assignor. Invariant: no count is zero.
     known: BTreeMap<String, usize>,
-    /// How many members' JoinGroup waits.
+    /// Number of members with a delayed JoinGroup.
     joining: usize,
     /// The sum of [`Member::bytes`].
     bytes: usize,
@@ -121,12 +122,12 @@ impl Members {
         self.by_id.get_mut(id)
     }
 
-    /// The static member of an instance.
+    /// The member ID for an instance ID.
     pub(crate) fn of_instance(&self, instance: &str) -> Option<&String> {
         self.instances.get(instance)
     }
 
-    /// Whether somebody is who he says he is (KIP-345).
+    /// Checks that the member exists and holds the instance ID, if one is given (KIP-345).
     pub(crate) fn check(&self, id: &str, instance: Option<&str>) -> Result<(), Refusal> {
         if let Some(instance) = instance {
             let holder = self.instances.get(instance).ok_or(Refusal::UnknownMemberId)?;
@@ -137,7 +138,7 @@ impl Members {
         if self.by_id.contains_key(id) { Ok(()) } else { Err(Refusal::UnknownMemberId) }
     }
 
-    /// Takes a member in whose JoinGroup waits for nothing.
+    /// Adds a member, which must not have a delayed JoinGroup.
     pub(crate) fn insert(&mut self, id: String, member: Member) {
         assert!(member.joining.is_none(), "{id} is counted when it waits");
         if let Some(instance) = &member.instance {
@@ -150,7 +151,7 @@ impl Members {
         assert!(before.is_none(), "ids are unique");
     }
 
-    /// Takes a member out, with the JoinGroup that waits.
+    /// Removes a member, and returns it with the token of its delayed JoinGroup.
     pub(crate) fn remove(&mut self, id: &str) -> Option<(Member, Option<Token>)> {
         let mut member = self.by_id.remove(id)?;
         if let Some(instance) = &member.instance {
@@ -163,7 +164,7 @@ impl Members {
         Some((member, joining))
     }
 
-    /// A member joins again, maybe on other terms.
+    /// Replaces the parameters of a member that rejoins.
     pub(crate) fn renew(&mut self, id: &str, terms: Terms) {
         let member = self.by_id.get_mut(id).expect("a member renews its terms");
         let old = std::mem::replace(&mut member.terms, terms.clone());
@@ -172,7 +173,7 @@ impl Members {
         self.count(&terms);
     }
 
-    /// A member's JoinGroup waits. Gives back the one that has waited so far.
+    /// Records a member's delayed JoinGroup. Returns the one that it replaces.
     pub(crate) fn wait(&mut self, id: &str, token: Token) -> Option<Token> {
         let member = self.by_id.get_mut(id).expect("a member waits");
         let before = member.joining.replace(token);
@@ -180,14 +181,14 @@ impl Members {
         before
     }
 
-    /// The wait is over.
+    /// Takes a member's delayed JoinGroup.
     pub(crate) fn joined(&mut self, id: &str) -> Option<Token> {
         let token = self.by_id.get_mut(id)?.joining.take();
         self.joining -= usize::from(token.is_some());
         token
     }
 
-    /// How many members' JoinGroup waits.
+    /// Number of members with a delayed JoinGroup.
     pub(crate) fn joining(&self) -> usize {
         self.joining
     }
@@ -196,32 +197,34 @@ impl Members {
         self.by_id.get(id).is_some_and(|member| member.joining.is_some())
     }
 
-    /// Dynamic members who have not joined again. Static ones are given their session's time to come back.
+    /// Dynamic members that have not rejoined. Static members have until their session expires.
     pub(crate) fn late(&self) -> Vec<String> {
         let late =
             self.by_id.iter().filter(|(_, member)| member.joining.is_none() && member.instance.is_none());
         late.map(|(id, _)| id.clone()).collect()
     }
 
-    /// Who leads the next generation: who has led, if it has joined, or else another one who has.
+    /// The leader of the next generation: the current leader if it has rejoined, and otherwise another member
+    /// that has.
     pub(crate) fn next_leader(&self, leader: Option<&String>) -> Option<String> {
         let mut joined = self.by_id.iter().filter(|(_, member)| member.joining.is_some()).map(|(id, _)| id);
         leader.filter(|id| self.is_joining(id)).or_else(|| joined.next()).cloned()
     }
 
-    /// The longest that a member may take to join again.
+    /// The largest rebalance timeout of all members.
     pub(crate) fn rebalance_timeout(&self) -> Duration {
         let longest = self.by_id.values().map(|member| member.terms.rebalance_timeout_ms).max();
         millis(longest.unwrap_or(0))
     }
 
-    /// Whether all members know one of these assignors.
+    /// Whether all members support at least one of these assignors in common.
     pub(crate) fn agree_on(&self, protocols: &[(String, Bytes)]) -> bool {
         let knowing = |name| self.known.get(name).copied().unwrap_or(0);
         protocols.iter().any(|(name, _)| knowing(name) == self.len())
     }
 
-    /// The assignor that most members like best of those that all know; of equals the first by name.
+    /// Selects the assignor that most members prefer among those that all support. Ties go to the first by
+    /// name.
     pub(crate) fn vote(&self) -> String {
         let mut votes: BTreeMap<&str, usize> = BTreeMap::new();
         for member in self.by_id.values() {
@@ -250,7 +253,7 @@ impl Members {
     }
 }
 
-/// A client's milliseconds; less than none are none.
+/// Converts a client's milliseconds to a duration. Negative values become zero.
 pub(crate) fn millis(ms: i32) -> Duration {
     Duration::from_millis(u64::try_from(ms).unwrap_or(0))
 }

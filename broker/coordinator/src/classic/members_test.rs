@@ -1,9 +1,9 @@
-//! Whom a group elects, and what for.
+//! Tests the selection of a group's assignor.
 
 use super::*;
 
 impl Members {
-    /// What is counted is what is there.
+    /// Checks the counters and indexes against the members.
     pub(crate) fn audit(&self) {
         let joining = self.by_id.values().filter(|member| member.joining.is_some()).count();
         assert_eq!(joining, self.joining);

@@ -1,18 +1,18 @@
-//! What a consumer says that it reads: the one thing in a member's metadata that the coordinator looks at.
+//! Parses a consumer's subscribed topics, the only part of a member's metadata that the coordinator reads.
 //!
-//! All versions of Kafka's ConsumerProtocolSubscription begin alike: an int16, the version, and the names of the topics.
+//! All versions of Kafka's ConsumerProtocolSubscription start with an int16 version and the topic names.
 
 use bytes::Bytes;
 use records::codec::{DecodeError, Reader};
 
-/// The topics; none if the bytes are not a subscription.
+/// The subscribed topics, or `None` if the bytes are not a subscription.
 pub(crate) fn topics(metadata: &Bytes) -> Option<Vec<String>> {
     read(&mut Reader::new(metadata.clone())).ok()
 }
 
 fn read(reader: &mut Reader) -> Result<Vec<String>, DecodeError> {
     let _version = reader.i16()?;
-    // Less than none is null, which is no list: what the member reads is not known then.
+    // A negative count means null, so the subscription is unknown.
     let count = u32::try_from(reader.i32()?).map_err(|_| DecodeError::UnexpectedNull)?;
     (0..count).map(|_| reader.string(false)).collect()
 }

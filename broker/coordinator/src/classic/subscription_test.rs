@@ -1,4 +1,4 @@
-//! Subscriptions of every version, and bytes that are none.
+//! Tests parsing of subscriptions of different versions, and of malformed bytes.
 
 use super::*;
 

@@ -1,7 +1,7 @@
-//! SyncGroup, by which members learn what they get, and Heartbeat, by which they stay.
+//! SyncGroup, which distributes the assignments, and Heartbeat, which keeps a member's session alive.
 //!
-//! The leader's SyncGroup says what everybody gets. That is written down, and told when it is committed; whoever has asked before
-//! waits for it, and whoever asks later is told at once.
+//! The leader's SyncGroup carries all assignments. They are persisted, and sent once that record is
+//! committed. A SyncGroup that arrives before the leader's is delayed until then.
 
 use super::group::{Group, State};
 use crate::step_context::Turn;
@@ -10,7 +10,7 @@ use bytes::Bytes;
 use std::collections::BTreeMap;
 
 impl Group {
-    /// A member asks what it gets.
+    /// Handles SyncGroup.
     pub(crate) fn sync(&mut self, token: Token, sync: &Sync, turn: &mut Turn) {
         let id = sync.who.member.clone();
         if let Err(refusal) = self.check_sync(sync) {
@@ -47,17 +47,17 @@ impl Group {
         }
     }
 
-    /// Whether somebody is in this generation.
+    /// Checks that the member exists and is in the current generation.
     pub(crate) fn check_member(&self, who: &Member) -> Result<(), Refusal> {
         self.members.check(&who.member, who.instance.as_deref())?;
         if who.generation == self.generation { Ok(()) } else { Err(Refusal::IllegalGeneration) }
     }
 
-    /// The leader has said who gets what.
+    /// Persists the leader's assignments and responds to the delayed SyncGroup requests.
     fn assign(&mut self, assignments: &[(String, Bytes)], turn: &mut Turn) {
         let assignments: BTreeMap<&str, &Bytes> =
             assignments.iter().map(|(id, bytes)| (id.as_str(), bytes)).collect();
-        // Copied: they must not hold on to the request's memory.
+        // Copy the assignments, so that they do not keep the request buffer alive.
         let assigned =
             |id: &str| assignments.get(id).map_or_else(Bytes::new, |bytes| Bytes::copy_from_slice(bytes));
         if let Err(refusal) = self.write(turn.wall, assigned, turn) {
@@ -76,7 +76,7 @@ impl Group {
         }
     }
 
-    /// What a member of a stable group gets.
+    /// The SyncGroup response for a member of a stable group.
     fn synced(&self, member: &str) -> Synced {
         Synced {
             protocol_type: self.protocol_type.clone(),
@@ -85,7 +85,7 @@ impl Group {
         }
     }
 
-    /// A member is alive. It learns that it has to join again.
+    /// Handles Heartbeat: renews the session, and reports a rebalance in progress.
     pub(crate) fn heartbeat(&mut self, who: &Member, turn: &mut Turn) -> Result<(), Refusal> {
         self.check_member(who)?;
         self.hear_of(&who.member, turn);

@@ -1,4 +1,4 @@
-//! Who learns what it gets, and who is taken for dead.
+//! Tests SyncGroup, heartbeats and session expiry.
 
 use crate::scene::{Scene, commit, join, member, sync};
 use crate::{Answer, Question, Refusal, Settings, Token};
@@ -8,7 +8,7 @@ fn seconds(seconds: u64) -> Duration {
     Duration::from_secs(seconds)
 }
 
-/// Two members of generation 1 that have not asked yet what they get, the leader first.
+/// Two members of generation 1 that have not sent SyncGroup yet, the leader first.
 fn joined(settings: Settings) -> (Scene, [String; 2]) {
     let mut scene = Scene::new(settings);
     let ids = [(); 2].map(|()| scene.id_of("g"));
@@ -115,7 +115,7 @@ fn nobody_is_dead_because_the_broker_was_held_up() {
     assert_eq!(scene.beat(member("g", &ids[0], 1)), Ok(()), "it was sent in time");
 }
 
-/// One session is over just when the broker goes on, the other one has been for long.
+/// One session expires just as the broker resumes, and the other one long before.
 #[test]
 fn nobody_is_dead_because_the_broker_was_held_up_for_a_session() {
     let mut scene = Scene::new(Settings::default());
@@ -140,7 +140,7 @@ fn whoever_takes_over_knows_the_members_and_gives_them_time() {
     assert_eq!(scene.state("g"), ("PreparingRebalance", 1), "a SyncGroup is no heartbeat");
 }
 
-/// As while too few replicas are in sync.
+/// This happens while the ISR is below `min.insync.replicas`.
 #[test]
 fn members_live_on_while_nobody_knows_whether_their_generation_is_committed() {
     let mut scene = Scene::new(Settings::default());

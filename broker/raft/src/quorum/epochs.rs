@@ -1,4 +1,4 @@
-//! The beginning and the end of epochs, told and heard (BeginQuorumEpoch, EndQuorumEpoch).
+//! Sends and handles BeginQuorumEpoch and EndQuorumEpoch.
 
 use super::{Quorum, share};
 use crate::effect::{Effect, RequestId};
@@ -8,7 +8,7 @@ use model::time::Duration;
 use model::{BrokerId, LeaderEpoch};
 
 impl Quorum {
-    /// Somebody leads.
+    /// Handles BeginQuorumEpoch.
     pub(super) fn epoch_begun(
         &mut self,
         epoch: LeaderEpoch,
@@ -18,14 +18,14 @@ impl Quorum {
         self.told_of_leader(epoch, leader, effects)?;
         let deadline = self.now + self.config.timeouts.fetch;
         if let Role::Follower(follower) = &mut self.role {
-            // It lives, though it may be a fetch's turn to say so.
+            // The request shows that the leader is alive, even before a fetch succeeds.
             follower.deadline = deadline;
             follower.content = true;
         }
         Ok(Answer::Noted)
     }
 
-    /// Somebody does not lead any more.
+    /// Handles EndQuorumEpoch.
     pub(super) fn epoch_ended(
         &mut self,
         epoch: LeaderEpoch,
@@ -59,7 +59,8 @@ impl Quorum {
         self.learn(epoch, Some(leader), effects)
     }
 
-    /// How long whoever is number `place` of the successors leaves the others the precedence.
+    /// The election delay for the successor at index `rank`, which gives the preferred successors a head
+    /// start.
     fn succession(&self, place: usize) -> Duration {
         let step = self.config.timeouts.backoff * 2;
         match u32::try_from(place) {
@@ -68,7 +69,7 @@ impl Quorum {
         }
     }
 
-    /// Tells a voter that this replica leads, or does not any more.
+    /// Sends BeginQuorumEpoch to a voter or, after resigning, EndQuorumEpoch.
     pub(super) fn tell_epoch(&mut self, peer: BrokerId, effects: &mut Vec<Effect>) -> RequestId {
         let (epoch, leader) = (self.epoch, self.config.me.id);
         let request = match &self.role {
@@ -80,7 +81,8 @@ impl Quorum {
         self.send(peer, request, effects)
     }
 
-    /// Whoever was told, or asked who leads, has answered: the news have been taken in.
+    /// Handles the response to BeginQuorumEpoch, EndQuorumEpoch or a leader discovery fetch. Its epoch and
+    /// leader have already been applied.
     pub(super) fn told(
         &mut self,
         id: RequestId,
@@ -100,8 +102,8 @@ impl Quorum {
             true => canvass.done(peer),
             false => canvass.again(peer, later),
         }
-        // Who is in epoch 0 has never voted. When all are, or were since this process started, nothing was ever
-        // committed.
+        // A voter in epoch 0 has never voted. If all voters were seen in epoch 0 since this process started,
+        // nothing had been committed.
         if let Some(doubt) = &mut self.doubt
             && epoch == LeaderEpoch(0)
         {
@@ -112,7 +114,7 @@ impl Quorum {
         }
     }
 
-    /// A voter that has not fetched for so long is told again who leads.
+    /// Time without a fetch after which the leader resends BeginQuorumEpoch to a voter.
     pub(super) fn silence(&self) -> Duration {
         self.config.timeouts.fetch / 2
     }

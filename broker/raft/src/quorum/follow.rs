@@ -1,7 +1,7 @@
-//! Records and snapshots fetched from the leader.
+//! The follower's side of replication: fetching records and snapshots from the leader.
 //!
-//! A fetch names the end of the log only when all of it is durable, so that the leader may count it. What comes is
-//! appended, synced, and the next fetch says so.
+//! A follower fetches only when its whole log is durable, so the leader may count the fetch offset as an
+//! acknowledgement. Fetched records are appended and fsynced, and the next fetch acknowledges them.
 
 use super::{Quorum, share};
 use crate::effect::{Effect, Failure, RequestId};
@@ -13,7 +13,7 @@ use model::time::Duration;
 use model::{BrokerId, Instant};
 
 impl Quorum {
-    /// Asks the leader for what comes next, when that is due.
+    /// Sends the next Fetch or FetchSnapshot to the leader, if one is due.
     pub(super) fn ask_leader(&mut self, effects: &mut Vec<Effect>) {
         let now = self.now;
         let Role::Follower(follower) = &self.role else { return };
@@ -36,7 +36,7 @@ impl Quorum {
         }
     }
 
-    /// Asks `peer` for what comes after this log's end. The log must be durable.
+    /// Sends a Fetch from the log end to `peer`. The log must be durable.
     pub(super) fn ask_for_records(
         &mut self,
         peer: BrokerId,
@@ -56,7 +56,7 @@ impl Quorum {
         self.send(peer, Request::Fetch(fetch), effects)
     }
 
-    /// When the leader is to be asked next, if that depends on the time.
+    /// When the next fetch is due, or `None` if it waits for an event instead.
     pub(super) fn next_fetch(&self) -> Option<Instant> {
         let Role::Follower(follower) = &self.role else { return None };
         match &follower.fetching {
@@ -66,7 +66,7 @@ impl Quorum {
         }
     }
 
-    /// The leader, or who was taken for it, has answered.
+    /// Handles the response to a Fetch or FetchSnapshot.
     pub(super) fn fetched(
         &mut self,
         id: RequestId,
@@ -81,13 +81,13 @@ impl Quorum {
             }
             _ => return,
         }
-        // Unless it is said otherwise below.
+        // Retry after the backoff, unless a branch below decides otherwise.
         self.set_fetching(Fetching::NotBefore(self.now + self.config.timeouts.backoff));
         match body {
             Ok(Answer::Records(records)) => self.records_fetched(records, effects),
             Ok(Answer::Diverging(theirs)) => {
                 let to = self.log.agreement(theirs);
-                // The leader that a majority elected has everything that a majority had.
+                // An elected leader has all committed records.
                 assert!(
                     self.high_watermark.is_none_or(|committed| to >= committed),
                     "told to remove committed records from {to} on: {self:?}"
@@ -108,8 +108,8 @@ impl Quorum {
                     self.heard();
                 }
             }
-            // In the epoch that it was elected for: it has resigned, or its process is another one by now, and none leads
-            // on in an epoch that it led before.
+            // The leader of this epoch has resigned or restarted, and a replica never leads the same epoch
+            // again.
             Err(Rejection::NotLeader) => self.leader_gone(),
             Ok(_) | Err(_) => {}
         }
@@ -136,15 +136,15 @@ impl Quorum {
         self.advance_as_follower(effects);
     }
 
-    /// Moves a follower's high watermark to what its leader has told, as far as its own log is durable.
+    /// Advances a follower's high watermark to the leader's, but not beyond its own durable end.
     pub(super) fn advance_as_follower(&mut self, effects: &mut Vec<Effect>) {
         let Role::Follower(follower) = &self.role else { return };
         let told_at = follower.told_at;
         if let Some(told) = follower.told_committed {
             let to = told.min(self.log.durable().0);
             self.advance_high_watermark(to, effects);
-            // Only what is committed in the leader's own epoch tells that nothing committed is missing before it: a new leader may
-            // know less than those before it have told.
+            // Only a commit in the leader's own epoch proves that no committed record is missing. A new
+            // leader's high watermark may be lower than its predecessors'.
             if to == told && self.log.has_epoch_below(self.epoch, told) {
                 self.end_doubt(effects);
                 if let Role::Follower(follower) = &mut self.role {
@@ -154,7 +154,7 @@ impl Quorum {
         }
     }
 
-    /// Whether batches go on where the log ends, in epochs that may come there.
+    /// Whether the batches start at the log end and have valid epochs.
     fn fits(&self, batches: &Batches) -> bool {
         let Batches { base, end, epochs, .. } = batches;
         let last = self.log.last();
@@ -194,7 +194,7 @@ impl Quorum {
                 }
                 self.heard();
             }
-            // It is gone, or another one by now: the log's next fetch tells.
+            // The snapshot was deleted or replaced. The next Fetch returns the current one.
             Ok(_) | Err(Rejection::SnapshotNotFound | Rejection::PositionOutOfRange) => {
                 self.set_fetching(Fetching::NotBefore(later));
             }
@@ -206,28 +206,29 @@ impl Quorum {
         }
     }
 
-    /// The log was replaced by the snapshot that was fetched.
+    /// Handles the installation of the fetched snapshot.
     pub(super) fn installed(&mut self, id: SnapshotId, effects: &mut Vec<Effect>) {
         assert_eq!(self.fetching(), Some(id), "installed, and not told to: {self:?}");
         self.log.replaced(id);
         self.placed_end = id.end;
-        // A snapshot holds what is committed, and nothing else.
+        // A snapshot contains only committed records.
         self.advance_high_watermark(id.end, effects);
         self.set_fetching(Fetching::NotBefore(self.now));
     }
 
-    /// The snapshot that was fetched could not be written, or is none. Another try at once would not be luckier.
+    /// Handles a snapshot that could not be written or is invalid. An immediate retry would probably fail
+    /// too.
     pub(super) fn install_failed(&mut self, id: SnapshotId) {
         if self.fetching() == Some(id) {
             self.set_fetching(Fetching::NotBefore(self.now + self.silence()));
         }
     }
 
-    /// A fetch got no answer.
+    /// Handles a fetch that got no response.
     pub(super) fn fetch_failed(&mut self, id: RequestId, failure: Failure) {
         let backoff = self.config.timeouts.backoff;
         let pause = match failure {
-            // The next try finds out whether the process or only the connection is gone.
+            // Retry soon, to learn whether the process or only the connection has failed.
             Failure::Lost => backoff / 4,
             Failure::Refused | Failure::TimedOut | Failure::Mute => backoff,
         };
@@ -236,9 +237,9 @@ impl Quorum {
         }
     }
 
-    /// The leader does not lead any more: no use waiting for the rest of the timeout. The others find the same within
-    /// moments, and don't all stand at once: two candidates that meet cost an election timeout. So each leaves those before
-    /// it the time of an election.
+    /// Shortens the fetch timeout because the leader is known to be down. The other voters find that out at
+    /// about the same time, and a split vote costs an election timeout. So each voter leaves every voter with
+    /// a lower ID enough time for an election.
     fn leader_gone(&mut self) {
         if let Role::Follower(follower) = &mut self.role {
             let before = |voter: &ReplicaKey| voter.id < self.config.me.id && voter.id != follower.leader;
@@ -250,7 +251,7 @@ impl Quorum {
         }
     }
 
-    /// Asks the leader again at `at` what `id` asked. False when that is not waited for.
+    /// Schedules a retry of fetch `id` for `at`. Returns false if that request is not in flight.
     pub(super) fn fetch_again(&mut self, id: RequestId, at: Instant) -> bool {
         let Role::Follower(follower) = &mut self.role else { return false };
         match &mut follower.fetching {
@@ -263,7 +264,7 @@ impl Quorum {
         true
     }
 
-    /// The leader has been heard.
+    /// Restarts the fetch timeout after a valid response from the leader.
     fn heard(&mut self) {
         let deadline = self.now + self.config.timeouts.fetch;
         if let Role::Follower(follower) = &mut self.role {

@@ -1,5 +1,5 @@
-//! From role to role: the transitions of the table at the head of `quorum`, and nothing else changes the role, the epoch
-//! or what is in the file.
+//! The role transitions from the table in `quorum`. They are the only code that changes the epoch or the
+//! persisted state.
 
 use super::{Quorum, share};
 use crate::canvass::Canvass;
@@ -11,8 +11,8 @@ use crate::voters::ReplicaKey;
 use model::{BrokerId, LeaderEpoch};
 
 impl Quorum {
-    /// Takes in that `epoch` is the current one and who leads it. What contradicts the own knowledge is told by an
-    /// error and changes nothing.
+    /// Applies an epoch and leader from a message. Fails without any change if they contradict this replica's
+    /// state.
     pub(super) fn learn(
         &mut self,
         epoch: LeaderEpoch,
@@ -29,7 +29,7 @@ impl Quorum {
         let leader = leader.filter(|_| self.may_follow());
         match (leader, self.role.elected(self.config.me)) {
             (Some(leader), Some(known)) if epoch == self.epoch && leader != known => Err(Rejection::Invalid),
-            // Nothing new: whoever stands because that leader is silent goes on.
+            // The leader is already known, so a prospective that timed out on it continues its election.
             (Some(_), Some(_)) if epoch == self.epoch => Ok(()),
             (Some(leader), _) => {
                 self.follow(epoch, leader, effects);
@@ -62,7 +62,7 @@ impl Quorum {
         effects.push(Effect::BecameFollower { epoch, leader });
     }
 
-    /// Becomes unattached in `epoch`, having voted for `voted` in it. What was left of its patience is left.
+    /// Becomes unattached in `epoch`, with the vote `voted`. A running timeout keeps its deadline.
     pub(super) fn detach(
         &mut self,
         epoch: LeaderEpoch,
@@ -72,7 +72,7 @@ impl Quorum {
         let patience = share(self.config.timeouts.election, self.draw);
         let fresh = self.now + self.config.timeouts.election + patience;
         let deadline = match &self.role {
-            // Granting a vote buys the candidate time; a mere new epoch does not.
+            // Granting a vote restarts the election timeout. A new epoch alone does not.
             _ if voted.is_some() => fresh,
             Role::Unattached(role) => role.deadline.unwrap_or(fresh),
             Role::Follower(Follower { deadline, .. }) | Role::Prospective(Prospective { deadline, .. }) => {
@@ -89,7 +89,7 @@ impl Quorum {
         self.take_role(epoch, Role::Unattached(unattached), effects);
     }
 
-    /// Gives leadership of the epoch up, and tells the others.
+    /// Resigns leadership, and starts notifying the other voters.
     pub(super) fn resign(&mut self, effects: &mut Vec<Effect>) {
         let Role::Leader(leader) = &self.role else { unreachable!("only a leader resigns") };
         let patience = self.config.timeouts.election + share(self.config.timeouts.election, self.draw);
@@ -103,7 +103,7 @@ impl Quorum {
 
     /// Becomes leader of `epoch`, elected by `granting`.
     pub(super) fn lead(&mut self, epoch: LeaderEpoch, granting: Vec<BrokerId>, effects: &mut Vec<Effect>) {
-        // Nothing is left of what an earlier leadership placed: it ended in another role.
+        // Placements of an earlier leadership were discarded when it ended.
         let base = self.log.end().0;
         self.placed_end = base.plus(1);
         let leader = Leader::new(epoch, base, granting, &self.config, self.now);
@@ -113,8 +113,8 @@ impl Quorum {
         effects.push(Effect::AppendLeaderChange { base, epoch, message });
     }
 
-    /// The only writer of the role and the epoch: the table at the head of this file. What has to be remembered is
-    /// made durable first, and what the old role still owes is given.
+    /// Changes the role and the epoch, and checks the transition against the table. Persists the new state
+    /// first, then fails the old role's delayed fetches.
     pub(super) fn take_role(&mut self, epoch: LeaderEpoch, role: Role, effects: &mut Vec<Effect>) {
         let (from, to) = (self.role.name(), role.name());
         let later = epoch > self.epoch;
@@ -122,7 +122,7 @@ impl Quorum {
         let allowed = match (from, to) {
             (RoleName::Candidate, RoleName::Leader) | (RoleName::Leader, RoleName::Resigned) => !later,
             (RoleName::Prospective, RoleName::Candidate) => later,
-            // A quorum of one needs to ask nobody.
+            // A single voter needs no votes.
             (RoleName::Unattached, RoleName::Leader) => later && self.config.voters.is_only(self.config.me),
             (_, RoleName::Leader | RoleName::Candidate | RoleName::Resigned) => false,
             (RoleName::Unattached | RoleName::Follower | RoleName::Candidate, RoleName::Prospective) => {
@@ -148,7 +148,7 @@ impl Quorum {
             leader: self.role.elected(self.config.me),
             voted: self.role.voted(self.config.me),
         };
-        // A pre-vote changes nothing durable, nor does giving up a leader that may come back.
+        // Neither a pre-vote nor dropping a leader that may return changes the durable state.
         let forgets = state.leader.is_none() && state == ElectionState { leader: None, ..self.persisted };
         if state != self.persisted && !forgets {
             self.persisted = state;
@@ -165,7 +165,8 @@ impl Quorum {
         }
     }
 
-    /// From here on this voter votes.
+    /// Ends the recovery of a voter without a `quorum-state` file. It persists its state and votes from now
+    /// on.
     pub(super) fn end_doubt(&mut self, effects: &mut Vec<Effect>) {
         if self.doubt.take().is_some() {
             effects.push(Effect::Persist(self.persisted));

@@ -1,4 +1,4 @@
-//! Fetches answered by the leader: what comes next in the log, or where the asker's log went another way.
+//! The leader's side of replication: handling Fetch and FetchSnapshot.
 
 use super::Quorum;
 use crate::effect::{Effect, Token};
@@ -9,7 +9,7 @@ use bytes::Bytes;
 use model::{LeaderEpoch, Offset};
 
 impl Quorum {
-    /// A replica asks what comes next. `None`: it is answered later.
+    /// Handles Fetch. Returns `None` if the response is delayed.
     pub(super) fn fetch_asked(
         &mut self,
         token: Token,
@@ -26,7 +26,7 @@ impl Quorum {
         let fit = self.log.fit(from, last_epoch);
         let (now, leader_end) = (self.now, self.log.end().0);
         let Role::Leader(leader) = &mut self.role else { unreachable!("checked above") };
-        // A newer fetch completes the older one: its asker has given it up.
+        // A new fetch completes the replica's delayed one, which the replica has abandoned.
         let older = leader.parked.remove(&replica);
         let durable = if fit == Fit::Valid { from } else { Offset::ZERO };
         leader.heard_of(replica, durable, leader_end, &self.config, now);
@@ -50,8 +50,8 @@ impl Quorum {
         None
     }
 
-    /// A replica asks for a piece of a snapshot. One that is older than the latest may be there or not: whoever carries the
-    /// answer sees that.
+    /// Handles FetchSnapshot. A snapshot older than the latest may have been deleted. The caller checks that
+    /// when it reads the chunk.
     pub(super) fn snapshot_asked(&mut self, fetch: FetchSnapshot) -> Result<Answer, Rejection> {
         let FetchSnapshot { replica, epoch, id, position } = fetch;
         self.check_leader(epoch)?;
@@ -65,7 +65,7 @@ impl Quorum {
         Ok(Answer::SnapshotPiece(SnapshotPiece { id, size: 0, position, bytes: Bytes::new() }))
     }
 
-    /// Whether this replica leads the asker's epoch.
+    /// Checks that this replica is the leader of the sender's epoch.
     fn check_leader(&self, epoch: LeaderEpoch) -> Result<(), Rejection> {
         if epoch < self.epoch {
             return Err(Rejection::FencedEpoch);
@@ -79,7 +79,7 @@ impl Quorum {
         }
     }
 
-    /// Whether there is something that the asker does not know.
+    /// Whether the leader has new records or a higher high watermark for this fetch.
     fn is_news(&self, fetch: &Fetch) -> bool {
         fetch.from < self.log.end().0 || self.high_watermark > fetch.high_watermark
     }
@@ -88,7 +88,7 @@ impl Quorum {
         Answer::Records(Records { from: fetch.from, high_watermark: self.high_watermark, batches: None })
     }
 
-    /// Answers the parked fetches for which there are news.
+    /// Completes the delayed fetches that have new data.
     pub(super) fn answer_parked(&mut self, effects: &mut Vec<Effect>) {
         let Role::Leader(leader) = &self.role else { return };
         let ready: Vec<Parked> =
@@ -96,7 +96,7 @@ impl Quorum {
         self.answer(ready, effects);
     }
 
-    /// Answers the parked fetches whose time is up.
+    /// Completes the delayed fetches whose wait has expired.
     pub(super) fn expire_parked(&mut self, effects: &mut Vec<Effect>) {
         let Role::Leader(leader) = &self.role else { return };
         let over = leader.parked.values().filter(|parked| parked.deadline <= self.now).copied().collect();

@@ -1,4 +1,4 @@
-//! What time brings about: roles that end, and requests that are due.
+//! Time-driven behaviour: role timeouts, and requests that are due.
 
 use super::Quorum;
 use crate::effect::Effect;
@@ -6,11 +6,12 @@ use crate::role::Role;
 use model::Instant;
 use model::time::Duration;
 
-/// Roles that one moment may lead through: leader, resigned, unattached, prospective, follower.
+/// Bound on the role transitions in one step. The longest chain is leader, resigned, unattached, prospective,
+/// follower.
 const STEPS_MAX: usize = 8;
 
 impl Quorum {
-    /// When to step next if nothing happens before.
+    /// When to step next if no other input arrives first.
     pub fn next_deadline(&self) -> Option<Instant> {
         if !self.running {
             return None;
@@ -24,7 +25,7 @@ impl Quorum {
         [self.role.deadline(), canvass, self.next_fetch(), parked].into_iter().flatten().min()
     }
 
-    /// Ends what is over at this time, and sends what is due.
+    /// Handles expired timeouts and sends the requests that are due.
     pub(super) fn run_timers(&mut self, effects: &mut Vec<Effect>) {
         if self.running {
             for _ in 0..STEPS_MAX {
@@ -47,7 +48,7 @@ impl Quorum {
             }
             Role::Unattached(_) => self.stand(0, effects),
             Role::Follower(_) if !in_doubt && self.config.is_voter() => self.stand(0, effects),
-            // One that has no say looks for another leader.
+            // An observer or a recovering voter cannot start an election, so it searches for another leader.
             Role::Follower(_) => self.detach(self.epoch, None, effects),
             Role::Prospective(_) => self.lost(effects),
             Role::Candidate(_) => self.lost(effects),
@@ -63,7 +64,7 @@ impl Quorum {
         }
     }
 
-    /// Puts the role's question to everybody whom it is due to.
+    /// Sends the role's request to every peer for which it is due.
     fn ask_peers(&mut self, effects: &mut Vec<Effect>) {
         let now = self.now;
         let Some(canvass) = self.role.asked() else { return };
@@ -80,7 +81,7 @@ impl Quorum {
                     self.tell_epoch(peer, effects)
                 }
                 Role::Resigned(_) => self.tell_epoch(peer, effects),
-                // Not before what is in the log is durable: a fetch says that it is.
+                // A fetch acknowledges the log, so wait until the log is durable.
                 Role::Unattached(_) if !self.log.is_durable() => return,
                 Role::Unattached(_) => self.ask_for_records(peer, Duration::ZERO, effects),
                 Role::Follower(_) => unreachable!("a follower asks its leader only"),

@@ -1,4 +1,4 @@
-//! Votes and pre-votes (KIP-595, KIP-996): asked for, given, counted.
+//! Votes and pre-votes (KIP-595, KIP-996): requesting, granting and counting them.
 
 use super::{Quorum, share};
 use crate::canvass::Canvass;
@@ -10,7 +10,7 @@ use model::{BrokerId, Instant, LeaderEpoch};
 use std::collections::BTreeSet;
 
 impl Quorum {
-    /// Somebody wants to lead.
+    /// Handles a Vote request.
     pub(super) fn vote_asked(&mut self, vote: Vote, effects: &mut Vec<Effect>) -> Result<Answer, Rejection> {
         let Vote { epoch, candidate, last, pre_vote } = vote;
         if epoch < self.epoch {
@@ -26,7 +26,8 @@ impl Quorum {
             return Ok(Answer::Vote { granted: false });
         }
         let later = epoch > self.epoch;
-        // What was committed is durable at a majority. A candidate that is behind a voter may miss some of it.
+        // Committed records are durable on a majority, so a candidate whose log is behind a voter's may lack
+        // some.
         let ahead = last >= self.log.last();
         let free = match &self.role {
             _ if self.doubt.is_some() => false,
@@ -51,11 +52,12 @@ impl Quorum {
         Ok(Answer::Vote { granted })
     }
 
-    /// Asks whether it would be elected, or in a quorum of one, leads. `lost`: elections lost in a row.
+    /// Starts a pre-vote or, as the only voter, becomes the leader. `lost` is the number of consecutive lost
+    /// elections.
     pub(super) fn stand(&mut self, lost: u32, effects: &mut Vec<Effect>) {
         let me = self.config.me;
         if self.epoch == LeaderEpoch(i32::MAX) {
-            // There will be no other epoch. Whoever leads this one may still be found.
+            // No higher epoch exists. Keep waiting, because this epoch's leader may still be discovered.
             let later = self.now + self.config.timeouts.election;
             match &mut self.role {
                 Role::Unattached(role) => role.deadline = Some(later),
@@ -68,8 +70,8 @@ impl Quorum {
             return;
         }
         if self.config.voters.is_only(me) {
-            // The own vote is the election: vote and outcome become durable in one write, and a leader is never
-            // found in the log that is not in the file.
+            // The replica's own vote decides the election. One write persists both the vote and the result,
+            // so the log never has a leader that the file lacks.
             return self.lead(self.epoch.next(), vec![me.id], effects);
         }
         let prospective = Prospective {
@@ -84,14 +86,14 @@ impl Quorum {
         self.take_role(self.epoch, Role::Prospective(prospective), effects);
     }
 
-    /// Asks a voter, if this replica stands or thinks of it.
+    /// Sends a Vote request as a candidate, or a pre-vote as a prospective.
     pub(super) fn ask_for_vote(&mut self, peer: BrokerId, effects: &mut Vec<Effect>) -> RequestId {
         let pre_vote = matches!(self.role, Role::Prospective(_));
         let vote = Vote { epoch: self.epoch, candidate: self.config.me, last: self.log.last(), pre_vote };
         self.send(peer, Request::Vote(vote), effects)
     }
 
-    /// A voter has answered.
+    /// Handles a Vote response.
     pub(super) fn voted(
         &mut self,
         id: RequestId,
@@ -99,8 +101,8 @@ impl Quorum {
         effects: &mut Vec<Effect>,
     ) {
         let (granted, rejected, canvass) = match &mut self.role {
-            // However long this process stood still: who voted may have lost its disk since, and rely on this election's
-            // being over.
+            // Ignore votes after the deadline, however long this process was paused. A voter may have lost
+            // its disk since, and relies on this election having ended.
             Role::Candidate(role) if role.deadline <= self.now => return,
             Role::Prospective(role) => (&mut role.granted, &mut role.rejected, &mut role.canvass),
             Role::Candidate(role) => (&mut role.granted, &mut role.rejected, &mut role.canvass),
@@ -120,7 +122,7 @@ impl Quorum {
         }
     }
 
-    /// A majority is for it: of a pre-vote, that it stands; of a vote, that it leads.
+    /// Handles a majority of grants: a prospective becomes a candidate, and a candidate becomes the leader.
     fn won(&mut self, effects: &mut Vec<Effect>) {
         match &self.role {
             Role::Prospective(prospective) => {
@@ -141,14 +143,14 @@ impl Quorum {
         }
     }
 
-    /// A majority is against it, or does not answer.
+    /// Handles an election that a majority rejected or that timed out.
     pub(super) fn lost(&mut self, effects: &mut Vec<Effect>) {
         match &mut self.role {
             Role::Prospective(prospective) => {
                 let (leader, lost) = (prospective.leader, prospective.lost);
                 let at = self.now + self.pause(lost);
                 match leader {
-                    // The others may know better: it goes back to its leader.
+                    // The other voters may still reach the leader, so follow it again.
                     Some(leader) => self.follow(self.epoch, leader, effects),
                     None => {
                         let Role::Prospective(prospective) = &mut self.role else { unreachable!() };
@@ -162,7 +164,7 @@ impl Quorum {
                 let at = self.now + self.pause(lost);
                 let Role::Candidate(candidate) = &mut self.role else { unreachable!() };
                 if candidate.deadline <= self.now {
-                    // Nobody was for it and nobody against: it asks again from the start.
+                    // The election timed out, so start again with a pre-vote.
                     return self.stand(lost + 1, effects);
                 }
                 candidate.deadline = candidate.deadline.min(at);
@@ -171,12 +173,13 @@ impl Quorum {
         }
     }
 
-    /// Without an outcome an election ends here.
+    /// The randomized deadline of an election that starts now.
     fn election_deadline(&self) -> Instant {
         self.now + self.config.timeouts.election + share(self.config.timeouts.election, self.draw)
     }
 
-    /// The pause after `lost` elections lost in a row: random, so that two candidates don't meet again.
+    /// The backoff after `lost` consecutive lost elections. It is random, so that two candidates do not
+    /// collide again.
     fn pause(&self, lost: u32) -> Duration {
         let timeouts = &self.config.timeouts;
         let span = timeouts.backoff.saturating_mul(2 << lost.min(10)).min(timeouts.election_backoff_max);

@@ -1,4 +1,4 @@
-//! Candidate: has stood for election in an epoch, its own vote durable.
+//! The candidate role: the replica has started an election and persisted its vote for itself.
 
 use crate::canvass::Canvass;
 use model::{BrokerId, Instant};
@@ -6,11 +6,11 @@ use std::collections::BTreeSet;
 
 #[derive(Clone, Debug)]
 pub(crate) struct Candidate {
-    /// Who voted for it; itself from the start.
+    /// The voters that granted their vote, including this replica.
     pub(crate) granted: BTreeSet<BrokerId>,
     pub(crate) rejected: BTreeSet<BrokerId>,
     pub(crate) canvass: Canvass,
     pub(crate) deadline: Instant,
-    /// Elections lost in a row before this.
+    /// Number of consecutive elections lost before this one.
     pub(crate) lost: u32,
 }

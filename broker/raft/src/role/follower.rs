@@ -1,4 +1,4 @@
-//! Follower: fetches from the epoch's leader.
+//! The follower role: the replica fetches from the epoch's leader.
 
 use crate::effect::RequestId;
 use crate::log_view::SnapshotId;
@@ -8,40 +8,40 @@ use model::{BrokerId, Instant, Offset};
 
 #[derive(Clone, Debug)]
 pub(crate) struct Follower {
-    /// Whom it follows.
+    /// The leader of this epoch.
     pub(crate) leader: BrokerId,
-    /// Whom it voted for in this epoch.
+    /// This replica's vote in this epoch.
     pub(crate) voted: Option<ReplicaKey>,
-    /// When it gives the leader up: a fetch timeout after the leader was last heard.
+    /// When the fetch timeout expires, counted from the last contact with the leader.
     pub(crate) deadline: Instant,
-    /// Whether the leader has been heard in this epoch and there is no sign that it is gone. Then others are told that
-    /// they would not be elected.
+    /// Whether the leader has been heard from in this epoch and is not suspected to be down. While this is
+    /// set, pre-votes are rejected.
     pub(crate) content: bool,
-    /// What the leader has told to be committed. The own log may not have it yet.
+    /// The high watermark that the leader reported. The local log may not have reached it yet.
     pub(crate) told_committed: Option<Offset>,
-    /// When it was asked what it answered so: no more was committed by then.
+    /// When the fetch that returned that high watermark was sent. No more was committed at that time.
     pub(crate) told_at: Instant,
-    /// The last moment of which this replica knows to have everything that was committed by then.
+    /// The latest time at which this replica is known to have had all committed records.
     pub(crate) current_at: Option<Instant>,
-    /// Where the next records come from.
+    /// The state of the current fetch.
     pub(crate) fetching: Fetching,
-    /// When the leader was last asked for records.
+    /// When the last Fetch was sent.
     pub(crate) asked: Instant,
 }
 
-/// How far the next records have come. Nothing is asked before everything in the log is durable: a fetch tells the
-/// leader that it is.
+/// The state of a follower's fetch. No Fetch is sent until the whole log is durable, because a Fetch
+/// acknowledges it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Fetching {
-    /// To be asked for, but not before this.
+    /// The next Fetch is due at this time.
     NotBefore(Instant),
-    /// Asked for.
+    /// A Fetch is in flight.
     Waiting(RequestId),
-    /// They are being appended.
+    /// The fetched batches are being appended.
     Appending(Batches),
-    /// A snapshot comes first.
+    /// A snapshot is being fetched.
     Snapshot(Download),
-    /// It is whole, and takes the place of the log.
+    /// The complete snapshot is replacing the log.
     Installing(SnapshotId),
 }
 
@@ -51,8 +51,8 @@ pub(crate) struct Download {
     pub(crate) id: SnapshotId,
     /// Bytes written so far.
     pub(crate) position: u64,
-    /// The request on its way, if one is.
+    /// The request in flight, if any.
     pub(crate) waiting: Option<RequestId>,
-    /// When to ask if none is.
+    /// When to send the next request if none is in flight.
     pub(crate) not_before: Instant,
 }

@@ -1,4 +1,5 @@
-//! Leader of an epoch: gives offsets to proposals, answers fetches, and knows how far each replica's log is durable.
+//! The leader role: the replica assigns offsets to proposals, serves fetches, and tracks each replica's
+//! durable end.
 
 use crate::canvass::Canvass;
 use crate::config::Config;
@@ -9,7 +10,7 @@ use model::{BrokerId, DurableEnd, Instant, LeaderEpoch, Offset};
 use records::control::{LeaderChangeMessage, LeaderChangeVoter};
 use std::collections::BTreeMap;
 
-/// Observers whose progress is kept. One more drives out the one not heard for the longest.
+/// Maximum number of tracked observers. A new one evicts the one that fetched least recently.
 const OBSERVERS_MAX: usize = 1024;
 
 #[derive(Clone, Debug)]
@@ -17,37 +18,38 @@ pub(crate) struct Leader {
     epoch: LeaderEpoch,
     /// Offset of the epoch's first record, the leader change.
     start: Offset,
-    /// Who elected it.
+    /// The voters that elected this leader.
     granting: Vec<BrokerId>,
-    /// How far the other voters are, as far as they have told in this epoch.
+    /// The progress of the other voters that have fetched in this epoch.
     voters: BTreeMap<BrokerId, Progress>,
-    /// How far observers are. Bound: `OBSERVERS_MAX`.
+    /// The progress of the observers. Bound: `OBSERVERS_MAX`.
     observers: BTreeMap<ReplicaKey, Progress>,
-    /// When it gives up, unless a majority fetches before; `None` in a quorum of one.
+    /// When the leader resigns unless a majority has fetched. `None` if it is the only voter.
     pub(crate) check_quorum: Option<Instant>,
-    /// Tells the voters that the epoch has begun, until they fetch.
+    /// The BeginQuorumEpoch requests, which are repeated until each voter fetches.
     pub(crate) begin: Canvass,
-    /// Fetches that wait for news: at most one of each replica.
+    /// Delayed fetches that wait for new data, at most one per replica.
     pub(crate) parked: BTreeMap<ReplicaKey, Parked>,
 }
 
-/// How far a replica is.
+/// The replication progress of a voter or observer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Progress {
-    /// Its log is durable up to here.
+    /// The durable end of the replica's log.
     pub end: DurableEnd,
-    /// When it fetched last.
+    /// The time of the last fetch.
     pub fetched: Instant,
-    /// When it fetched before that: then it followed for certain, as it asked again. The last fetch may have been on its way for
-    /// long, and whoever sent it follow another by now. `None`: never.
+    /// The time of the fetch before the last, if any. The replica certainly followed this leader then,
+    /// because it fetched again. The last fetch proves less: it may have been delayed, and its sender may
+    /// follow another leader by now.
     followed: Option<Instant>,
-    /// When it last had everything that the leader had at its fetch before; `None`: never.
+    /// The last time at which the replica was caught up with the leader's log end, if ever.
     pub caught_up: Option<Instant>,
-    /// Where the leader's log ended at its last fetch.
+    /// The leader's log end at the last fetch.
     leader_end: Offset,
 }
 
-/// A fetch that waits.
+/// A fetch that waits for new data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Parked {
     pub(crate) token: Token,
@@ -85,7 +87,7 @@ impl Leader {
         self.start
     }
 
-    /// A replica has fetched from `end` on: everything below is durable with it.
+    /// Records a fetch from offset `end`, which acknowledges all records below it as durable.
     pub(crate) fn heard_of(
         &mut self,
         replica: ReplicaKey,
@@ -106,7 +108,7 @@ impl Leader {
             None => None,
         };
         let followed = before.map(|before| before.fetched);
-        // Taken at its word even when it tells of less than before: its disk may have been replaced.
+        // Accept an end that is lower than before, because the replica's disk may have been replaced.
         let progress = Progress { end: DurableEnd(end), fetched: now, followed, caught_up, leader_end };
         if voter {
             self.voters.insert(replica.id, progress);
@@ -115,27 +117,27 @@ impl Leader {
         if self.observers.len() >= OBSERVERS_MAX && !self.observers.contains_key(&replica) {
             let oldest = self.observers.iter().min_by_key(|(_, progress)| progress.fetched);
             let oldest = *oldest.expect("a full map has an oldest").0;
-            // A fetch of its that waits is answered in time, like any other.
+            // A delayed fetch of the evicted observer still gets its response.
             self.observers.remove(&oldest);
         }
         self.observers.insert(replica, progress);
     }
 
-    /// When a majority, this leader included, was last heard: the time at which the last of them fetched.
+    /// The latest time since which a majority, including this leader, has fetched.
     pub(crate) fn majority_heard(&self, config: &Config) -> Option<Instant> {
         self.majority_at(config, |progress| Some(progress.fetched))
     }
 
-    /// When a majority, this leader included, last followed it for certain.
+    /// The latest time at which a majority, including this leader, certainly followed it.
     pub(crate) fn majority_followed(&self, config: &Config) -> Option<Instant> {
         self.majority_at(config, |progress| progress.followed)
     }
 
-    /// The latest moment that a majority has reached, this leader included.
+    /// The latest value of `at` that a majority has reached, including this leader.
     fn majority_at(&self, config: &Config, at: impl Fn(&Progress) -> Option<Instant>) -> Option<Instant> {
         let mut reached: Vec<Instant> = self.voters.values().filter_map(at).collect();
         reached.sort_unstable_by(|a, b| b.cmp(a));
-        // The leader itself makes one.
+        // The leader itself counts towards the majority.
         reached.get(config.voters.majority().checked_sub(2)?).copied()
     }
 
@@ -144,9 +146,10 @@ impl Leader {
         self.voters.get(&voter).is_some_and(|voter| voter.fetched >= since)
     }
 
-    /// What is committed, `own` being how far the leader's own log is durable: durable at a majority of the voters,
-    /// once the epoch's first record is. Before that, a majority's records of earlier epochs prove nothing, as
-    /// another leader could still replace them (Raft, section 5.4.2).
+    /// The end of the committed records: the offset that is durable on a majority of voters, once that
+    /// includes the epoch's first record. `own` is the leader's durable end. Until then, records of earlier
+    /// epochs are not committed even on a majority, because another leader could still overwrite them (Raft,
+    /// section 5.4.2).
     pub(crate) fn committed_end(&self, own: DurableEnd, voters: &Voters, me: BrokerId) -> Option<Offset> {
         let end = |voter: ReplicaKey| match voter.id == me {
             true => own,
@@ -158,7 +161,7 @@ impl Leader {
         (majority_end > self.start).then_some(majority_end)
     }
 
-    /// The other voters, the one that has most first.
+    /// The other voters, ordered from the longest log to the shortest.
     pub(crate) fn successors(&self, config: &Config) -> Vec<BrokerId> {
         let mut peers: Vec<BrokerId> = config.peers().map(|peer| peer.id).collect();
         let end = |peer: &BrokerId| self.voters.get(peer).map(|progress| progress.end);
@@ -166,19 +169,19 @@ impl Leader {
         peers
     }
 
-    /// How far the other voters are.
+    /// The progress of the other voters.
     pub(crate) fn voters(&self) -> &BTreeMap<BrokerId, Progress> {
         &self.voters
     }
 
-    /// How far observers are.
+    /// The progress of the observers.
     pub(crate) fn observers(&self) -> &BTreeMap<ReplicaKey, Progress> {
         &self.observers
     }
 
     /// The epoch's first record.
     pub(crate) fn leader_change(&self, config: &Config) -> LeaderChangeMessage {
-        // Version 0, the only one that Kafka writes and reads: ids without directories.
+        // Version 0, which has no directory IDs, is the only one that Kafka writes and reads.
         let voter = |id: BrokerId| LeaderChangeVoter { voter_id: id.0, ..LeaderChangeVoter::default() };
         LeaderChangeMessage {
             version: 0,

@@ -1,4 +1,4 @@
-//! The rule for what is committed, and who is asked to take over.
+//! Tests the commit rule, the tracking of replica progress, and the order of successors.
 
 use super::*;
 use crate::Timeouts;

@@ -1,5 +1,5 @@
-//! Prospective: asks whether it would be elected before it stands (KIP-996), so that a replica that was cut off
-//! and comes back disturbs nobody. Its epoch stays what it was.
+//! The prospective role: the replica requests pre-votes without increasing its epoch (KIP-996), so that a
+//! replica returning from a network partition does not disrupt the leader.
 
 use crate::canvass::Canvass;
 use crate::voters::ReplicaKey;
@@ -8,14 +8,14 @@ use std::collections::BTreeSet;
 
 #[derive(Clone, Debug)]
 pub(crate) struct Prospective {
-    /// Whom it voted for in this epoch, before.
+    /// This replica's earlier vote in this epoch.
     pub(crate) voted: Option<ReplicaKey>,
-    /// Whom it followed in this epoch, before.
+    /// The leader that this replica followed in this epoch.
     pub(crate) leader: Option<BrokerId>,
     pub(crate) granted: BTreeSet<BrokerId>,
     pub(crate) rejected: BTreeSet<BrokerId>,
     pub(crate) canvass: Canvass,
     pub(crate) deadline: Instant,
-    /// Elections lost in a row.
+    /// Number of consecutive lost elections.
     pub(crate) lost: u32,
 }

@@ -1,14 +1,14 @@
-//! Resigned: gave up leadership of an epoch, because its log failed, a majority was not heard, or the process stops. It
-//! tells the others, so that they need not find out.
+//! The resigned role: the leader stepped down because an append failed, a majority stopped fetching, or the
+//! process is shutting down. It notifies the other voters, so that they need not wait for a timeout.
 
 use crate::canvass::Canvass;
 use model::{BrokerId, Instant};
 
 #[derive(Clone, Debug)]
 pub(crate) struct Resigned {
-    /// Who should stand for election, the best first.
+    /// The preferred candidates for the next election, best first.
     pub(crate) successors: Vec<BrokerId>,
     pub(crate) end: Canvass,
-    /// When it takes part again; never in a process that stops.
+    /// When the replica becomes unattached. `None` during shutdown.
     pub(crate) deadline: Option<Instant>,
 }

@@ -1,6 +1,6 @@
-//! Unattached: the role of every replica when its process starts, whatever it was before. A former leader must
-//! not lead on in its old epoch: records of it that were never synced may be gone, and their offsets would be
-//! given out a second time under the same epoch (KAFKA-10527).
+//! The unattached role, in which every replica starts, whatever its role was before. A former leader must not
+//! resume its old epoch: unsynced records may have been lost, and their offsets would be assigned again in
+//! the same epoch (KAFKA-10527).
 
 use crate::canvass::Canvass;
 use crate::voters::ReplicaKey;
@@ -8,10 +8,10 @@ use model::Instant;
 
 #[derive(Clone, Debug)]
 pub(crate) struct Unattached {
-    /// Whom this replica voted for in this epoch.
+    /// This replica's vote in this epoch.
     pub(crate) voted: Option<ReplicaKey>,
-    /// When it stands for election itself. An observer never does, nor does a replica that has not started.
+    /// When the replica starts an election. `None` for an observer, and before the start.
     pub(crate) deadline: Option<Instant>,
-    /// Fetches that ask the voters who leads.
+    /// The fetches that are sent to the voters to discover the leader.
     pub(crate) discovery: Canvass,
 }

@@ -1,4 +1,4 @@
-//! Bytes on their way: order, volume, backpressure.
+//! Checks for data transfer: order, volume and backpressure.
 
 use super::net::{ANY, hear, pair, say};
 use super::{PATIENCE, pause, within};
@@ -16,7 +16,7 @@ pub(super) async fn bytes_arrive_in_order<R: Runtime>(rt: &R) {
     let (mut connected, mut accepted) = pair(rt).await;
     let sending = rt.spawn("send", async move {
         let mut sent = 0;
-        // Odd lengths, so that pieces and buffers never line up.
+        // Use odd lengths, so that writes never align with buffers.
         for piece in (1..).map(|n| n * 37 % 9973 + 1) {
             let piece: Vec<u8> = (sent..sent + piece).map(byte_at).collect();
             connected.write_all(&piece).await?;
@@ -126,7 +126,7 @@ pub(super) async fn many_connections_at_once<R: Runtime>(rt: &R) {
     }
 }
 
-/// What the suite sends at each place of a stream.
+/// The byte that the suite sends at each position of a stream.
 fn byte_at(place: usize) -> u8 {
     (place % 251) as u8
 }

@@ -1,4 +1,4 @@
-//! Clocks and sleeps: what every deadline and every timeout above relies on.
+//! Checks for clocks and sleeps, which all deadlines and timeouts rely on.
 
 use super::{pause, within};
 use crate::Runtime;
@@ -51,7 +51,7 @@ pub(super) async fn sleepers_do_not_wait_for_each_other<R: Runtime>(rt: &R) {
     for sleeper in sleepers {
         sleeper.await.expect("nobody aborts a sleeper");
     }
-    // One after the other they sleep for 25 seconds.
+    // Run sequentially, the sleeps would take 25 seconds.
     let took = rt.now().since(start);
     assert!(took < Duration::from_secs(15), "{SLEEPERS} sleepers took {took:?}");
 }
@@ -64,7 +64,7 @@ pub(super) async fn a_sleep_until_the_end_of_time_goes_on<R: Runtime>(rt: &R) {
 pub(super) async fn the_wall_clock_advances<R: Runtime>(rt: &R) {
     let before = rt.wall_ms();
     pause(rt, 50).await;
-    // It may jump, so this can't demand more than that it is a clock at all.
+    // The wall clock may jump, so check only that it changes.
     assert!(rt.wall_ms() != before, "the wall clock stands still");
     assert!(before > 0, "the wall clock reads {before}: before 1970");
 }

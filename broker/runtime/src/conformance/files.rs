@@ -1,4 +1,4 @@
-//! One file: how it opens, what it holds, what happens to it while it is open.
+//! Checks for a single file: open modes, reads, writes, and renaming or removing it while it is open.
 
 use super::{Corner, content, refused};
 use crate::{Disk, DiskErrorKind, File, OpenMode, Runtime};
@@ -49,7 +49,7 @@ pub(super) async fn open_truncate_empties<R: Runtime>(rt: &R) {
 }
 
 pub(super) async fn a_file_knows_when_it_was_written_to<R: Runtime>(rt: &R) {
-    /// File systems' clocks tick some hundred times a second.
+    /// Tolerance for file system clocks, which tick only a few hundred times per second.
     const TICK_MS: i64 = 100;
     let corner = Corner::new(rt, "modified").await;
     let file = corner.file(rt, "some", b"abc").await;
@@ -87,7 +87,7 @@ pub(super) async fn parts_are_written_in_order<R: Runtime>(rt: &R) {
 pub(super) async fn a_thousand_and_more_parts<R: Runtime>(rt: &R) {
     let corner = Corner::new(rt, "many-parts").await;
     let file = corner.file(rt, "some", b"").await;
-    // More than one system call takes.
+    // More parts than one system call accepts.
     let parts: Vec<Bytes> = (0..2500u32).map(|n| Bytes::copy_from_slice(&n.to_be_bytes())).collect();
     file.write_at(0, parts.clone()).await.expect("many parts can be written");
     assert_eq!(content(&file).await, parts.concat());
@@ -123,7 +123,7 @@ pub(super) async fn reads_end_where_the_file_ends<R: Runtime>(rt: &R) {
     assert_eq!(&file.read_at(7, 100).await.expect("a read across the end")[..], b"789");
     assert_eq!(&file.read_at(10, 5).await.expect("a read at the end")[..], b"");
     assert_eq!(&file.read_at(1 << 40, 5).await.expect("a read past the end")[..], b"");
-    // Whoever allocates what it is asked for, and not what there is, fails here.
+    // An implementation that allocates the requested length instead of the available one fails here.
     assert_eq!(&file.read_at(8, 1 << 40).await.expect("a read of far too much")[..], b"89");
 }
 
@@ -185,7 +185,7 @@ pub(super) async fn a_reader_may_not_write<R: Runtime>(rt: &R) {
 pub(super) async fn free_space_is_told<R: Runtime>(rt: &R) {
     let corner = Corner::new(rt, "free-space").await;
     let free = rt.disk().free().await.expect("a disk says what is free");
-    // What was just measured can be used, unless others use the disk too: so only the smallest claim is tried.
+    // Other processes may use the disk too, so write only one byte.
     assert!(free > 1, "this suite needs some space");
     let size = rt.disk().size().await.expect("a disk says how large it is");
     assert!(size >= free, "{free} bytes are free of {size}");

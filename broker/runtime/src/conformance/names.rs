@@ -1,4 +1,4 @@
-//! Names: directories, renames, removals, locks.
+//! Checks for directories, renames, removals and locks.
 
 use super::{Corner, content, refused};
 use crate::{Disk, DiskErrorKind, Entry, EntryKind, File, OpenMode, Runtime};

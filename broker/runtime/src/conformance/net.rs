@@ -1,4 +1,4 @@
-//! Listening, connecting, closing.
+//! Checks for listening, connecting and closing.
 
 use super::{PATIENCE, within};
 use crate::{Listener, Runtime, Stream};
@@ -16,7 +16,7 @@ pub(super) async fn listener<R: Runtime>(rt: &R) -> (R::Listener, SocketAddr) {
     (listener, addr)
 }
 
-/// A connection: the end that connected and the end that was accepted.
+/// A connection, as its connecting end and its accepted end.
 pub(super) async fn pair<R: Runtime>(rt: &R) -> (R::Stream, R::Stream) {
     let (mut listener, addr) = listener(rt).await;
     let inner = rt.clone();

@@ -1,4 +1,4 @@
-//! Syncs that succeed. What a crash leaves is the simulator's to try.
+//! Checks for successful syncs. The simulator tests the state after a crash.
 
 use super::{Corner, content, refused};
 use crate::{Disk, DiskErrorKind, File, OpenMode, Runtime};
@@ -41,7 +41,7 @@ pub(super) async fn syncing_no_directory_is_not_found<R: Runtime>(rt: &R) {
 
 pub(super) async fn many_files_sync_as_one_round<R: Runtime>(rt: &R) {
     let corner = Corner::new(rt, "sync-many").await;
-    // Around every count at which an implementation might change its ways.
+    // Cover the file counts at which an implementation might switch strategies.
     for round in [1, 2, 3, 8, 64, 65, 200] {
         let mut files = Vec::new();
         for n in 0..round {
@@ -60,7 +60,7 @@ pub(super) async fn an_empty_round_is_fine<R: Runtime>(rt: &R) {
 pub(super) async fn everything_may_sync<R: Runtime>(rt: &R) {
     let corner = Corner::new(rt, "sync-all").await;
     let file = corner.file(rt, "file", b"abc").await;
-    // Whether it does is the platform's word; it changes nothing that is seen.
+    // The result depends on the platform. Either way, the file's content must not change.
     let _done = rt.disk().sync_all().await;
     file.write_at(3, vec![Bytes::from_static(b"def")]).await.expect("it can be written again");
     file.sync().await.expect("and synced");

@@ -1,4 +1,4 @@
-//! Tasks and randomness.
+//! Checks for tasks and randomness.
 
 use super::{PATIENCE, pause, within};
 use crate::{Aborted, Runtime, Task};
@@ -55,7 +55,7 @@ pub(super) async fn aborting_a_finished_task_keeps_its_output<R: Runtime>(rt: &R
         7
     });
     assert_told(rt, &mut here).await;
-    // The pipe closes just before the task is over, and a busy machine may stop it right there.
+    // The pipe closes just before the task finishes, and a busy machine may preempt the task in between.
     pause(rt, 500).await;
     task.abort();
     assert_eq!(task.await, Ok(7));
