@@ -12,6 +12,7 @@ compile_error!(
 
 pub mod checkers;
 pub mod clock;
+mod deprecated;
 pub mod disk;
 pub mod harness;
 pub mod history;
@@ -25,7 +26,10 @@ pub mod runner;
 pub mod runtime;
 pub mod scenario;
 pub mod shrink;
-pub mod story;
 pub mod system;
+pub mod timeline;
 pub mod trace;
 pub mod workload;
+
+#[doc(hidden)]
+pub use deprecated::*;

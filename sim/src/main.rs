@@ -11,13 +11,13 @@ use tidemark_sim::runner;
 static ALLOCATOR: Counting = Counting;
 
 fn main() -> ExitCode {
-    end_on_panic();
+    abort_on_panic();
     runner::main()
 }
 
 /// Aborts the process when a broker panics, as in production. The parent process knows which scenario this
 /// worker was running.
-fn end_on_panic() {
+fn abort_on_panic() {
     let report = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
         report(panic);

@@ -42,7 +42,7 @@ async fn serve(runtime: SimRuntime, spec: BrokerSpec, mut stop: Stop) -> Result<
     let stopped = tokio::select! {
         biased;
         stopped = broker.stopped() => stopped,
-        () = stop.asked() => broker.stop().await,
+        () = stop.requested() => broker.stop().await,
     };
     match stopped {
         Stopped::Clean => Ok(()),

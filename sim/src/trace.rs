@@ -6,6 +6,8 @@
 //! receive every record except response events, as soon as it happens. They run outside the world's lock, so
 //! they may call back into the world, even to kill the process that emitted the event.
 
+#[doc(hidden)]
+pub use crate::deprecated::trace::*;
 use crate::runtime::NodeId;
 use ::runtime::Event;
 use std::fmt;
@@ -21,16 +23,16 @@ pub struct Record {
     /// The machine's process number, starting at 1; 0 before its first process.
     pub incarnation: u32,
     /// The record's content.
-    pub what: What,
+    pub what: RecordKind,
 }
 
 /// The content of a trace record.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum What {
+pub enum RecordKind {
     /// An event that a process emitted through `Runtime::observe`.
     Event(Event),
     /// A process started, exited, was paused or resumed.
-    Process(Life),
+    Process(ProcessEvent),
     /// A network segment was sent, delivered or lost. Recorded only after `World::watch_wire(true)`.
     Wire(Wire),
     /// A note from the harness, such as the start of a fault or a phase.
@@ -39,7 +41,7 @@ pub enum What {
 
 /// A process lifecycle event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Life {
+pub enum ProcessEvent {
     /// A new incarnation starts.
     Booted,
     /// Its main future returned.
@@ -66,12 +68,12 @@ pub struct Wire {
     /// Payload bytes; 0 for SYN, FIN and RST.
     pub bytes: u32,
     /// The segment's status.
-    pub fate: Fate,
+    pub fate: SegmentStatus,
 }
 
 /// The status of a network segment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Fate {
+pub enum SegmentStatus {
     /// The segment was sent and will arrive unless the link is partitioned first.
     Sent,
     /// The segment reached the peer's kernel.
@@ -102,17 +104,17 @@ impl fmt::Debug for TraceHash {
 /// second has thousands of records. Input is always little-endian, so the same records give the same hash on
 /// every machine.
 #[derive(Clone, Debug)]
-pub struct Roll {
+pub struct TraceHasher {
     state: u128,
 }
 
-impl Default for Roll {
-    fn default() -> Roll {
-        Roll { state: 0x6c62_272e_07bb_0142_62b8_2175_6295_c58d }
+impl Default for TraceHasher {
+    fn default() -> TraceHasher {
+        TraceHasher { state: 0x6c62_272e_07bb_0142_62b8_2175_6295_c58d }
     }
 }
 
-impl Roll {
+impl TraceHasher {
     /// Adds a record.
     pub fn add(&mut self, record: &Record) {
         record.hash(self);
@@ -130,7 +132,7 @@ impl Roll {
     }
 }
 
-impl Hasher for Roll {
+impl Hasher for TraceHasher {
     fn write(&mut self, bytes: &[u8]) {
         let (words, rest) = bytes.as_chunks::<8>();
         words.iter().for_each(|word| self.mix(u64::from_le_bytes(*word)));

@@ -6,19 +6,19 @@ use std::collections::BTreeSet;
 
 #[test]
 fn the_hash_is_fnv_1a() {
-    let mut roll = Roll::default();
-    roll.write(b"foobar");
+    let mut hasher = TraceHasher::default();
+    hasher.write(b"foobar");
     // From the FNV authors' test vectors for the 128-bit variant.
-    assert_eq!(roll.value().to_string(), "343e1662793c64bf6f0d3597ba446f18");
+    assert_eq!(hasher.value().to_string(), "343e1662793c64bf6f0d3597ba446f18");
 }
 
 #[test]
 fn every_bit_counts_and_so_does_its_place() {
     let hash = |bytes: &[u8]| {
-        let mut roll = Roll::default();
-        roll.write(bytes);
-        roll.mix(1);
-        roll.value()
+        let mut hasher = TraceHasher::default();
+        hasher.write(bytes);
+        hasher.mix(1);
+        hasher.value()
     };
     let zeros = [0; 29];
     let mut seen = BTreeSet::from([hash(&zeros)]);
@@ -31,19 +31,24 @@ fn every_bit_counts_and_so_does_its_place() {
 
 #[test]
 fn every_field_of_a_record_counts() {
-    let record = Record { at_nanos: 1, node: NodeId(1), incarnation: 1, what: What::Process(Life::Booted) };
+    let record = Record {
+        at_nanos: 1,
+        node: NodeId(1),
+        incarnation: 1,
+        what: RecordKind::Process(ProcessEvent::Booted),
+    };
     let hash = |record: &Record| {
-        let mut roll = Roll::default();
-        roll.add(record);
-        roll.value()
+        let mut hasher = TraceHasher::default();
+        hasher.add(record);
+        hasher.value()
     };
     let all = [
         hash(&record),
         hash(&Record { at_nanos: 2, ..record.clone() }),
         hash(&Record { node: NodeId(2), ..record.clone() }),
         hash(&Record { incarnation: 2, ..record.clone() }),
-        hash(&Record { what: What::Process(Life::Killed), ..record.clone() }),
-        hash(&Record { what: What::Note("Booted".into()), ..record }),
+        hash(&Record { what: RecordKind::Process(ProcessEvent::Killed), ..record.clone() }),
+        hash(&Record { what: RecordKind::Note("Booted".into()), ..record }),
     ];
     for (i, one) in all.iter().enumerate() {
         assert!(all[..i].iter().all(|other| other != one), "record {i}");

@@ -34,14 +34,14 @@ impl Broker {
             return Broker { child: None, port, settings, directory };
         }
         let mut broker = Broker { child: None, port: free_port(), settings, directory };
-        broker.start_again();
+        broker.restart();
         broker
     }
 
     /// Starts the binary on an existing data directory.
     pub(crate) fn start_on(directory: TempDir, port: u16, settings: Vec<String>) -> Broker {
         let mut broker = Broker { child: None, port, settings, directory };
-        broker.start_again();
+        broker.restart();
         broker
     }
 
@@ -73,22 +73,22 @@ impl Broker {
                 format!("controller.quorum.voters={}", voters.join(",")),
                 "tidemark.cluster.id=MkU3OEVBNTcwNTJENDM2Qk".to_string(),
             ];
-            let of_node = |setting: &&str| setting.replace("{id}", &(id + 1).to_string());
-            let settings = own.into_iter().chain(settings.iter().map(of_node));
+            let for_node = |setting: &&str| setting.replace("{id}", &(id + 1).to_string());
+            let settings = own.into_iter().chain(settings.iter().map(for_node));
             let directory = directory();
             let mut broker = Broker { child: None, port: *port, settings: settings.collect(), directory };
             broker.spawn();
             broker
         };
         let mut nodes: Vec<Broker> = ports.iter().enumerate().map(node).collect();
-        nodes.iter_mut().for_each(Broker::wait_until_it_serves);
+        nodes.iter_mut().for_each(Broker::wait_until_serving);
         Some(nodes)
     }
 
     /// Restarts the broker on the same port and directory, and waits until it serves requests.
-    pub fn start_again(&mut self) {
+    pub fn restart(&mut self) {
         self.spawn();
-        self.wait_until_it_serves();
+        self.wait_until_serving();
     }
 
     fn spawn(&mut self) {
@@ -96,28 +96,28 @@ impl Broker {
         self.child = Some(self.command(&[]).spawn().expect("starting the binary under test"));
     }
 
-    fn wait_until_it_serves(&mut self) {
-        let end = Instant::now() + DEADLINE;
+    fn wait_until_serving(&mut self) {
+        let deadline = Instant::now() + DEADLINE;
         while !serves(self.port) {
             let ended = self.child.as_mut().and_then(|child| child.try_wait().expect("the child is ours"));
-            assert!(ended.is_none(), "the broker ended with {ended:?}:\n{}", self.printed());
-            assert!(Instant::now() < end, "it doesn't serve after {DEADLINE:?}:\n{}", self.printed());
+            assert!(ended.is_none(), "the broker ended with {ended:?}:\n{}", self.output());
+            assert!(Instant::now() < deadline, "it doesn't serve after {DEADLINE:?}:\n{}", self.output());
             std::thread::sleep(Duration::from_millis(5));
         }
     }
 
     /// Runs a second process with the same settings, overridden by `settings`, and waits for it to exit.
-    pub fn second(&self, settings: &[&str]) -> (ExitStatus, String) {
+    pub fn run_second_process(&self, settings: &[&str]) -> (ExitStatus, String) {
         let mut child = self.command(settings).spawn().expect("starting the binary under test");
         let status = wait(&mut child, "a process that can't start");
-        (status, self.printed())
+        (status, self.output())
     }
 
     /// Sends SIGKILL. Unsynced writes survive in the page cache.
     pub fn kill(&mut self) {
         let mut child = self.child.take().expect("it runs");
         let ended = child.try_wait().expect("the child is ours");
-        assert!(ended.is_none(), "it had ended by itself with {ended:?}:\n{}", self.printed());
+        assert!(ended.is_none(), "it had ended by itself with {ended:?}:\n{}", self.output());
         child.kill().expect("the child is ours");
         child.wait().expect("the child is ours");
     }
@@ -144,7 +144,7 @@ impl Broker {
         let sent = Command::new("kill").args(["-TERM", &child.id().to_string()]).status();
         assert!(sent.is_ok_and(|status| status.success()), "SIGTERM to the child");
         let status = wait(&mut child, "a broker told to stop");
-        assert!(status.success(), "SIGTERM ended it with {status}:\n{}", self.printed());
+        assert!(status.success(), "SIGTERM ended it with {status}:\n{}", self.output());
     }
 
     /// Whether the broker is a running child process, which the test may stop.
@@ -173,7 +173,7 @@ impl Broker {
     }
 
     /// The broker's stdout and stderr, across all restarts.
-    pub fn printed(&self) -> String {
+    pub fn output(&self) -> String {
         std::fs::read_to_string(self.directory.path().join("printed")).unwrap_or_default()
     }
 
@@ -199,7 +199,7 @@ impl Drop for Broker {
             let _ = child.wait();
         }
         if std::thread::panicking() && peer().is_none() {
-            let printed = self.printed();
+            let printed = self.output();
             let from = printed.char_indices().nth_back(4000).map_or(0, |(at, _)| at);
             eprintln!("── the broker printed ──\n{}", &printed[from..]);
         }
@@ -244,9 +244,9 @@ pub(crate) fn free_port() -> u16 {
 
 /// Waits until a broker responds on this port.
 pub(crate) fn wait_until_served(port: u16) {
-    let end = Instant::now() + DEADLINE;
+    let deadline = Instant::now() + DEADLINE;
     while !serves(port) {
-        assert!(Instant::now() < end, "nobody serves on port {port} after {DEADLINE:?}");
+        assert!(Instant::now() < deadline, "nobody serves on port {port} after {DEADLINE:?}");
         std::thread::sleep(Duration::from_millis(50));
     }
 }
@@ -256,7 +256,7 @@ pub(crate) fn wait_until_served(port: u16) {
 fn serves(port: u16) -> bool {
     // ApiVersions (18) version 0, correlation id 1, no client id.
     const REQUEST: [u8; 14] = [0, 0, 0, 10, 0, 18, 0, 0, 0, 0, 0, 1, 0xff, 0xff];
-    let answer = || -> io::Result<[u8; 4]> {
+    let probe = || -> io::Result<[u8; 4]> {
         let mut stream = TcpStream::connect(("127.0.0.1", port))?;
         stream.set_read_timeout(Some(Duration::from_secs(1)))?;
         stream.write_all(&REQUEST)?;
@@ -264,17 +264,17 @@ fn serves(port: u16) -> bool {
         stream.read_exact(&mut length)?;
         Ok(length)
     };
-    answer().is_ok()
+    probe().is_ok()
 }
 
 /// Waits for the process to exit and returns its status. Panics on timeout.
 pub(crate) fn wait(child: &mut Child, what: &str) -> ExitStatus {
-    let end = Instant::now() + DEADLINE;
+    let deadline = Instant::now() + DEADLINE;
     loop {
         if let Some(status) = child.try_wait().expect("the child is ours") {
             return status;
         }
-        if Instant::now() > end {
+        if Instant::now() > deadline {
             let _ = child.kill();
             panic!("{what} didn't end within {DEADLINE:?}");
         }

@@ -20,17 +20,17 @@ const CLUSTER: &str = "org.apache.kafka.tools.ClusterTool";
 const DEADLINE: Duration = Duration::from_secs(60);
 
 /// Three combined broker and controller nodes with IDs 1, 2 and 3. Some may be down.
-pub struct Three {
+pub struct ThreeNodeCluster {
     nodes: Vec<Broker>,
     /// The IDs of the nodes that are down.
     down: BTreeSet<usize>,
 }
 
-impl Three {
+impl ThreeNodeCluster {
     /// Starts the nodes. Returns None if `TIDEMARK_PEER` is set or Java is missing.
-    pub fn start(settings: &[&str]) -> Option<Three> {
+    pub fn start(settings: &[&str]) -> Option<ThreeNodeCluster> {
         kafka_tools()?;
-        Some(Three { nodes: Broker::start_cluster(3, settings)?, down: BTreeSet::new() })
+        Some(ThreeNodeCluster { nodes: Broker::start_cluster(3, settings)?, down: BTreeSet::new() })
     }
 
     /// The node with this id.
@@ -61,17 +61,17 @@ impl Three {
     }
 
     /// Restarts the nodes that are down, one at a time.
-    pub fn start_again(&mut self) {
+    pub fn restart_down_nodes(&mut self) {
         assert!(!self.down.is_empty(), "all are up");
         while let Some(id) = self.down.first().copied() {
-            self.start_one(id);
+            self.restart_node(id);
         }
     }
 
     /// Restarts one node that is down.
-    pub fn start_one(&mut self, id: usize) {
+    pub fn restart_node(&mut self, id: usize) {
         assert!(self.down.remove(&id), "it is up");
-        self.nodes[id - 1].start_again();
+        self.nodes[id - 1].restart();
     }
 
     /// Runs a Kafka tool against the nodes that are up.
@@ -82,7 +82,7 @@ impl Three {
         run(&mut java, b"")
     }
 
-    /// Like [`Three::tool`], for kafka-cluster, which takes its subcommand as the first argument.
+    /// Like [`ThreeNodeCluster::tool`], for kafka-cluster, which takes its subcommand as the first argument.
     pub fn cluster_tool(&self, command: &str, arguments: &[&str]) -> Output {
         let address = self.node(self.up().next().expect("one is up")).address();
         let mut java = kafka_tools().expect("looked for before");
@@ -94,17 +94,17 @@ impl Three {
     pub fn leaders(&self, topic: &str) -> BTreeMap<i32, (i32, i32)> {
         let described = self.tool(TOPICS, &["--describe", "--topic", topic]).expect("describing").text();
         let lines = described.lines().filter(|line| line.contains("Partition: "));
-        let told = |line: &str, name: &str| {
+        let field = |line: &str, name: &str| {
             let word = line.split(name).nth(1).and_then(|rest| rest.split_whitespace().next());
             word.and_then(|word| word.split(',').next()?.parse().ok()).unwrap_or(0)
         };
         let partition =
-            |line: &str| (told(line, "Partition: "), (told(line, "Leader: "), told(line, "Replicas: ")));
+            |line: &str| (field(line, "Partition: "), (field(line, "Leader: "), field(line, "Replicas: ")));
         lines.map(partition).collect()
     }
 
     /// The id of the active controller.
-    pub fn active(&self) -> usize {
+    pub fn active_controller(&self) -> usize {
         let status = self.tool(QUORUM, &["describe", "--status"]).expect("describing the quorum").text();
         let leader = status.lines().find_map(|line| line.strip_prefix("LeaderId:"));
         leader.and_then(|id| id.trim().parse().ok()).unwrap_or_else(|| panic!("no leader:\n{status}"))
@@ -137,10 +137,10 @@ impl Three {
 }
 
 /// Polls until `done` returns true. Panics on timeout.
-pub fn until(what: &str, mut done: impl FnMut() -> bool) {
-    let end = Instant::now() + DEADLINE;
+pub fn wait_until(what: &str, mut done: impl FnMut() -> bool) {
+    let deadline = Instant::now() + DEADLINE;
     while !done() {
-        assert!(Instant::now() < end, "{what}: not after {DEADLINE:?}");
+        assert!(Instant::now() < deadline, "{what}: not after {DEADLINE:?}");
         std::thread::sleep(Duration::from_millis(50));
     }
 }

@@ -24,7 +24,7 @@ mod storage;
 mod tools;
 
 pub use broker::{Broker, binary, directory};
-pub use cluster::{ELECTION, QUORUM, REASSIGN, TOPICS, Three, until};
+pub use cluster::{ELECTION, QUORUM, REASSIGN, TOPICS, ThreeNodeCluster, wait_until};
 pub use peer::Peer;
 pub use peers::Peers;
 pub use storage::{batches, dump, files};

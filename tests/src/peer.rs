@@ -57,8 +57,8 @@ impl Peer {
     }
 
     /// Stops Kafka, with a clean shutdown or SIGKILL, and starts Tidemark on the same address and directory.
-    pub fn succeeded(mut self, in_order: bool) -> Broker {
-        if in_order {
+    pub fn replace_with_tidemark(mut self, clean_shutdown: bool) -> Broker {
+        if clean_shutdown {
             let sent = Command::new("kill").args(["-TERM", &self.child.id().to_string()]).status();
             assert!(sent.is_ok_and(|status| status.success()), "SIGTERM to Apache Kafka");
             wait(&mut self.child, "Apache Kafka, told to stop");
@@ -77,7 +77,7 @@ impl Peer {
     }
 
     /// Starts a Tidemark broker, node 2, whose controller is this node.
-    pub fn joined(&self) -> Broker {
+    pub fn add_tidemark_broker(&self) -> Broker {
         let settings = [
             "node.id=2".to_owned(),
             "process.roles=broker".to_owned(),

@@ -50,14 +50,14 @@ impl Peers {
     /// Starts the nodes with settings (`key=value`) that override Kafka's defaults. `{id}` is replaced by the
     /// node ID. Returns None if the JDK or Maven is missing.
     pub fn start(nodes: usize, settings: &[&str]) -> Option<Peers> {
-        let draw = |_| Ports { open: free_port(), secured: free_port(), quorum: free_port() };
-        let ports: Vec<Ports> = (0..nodes).map(draw).collect();
+        let allocate = |_| Ports { open: free_port(), secured: free_port(), quorum: free_port() };
+        let ports: Vec<Ports> = (0..nodes).map(allocate).collect();
         let mut peers = Peers { nodes: Vec::new(), ports, directory: directory() };
-        for at in 0..nodes {
-            let home = peers.directory.path().join(id(at, nodes).to_string());
+        for index in 0..nodes {
+            let home = peers.directory.path().join(id(index, nodes).to_string());
             std::fs::create_dir(&home).expect("a directory for each node");
             let file = home.join("server.properties");
-            let text = properties(&peers.ports, at, &home, settings);
+            let text = properties(&peers.ports, index, &home, settings);
             std::fs::write(&file, text).expect("a file beside its data");
             let mut format = kafka_tools()?;
             format.args(["kafka.tools.StorageTool", "format", "-t", "MkU3OEVBNTcwNTJENDM2Qk"]);
@@ -94,26 +94,27 @@ impl Drop for Peers {
 }
 
 /// The ID of the node with this index in a cluster of `nodes` nodes.
-fn id(at: usize, nodes: usize) -> usize {
-    if nodes == 1 { 0 } else { at + 1 }
+fn id(index: usize, nodes: usize) -> usize {
+    if nodes == 1 { 0 } else { index + 1 }
 }
 
 /// The `server.properties` of a node.
-fn properties(ports: &[Ports], at: usize, home: &Path, settings: &[&str]) -> String {
-    let voter = |(at, voter): (usize, &Ports)| format!("{}@127.0.0.1:{}", id(at, ports.len()), voter.quorum);
+fn properties(ports: &[Ports], index: usize, home: &Path, settings: &[&str]) -> String {
+    let voter =
+        |(index, voter): (usize, &Ports)| format!("{}@127.0.0.1:{}", id(index, ports.len()), voter.quorum);
     let voters: Vec<String> = ports.iter().enumerate().map(voter).collect();
-    let Ports { open, secured, quorum } = &ports[at];
-    let id = id(at, ports.len());
-    let copies = ports.len().min(3);
-    let enough = copies.div_ceil(2);
+    let Ports { open, secured, quorum } = &ports[index];
+    let id = id(index, ports.len());
+    let replication_factor = ports.len().min(3);
+    let min_isr = replication_factor.div_ceil(2);
     let mut text = SETTINGS.replace("PLAIN_LOGIN", PLAIN_LOGIN);
     text += &format!(
         "node.id={id}\ncontroller.quorum.voters={}\nlog.dirs={}\n\
          listeners=PLAINTEXT://127.0.0.1:{open},SASL_PLAINTEXT://127.0.0.1:{secured},CONTROLLER://127.0.0.1:{quorum}\n\
          advertised.listeners=PLAINTEXT://127.0.0.1:{open},SASL_PLAINTEXT://127.0.0.1:{secured}\n\
-         offsets.topic.replication.factor={copies}\n\
-         transaction.state.log.replication.factor={copies}\ntransaction.state.log.min.isr={enough}\n\
-         share.coordinator.state.topic.replication.factor={copies}\nshare.coordinator.state.topic.min.isr={enough}\n",
+         offsets.topic.replication.factor={replication_factor}\n\
+         transaction.state.log.replication.factor={replication_factor}\ntransaction.state.log.min.isr={min_isr}\n\
+         share.coordinator.state.topic.replication.factor={replication_factor}\nshare.coordinator.state.topic.min.isr={min_isr}\n",
         voters.join(","),
         home.join("data").display()
     );

@@ -14,14 +14,14 @@ pub fn dump(options: &[&str], files: &[PathBuf]) -> Option<String> {
     let text = format!("{}{}", output.text(), output.stderr);
     // A batch that compaction has emptied has no record to match the time index entry, so the tool reports a
     // log timestamp of -1.
-    let header_alone =
+    let is_empty_batch =
         |line: &str| line.contains("Index timestamp: ") && line.ends_with(", log timestamp: -1");
     let mismatches = text.lines().filter(|line| line.contains("Index timestamp: "));
-    let explained = mismatches.clone().next().is_some() && mismatches.clone().all(header_alone);
-    let found = |line: &&str| {
+    let explained = mismatches.clone().next().is_some() && mismatches.clone().all(is_empty_batch);
+    let is_problem = |line: &&str| {
         line.starts_with("Found ") && !(explained && line.starts_with("Found timestamp mismatch"))
     };
-    assert_eq!(text.lines().find(found), None, "{files:?}:\n{text}");
+    assert_eq!(text.lines().find(is_problem), None, "{files:?}:\n{text}");
     for finding in ["isvalid: false", "Could not", "Exception"] {
         assert!(!text.contains(finding), "{files:?}:\n{text}");
     }
@@ -29,10 +29,10 @@ pub fn dump(options: &[&str], files: &[PathBuf]) -> Option<String> {
 }
 
 /// The files in a directory with this suffix, oldest segment first.
-pub fn files(directory: &Path, end: &str) -> Vec<PathBuf> {
+pub fn files(directory: &Path, suffix: &str) -> Vec<PathBuf> {
     let entries = std::fs::read_dir(directory).unwrap_or_else(|why| panic!("{}: {why}", directory.display()));
     let mut files: Vec<PathBuf> = entries.map(|entry| entry.expect("an entry").path()).collect();
-    files.retain(|file| file.to_string_lossy().ends_with(end));
+    files.retain(|file| file.to_string_lossy().ends_with(suffix));
     files.sort();
     files
 }
@@ -50,13 +50,13 @@ pub fn batches(directory: &Path) -> BTreeMap<u64, Vec<u8>> {
             let offset = u64::from_be_bytes(head[..8].try_into().expect("eight bytes"));
             let length = u32::from_be_bytes(head[8..].try_into().expect("four bytes")) as usize;
             let batch = rest.split_at_checked(12 + length);
-            let (batch, behind) = batch.unwrap_or_else(|| panic!("half a batch in {segment:?}"));
+            let (batch, remaining) = batch.unwrap_or_else(|| panic!("half a batch in {segment:?}"));
             assert_eq!(
                 batches.insert(offset, batch.to_vec()),
                 None,
                 "offset {offset} is twice in {directory:?}"
             );
-            rest = behind;
+            rest = remaining;
         }
     }
     batches

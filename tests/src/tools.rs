@@ -61,7 +61,7 @@ pub fn run(command: &mut Command, input: &[u8]) -> Output {
 
 /// A kcat command for the broker at `address`.
 pub fn kcat(address: &str, arguments: &[&str]) -> Option<Command> {
-    if !answers("kcat", &["-V"]) {
+    if !runs_successfully("kcat", &["-V"]) {
         return missing("kcat");
     }
     let mut command = Command::new("kcat");
@@ -72,10 +72,10 @@ pub fn kcat(address: &str, arguments: &[&str]) -> Option<Command> {
 /// Finds a Python with the pinned clients: `TIDEMARK_PYTHON`, the one that `cargo xtask ci` sets up, or the
 /// system's.
 pub fn python() -> Option<PathBuf> {
-    let ours = root().join("target").join("ci-venv").join("bin").join("python3");
+    let ci_venv = root().join("target").join("ci-venv").join("bin").join("python3");
     let named = std::env::var_os("TIDEMARK_PYTHON").map(PathBuf::from);
-    let found = named.into_iter().chain([ours, PathBuf::from("python3")]).find(|python| {
-        answers(
+    let found = named.into_iter().chain([ci_venv, PathBuf::from("python3")]).find(|python| {
+        runs_successfully(
             python.as_os_str().to_str().unwrap_or("python3"),
             &["-c", "import confluent_kafka, kafka, prometheus_client"],
         )
@@ -101,8 +101,8 @@ pub fn kafka_tools() -> Option<Command> {
     if !FETCHED.get_or_init(fetch_kafka_tools) {
         return missing("Maven");
     }
-    let kept = root().join("target").join("kafka-tools");
-    command.arg("-cp").arg(kept.join("libs").join("*"));
+    let cache_dir = root().join("target").join("kafka-tools");
+    command.arg("-cp").arg(cache_dir.join("libs").join("*"));
     Some(command)
 }
 
@@ -113,24 +113,24 @@ fn fetch_kafka_tools() -> bool {
 
 /// Fetches a Maven project's runtime dependencies into `cache_dir/libs` if necessary. Returns false if Maven
 /// is missing.
-pub fn fetch_jars(project: &Path, kept: &Path) -> bool {
+pub fn fetch_jars(project: &Path, cache_dir: &Path) -> bool {
     let pom = std::fs::read(project.join("pom.xml")).expect("a project file");
     // The copy of pom.xml is written last, so it marks a complete download of those versions.
-    if std::fs::read(kept.join("pom.xml")).ok().as_ref() != Some(&pom) {
-        if !answers("mvn", &["--version"]) {
+    if std::fs::read(cache_dir.join("pom.xml")).ok().as_ref() != Some(&pom) {
+        if !runs_successfully("mvn", &["--version"]) {
             return false;
         }
         let mut maven = Command::new("mvn");
         maven.args(["-q", "-B", "dependency:copy-dependencies", "-DincludeScope=runtime"]);
-        maven.arg(format!("-DoutputDirectory={}", kept.join("libs").display())).current_dir(project);
+        maven.arg(format!("-DoutputDirectory={}", cache_dir.join("libs").display())).current_dir(project);
         run(&mut maven, b"").expect("mvn dependency:copy-dependencies");
-        std::fs::write(kept.join("pom.xml"), pom).expect("a folder below target");
+        std::fs::write(cache_dir.join("pom.xml"), pom).expect("a folder below target");
     }
     true
 }
 
 fn java() -> Option<Command> {
-    if !answers("java", &["-version"]) {
+    if !runs_successfully("java", &["-version"]) {
         return missing("a JDK");
     }
     Some(Command::new("java"))
@@ -142,7 +142,7 @@ pub struct History(pub PathBuf);
 impl History {
     /// Checks the history with `TIDEMARK_SIM` if set, otherwise with `cargo xtask simulate`, which builds the
     /// simulator.
-    pub fn judge(&self) -> Output {
+    pub fn check(&self) -> Output {
         let mut command = match std::env::var_os("TIDEMARK_SIM") {
             Some(simulator) => Command::new(simulator),
             None => {
@@ -157,7 +157,7 @@ impl History {
     }
 }
 
-fn answers(program: &str, arguments: &[&str]) -> bool {
+fn runs_successfully(program: &str, arguments: &[&str]) -> bool {
     let status = Command::new(program).args(arguments).stdout(Stdio::null()).stderr(Stdio::null()).status();
     status.is_ok_and(|status| status.success())
 }

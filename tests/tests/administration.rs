@@ -6,26 +6,26 @@
 
 use std::process::Command;
 use std::time::SystemTime;
-use tidemark_tests::{Broker, Output, binary, kafka_tools, kcat, run, until};
+use tidemark_tests::{Broker, Output, binary, kafka_tools, kcat, run, wait_until};
 
 const REASSIGN: &str = "org.apache.kafka.tools.reassign.ReassignPartitionsCommand";
 const TRANSACTIONS: &str = "org.apache.kafka.tools.TransactionsCommand";
 
 /// A broker and a uniquely named topic with three partitions and one config override.
-struct Stage {
+struct Fixture {
     broker: Broker,
     topic: String,
 }
 
-impl Stage {
+impl Fixture {
     /// Returns None if Kafka's tools are missing.
-    fn set(stem: &str) -> Option<Stage> {
+    fn start(stem: &str) -> Option<Fixture> {
         kafka_tools()?;
         let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).expect("a clock after 1970");
-        let stage = Stage { broker: Broker::start(&[]), topic: format!("{stem}-{}", now.as_nanos()) };
-        let created = stage.create().expect("creating").text();
-        assert!(created.contains(&format!("Created topic {}.", stage.topic)), "{created}");
-        Some(stage)
+        let fixture = Fixture { broker: Broker::start(&[]), topic: format!("{stem}-{}", now.as_nanos()) };
+        let created = fixture.create().expect("creating").text();
+        assert!(created.contains(&format!("Created topic {}.", fixture.topic)), "{created}");
+        Some(fixture)
     }
 
     fn create(&self) -> Output {
@@ -53,13 +53,13 @@ impl Stage {
 
 #[test]
 fn kafka_topics_creates_lists_and_describes() {
-    let Some(stage) = Stage::set("created") else { return };
-    let again = stage.create();
+    let Some(fixture) = Fixture::start("created") else { return };
+    let again = fixture.create();
     assert!(!again.success && again.text().contains("already exists"), "{again:?}");
-    let listed = stage.topics(&["--list"]).expect("listing").text();
-    assert!(listed.lines().any(|line| line == stage.topic), "{listed}");
+    let listed = fixture.topics(&["--list"]).expect("listing").text();
+    assert!(listed.lines().any(|line| line == fixture.topic), "{listed}");
 
-    let described = stage.topics(&["--describe", "--topic", &stage.topic]).expect("describing").text();
+    let described = fixture.topics(&["--describe", "--topic", &fixture.topic]).expect("describing").text();
     let lines: Vec<&str> = described.lines().collect();
     assert_eq!(lines.len(), 4, "{described}");
     assert!(
@@ -69,33 +69,33 @@ fn kafka_topics_creates_lists_and_describes() {
     assert!(lines[0].contains("retention.ms=1000000"), "{described}");
     for (partition, line) in lines[1..].iter().enumerate() {
         assert!(line.contains(&format!("Partition: {partition}")), "{described}");
-        let told = |name: &str| line.split(name).nth(1).and_then(|rest| rest.split_whitespace().next());
-        let leader = told("Leader: ").expect("a leader");
+        let field = |name: &str| line.split(name).nth(1).and_then(|rest| rest.split_whitespace().next());
+        let leader = field("Leader: ").expect("a leader");
         assert!(leader.parse::<i32>().is_ok(), "{described}");
-        assert_eq!((told("Replicas: "), told("Isr: ")), (Some(leader), Some(leader)), "{described}");
+        assert_eq!((field("Replicas: "), field("Isr: ")), (Some(leader), Some(leader)), "{described}");
     }
-    let pages = ["--describe", "--topic", &stage.topic, "--partition-size-limit-per-response", "2"];
-    assert_eq!(stage.topics(&pages).expect("describing page by page").text(), described);
+    let pages = ["--describe", "--topic", &fixture.topic, "--partition-size-limit-per-response", "2"];
+    assert_eq!(fixture.topics(&pages).expect("describing page by page").text(), described);
 
-    let unknown = stage.topics(&["--describe", "--topic", "no-such-topic"]);
+    let unknown = fixture.topics(&["--describe", "--topic", "no-such-topic"]);
     assert!(!unknown.success && unknown.text().contains("does not exist"), "{unknown:?}");
 }
 
 /// A topic config, a cluster-wide broker default and a per-broker config each take effect without a restart.
 #[test]
 fn kafka_configs_changes_what_a_running_broker_obeys() {
-    let Some(stage) = Stage::set("reconfigured") else { return };
+    let Some(fixture) = Fixture::start("reconfigured") else { return };
     let alter = |entity: &[&str], change: [&str; 2]| {
-        stage.tool("kafka.admin.ConfigCommand", &[&["--alter"], entity, &change[..]].concat())
+        fixture.tool("kafka.admin.ConfigCommand", &[&["--alter"], entity, &change[..]].concat())
     };
     // This record exceeds a batch size limit of 2000 bytes.
-    let taken = || {
+    let produce_succeeds = || {
         let mut produce = Command::new(binary());
-        produce.args(["produce", &stage.topic, "--bootstrap-server", &stage.broker.address()]);
+        produce.args(["produce", &fixture.topic, "--bootstrap-server", &fixture.broker.address()]);
         run(&mut produce, format!("{}\n", "tide".repeat(1000)).as_bytes()).success
     };
-    assert!(taken());
-    let topic = ["--entity-type", "topics", "--entity-name", &stage.topic];
+    assert!(produce_succeeds());
+    let topic = ["--entity-type", "topics", "--entity-name", &fixture.topic];
     let all = ["--entity-type", "brokers", "--entity-default"];
     let broker = ["--entity-type", "brokers", "--entity-name", "1"];
     for (entity, name) in [
@@ -104,84 +104,87 @@ fn kafka_configs_changes_what_a_running_broker_obeys() {
         (&broker[..], "message.max.bytes"),
     ] {
         alter(entity, ["--add-config", &format!("{name}=2000")]).expect("setting a config");
-        until("a shorter limit", || !taken());
+        wait_until("a shorter limit", || !produce_succeeds());
         alter(entity, ["--delete-config", name]).expect("taking a config away");
-        until("the old limit", taken);
+        wait_until("the old limit", produce_succeeds);
     }
     for (entity, change) in [(&topic[..], "no.such.config=1"), (&broker[..], "log.dirs=/tmp")] {
-        let refused = alter(entity, ["--add-config", change]);
-        assert!(!refused.success, "{change}: {refused:?}");
+        let rejected = alter(entity, ["--add-config", change]);
+        assert!(!rejected.success, "{change}: {rejected:?}");
     }
 }
 
 #[test]
 fn kafka_configs_changes_how_much_a_running_broker_logs() {
-    let Some(stage) = Stage::set("logged") else { return };
+    let Some(fixture) = Fixture::start("logged") else { return };
     let loggers = ["--entity-type", "broker-loggers", "--entity-name", "1"];
     let configs =
-        |arguments: &[&str]| stage.tool("kafka.admin.ConfigCommand", &[&loggers[..], arguments].concat());
-    let told = |level: &str| {
+        |arguments: &[&str]| fixture.tool("kafka.admin.ConfigCommand", &[&loggers[..], arguments].concat());
+    let assert_level = |level: &str| {
         let text = configs(&["--describe"]).expect("describing loggers").text();
         assert!(text.contains(&format!("tidemark_server.shard={level} ")), "{text}");
     };
-    told("INFO");
+    assert_level("INFO");
     configs(&["--alter", "--add-config", "tidemark_server.shard=TRACE"]).expect("setting a level");
-    told("TRACE");
+    assert_level("TRACE");
     configs(&["--alter", "--delete-config", "tidemark_server.shard"]).expect("taking a level away");
-    told("INFO");
-    let refused = configs(&["--alter", "--add-config", "kafka.server=TRACE"]);
-    assert!(!refused.success, "{refused:?}");
+    assert_level("INFO");
+    let rejected = configs(&["--alter", "--add-config", "kafka.server=TRACE"]);
+    assert!(!rejected.success, "{rejected:?}");
 }
 
 #[test]
 fn kafka_features_tells_and_changes_what_is_finalized() {
-    let Some(stage) = Stage::set("finalized") else { return };
+    let Some(fixture) = Fixture::start("finalized") else { return };
     let features = |arguments: &[&str]| {
         let mut java = kafka_tools().expect("looked for before");
-        java.args(["org.apache.kafka.tools.FeatureCommand", "--bootstrap-server", &stage.broker.address()]);
+        java.args(["org.apache.kafka.tools.FeatureCommand", "--bootstrap-server", &fixture.broker.address()]);
         run(java.args(arguments), b"")
     };
     let feature = "eligible.leader.replicas.version";
-    let told = |level: i32| {
+    let assert_level = |level: i32| {
         let text = features(&["describe"]).expect("describing features").text();
         let line = text.lines().find(|line| line.contains(feature)).expect("a line for each feature");
         assert!(line.contains(&format!("FinalizedVersionLevel: {level} ")), "{line}");
     };
-    told(1);
+    assert_level(1);
     let down = features(&["downgrade", "--feature", &format!("{feature}=0")]).expect("downgrading").text();
     assert!(down.contains("was downgraded to 0"), "{down}");
-    told(0);
+    assert_level(0);
     features(&["upgrade", "--feature", &format!("{feature}=1")]).expect("upgrading");
-    told(1);
-    let refused = features(&["upgrade", "--feature", "transaction.version=2"]);
-    assert!(!refused.success && refused.text().contains("does not support this feature"), "{refused:?}");
+    assert_level(1);
+    let rejected = features(&["upgrade", "--feature", "transaction.version=2"]);
+    assert!(!rejected.success && rejected.text().contains("does not support this feature"), "{rejected:?}");
 }
 
 #[test]
 fn kafka_configs_cluster_and_reassign_partitions_find_what_they_ask_for() {
-    let Some(stage) = Stage::set("configured") else { return };
+    let Some(fixture) = Fixture::start("configured") else { return };
     let configs = |arguments: &[&str]| {
-        let described = stage.tool("kafka.admin.ConfigCommand", &[&["--describe"], arguments].concat());
+        let described = fixture.tool("kafka.admin.ConfigCommand", &[&["--describe"], arguments].concat());
         described.expect("describing configs").text()
     };
-    let of_topic = ["--entity-type", "topics", "--entity-name", &stage.topic];
-    let set = configs(&of_topic);
+    let topic_entity = ["--entity-type", "topics", "--entity-name", &fixture.topic];
+    let set = configs(&topic_entity);
     assert!(set.contains("retention.ms=1000000") && !set.contains("segment.bytes="), "{set}");
     assert!(set.contains("DYNAMIC_TOPIC_CONFIG:retention.ms=1000000"), "{set}");
-    let all = configs(&[&["--all"], &of_topic[..]].concat());
+    let all = configs(&[&["--all"], &topic_entity[..]].concat());
     assert!(all.contains("segment.bytes=1073741824"), "{all}");
     assert!(all.contains("DEFAULT_CONFIG:log.segment.bytes=1073741824"), "{all}");
-    let of_broker = configs(&["--all", "--entity-type", "brokers", "--entity-name", "1"]);
-    assert!(of_broker.contains("node.id=1") && of_broker.contains(&stage.broker.address()), "{of_broker}");
+    let broker_configs = configs(&["--all", "--entity-type", "brokers", "--entity-name", "1"]);
+    assert!(
+        broker_configs.contains("node.id=1") && broker_configs.contains(&fixture.broker.address()),
+        "{broker_configs}"
+    );
 
     let cluster = "org.apache.kafka.tools.ClusterTool";
-    let id = stage.tool(cluster, &["cluster-id"]).expect("asking for the cluster's id").text();
+    let id = fixture.tool(cluster, &["cluster-id"]).expect("asking for the cluster's id").text();
     assert!(id.starts_with("Cluster ID: "), "{id}");
-    let nodes = stage.tool(cluster, &["list-endpoints", "--include-fenced-brokers"]);
+    let nodes = fixture.tool(cluster, &["list-endpoints", "--include-fenced-brokers"]);
     let nodes = nodes.expect("listing endpoints").text();
     assert!(nodes.lines().count() == 2 && nodes.contains("unfenced"), "{nodes}");
 
-    let moved = stage.tool(REASSIGN, &["--list"]);
+    let moved = fixture.tool(REASSIGN, &["--list"]);
     let moved = moved.expect("listing reassignments").text();
     assert!(moved.contains("No partition reassignments found."), "{moved}");
 }
@@ -189,75 +192,77 @@ fn kafka_configs_cluster_and_reassign_partitions_find_what_they_ask_for() {
 /// A broker has one log directory, so a move to that directory is a no-op and any other is rejected.
 #[test]
 fn kafka_reassign_partitions_moves_no_replica_to_another_directory() {
-    let Some(stage) = Stage::set("housed") else { return };
-    let described =
-        stage.tool("org.apache.kafka.tools.LogDirsCommand", &["--describe", "--topic-list", &stage.topic]);
+    let Some(fixture) = Fixture::start("housed") else { return };
+    let described = fixture
+        .tool("org.apache.kafka.tools.LogDirsCommand", &["--describe", "--topic-list", &fixture.topic]);
     let described = described.expect("describing directories").text();
-    let home = described.split(r#""logDir":""#).nth(1).and_then(|rest| rest.split('"').next());
-    let home = home.unwrap_or_else(|| panic!("no directory in {described}"));
-    let plan = stage.broker.scratch().join("plan.json");
+    let log_dir = described.split(r#""logDir":""#).nth(1).and_then(|rest| rest.split('"').next());
+    let log_dir = log_dir.unwrap_or_else(|| panic!("no directory in {described}"));
+    let plan = fixture.broker.scratch().join("plan.json");
     let send = |dir: &str| {
-        let topic = &stage.topic;
+        let topic = &fixture.topic;
         let partition = format!(r#"{{"topic":"{topic}","partition":0,"replicas":[1],"log_dirs":["{dir}"]}}"#);
         let json = format!(r#"{{"version":1,"partitions":[{partition}]}}"#);
         std::fs::write(&plan, json).expect("a plan");
         let file = ["--reassignment-json-file", plan.to_str().expect("UTF-8")];
-        stage.tool(REASSIGN, &[&["--execute"], &file[..]].concat())
+        fixture.tool(REASSIGN, &[&["--execute"], &file[..]].concat())
     };
-    let there = send(home).expect("a replica that is there").text();
-    assert!(there.contains("Successfully started moving log directory"), "{there}");
-    let nowhere = send("/no/such/directory");
-    assert!(!nowhere.success, "{nowhere:?}");
+    let same_dir = send(log_dir).expect("a replica that is there").text();
+    assert!(same_dir.contains("Successfully started moving log directory"), "{same_dir}");
+    let unknown_dir = send("/no/such/directory");
+    assert!(!unknown_dir.success, "{unknown_dir:?}");
 }
 
 #[test]
 fn kafka_transactions_tells_who_has_produced() {
-    let Some(stage) = Stage::set("written") else { return };
+    let Some(fixture) = Fixture::start("written") else { return };
     let mut produce = Command::new(binary());
-    produce.args(["produce", &stage.topic, "-p", "0", "--bootstrap-server", &stage.broker.address()]);
+    produce.args(["produce", &fixture.topic, "-p", "0", "--bootstrap-server", &fixture.broker.address()]);
     run(&mut produce, b"1\n2\n3\n").expect("producing");
     let producers = |partition: &str| {
         // This tool takes `--bootstrap-server` before the subcommand.
         let mut java = kafka_tools().expect("looked for before");
-        java.args([TRANSACTIONS, "--bootstrap-server", &stage.broker.address()]);
-        java.args(["describe-producers", "--topic", &stage.topic, "--partition", partition]);
+        java.args([TRANSACTIONS, "--bootstrap-server", &fixture.broker.address()]);
+        java.args(["describe-producers", "--topic", &fixture.topic, "--partition", partition]);
         run(&mut java, b"").expect("describing producers").text()
     };
-    let told = producers("0");
-    let rows: Vec<Vec<&str>> = told.lines().map(|line| line.split_whitespace().collect()).collect();
+    let output = producers("0");
+    let rows: Vec<Vec<&str>> = output.lines().map(|line| line.split_whitespace().collect()).collect();
     let row = rows.last().expect("a table");
-    assert_eq!((row.len(), rows.len()), (6, 2), "{told}");
+    assert_eq!((row.len(), rows.len()), (6, 2), "{output}");
     // Producer epoch, coordinator epoch, last sequence and open transaction.
-    assert_eq!([row[1], row[2], row[3], row[5]], ["0", "-1", "2", "None"], "{told}");
+    assert_eq!([row[1], row[2], row[3], row[5]], ["0", "-1", "2", "None"], "{output}");
     assert_eq!(producers("1").lines().count(), 1);
 }
 
 #[test]
 fn kafka_delete_records_moves_a_partitions_beginning() {
-    let Some(stage) = Stage::set("deleted") else { return };
-    let topic = ["-t", &stage.topic, "-p", "0"];
-    let Some(mut producing) = kcat(&stage.broker.address(), &[&["-P"], &topic[..]].concat()) else { return };
+    let Some(fixture) = Fixture::start("deleted") else { return };
+    let topic = ["-t", &fixture.topic, "-p", "0"];
+    let Some(mut producing) = kcat(&fixture.broker.address(), &[&["-P"], &topic[..]].concat()) else {
+        return;
+    };
     run(&mut producing, b"a\nb\nc\nd\n").expect("producing");
     let delete = |to: i64| {
         let wanted = format!(
             r#"{{"partitions":[{{"topic":"{}","partition":0,"offset":{to}}}],"version":1}}"#,
-            stage.topic
+            fixture.topic
         );
-        let file = std::env::temp_dir().join(format!("{}-{to}.json", stage.topic));
+        let file = std::env::temp_dir().join(format!("{}-{to}.json", fixture.topic));
         std::fs::write(&file, wanted).expect("a file for the tool");
-        let told = stage.tool(
+        let output = fixture.tool(
             "org.apache.kafka.tools.DeleteRecordsCommand",
             &["--offset-json-file", file.to_str().expect("a path")],
         );
         std::fs::remove_file(&file).expect("it was there");
-        told.expect("deleting records").text()
+        output.expect("deleting records").text()
     };
     assert!(delete(3).contains("low_watermark: 3"));
     let mut consuming =
-        kcat(&stage.broker.address(), &[&["-C", "-e", "-o", "beginning"], &topic[..]].concat())
+        kcat(&fixture.broker.address(), &[&["-C", "-e", "-o", "beginning"], &topic[..]].concat())
             .expect("it was there");
     assert_eq!(run(&mut consuming, b"").expect("consuming").text(), "d\n");
-    let refused = delete(5);
-    assert!(refused.contains("OffsetOutOfRange") || refused.contains("not within the range"), "{refused}");
+    let rejected = delete(5);
+    assert!(rejected.contains("OffsetOutOfRange") || rejected.contains("not within the range"), "{rejected}");
     assert!(delete(-1).contains("low_watermark: 4"));
 }

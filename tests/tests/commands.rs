@@ -7,12 +7,12 @@ use std::collections::BTreeSet;
 use std::io::{BufRead, BufReader, Write};
 use std::process::{Command, Stdio};
 use std::time::Duration;
-use tidemark_tests::{Broker, Output, batches, binary, kcat, run, until};
+use tidemark_tests::{Broker, Output, batches, binary, kcat, run, wait_until};
 
 /// The exit code of a client command that failed.
 const CLIENT_FAILED: i32 = 8;
 /// The exit code of `tidemark status` for an unhealthy cluster.
-const UNWELL: i32 = 1;
+const UNHEALTHY: i32 = 1;
 
 fn tidemark(address: &str, arguments: &[&str]) -> Command {
     let mut command = Command::new(binary());
@@ -20,12 +20,12 @@ fn tidemark(address: &str, arguments: &[&str]) -> Command {
     command
 }
 
-fn say(address: &str, arguments: &[&str], input: &str) -> Output {
+fn run_ok(address: &str, arguments: &[&str], input: &str) -> Output {
     run(&mut tidemark(address, arguments), input.as_bytes()).expect(&arguments.join(" "))
 }
 
 /// Runs a command that must fail and returns its stderr.
-fn refused(address: &str, arguments: &[&str], input: &str) -> String {
+fn run_failing(address: &str, arguments: &[&str], input: &str) -> String {
     let output = run(&mut tidemark(address, arguments), input.as_bytes());
     assert!(!output.success, "{arguments:?} did not fail:\n{}", output.text());
     let status = tidemark(address, arguments).stdin(Stdio::null()).output().expect("the binary").status;
@@ -35,76 +35,78 @@ fn refused(address: &str, arguments: &[&str], input: &str) -> String {
 
 fn consume(address: &str, topic: &str, arguments: &[&str]) -> String {
     let all = [&["consume", topic, "--from-beginning", "--exit-at-end"], arguments].concat();
-    say(address, &all, "").text()
+    run_ok(address, &all, "").text()
 }
 
 #[test]
 fn topics_are_created_described_listed_and_deleted() {
     let broker = Broker::start(&[]);
-    let at = &broker.address();
+    let address = &broker.address();
     let create = ["topics", "create", "tide", "--partitions", "3", "--set", "retention.ms=1000"];
-    assert_eq!(say(at, &create, "").text(), "created topic tide\n");
-    say(at, &["topics", "create", "ebb"], "");
-    assert!(refused(at, &create, "").contains("TopicAlreadyExists"));
-    let misspelt = refused(at, &["topics", "create", "flow", "--set", "retention.m=1000"], "");
+    assert_eq!(run_ok(address, &create, "").text(), "created topic tide\n");
+    run_ok(address, &["topics", "create", "ebb"], "");
+    assert!(run_failing(address, &create, "").contains("TopicAlreadyExists"));
+    let misspelt = run_failing(address, &["topics", "create", "flow", "--set", "retention.m=1000"], "");
     assert!(misspelt.contains("did you mean retention.ms?"), "{misspelt}");
-    say(at, &[&create[..], &["--if-not-exists"]].concat(), "");
-    assert_eq!(say(at, &["topics"], "").text(), "ebb\ntide\n");
-    let described = say(at, &["topics", "describe", "tide"], "").text();
+    run_ok(address, &[&create[..], &["--if-not-exists"]].concat(), "");
+    assert_eq!(run_ok(address, &["topics"], "").text(), "ebb\ntide\n");
+    let described = run_ok(address, &["topics", "describe", "tide"], "").text();
     let lines: Vec<&str> = described.lines().collect();
     assert_eq!(lines.len(), 4, "{described}");
     assert!(lines[0].contains("PartitionCount: 3\tReplicationFactor: 1\tConfigs: retention.ms=1000"));
     assert!(lines[3].contains("Partition: 2\tLeader: 1\tReplicas: 1\tIsr: 1"), "{described}");
-    assert_eq!(say(at, &["topics", "delete", "tide"], "").text(), "deleted topic tide\n");
-    assert!(refused(at, &["topics", "delete", "tide"], "").contains("there is no topic"));
-    say(at, &["topics", "delete", "tide", "--if-exists"], "");
-    assert_eq!(say(at, &["topics", "list"], "").text(), "ebb\n");
+    assert_eq!(run_ok(address, &["topics", "delete", "tide"], "").text(), "deleted topic tide\n");
+    assert!(run_failing(address, &["topics", "delete", "tide"], "").contains("there is no topic"));
+    run_ok(address, &["topics", "delete", "tide", "--if-exists"], "");
+    assert_eq!(run_ok(address, &["topics", "list"], "").text(), "ebb\n");
 }
 
 #[test]
 fn one_screen_tells_how_a_cluster_is() {
     let broker = Broker::start(&[]);
-    let at = &broker.address();
-    say(at, &["topics", "create", "tide", "--partitions", "1"], "");
-    say(at, &["produce", "tide"], "1\n2\n3\n");
+    let address = &broker.address();
+    run_ok(address, &["topics", "create", "tide", "--partitions", "1"], "");
+    run_ok(address, &["produce", "tide"], "1\n2\n3\n");
     let consume = ["consume", "tide", "--group", "readers", "--from-beginning", "--max-messages", "3"];
-    assert_eq!(say(at, &consume, "").text().lines().count(), 3);
-    say(at, &["produce", "tide"], "4\n");
-    let told = say(at, &["status"], "").text();
-    assert!(told.contains(", active controller 1\n"), "{told}");
-    assert!(told.contains("partitions: all replicas are in sync\n"), "{told}");
-    let group: Vec<&str> = told.lines().last().unwrap().split_whitespace().collect();
-    assert_eq!(group, ["readers", "Empty", "0", "1"], "{told}");
+    assert_eq!(run_ok(address, &consume, "").text().lines().count(), 3);
+    run_ok(address, &["produce", "tide"], "4\n");
+    let output = run_ok(address, &["status"], "").text();
+    assert!(output.contains(", active controller 1\n"), "{output}");
+    assert!(output.contains("partitions: all replicas are in sync\n"), "{output}");
+    let group: Vec<&str> = output.lines().last().unwrap().split_whitespace().collect();
+    assert_eq!(group, ["readers", "Empty", "0", "1"], "{output}");
 }
 
 /// A broker cut off from the quorum keeps serving stale metadata, so `status` must not report it as healthy.
 #[test]
 fn a_cluster_that_has_lost_its_majority_says_so() {
     let Some(mut nodes) = Broker::start_cluster(3, &[]) else { return };
-    let at = nodes[0].address();
-    let ask = || run(&mut tidemark(&at, &["status"]), b"");
-    say(&at, &["topics", "create", "tide", "--partitions", "1", "--replication-factor", "3"], "");
-    until("all of them have caught up", || {
-        let told = ask();
-        told.success && told.text().contains(": all replicas are in sync\n")
+    let address = nodes[0].address();
+    let run_status = || run(&mut tidemark(&address, &["status"]), b"");
+    run_ok(&address, &["topics", "create", "tide", "--partitions", "1", "--replication-factor", "3"], "");
+    wait_until("all of them have caught up", || {
+        let output = run_status();
+        output.success && output.text().contains(": all replicas are in sync\n")
     });
     nodes[1].kill();
     nodes[2].kill();
-    until("no controller is active", || ask().text().contains("no active controller: a majority"));
-    let told = ask();
-    assert!(!told.success && !told.text().contains("all replicas are in sync"), "{told:?}");
-    let status = tidemark(&at, &["status"]).stdout(Stdio::null()).status().expect("the binary");
-    assert_eq!(status.code(), Some(UNWELL));
-    until("it is in the log", || nodes[0].printed().contains("there is no active controller"));
+    wait_until("no controller is active", || {
+        run_status().text().contains("no active controller: a majority")
+    });
+    let output = run_status();
+    assert!(!output.success && !output.text().contains("all replicas are in sync"), "{output:?}");
+    let status = tidemark(&address, &["status"]).stdout(Stdio::null()).status().expect("the binary");
+    assert_eq!(status.code(), Some(UNHEALTHY));
+    wait_until("it is in the log", || nodes[0].output().contains("there is no active controller"));
 }
 
 #[test]
 fn what_is_produced_is_consumed_whatever_the_manner() {
     let broker = Broker::start(&[]);
-    let at = &broker.address();
-    say(at, &["topics", "create", "tide", "--partitions", "1"], "");
+    let address = &broker.address();
+    run_ok(address, &["topics", "create", "tide", "--partitions", "1"], "");
     let mut expected = String::new();
-    let manners: [&[&str]; 8] = [
+    let option_sets: [&[&str]; 8] = [
         &[],
         &["--acks", "1"],
         &["--acks", "0"],
@@ -114,22 +116,22 @@ fn what_is_produced_is_consumed_whatever_the_manner() {
         &["-z", "lz4"],
         &["-z", "zstd"],
     ];
-    for (n, manner) in manners.iter().enumerate() {
+    for (n, options) in option_sets.iter().enumerate() {
         let lines: String = (0..200).map(|line| format!("{n} {line}\n")).collect();
-        say(at, &[&["produce", "tide"], *manner].concat(), &lines);
-        if manner.contains(&"0") && manner.contains(&"--acks") {
+        run_ok(address, &[&["produce", "tide"], *options].concat(), &lines);
+        if options.contains(&"0") && options.contains(&"--acks") {
             // With acks=0 the producer does not wait, so poll until the records arrive.
-            let there = || consume(at, "tide", &[]).lines().count() == (n + 1) * 200;
-            let soon = (0..200).any(|_| {
+            let all_arrived = || consume(address, "tide", &[]).lines().count() == (n + 1) * 200;
+            let arrived = (0..200).any(|_| {
                 std::thread::sleep(Duration::from_millis(50));
-                there()
+                all_arrived()
             });
-            assert!(soon, "records that were sent with acks=0");
+            assert!(arrived, "records that were sent with acks=0");
         }
         expected += &lines;
     }
-    assert_eq!(consume(at, "tide", &[]), expected);
-    if let Some(mut kcat) = kcat(at, &["-C", "-q", "-e", "-t", "tide", "-o", "beginning"]) {
+    assert_eq!(consume(address, "tide", &[]), expected);
+    if let Some(mut kcat) = kcat(address, &["-C", "-q", "-e", "-t", "tide", "-o", "beginning"]) {
         assert_eq!(run(&mut kcat, b"").expect("kcat").text(), expected);
     }
 }
@@ -137,17 +139,17 @@ fn what_is_produced_is_consumed_whatever_the_manner() {
 #[test]
 fn a_topic_is_compressed_as_it_says_whatever_its_producers_do() {
     let Some(mut broker) = Broker::start_own(&[]) else { return };
-    let at = &broker.address();
+    let address = &broker.address();
     // Each codec's index is its ID in Kafka's batch attributes.
     let codecs = ["uncompressed", "gzip", "snappy", "lz4", "zstd"];
     let lines: String = (0..500).map(|n| format!("{n} {}\n", "x".repeat(100))).collect();
     for codec in codecs {
         let set = format!("compression.type={codec}");
-        say(at, &["topics", "create", codec, "--partitions", "1", "--set", &set], "");
+        run_ok(address, &["topics", "create", codec, "--partitions", "1", "--set", &set], "");
         for sent in ["none", "gzip", "zstd"] {
-            say(at, &["produce", codec, "-z", sent], &lines);
+            run_ok(address, &["produce", codec, "-z", sent], &lines);
         }
-        assert_eq!(consume(at, codec, &[]), lines.repeat(3), "{codec}");
+        assert_eq!(consume(address, codec, &[]), lines.repeat(3), "{codec}");
     }
     broker.stop();
     for (number, codec) in codecs.iter().enumerate() {
@@ -160,12 +162,12 @@ fn a_topic_is_compressed_as_it_says_whatever_its_producers_do() {
 #[test]
 fn a_group_goes_on_where_it_has_written_to() {
     let broker = Broker::start(&[]);
-    let at = &broker.address();
-    say(at, &["topics", "create", "shared", "--partitions", "4"], "");
+    let address = &broker.address();
+    run_ok(address, &["topics", "create", "shared", "--partitions", "4"], "");
     let lines: Vec<String> = (0..300).map(|line| format!("{line}")).collect();
-    say(at, &["produce", "shared", "--batch-size", "1"], &format!("{}\n", lines.join("\n")));
+    run_ok(address, &["produce", "shared", "--batch-size", "1"], &format!("{}\n", lines.join("\n")));
     let member = ["consume", "shared", "--group", "readers", "--from-beginning"];
-    let read = |arguments: &[&str]| say(at, &[&member[..], arguments].concat(), "").text();
+    let read = |arguments: &[&str]| run_ok(address, &[&member[..], arguments].concat(), "").text();
     let (first, rest) = (read(&["--max-messages", "120"]), read(&["--timeout-ms", "4000"]));
     assert_eq!(first.lines().count(), 120);
     let mut both: Vec<&str> = first.lines().chain(rest.lines()).collect();
@@ -178,23 +180,23 @@ fn a_group_goes_on_where_it_has_written_to() {
 #[test]
 fn a_group_that_has_read_nothing_goes_on_where_it_began() {
     let broker = Broker::start(&[]);
-    let at = &broker.address();
-    say(at, &["topics", "create", "quiet", "--partitions", "2"], "");
+    let address = &broker.address();
+    run_ok(address, &["topics", "create", "quiet", "--partitions", "2"], "");
     let member = ["consume", "quiet", "--group", "waiting", "--timeout-ms", "5000"];
-    assert_eq!(say(at, &member, "").text(), "");
-    say(at, &["produce", "quiet"], "meanwhile\n");
-    assert_eq!(say(at, &member, "").text(), "meanwhile\n");
+    assert_eq!(run_ok(address, &member, "").text(), "");
+    run_ok(address, &["produce", "quiet"], "meanwhile\n");
+    assert_eq!(run_ok(address, &member, "").text(), "meanwhile\n");
 }
 
 #[test]
 fn keys_partitions_and_offsets_are_what_others_make_of_them() {
     let broker = Broker::start(&[]);
-    let at = &broker.address();
-    say(at, &["topics", "create", "keyed", "--partitions", "4"], "");
-    say(at, &["produce", "keyed", "-K", "::"], "a::1\nb::2\na::x::y\n::empty\n");
-    say(at, &["produce", "keyed", "-p", "3"], "without\n");
+    let address = &broker.address();
+    run_ok(address, &["topics", "create", "keyed", "--partitions", "4"], "");
+    run_ok(address, &["produce", "keyed", "-K", "::"], "a::1\nb::2\na::x::y\n::empty\n");
+    run_ok(address, &["produce", "keyed", "-p", "3"], "without\n");
     let flags = ["--print-key", "--print-partition", "--print-offset", "-K", "|"];
-    let text = consume(at, "keyed", &flags);
+    let text = consume(address, "keyed", &flags);
     let read: BTreeSet<&str> = text.lines().collect();
     assert_eq!(read.len(), 5, "{text}");
     let with_a = |text: &str| -> BTreeSet<String> {
@@ -204,15 +206,15 @@ fn keys_partitions_and_offsets_are_what_others_make_of_them() {
     assert_eq!(with_a(&text).len(), 1, "a key has one partition:\n{text}");
     assert!(text.contains("|a|1\n") && text.contains("|a|x::y\n") && text.contains("||empty\n"), "{text}");
     assert!(text.contains("Partition:3|") && text.contains("|null|without\n"), "{text}");
-    let one = consume(at, "keyed", &["-p", "3", "--max-messages", "1", "--timeout-ms", "20000"]);
+    let one = consume(address, "keyed", &["-p", "3", "--max-messages", "1", "--timeout-ms", "20000"]);
     assert_eq!(one.lines().count(), 1);
     let from = ["consume", "keyed", "-p", "3", "--offset", "0", "-e", "--print-offset"];
-    assert!(say(at, &from, "").text().starts_with("Offset:0\t"));
+    assert!(run_ok(address, &from, "").text().starts_with("Offset:0\t"));
     if let Some(mut kcat) =
-        kcat(at, &["-P", "-t", "keyed", "-K", ":", "-z", "zstd", "-X", "partitioner=murmur2"])
+        kcat(address, &["-P", "-t", "keyed", "-K", ":", "-z", "zstd", "-X", "partitioner=murmur2"])
     {
         run(&mut kcat, b"a:theirs\n").expect("kcat");
-        let text = consume(at, "keyed", &flags);
+        let text = consume(address, "keyed", &flags);
         assert!(text.contains("|a|theirs\n"), "{text}");
         assert_eq!(with_a(&text).len(), 1, "the same one for others:\n{text}");
     }
@@ -221,30 +223,37 @@ fn keys_partitions_and_offsets_are_what_others_make_of_them() {
 #[test]
 fn what_can_not_be_done_is_said_with_what_to_do() {
     let broker = Broker::start(&["auto.create.topics.enable=false"]);
-    let at = &broker.address();
-    let unreachable = refused("127.0.0.1:1", &["topics"], "");
+    let address = &broker.address();
+    let unreachable = run_failing("127.0.0.1:1", &["topics"], "");
     assert!(unreachable.contains("--bootstrap-server"), "{unreachable}");
     for arguments in
         [&["consume", "nowhere"][..], &["produce", "nowhere"], &["topics", "describe", "nowhere"]]
     {
-        let said = refused(at, arguments, "");
-        assert!(said.contains("tidemark topics create nowhere"), "{said}");
+        let stderr = run_failing(address, arguments, "");
+        assert!(stderr.contains("tidemark topics create nowhere"), "{stderr}");
     }
-    say(at, &["topics", "create", "small", "--partitions", "1", "--set", "max.message.bytes=100"], "");
-    assert!(refused(at, &["produce", "small", "-p", "1"], "").contains("none 1"));
-    assert!(refused(at, &["consume", "small", "-o", "9", "--timeout-ms", "20000"], "").contains("offset 9"));
+    run_ok(
+        address,
+        &["topics", "create", "small", "--partitions", "1", "--set", "max.message.bytes=100"],
+        "",
+    );
+    assert!(run_failing(address, &["produce", "small", "-p", "1"], "").contains("none 1"));
+    assert!(
+        run_failing(address, &["consume", "small", "-o", "9", "--timeout-ms", "20000"], "")
+            .contains("offset 9")
+    );
     let long = "x".repeat(200);
     let mut produce =
-        tidemark(at, &["produce", "small", "--linger-ms", "0", "--batch-size", "1", "--report-gaps"]);
-    let told = run(&mut produce, format!("short\n{long}\nafter\n").as_bytes());
+        tidemark(address, &["produce", "small", "--linger-ms", "0", "--batch-size", "1", "--report-gaps"]);
+    let output = run(&mut produce, format!("short\n{long}\nafter\n").as_bytes());
     assert!(
-        !told.success && told.stderr.contains("line 2 was not delivered: MessageTooLarge"),
+        !output.success && output.stderr.contains("line 2 was not delivered: MessageTooLarge"),
         "{}",
-        told.stderr
+        output.stderr
     );
-    assert!(told.stderr.contains("2 records were delivered, 1 were not"), "{}", told.stderr);
+    assert!(output.stderr.contains("2 records were delivered, 1 were not"), "{}", output.stderr);
     // The records before and after it arrive in order, because the producer reset its sequence numbers.
-    assert_eq!(consume(at, "small", &[]), "short\nafter\n");
+    assert_eq!(consume(address, "small", &[]), "short\nafter\n");
 }
 
 /// The leader is killed while the producer runs. Every line arrives once and in order, and the gap is
@@ -255,8 +264,8 @@ fn a_producer_goes_on_without_its_leader() {
     let addresses: Vec<String> = nodes.iter().map(Broker::address).collect();
     let all = addresses.join(",");
     let create = ["topics", "create", "tide", "--partitions", "1", "--replication-factor", "3"];
-    say(&all, &create, "");
-    let described = say(&all, &["topics", "describe", "tide"], "").text();
+    run_ok(&all, &create, "");
+    let described = run_ok(&all, &["topics", "describe", "tide"], "").text();
     let leader = described.split("Leader: ").nth(1).and_then(|rest| rest.split('\t').next());
     let leader: usize =
         leader.and_then(|id| id.parse().ok()).unwrap_or_else(|| panic!("no leader: {described}"));
@@ -275,11 +284,14 @@ fn a_producer_goes_on_without_its_leader() {
         std::thread::sleep(Duration::from_millis(2));
     }
     drop(lines);
-    let told = produce.wait_with_output().expect("the child is ours");
-    let said = String::from_utf8_lossy(&told.stderr).into_owned();
-    assert!(told.status.success(), "{said}");
-    assert!(said.contains("600 records delivered\nthe longest time without an acknowledgement: "), "{said}");
-    let up = addresses.iter().enumerate().find(|(at, _)| at + 1 != leader).map(|(_, address)| address);
+    let output = produce.wait_with_output().expect("the child is ours");
+    let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
+    assert!(output.status.success(), "{stderr}");
+    assert!(
+        stderr.contains("600 records delivered\nthe longest time without an acknowledgement: "),
+        "{stderr}"
+    );
+    let up = addresses.iter().enumerate().find(|(index, _)| index + 1 != leader).map(|(_, address)| address);
     assert_eq!(consume(up.expect("two are up"), "tide", &[]), expected);
 }
 
@@ -288,42 +300,42 @@ fn a_producer_goes_on_without_its_leader() {
 #[test]
 fn a_consumer_hears_of_a_topic_that_was_created_anew() {
     let Some(mut broker) = Broker::start_own(&[]) else { return };
-    let at = &broker.address();
+    let address = &broker.address();
     let create = ["topics", "create", "tide", "--partitions", "1"];
-    say(at, &create, "");
+    run_ok(address, &create, "");
     // The restart bumps the leader epoch.
     broker.stop();
-    broker.start_again();
-    say(at, &["produce", "tide"], "old\n");
-    let mut consumer = tidemark(at, &["consume", "tide", "--from-beginning"]);
+    broker.restart();
+    run_ok(address, &["produce", "tide"], "old\n");
+    let mut consumer = tidemark(address, &["consume", "tide", "--from-beginning"]);
     let mut consumer = consumer.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("the binary");
     let mut line = String::new();
     BufReader::new(consumer.stdout.take().expect("piped above")).read_line(&mut line).expect("a line");
     assert_eq!(line, "old\n");
-    say(at, &["topics", "delete", "tide"], "");
-    say(at, &create, "");
-    say(at, &["produce", "tide"], "new\n");
-    let told = consumer.wait_with_output().expect("the child is ours");
-    let said = String::from_utf8_lossy(&told.stderr).into_owned();
-    assert_eq!(told.status.code(), Some(CLIENT_FAILED), "{said}");
-    assert!(said.contains("deleted and created anew: --from-beginning"), "{said}");
+    run_ok(address, &["topics", "delete", "tide"], "");
+    run_ok(address, &create, "");
+    run_ok(address, &["produce", "tide"], "new\n");
+    let output = consumer.wait_with_output().expect("the child is ours");
+    let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
+    assert_eq!(output.status.code(), Some(CLIENT_FAILED), "{stderr}");
+    assert!(stderr.contains("deleted and created anew: --from-beginning"), "{stderr}");
 }
 
 /// Lines before the invalid one are delivered, even if they are still lingering in a batch.
 #[test]
 fn a_line_without_a_key_costs_none_before_it() {
     let broker = Broker::start(&[]);
-    let at = &broker.address();
-    say(at, &["topics", "create", "keyed", "--partitions", "1"], "");
+    let address = &broker.address();
+    run_ok(address, &["topics", "create", "keyed", "--partitions", "1"], "");
     let produce = ["produce", "keyed", "-K", ":", "--linger-ms", "500"];
-    let told = run(&mut tidemark(at, &produce), b"a:1\nb:2\nwithout\nc:3\n");
-    assert!(!told.success);
+    let output = run(&mut tidemark(address, &produce), b"a:1\nb:2\nwithout\nc:3\n");
+    assert!(!output.success);
     assert!(
-        told.stderr.contains("line 3: there is no key separator in it; 2 records were delivered\n"),
+        output.stderr.contains("line 3: there is no key separator in it; 2 records were delivered\n"),
         "{}",
-        told.stderr
+        output.stderr
     );
-    assert_eq!(consume(at, "keyed", &[]), "1\n2\n");
+    assert_eq!(consume(address, "keyed", &[]), "1\n2\n");
 }
 
 /// The broker is paused and the buffer is full. The first signal stops reading input, and the second stops
@@ -331,14 +343,14 @@ fn a_line_without_a_key_costs_none_before_it() {
 #[test]
 fn a_producer_that_has_no_room_can_be_stopped() {
     let Some(broker) = Broker::start_own(&[]) else { return };
-    let at = &broker.address();
-    say(at, &["topics", "create", "tide", "--partitions", "1"], "");
-    let mut produce = tidemark(at, &["produce", "tide", "--report-gaps"]);
+    let address = &broker.address();
+    run_ok(address, &["topics", "create", "tide", "--partitions", "1"], "");
+    let mut produce = tidemark(address, &["produce", "tide", "--report-gaps"]);
     produce.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::piped());
     let mut produce = produce.spawn().expect("the binary");
     let mut lines = produce.stdin.take().expect("piped above");
     lines.write_all(b"first\n").expect("it reads");
-    until("the first record", || consume(at, "tide", &[]) == "first\n");
+    wait_until("the first record", || consume(address, "tide", &[]) == "first\n");
     broker.pause();
     // Write more than the producer's buffer and input queue hold. Longer lines would hit the input limit
     // before the buffer is full.
@@ -360,28 +372,29 @@ fn a_producer_that_has_no_room_can_be_stopped() {
     if !ended {
         produce.kill().expect("the child is ours");
     }
-    let told = produce.wait_with_output().expect("the child is ours");
+    let output = produce.wait_with_output().expect("the child is ours");
     broker.resume();
     feeder.join().expect("it ends with its reader");
-    let said = String::from_utf8_lossy(&told.stderr).into_owned();
-    assert!(ended && told.status.code() == Some(6), "{said}");
-    assert!(said.contains("records 1 are told as delivered, 0 as not"), "{said}");
-    assert!(said.contains("that had been read were not sent; a second signal"), "{said}");
+    let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
+    assert!(ended && output.status.code() == Some(6), "{stderr}");
+    assert!(stderr.contains("records 1 are told as delivered, 0 as not"), "{stderr}");
+    assert!(stderr.contains("that had been read were not sent; a second signal"), "{stderr}");
 }
 
 /// A command that waits silently would look hung.
 #[test]
 fn a_command_says_what_it_waits_for() {
     let Some(broker) = Broker::start_own(&[]) else { return };
-    let at = broker.address();
-    say(&at, &["topics", "create", "tide", "--partitions", "1"], "");
+    let address = broker.address();
+    run_ok(&address, &["topics", "create", "tide", "--partitions", "1"], "");
     broker.pause();
     for command in ["produce", "consume"] {
-        let told = run(&mut tidemark(&at, &[command, "tide"]), b"");
+        let output = run(&mut tidemark(&address, &[command, "tide"]), b"");
         assert!(
-            !told.success && told.stderr.starts_with(&format!("no broker answers at {at}: waiting\n")),
+            !output.success
+                && output.stderr.starts_with(&format!("no broker answers at {address}: waiting\n")),
             "{}",
-            told.stderr
+            output.stderr
         );
     }
     broker.resume();

@@ -12,21 +12,21 @@ use std::time::Duration;
 use tidemark_tests::{Broker, fetch_jars, kafka_tools, python, root, run};
 
 /// The pause between two broker restarts.
-const PEACE: Duration = Duration::from_secs(1);
+const RESTART_INTERVAL: Duration = Duration::from_secs(1);
 
 fn sources() -> PathBuf {
     root().join("tests").join("conformance")
 }
 
 /// The directory for a client's downloads and build output.
-fn kept(client: &str) -> PathBuf {
+fn cache_dir(client: &str) -> PathBuf {
     let folder = root().join("target").join("conformance").join(client);
     std::fs::create_dir_all(&folder).expect("a folder below target");
     folder
 }
 
 /// Runs a client's checks on a single node and on a cluster.
-fn keeps_its_claims(client: &str, program: &dyn Fn() -> Command) {
+fn check_client(client: &str, program: &dyn Fn() -> Command) {
     let mut failed = Vec::new();
     for nodes in [1, 3] {
         let settings = ["default.replication.factor=3", "min.insync.replicas=2"];
@@ -36,7 +36,7 @@ fn keeps_its_claims(client: &str, program: &dyn Fn() -> Command) {
         };
         let Some(mut brokers) = brokers else { continue };
         println!("{client} on {nodes}");
-        if !claims(program(), &mut brokers) {
+        if !run_checks(program(), &mut brokers) {
             failed.push(nodes);
         }
     }
@@ -45,7 +45,7 @@ fn keeps_its_claims(client: &str, program: &dyn Fn() -> Command) {
 
 /// Runs a client's program. It prints `restart` to request a restart of all brokers, and reads `done` when
 /// that is complete.
-fn claims(mut program: Command, brokers: &mut [Broker]) -> bool {
+fn run_checks(mut program: Command, brokers: &mut [Broker]) -> bool {
     let addresses: Vec<String> = brokers.iter().map(Broker::address).collect();
     program.arg(addresses.join(",")).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
     let mut child = program.spawn().expect("the client's program");
@@ -66,21 +66,21 @@ fn claims(mut program: Command, brokers: &mut [Broker]) -> bool {
 /// Restarts each broker once, alternating between SIGKILL and SIGTERM.
 fn restart(brokers: &mut [Broker]) {
     for (n, broker) in brokers.iter_mut().enumerate().filter(|(_, broker)| broker.is_own()) {
-        std::thread::sleep(PEACE);
+        std::thread::sleep(RESTART_INTERVAL);
         if n % 2 == 0 {
             broker.kill()
         } else {
             broker.stop()
         }
-        broker.start_again();
+        broker.restart();
     }
-    std::thread::sleep(PEACE);
+    std::thread::sleep(RESTART_INTERVAL);
 }
 
 /// Runs a script with the Node.js that is installed with the clients, because one client needs a newer
 /// version than many machines have.
 fn javascript(script: &str) -> Command {
-    let folder = kept("javascript");
+    let folder = cache_dir("javascript");
     for entry in std::fs::read_dir(sources()).expect("tests/conformance").flatten() {
         if entry.file_type().is_ok_and(|kind| kind.is_file()) {
             std::fs::copy(entry.path(), folder.join(entry.file_name())).expect("a copy below target");
@@ -97,19 +97,19 @@ fn javascript(script: &str) -> Command {
 #[test]
 #[ignore = "cargo xtask conformance"]
 fn kafkajs() {
-    keeps_its_claims("kafkajs", &|| javascript("kafkajs.mjs"));
+    check_client("kafkajs", &|| javascript("kafkajs.mjs"));
 }
 
 #[test]
 #[ignore = "cargo xtask conformance"]
 fn platformatic() {
-    keeps_its_claims("@platformatic/kafka", &|| javascript("platformatic.mjs"));
+    check_client("@platformatic/kafka", &|| javascript("platformatic.mjs"));
 }
 
 /// Runs the checks for a client defined in `python_clients.py`.
 fn driven_by_python(client: &str) {
     let Some(python) = python() else { return };
-    keeps_its_claims(client, &|| {
+    check_client(client, &|| {
         let mut command = Command::new(&python);
         command.arg("-B").arg(sources().join("claims.py")).arg(client);
         command
@@ -145,7 +145,7 @@ fn kcat() {
 #[test]
 #[ignore = "cargo xtask conformance"]
 fn rdkafka() {
-    keeps_its_claims("rdkafka", &|| {
+    check_client("rdkafka", &|| {
         let mut cargo = Command::new(env!("CARGO"));
         cargo.args(["run", "--locked", "--quiet", "--release", "--package", "tidemark-bench"]);
         cargo.args(["--bin", "rdkafka-claims", "--"]).current_dir(root());
@@ -159,7 +159,7 @@ fn java() {
     if kafka_tools().is_none() {
         return;
     }
-    keeps_its_claims("Apache Kafka's Java client", &|| {
+    check_client("Apache Kafka's Java client", &|| {
         let mut command = kafka_tools().expect("looked for before");
         command.arg(sources().join("Claims.java"));
         command
@@ -168,12 +168,12 @@ fn java() {
 
 /// A command that runs a Kafka Streams or Kafka Connect program.
 fn platform(source: &str) -> Option<Command> {
-    let kept = kept("java");
+    let cache_dir = cache_dir("java");
     // Check this first, because it prints a skip notice if Maven is missing.
     kafka_tools()?;
-    assert!(fetch_jars(&sources(), &kept), "Maven was there");
+    assert!(fetch_jars(&sources(), &cache_dir), "Maven was there");
     let mut command = Command::new("java");
-    command.arg("-cp").arg(kept.join("libs").join("*")).arg(sources().join(source));
+    command.arg("-cp").arg(cache_dir.join("libs").join("*")).arg(sources().join(source));
     Some(command)
 }
 
@@ -181,7 +181,7 @@ fn platform(source: &str) -> Option<Command> {
 #[ignore = "cargo xtask conformance"]
 fn kafka_streams() {
     if platform("WordCount.java").is_some() {
-        keeps_its_claims("Kafka Streams", &|| platform("WordCount.java").expect("looked for before"));
+        check_client("Kafka Streams", &|| platform("WordCount.java").expect("looked for before"));
     }
 }
 
@@ -189,16 +189,16 @@ fn kafka_streams() {
 #[ignore = "cargo xtask conformance"]
 fn kafka_connect() {
     if platform("Connect.java").is_some() {
-        keeps_its_claims("Kafka Connect", &|| platform("Connect.java").expect("looked for before"));
+        check_client("Kafka Connect", &|| platform("Connect.java").expect("looked for before"));
     }
 }
 
 #[test]
 #[ignore = "cargo xtask conformance"]
 fn franz_go() {
-    let program = kept("franz-go").join("claims");
+    let program = cache_dir("franz-go").join("claims");
     let mut go = Command::new("go");
     go.args(["build", "-o"]).arg(&program).arg(".").current_dir(sources().join("franz-go"));
     run(&mut go, b"").expect("go build");
-    keeps_its_claims("franz-go", &|| Command::new(&program));
+    check_client("franz-go", &|| Command::new(&program));
 }

@@ -21,10 +21,10 @@ fn format(dir: &Path, arguments: &[&str]) -> (Option<i32>, String) {
         command.args(["--set", setting]);
     }
     command.args(arguments);
-    printed(&mut command)
+    run_and_capture(&mut command)
 }
 
-fn printed(command: &mut Command) -> (Option<i32>, String) {
+fn run_and_capture(command: &mut Command) -> (Option<i32>, String) {
     let Output { status, stdout, stderr } = command.output().expect("the binary under test");
     (status.code(), String::from_utf8_lossy(&[stdout, stderr].concat()).into_owned())
 }
@@ -87,8 +87,8 @@ fn nobody_takes_over_what_lies_around() {
 
 #[test]
 fn ids_are_drawn_for_clusters() {
-    let drawn = || printed(Command::new(binary()).arg("random-uuid"));
-    let ((code, one), (_, other)) = (drawn(), drawn());
+    let generate = || run_and_capture(Command::new(binary()).arg("random-uuid"));
+    let ((code, one), (_, other)) = (generate(), generate());
     assert_eq!((code, one.trim().len()), (Some(0), 22), "{one}");
     assert_ne!(one, other);
 }

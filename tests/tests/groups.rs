@@ -41,7 +41,7 @@ fn a_group_goes_on_after_a_restart_and_a_kill() {
         } else {
             broker.stop()
         }
-        broker.start_again();
+        broker.restart();
         let produce = ["-P", "-t", "kept", "-p", "0"];
         let line = format!("after {round}\n");
         run(&mut kcat(&broker.address(), &produce).expect("looked for before"), line.as_bytes())
@@ -69,8 +69,8 @@ fn kafka_consumer_groups_lists_describes_resets_and_deletes() {
     let listed = tool(&["--list"]).expect("listing").text();
     assert!(listed.lines().any(|line| line.trim() == group), "{listed}");
     let columns = |text: &str| -> Vec<Vec<String>> {
-        let of_topic = text.lines().filter(|line| line.contains(&topic));
-        of_topic.map(|line| line.split_whitespace().map(str::to_owned).collect()).collect()
+        let topic_rows = text.lines().filter(|line| line.contains(&topic));
+        topic_rows.map(|line| line.split_whitespace().map(str::to_owned).collect()).collect()
     };
     let described = tool(&["--describe", "--group", &group]).expect("describing").text();
     // Group, topic, partition, committed offset, log end offset, lag.
@@ -82,8 +82,8 @@ fn kafka_consumer_groups_lists_describes_resets_and_deletes() {
     let reset = tool(&reset).expect("resetting").text();
     assert!(columns(&reset)[0].ends_with(&["3".to_owned()]), "{reset}");
     assert_eq!(read(&broker.address(), &topic, &group, "7"), "3\n4\n5\n6\n7\n8\n9\n");
-    let forgotten = ["--delete-offsets", "--group", &group, "--topic", &topic];
-    tool(&forgotten).expect("deleting offsets");
+    let delete_offsets = ["--delete-offsets", "--group", &group, "--topic", &topic];
+    tool(&delete_offsets).expect("deleting offsets");
     let deleted = tool(&["--delete", "--group", &group]).text();
     assert!(deleted.contains("successful") || deleted.contains("does not exist"), "{deleted}");
     assert!(!tool(&["--list"]).expect("listing").text().contains(&group));

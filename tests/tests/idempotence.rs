@@ -1,7 +1,9 @@
 //! Tests idempotent producers against the real binary, with stock clients and with byte-identical retries,
 //! across restarts and kills.
 
-use tidemark_tests::{Broker, TOPICS, Three, dump, files, kafka_tools, kcat, python, run, script, until};
+use tidemark_tests::{
+    Broker, TOPICS, ThreeNodeCluster, dump, files, kafka_tools, kcat, python, run, script, wait_until,
+};
 
 #[test]
 fn what_is_sent_again_is_answered_as_the_first_time() {
@@ -19,20 +21,21 @@ fn a_restart_and_a_kill_forget_no_producer() {
     let Some(mut broker) = Broker::start_own(&[]) else { return };
     let state = broker.scratch().join("state.json").display().to_string();
     let address = broker.address();
-    let ask = |how: &str| script(&python, "idempotence.py", &[&address, "kept", &state, how]).expect(how);
-    ask("begin");
+    let run_step =
+        |step: &str| script(&python, "idempotence.py", &[&address, "kept", &state, step]).expect(step);
+    run_step("begin");
     broker.stop();
-    broker.start_again();
-    ask("go-on");
-    ask("go-on");
+    broker.restart();
+    run_step("go-on");
+    run_step("go-on");
     broker.kill();
-    broker.start_again();
-    ask("go-on");
+    broker.restart();
+    run_step("go-on");
     broker.kill();
-    broker.start_again();
+    broker.restart();
     broker.stop();
-    broker.start_again();
-    ask("go-on");
+    broker.restart();
+    run_step("go-on");
 }
 
 #[test]
@@ -48,36 +51,37 @@ fn silent_producers_are_forgotten_as_configured() {
 fn the_next_leader_knows_the_producers_of_the_last_one() {
     let Some(python) = python() else { return };
     let settings = ["broker.session.timeout.ms=3000", "broker.heartbeat.interval.ms=500"];
-    let Some(mut three) = Three::start(&settings) else { return };
-    three.create("moved", "1", "3");
-    let leader = |three: &Three| three.leaders("moved")[&0].0 as usize;
-    let state = three.node(1).scratch().join("state.json").display().to_string();
-    let ask = |three: &Three, node: usize, how: &str| {
-        script(&python, "idempotence.py", &[&three.node(node).address(), "moved", &state, how]).expect(how);
+    let Some(mut cluster) = ThreeNodeCluster::start(&settings) else { return };
+    cluster.create("moved", "1", "3");
+    let leader = |cluster: &ThreeNodeCluster| cluster.leaders("moved")[&0].0 as usize;
+    let state = cluster.node(1).scratch().join("state.json").display().to_string();
+    let run_step = |cluster: &ThreeNodeCluster, node: usize, step: &str| {
+        script(&python, "idempotence.py", &[&cluster.node(node).address(), "moved", &state, step])
+            .expect(step);
     };
-    let first = leader(&three);
-    ask(&three, first, "begin");
-    three.kill(first);
-    until("another leader", || ![0, first].contains(&leader(&three)));
-    let second = leader(&three);
-    ask(&three, second, "go-on");
+    let first = leader(&cluster);
+    run_step(&cluster, first, "begin");
+    cluster.kill(first);
+    wait_until("another leader", || ![0, first].contains(&leader(&cluster)));
+    let second = leader(&cluster);
+    run_step(&cluster, second, "go-on");
     // A batch that is not yet replicated is not acknowledged, however often it is retried.
-    let others: Vec<usize> = three.up().filter(|id| *id != second).collect();
-    others.iter().for_each(|id| three.node(*id).pause());
-    ask(&three, second, "unheard");
-    others.iter().for_each(|id| three.node(*id).resume());
-    ask(&three, second, "heard");
+    let others: Vec<usize> = cluster.up().filter(|id| *id != second).collect();
+    others.iter().for_each(|id| cluster.node(*id).pause());
+    run_step(&cluster, second, "unheard");
+    others.iter().for_each(|id| cluster.node(*id).resume());
+    run_step(&cluster, second, "heard");
     // The restarted broker catches up. Once it is in the ISR, the current leader can stop.
-    three.start_again();
-    let in_sync = |three: &Three, id: usize| {
-        let described = three.tool(TOPICS, &["--describe", "--topic", "moved"]).expect("describing").text();
+    cluster.restart_down_nodes();
+    let in_sync = |cluster: &ThreeNodeCluster, id: usize| {
+        let described = cluster.tool(TOPICS, &["--describe", "--topic", "moved"]).expect("describing").text();
         let isr = described.split("Isr: ").nth(1).and_then(|rest| rest.split_whitespace().next());
         isr.is_some_and(|isr| isr.split(',').any(|member| member == id.to_string()))
     };
-    until("the first one in sync", || in_sync(&three, first));
-    three.stop(second);
-    until("a third leader", || ![0, second].contains(&leader(&three)));
-    ask(&three, leader(&three), "go-on");
+    wait_until("the first one in sync", || in_sync(&cluster, first));
+    cluster.stop(second);
+    wait_until("a third leader", || ![0, second].contains(&leader(&cluster)));
+    run_step(&cluster, leader(&cluster), "go-on");
 }
 
 #[test]

@@ -29,5 +29,5 @@ fn nothing_acknowledged_is_lost_or_doubled_by_kills() {
     }
     let arguments: Vec<&str> = arguments.iter().flat_map(|(name, value)| [*name, value]).collect();
     script(&python, "kill_loop.py", &arguments).expect("the loop of kills");
-    history.judge().expect("the checkers' verdict");
+    history.check().expect("the checkers' verdict");
 }

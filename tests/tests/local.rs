@@ -14,13 +14,13 @@ use tidemark_tests::{binary, directory, kcat, run};
 /// Timeout for every wait.
 const DEADLINE: Duration = Duration::from_secs(60);
 
-struct Local {
+struct LocalCluster {
     child: Child,
     directory: TempDir,
 }
 
-impl Local {
-    fn start(directory: TempDir, arguments: &[&str]) -> Local {
+impl LocalCluster {
+    fn start(directory: TempDir, arguments: &[&str]) -> LocalCluster {
         let printed = File::create(directory.path().join("printed")).expect("a file for its output");
         let child = Command::new(binary())
             .arg("local")
@@ -30,19 +30,19 @@ impl Local {
             .current_dir(directory.path())
             .spawn()
             .expect("the binary under test");
-        Local { child, directory }
+        LocalCluster { child, directory }
     }
 
-    fn printed(&self) -> String {
+    fn output(&self) -> String {
         std::fs::read_to_string(self.directory.path().join("printed")).unwrap_or_default()
     }
 
     /// Waits for the ready message and returns the bootstrap addresses.
     fn ready(&mut self) -> String {
-        until("it is ready", || {
+        wait_until("it is ready", || {
             let ended = self.child.try_wait().expect("the child is ours");
-            assert!(ended.is_none(), "it ended with {ended:?}:\n{}", self.printed());
-            let printed = self.printed();
+            assert!(ended.is_none(), "it ended with {ended:?}:\n{}", self.output());
+            let printed = self.output();
             let (_, rest) = printed.split_once("nodes are ready: connect to ")?;
             rest.split_once(';').map(|(addresses, _)| addresses.to_owned())
         })
@@ -59,15 +59,15 @@ impl Local {
         signal(name, self.child.id());
     }
 
-    fn ended(&mut self) -> ExitStatus {
-        until("it has ended", || self.child.try_wait().expect("the child is ours"))
+    fn wait_for_exit(&mut self) -> ExitStatus {
+        wait_until("it has ended", || self.child.try_wait().expect("the child is ours"))
     }
 }
 
-impl Drop for Local {
+impl Drop for LocalCluster {
     fn drop(&mut self) {
         if std::thread::panicking() {
-            eprintln!("── it printed ──\n{}", self.printed());
+            eprintln!("── it printed ──\n{}", self.output());
         }
         // The nodes exit when their parent does.
         let _ = self.child.kill();
@@ -80,18 +80,18 @@ fn signal(name: &str, process: u32) {
     assert!(sent.is_ok_and(|status| status.success()), "{name} to {process}");
 }
 
-fn until<T>(what: &str, mut is: impl FnMut() -> Option<T>) -> T {
-    let end = Instant::now() + DEADLINE;
+fn wait_until<T>(what: &str, mut is: impl FnMut() -> Option<T>) -> T {
+    let deadline = Instant::now() + DEADLINE;
     loop {
         if let Some(is) = is() {
             return is;
         }
-        assert!(Instant::now() < end, "{DEADLINE:?} have passed, and not: {what}");
+        assert!(Instant::now() < deadline, "{DEADLINE:?} have passed, and not: {what}");
         std::thread::sleep(Duration::from_millis(10));
     }
 }
 
-fn runs(process: u32) -> bool {
+fn is_running(process: u32) -> bool {
     Path::new(&format!("/proc/{process}")).exists()
 }
 
@@ -111,7 +111,7 @@ fn goes_on_without_one_of_its_nodes_and_leaves_nothing_behind() {
     if std::env::var_os("TIDEMARK_PEER").is_some() || kcat("", &[]).is_none() {
         return;
     }
-    let mut local = Local::start(directory(), &["--nodes", "3", "--port", "0"]);
+    let mut local = LocalCluster::start(directory(), &["--nodes", "3", "--port", "0"]);
     let addresses = local.ready();
     let nodes = local.nodes();
     assert_eq!((nodes.len(), addresses.split(',').count()), (3, 3), "{addresses}");
@@ -121,24 +121,24 @@ fn goes_on_without_one_of_its_nodes_and_leaves_nothing_behind() {
     let described = run(&mut describe, b"").expect("describing").text();
     assert!(described.contains("ReplicationFactor: 3"), "nobody said how many: {described}");
     signal("-KILL", nodes[0]);
-    until("the end of a node is told", || local.printed().contains("ended: signal: 9").then_some(()));
+    wait_until("the end of a node is told", || local.output().contains("ended: signal: 9").then_some(()));
     // Until the node is fenced, it may be chosen as a new topic's leader. It must be fenced because its
     // process is dead, not because its nine-second session expired.
     let fenced = "a broker is gone and is fenced id=1";
-    until("a node that is gone is fenced", || local.printed().contains(fenced).then_some(()));
+    wait_until("a node that is gone is fenced", || local.output().contains(fenced).then_some(()));
     topic_works(&addresses, "after");
     local.signal("-INT");
-    assert_eq!(local.ended().code(), Some(7), "a node has failed: {}", local.printed());
-    assert!(!nodes.iter().any(|node| runs(*node)), "nothing is left running");
+    assert_eq!(local.wait_for_exit().code(), Some(7), "a node has failed: {}", local.output());
+    assert!(!nodes.iter().any(|node| is_running(*node)), "nothing is left running");
 
     // Restart the same cluster with all its nodes, and shut it down cleanly this time.
     let directory = std::mem::replace(&mut local.directory, directory());
-    let mut local = Local::start(directory, &["--nodes", "3", "--port", "0"]);
+    let mut local = LocalCluster::start(directory, &["--nodes", "3", "--port", "0"]);
     topic_works(&local.ready(), "again");
     let nodes = local.nodes();
     local.signal("-TERM");
-    assert_eq!(local.ended().code(), Some(0), "{}", local.printed());
-    assert!(!nodes.iter().any(|node| runs(*node)), "nothing is left running");
+    assert_eq!(local.wait_for_exit().code(), Some(0), "{}", local.output());
+    assert!(!nodes.iter().any(|node| is_running(*node)), "nothing is left running");
 }
 
 #[test]
@@ -146,12 +146,12 @@ fn its_nodes_end_with_it() {
     if std::env::var_os("TIDEMARK_PEER").is_some() {
         return;
     }
-    let mut local = Local::start(directory(), &["--nodes", "1", "--port", "0"]);
+    let mut local = LocalCluster::start(directory(), &["--nodes", "1", "--port", "0"]);
     local.ready();
     let nodes = local.nodes();
     assert_eq!(nodes.len(), 1);
     local.signal("-KILL");
-    until("its node has ended", || (!runs(nodes[0])).then_some(()));
+    wait_until("its node has ended", || (!is_running(nodes[0])).then_some(()));
     let clean = local.directory.path().join("tidemark-cluster/node-1/.kafka_cleanshutdown");
     assert!(clean.exists(), "in order");
 }
@@ -161,7 +161,7 @@ fn a_node_that_cannot_start_ends_them_all() {
     if std::env::var_os("TIDEMARK_PEER").is_some() {
         return;
     }
-    let mut local = Local::start(directory(), &["--nodes", "2", "--port", "0"]);
+    let mut local = LocalCluster::start(directory(), &["--nodes", "2", "--port", "0"]);
     local.ready();
     // A second instance of the same cluster finds the directories locked.
     let mut second = Command::new(binary());
@@ -179,9 +179,9 @@ fn a_taken_port_is_told_before_anything_starts() {
     }
     let taken = std::net::TcpListener::bind(("127.0.0.1", 0)).expect("a port");
     let port = taken.local_addr().expect("it is bound").port().to_string();
-    let mut local = Local::start(directory(), &["--nodes", "2", "--port", &port]);
-    assert_eq!(local.ended().code(), Some(3), "{}", local.printed());
-    assert!(local.printed().contains("--port chooses others"), "{}", local.printed());
+    let mut local = LocalCluster::start(directory(), &["--nodes", "2", "--port", &port]);
+    assert_eq!(local.wait_for_exit().code(), Some(3), "{}", local.output());
+    assert!(local.output().contains("--port chooses others"), "{}", local.output());
 }
 
 #[test]
@@ -189,16 +189,17 @@ fn a_cluster_keeps_its_number_of_nodes() {
     if std::env::var_os("TIDEMARK_PEER").is_some() {
         return;
     }
-    let mut local = Local::start(tempfile::tempdir().expect("a directory"), &["--nodes", "3", "--port", "0"]);
+    let mut local =
+        LocalCluster::start(tempfile::tempdir().expect("a directory"), &["--nodes", "3", "--port", "0"]);
     local.ready();
     local.signal("-TERM");
-    assert_eq!(local.ended().code(), Some(0), "{}", local.printed());
+    assert_eq!(local.wait_for_exit().code(), Some(0), "{}", local.output());
     for nodes in ["1", "4"] {
         let directory = std::mem::replace(&mut local.directory, tempfile::tempdir().expect("another"));
-        local = Local::start(directory, &["--nodes", nodes, "--port", "0"]);
-        assert_eq!(local.ended().code(), Some(4), "{}", local.printed());
-        let told = "tidemark-cluster: a cluster of 3 nodes stores there";
-        assert!(local.printed().contains(told), "{}", local.printed());
+        local = LocalCluster::start(directory, &["--nodes", nodes, "--port", "0"]);
+        assert_eq!(local.wait_for_exit().code(), Some(4), "{}", local.output());
+        let expected = "tidemark-cluster: a cluster of 3 nodes stores there";
+        assert!(local.output().contains(expected), "{}", local.output());
         assert!(!local.directory.path().join("tidemark-cluster/node-4").exists(), "nothing is made");
     }
     let mut single = Command::new(binary());
@@ -210,8 +211,8 @@ fn a_cluster_keeps_its_number_of_nodes() {
     std::fs::remove_dir_all(&lost).expect("its directory");
     std::fs::create_dir(&lost).expect("an empty one");
     let directory = std::mem::replace(&mut local.directory, tempfile::tempdir().expect("another"));
-    let mut local = Local::start(directory, &["--nodes", "3", "--port", "0"]);
+    let mut local = LocalCluster::start(directory, &["--nodes", "3", "--port", "0"]);
     local.ready();
     local.signal("-TERM");
-    assert_eq!(local.ended().code(), Some(0), "{}", local.printed());
+    assert_eq!(local.wait_for_exit().code(), Some(0), "{}", local.output());
 }

@@ -52,13 +52,13 @@ fn read_committed(address: &str, topic: &str) -> Option<Vec<String>> {
 
 fn join_kafka() -> Option<()> {
     let peer = Peer::start_with(DOWNGRADED)?;
-    let mut broker = peer.joined();
+    let mut broker = peer.add_tidemark_broker();
     let mut create = kafka_tools()?;
     create.args([TOPICS, "--bootstrap-server", &broker.address(), "--create", "--topic", "t"]);
     run(create.args(["--replica-assignment", "1:2"]), b"").expect("kafka-topics");
     run(&mut kcat(&broker.address(), &["-P", "-t", "t", "-X", "acks=all"])?, b"before\n").expect("kcat");
     broker.kill();
-    broker.start_again();
+    broker.restart();
     run(&mut kcat(&broker.address(), &["-P", "-t", "t", "-X", "acks=all"])?, b"after\n").expect("kcat");
     assert_eq!(read_committed(&broker.address(), "t")?, ["before", "after"]);
     broker.stop();
@@ -99,13 +99,13 @@ fn take_over_transactions() -> Option<()> {
     let one_replica = ["transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1"];
     let peer = Peer::start_configured(DOWNGRADED, &one_replica)?;
     run(Command::new(python()?).args(["-c", TRANSACTIONS, &peer.address()]), b"").expect("the producer");
-    let mut broker = peer.succeeded(true);
+    let mut broker = peer.replace_with_tidemark(true);
     assert_eq!(read_committed(&broker.address(), "t")?, ["commit-1", "commit-2"]);
-    let printed = broker.printed();
+    let printed = broker.output();
     let warned: Vec<&str> = printed.lines().filter(|line| line.contains("open transaction")).collect();
     assert!(!warned.is_empty() && warned.iter().all(|line| line.contains("partition=open-0")), "{printed}");
     broker.stop();
-    broker.start_again();
+    broker.restart();
     assert_eq!(read_committed(&broker.address(), "t")?, ["commit-1", "commit-2"]);
     Some(())
 }

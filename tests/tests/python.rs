@@ -3,7 +3,7 @@
 
 use tidemark_tests::{Broker, full, python, script};
 
-fn passes(name: &str, arguments: &[&str]) {
+fn run_checks(name: &str, arguments: &[&str]) {
     let Some(python) = python() else { return };
     let broker = Broker::start(&[]);
     let address = broker.address();
@@ -13,7 +13,7 @@ fn passes(name: &str, arguments: &[&str]) {
 
 #[test]
 fn librdkafka_gets_along() {
-    passes("librdkafka_checks.py", &[]);
+    run_checks("librdkafka_checks.py", &[]);
 }
 
 #[test]
@@ -27,17 +27,17 @@ fn consumers_fetch_from_the_replica_in_their_rack() {
 
 #[test]
 fn kafka_python_gets_along() {
-    passes("kafka_python_checks.py", &[]);
+    run_checks("kafka_python_checks.py", &[]);
 }
 
 #[test]
 fn a_lot_of_data_comes_back_identical() {
     let megabytes = if full() { "1024" } else { "16" };
-    passes("bulk.py", &["confluent-kafka", megabytes]);
-    passes("bulk.py", &["kafka-python", if full() { megabytes } else { "4" }]);
+    run_checks("bulk.py", &["confluent-kafka", megabytes]);
+    run_checks("bulk.py", &["kafka-python", if full() { megabytes } else { "4" }]);
 }
 
 #[test]
 fn prometheus_reads_what_a_node_tells() {
-    passes("metrics_checks.py", &[]);
+    run_checks("metrics_checks.py", &[]);
 }

@@ -33,8 +33,11 @@ fn a_client_gets_what_kafka_configs_allows_it() {
     let (slow, busy) = (["clients", "slow"], ["clients", "busy"]);
     let rates = "producer_byte_rate=20000,consumer_byte_rate=20000";
     configs(&broker, slow, &["--alter", "--add-config", rates]);
-    let told = configs(&broker, slow, &["--describe"]);
-    assert!(told.contains("producer_byte_rate=20000.0") && told.contains("consumer_byte_rate"), "{told}");
+    let described = configs(&broker, slow, &["--describe"]);
+    assert!(
+        described.contains("producer_byte_rate=20000.0") && described.contains("consumer_byte_rate"),
+        "{described}"
+    );
     configs(&broker, busy, &["--alter", "--add-config", "request_percentage=0.01"]);
     script(&python, "quota_checks.py", &[&broker.address()]).expect("quota_checks.py");
     configs(&broker, slow, &["--alter", "--delete-config", "producer_byte_rate,consumer_byte_rate"]);
@@ -56,8 +59,8 @@ fn whoever_has_changed_too_much_is_refused_until_later() {
     let admin = ["clients", "adminclient-1"];
     configs(&broker, admin, &["--alter", "--add-config", "controller_mutation_rate=0.1"]);
     create("overdrawn").expect("creating what is saved up for in part");
-    let refused = create("refused");
-    assert!(!refused.success && refused.text().contains("quota"), "{refused:?}");
+    let rejected = create("refused");
+    assert!(!rejected.success && rejected.text().contains("quota"), "{rejected:?}");
     configs(&broker, admin, &["--alter", "--delete-config", "controller_mutation_rate"]);
     create("refused").expect("creating without a quota");
 }

@@ -9,7 +9,7 @@ use std::net::{TcpListener, TcpStream};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
-use tidemark_tests::{binary, directory, kafka_tools, kcat, run, until};
+use tidemark_tests::{binary, directory, kafka_tools, kcat, run, wait_until};
 
 /// A running node process.
 struct Node {
@@ -40,13 +40,13 @@ impl Node {
     fn stop(mut self) {
         let sent = Command::new("kill").args(["-TERM", &self.child.id().to_string()]).status();
         assert!(sent.is_ok_and(|status| status.success()));
-        let end = Instant::now() + Duration::from_secs(60);
+        let deadline = Instant::now() + Duration::from_secs(60);
         loop {
             if let Some(status) = self.child.try_wait().expect("the child is ours") {
                 assert!(status.success(), "{status}");
                 return;
             }
-            assert!(Instant::now() < end, "it does not stop");
+            assert!(Instant::now() < deadline, "it does not stop");
             std::thread::sleep(Duration::from_millis(10));
         }
     }
@@ -60,13 +60,13 @@ impl Drop for Node {
 }
 
 /// Sends an HTTP GET request to a node and returns the response.
-fn ask(port: u16, path: &str) -> String {
+fn http_get(port: u16, path: &str) -> String {
     let mut stream = TcpStream::connect(("127.0.0.1", port)).expect("it listens");
     stream.set_read_timeout(Some(Duration::from_secs(10))).expect("a time above zero");
     write!(stream, "GET {path} HTTP/1.1\r\n\r\n").expect("it reads");
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).expect("it answers");
-    answer
+    let mut response = String::new();
+    stream.read_to_string(&mut response).expect("it answers");
+    response
 }
 
 #[test]
@@ -91,14 +91,14 @@ fn a_controller_and_a_broker_apart_serve_clients() {
     let broker = Node::start(dir.path(), "broker", &settings(2, "broker", "PLAINTEXT", clients));
     let address = format!("127.0.0.1:{clients}");
     // kcat exits if its first connection is refused.
-    until("the broker listens", || TcpStream::connect(&address).is_ok());
+    wait_until("the broker listens", || TcpStream::connect(&address).is_ok());
     let write = ["-P", "-t", "apart", "-p", "0", "-X", "message.timeout.ms=30000"];
     run(&mut kcat(&address, &write).expect("looked for before"), b"far\n").expect("kcat");
     let read = ["-C", "-t", "apart", "-p", "0", "-e", "-q"];
     let read = run(&mut kcat(&address, &read).expect("looked for before"), b"").expect("kcat");
     assert_eq!(read.text(), "far\n");
     for port in [controllers, clients] {
-        assert!(ask(port, "/ready").starts_with("HTTP/1.1 200"), "port {port}");
+        assert!(http_get(port, "/ready").starts_with("HTTP/1.1 200"), "port {port}");
     }
     if let Some(mut describe) = kafka_tools() {
         // Admin clients may connect to controllers directly (KIP-919).
@@ -128,18 +128,18 @@ fn a_broker_that_finds_no_controller_says_so() {
         format!("listeners=PLAINTEXT://127.0.0.1:{clients}"),
     ];
     let broker = Node::start(dir.path(), "broker", &settings);
-    let end = Instant::now() + Duration::from_secs(60);
+    let deadline = Instant::now() + Duration::from_secs(60);
     loop {
         let log = std::fs::read_to_string(dir.path().join("broker.log")).unwrap_or_default();
         if log.contains("a majority of the controllers has to run") {
             break;
         }
-        assert!(Instant::now() < end, "it says nothing:\n{log}");
+        assert!(Instant::now() < deadline, "it says nothing:\n{log}");
         std::thread::sleep(Duration::from_millis(50));
     }
     // The broker is live, so a supervisor should not restart it, but it is not ready.
-    assert!(ask(clients, "/health").starts_with("HTTP/1.1 200"));
-    let ready = ask(clients, "/ready");
+    assert!(http_get(clients, "/health").starts_with("HTTP/1.1 200"));
+    let ready = http_get(clients, "/ready");
     assert!(ready.starts_with("HTTP/1.1 503") && ready.contains("no active controller"), "{ready}");
     broker.stop();
 }

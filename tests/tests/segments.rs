@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
-use tidemark_tests::{Broker, dump, files, kafka_tools, kcat, run, until};
+use tidemark_tests::{Broker, dump, files, kafka_tools, kcat, run, wait_until};
 
 const RECORDS: usize = 4000;
 
@@ -86,7 +86,7 @@ fn kafkas_own_tool_reads_what_compaction_leaves() {
     let stored = || files(&partition, ".log").into_iter().map(len).sum::<u64>();
     // The log starts at 9 MB. Compaction leaves a third of the records, plus those replaced only by records
     // in the active segment.
-    until("most records are gone", || stored() < 5_000_000);
+    wait_until("most records are gone", || stored() < 5_000_000);
     broker.stop();
 
     let segments = files(&partition, ".log");
@@ -98,7 +98,7 @@ fn kafkas_own_tool_reads_what_compaction_leaves() {
     let indexes = [files(&partition, ".index"), files(&partition, ".timeindex")].concat();
     dump(&[], &indexes).expect("looked for");
 
-    broker.start_again();
+    broker.restart();
     let arguments = ["-C", "-t", "kept", "-p", "0", "-o", "beginning", "-e", "-q", "-K:"];
     let read =
         run(&mut kcat(&broker.address(), &arguments).expect("looked for"), b"").expect("consuming").text();
@@ -134,8 +134,8 @@ fn with_snapshots(keep_all: bool) -> Option<(Broker, PathBuf)> {
 }
 
 /// Restarts the broker and asserts that it lists all the topics.
-fn knows_its_topics(broker: &mut Broker) {
-    broker.start_again();
+fn assert_topics_after_restart(broker: &mut Broker) {
+    broker.restart();
     let listed =
         run(&mut kcat(&broker.address(), &["-L"]).expect("looked for"), b"").expect("listing").text();
     for topic in 0..12 {
@@ -155,7 +155,7 @@ fn kafkas_own_tool_reads_snapshots_and_a_start_needs_nothing_else() {
     }
     assert!(dumped.contains("SnapshotHeader") && dumped.contains("SnapshotFooter"), "{dumped}");
     assert!(!directory.join("00000000000000000000.log").exists(), "the log is trimmed");
-    knows_its_topics(&mut broker);
+    assert_topics_after_restart(&mut broker);
 }
 
 #[test]
@@ -168,10 +168,10 @@ fn an_older_snapshot_will_do_when_the_latest_is_damaged() {
     let middle = bytes.len() / 2;
     bytes[middle] ^= 1;
     std::fs::write(latest, bytes).expect("damaging it");
-    knows_its_topics(&mut broker);
+    assert_topics_after_restart(&mut broker);
     // A partial snapshot, as left by a crash.
     let part = directory.join("00000000000000099999-0000000001.checkpoint.part");
     std::fs::write(&part, b"half").expect("a file");
-    knows_its_topics(&mut broker);
+    assert_topics_after_restart(&mut broker);
     assert!(!part.exists());
 }

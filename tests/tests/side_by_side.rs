@@ -186,11 +186,12 @@ fn normal(text: &str, address: &str, data: &str) -> String {
     }
     let lines = normal.lines().map(|line| line.split_whitespace().collect::<Vec<_>>().join(" "));
     // Drop the tools' own log lines, which start with a timestamp.
-    let said = lines.filter(|line| !line.is_empty() && !line.starts_with('[') && !line.starts_with("SLF4J"));
-    said.collect::<Vec<_>>().join("\n")
+    let output_lines =
+        lines.filter(|line| !line.is_empty() && !line.starts_with('[') && !line.starts_with("SLF4J"));
+    output_lines.collect::<Vec<_>>().join("\n")
 }
 
-fn say(Step(_, class, arguments, input, _): &Step, address: &str, data: &str, files: &str) -> String {
+fn run_step(Step(_, class, arguments, input, _): &Step, address: &str, data: &str, files: &str) -> String {
     let mut java = kafka_tools().expect("looked for before");
     java.arg(class);
     if *class != DUMP {
@@ -229,9 +230,9 @@ fn tools_say_the_same_of_both() {
     let mut unexplained = 0;
     for step in STEPS {
         let Step(name, _, arguments, _, why) = step;
-        let theirs = say(step, &peer.address(), &peers_data, &files);
-        let ours = say(step, &ours.address(), &ours_data, &files);
-        let verdict = match (theirs == ours, *why) {
+        let theirs = run_step(step, &peer.address(), &peers_data, &files);
+        let ours = run_step(step, &ours.address(), &ours_data, &files);
+        let comparison = match (theirs == ours, *why) {
             (true, _) => "the same",
             (false, "") => {
                 unexplained += 1;
@@ -240,7 +241,7 @@ fn tools_say_the_same_of_both() {
             }
             (false, why) => why,
         };
-        table += &format!("| `{name} {arguments}` | {verdict} |\n");
+        table += &format!("| `{name} {arguments}` | {comparison} |\n");
     }
     std::fs::write(root().join("tests/conformance/TOOLS.md"), table).expect("the table");
     assert_eq!(unexplained, 0, "differences that nobody has explained");

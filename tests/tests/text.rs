@@ -8,7 +8,7 @@ use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::path::Path;
 use std::process::Command;
-use tidemark_tests::{Broker, Output, binary, directory, run, until};
+use tidemark_tests::{Broker, Output, binary, directory, run, wait_until};
 
 fn client(broker: &Broker, arguments: &[&str], input: &[u8]) -> Output {
     run(Command::new(binary()).args(arguments).args(["-b", &broker.address()]), input)
@@ -115,7 +115,7 @@ fn control_characters_from_clients_are_escaped_in_commands_the_log_and_metrics()
     assert!(described.contains(r"internal.segment.bytes=4096\n\u{1b}"), "{described}");
     let metrics = http(&broker, "GET", "/metrics");
     assert!(metrics.contains(r#"group="evil\n\\u{1b}[2Jgroup""#), "{metrics}");
-    let log = broker.printed();
+    let log = broker.output();
     assert!(!log.contains('\x1b') && !log.contains("evil\n"), "{log}");
 }
 
@@ -125,7 +125,7 @@ fn a_topic_config_without_effect_is_reported_by_the_command_and_the_broker() {
     let output =
         client(&broker, &["topics", "create", "t", "--set", "preallocate=true"], b"").expect("create");
     assert!(output.stderr.contains("stores and ignores: preallocate"), "{}", output.stderr);
-    until("the broker warns", || broker.printed().contains("stored and ignored: preallocate (topic t)"));
+    wait_until("the broker warns", || broker.output().contains("stored and ignored: preallocate (topic t)"));
 }
 
 #[test]
@@ -150,7 +150,7 @@ fn only_logs_that_survived_a_crash_count_as_recovered_unclean() {
     client(&broker, &["produce", "before"], b"1\n").expect("produce");
     assert_eq!(unclean(&broker), "0");
     broker.kill();
-    broker.start_again();
+    broker.restart();
     for topic in ["before", "after"] {
         client(&broker, &["produce", topic], b"2\n").expect("produce");
     }

@@ -25,7 +25,7 @@ use rows::ROWS;
 use std::path::PathBuf;
 
 /// The parsed command line.
-struct Wish {
+struct Options {
     rows: Vec<&'static rows::Row>,
     /// Overrides the number of pairs for every row.
     pairs: Option<usize>,
@@ -54,17 +54,17 @@ pub(crate) fn run(args: &[String]) -> Outcome {
     {
         return disk_costs(measure);
     }
-    let wish = wish(args)?;
-    let programs = prepare(&wish)?;
+    let options = options(args)?;
+    let programs = prepare(&options)?;
     let mut failed = Vec::new();
-    for row in &wish.rows {
+    for row in &options.rows {
         println!("\n── {} ──", row.name);
-        let pairs = wish.pairs.unwrap_or(row.load.pairs());
-        match run::row(row, &programs, pairs, wish.quick) {
+        let pairs = options.pairs.unwrap_or(row.load.pairs());
+        match run::row(row, &programs, pairs, options.quick) {
             Ok(measured) => {
                 let lines = report::lines(row, &measured, &programs.commit);
                 print!("{}", report::terminal(&lines));
-                if wish.quick == 1 {
+                if options.quick == 1 {
                     report::rewrite(row, &lines, programs.kafka.as_ref())?;
                 }
             }
@@ -78,27 +78,27 @@ pub(crate) fn run(args: &[String]) -> Outcome {
     if failed.is_empty() { Ok(()) } else { Err(format!("not measured: {}", failed.join(" "))) }
 }
 
-fn wish(args: &[String]) -> Result<Wish, String> {
-    let mut wish = Wish { rows: Vec::new(), pairs: None, quick: 1, peer: true };
+fn options(args: &[String]) -> Result<Options, String> {
+    let mut options = Options { rows: Vec::new(), pairs: None, quick: 1, peer: true };
     let mut words = args.iter();
     while let Some(word) = words.next() {
         match word.as_str() {
             "--pairs" => {
                 let count = words.next().and_then(|count| count.parse().ok()).filter(|count| *count > 0);
-                wish.pairs = Some(count.ok_or("--pairs wants a number")?);
+                options.pairs = Some(count.ok_or("--pairs wants a number")?);
             }
-            "--quick" => (wish.quick, wish.pairs) = (10, Some(1)),
-            "--no-peer" => wish.peer = false,
+            "--quick" => (options.quick, options.pairs) = (10, Some(1)),
+            "--no-peer" => options.peer = false,
             name => {
                 let row = ROWS.iter().find(|row| row.name == name);
-                wish.rows.push(row.ok_or_else(|| usage(name))?);
+                options.rows.push(row.ok_or_else(|| usage(name))?);
             }
         }
     }
-    if wish.rows.is_empty() {
-        wish.rows = ROWS.iter().collect();
+    if options.rows.is_empty() {
+        options.rows = ROWS.iter().collect();
     }
-    Ok(wish)
+    Ok(options)
 }
 
 fn usage(wrong: &str) -> String {
@@ -113,7 +113,7 @@ fn usage(wrong: &str) -> String {
 }
 
 /// Builds the broker and the load generator, and locates Apache Kafka.
-fn prepare(wish: &Wish) -> Result<Programs, String> {
+fn prepare(options: &Options) -> Result<Programs, String> {
     let commit = report::commit();
     for package in ["tidemark", "tidemark-bench"] {
         let built = cargo::command(&["build", "--release", "--package", package]).status();
@@ -124,8 +124,8 @@ fn prepare(wish: &Wish) -> Result<Programs, String> {
     let release = cargo::target_dir().join("release");
     let scratch = cargo::target_dir().join("bench");
     std::fs::create_dir_all(&scratch).map_err(|error| format!("{}: {error}", scratch.display()))?;
-    let kafka = if wish.peer { Kafka::find(&cargo::target_dir().join("peer")) } else { None };
-    if wish.peer && kafka.is_none() {
+    let kafka = if options.peer { Kafka::find(&cargo::target_dir().join("peer")) } else { None };
+    if options.peer && kafka.is_none() {
         println!("no peer: Apache Kafka needs a JDK (17 or later) and Maven");
     }
     Ok(Programs {

@@ -29,7 +29,7 @@ const CLIENTS: &[&str] = &["librdkafka", "java", "franz-go"];
 
 /// The parsed command line.
 #[derive(Debug, PartialEq, Eq)]
-struct Wish {
+struct Options {
     minutes: String,
     nodes: String,
     seed: Option<u64>,
@@ -45,16 +45,16 @@ pub(crate) fn run(args: &[String]) -> Outcome {
         print!("{USAGE}");
         return Ok(());
     }
-    let wish = wish(args)?;
-    let [chaos, broker, checker] = binaries(wish.built.as_deref())?;
+    let options = options(args)?;
+    let [chaos, broker, checker] = binaries(options.built.as_deref())?;
     let mut command = Command::new(chaos);
     command.arg("--binary").arg(broker).arg("--checker").arg(checker);
-    command.args(["--minutes", &wish.minutes, "--nodes", &wish.nodes, "--rate", &wish.rate]);
-    command.args(["--seed", &wish.seed.unwrap_or_else(seed).to_string()]);
-    command.args(["--clients", &wish.clients.join(","), "--full-disks", &wish.full_disks]);
-    command.arg("--keep").arg(wish.keep.unwrap_or_else(|| cargo::target_dir().join("chaos")));
+    command.args(["--minutes", &options.minutes, "--nodes", &options.nodes, "--rate", &options.rate]);
+    command.args(["--seed", &options.seed.unwrap_or_else(seed).to_string()]);
+    command.args(["--clients", &options.clients.join(","), "--full-disks", &options.full_disks]);
+    command.arg("--keep").arg(options.keep.unwrap_or_else(|| cargo::target_dir().join("chaos")));
     let sources = cargo::root().join("tests").join("chaos").join("clients");
-    for client in &wish.clients {
+    for client in &options.clients {
         match client.as_str() {
             "librdkafka" => command.arg("--python").arg(python::with_clients()?),
             "java" => command.arg("--jars").arg(jars()?),
@@ -65,29 +65,30 @@ pub(crate) fn run(args: &[String]) -> Outcome {
     if status.success() { Ok(()) } else { Err(format!("the run ended with {status}")) }
 }
 
-fn wish(args: &[String]) -> Result<Wish, String> {
+fn options(args: &[String]) -> Result<Options, String> {
     let clients = CLIENTS.iter().map(|client| client.to_string()).collect();
     let (minutes, nodes, rate) = ("5".to_string(), "3".to_string(), "100".to_string());
     let full_disks = "yes".to_string();
-    let mut wish = Wish { minutes, nodes, seed: None, clients, rate, full_disks, keep: None, built: None };
+    let mut options =
+        Options { minutes, nodes, seed: None, clients, rate, full_disks, keep: None, built: None };
     let mut words = args.iter();
     while let Some(word) = words.next() {
         let value = words.next().ok_or_else(|| format!("{word} needs a value\n\n{USAGE}"))?;
         match word.as_str() {
-            "--minutes" => wish.minutes = value.clone(),
-            "--nodes" => wish.nodes = value.clone(),
-            "--seed" => wish.seed = Some(value.parse().map_err(|_| "--seed wants a number".to_string())?),
-            "--clients" => wish.clients = value.split(',').map(str::to_string).collect(),
-            "--rate" => wish.rate = value.clone(),
-            "--full-disks" => wish.full_disks = value.clone(),
-            "--keep" => wish.keep = Some(PathBuf::from(value)),
-            "--built" => wish.built = Some(PathBuf::from(value)),
+            "--minutes" => options.minutes = value.clone(),
+            "--nodes" => options.nodes = value.clone(),
+            "--seed" => options.seed = Some(value.parse().map_err(|_| "--seed wants a number".to_string())?),
+            "--clients" => options.clients = value.split(',').map(str::to_string).collect(),
+            "--rate" => options.rate = value.clone(),
+            "--full-disks" => options.full_disks = value.clone(),
+            "--keep" => options.keep = Some(PathBuf::from(value)),
+            "--built" => options.built = Some(PathBuf::from(value)),
             unknown => return Err(format!("there is no option {unknown:?}\n\n{USAGE}")),
         }
     }
-    match wish.clients.iter().find(|client| !CLIENTS.contains(&client.as_str())) {
+    match options.clients.iter().find(|client| !CLIENTS.contains(&client.as_str())) {
         Some(unknown) => Err(format!("there is no client {unknown:?}\n\n{USAGE}")),
-        None => Ok(wish),
+        None => Ok(options),
     }
 }
 
@@ -120,21 +121,21 @@ fn build(package: &str) -> Result<PathBuf, String> {
 /// The directory of Apache Kafka's jars, shared with the integration tests. Maven fetches them if necessary.
 fn jars() -> Result<PathBuf, String> {
     if !works(Path::new("java"), &["-version"]) {
-        return Err(lacks("java", "a JDK"));
+        return Err(missing_tool("java", "a JDK"));
     }
     let project = cargo::root().join("tests").join("kafka-tools");
-    let kept = cargo::root().join("target").join("kafka-tools");
-    let (libs, pom) = (kept.join("libs"), project.join("pom.xml"));
+    let cache_dir = cargo::root().join("target").join("kafka-tools");
+    let (libs, pom) = (cache_dir.join("libs"), project.join("pom.xml"));
     let wanted = std::fs::read(&pom).map_err(|why| format!("{}: {why}", pom.display()))?;
     // The copy of pom.xml is written last, so it marks a complete download of those versions.
-    if std::fs::read(kept.join("pom.xml")).ok().as_ref() != Some(&wanted) {
+    if std::fs::read(cache_dir.join("pom.xml")).ok().as_ref() != Some(&wanted) {
         let mut maven = Command::new("mvn");
         maven.args(["-q", "-B", "dependency:copy-dependencies", "-DincludeScope=runtime"]);
         maven.arg(format!("-DoutputDirectory={}", libs.display())).current_dir(&project);
         if !maven.status().is_ok_and(|status| status.success()) {
-            return Err(lacks("java", "Maven, to fetch Apache Kafka's client"));
+            return Err(missing_tool("java", "Maven, to fetch Apache Kafka's client"));
         }
-        std::fs::write(kept.join("pom.xml"), wanted).map_err(|why| why.to_string())?;
+        std::fs::write(cache_dir.join("pom.xml"), wanted).map_err(|why| why.to_string())?;
     }
     Ok(libs)
 }
@@ -147,7 +148,7 @@ fn franz_go(sources: &Path) -> Result<PathBuf, String> {
     match go.status() {
         Ok(status) if status.success() => Ok(program),
         Ok(status) => Err(format!("the client franz-go does not build: {status}")),
-        Err(why) => Err(lacks("franz-go", &format!("Go ({why})"))),
+        Err(why) => Err(missing_tool("franz-go", &format!("Go ({why})"))),
     }
 }
 
@@ -156,7 +157,7 @@ fn works(program: &Path, arguments: &[&str]) -> bool {
     status.is_ok_and(|status| status.success())
 }
 
-fn lacks(client: &str, what: &str) -> String {
+fn missing_tool(client: &str, what: &str) -> String {
     format!("the client {client} needs {what}; --clients can leave it out")
 }
 

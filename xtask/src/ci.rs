@@ -8,12 +8,12 @@
 //! With `CI=true`, a suite that cannot run because a client or the JDK is missing fails. Otherwise it is
 //! skipped with a notice.
 
-mod aside;
+mod background;
 mod tally;
 
 use crate::tidy::layers;
 use crate::{Outcome, cargo, chaos, differential, python, simulate, tidy};
-use aside::Aside;
+use background::BackgroundJob;
 use std::io::{BufRead, BufReader};
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
@@ -31,14 +31,14 @@ struct Run {
     /// Whether the run includes the `simulate` stage.
     simulates: bool,
     /// The simulation, while it runs in the background of another stage.
-    simulation: Option<Aside>,
+    simulation: Option<BackgroundJob>,
 }
 
 const STAGES: &[Stage] = &[
     Stage { name: "fmt", run: fmt },
     Stage { name: "tidy", run: |_| tidy::run(&[]) },
     Stage { name: "clippy", run: clippy },
-    Stage { name: "alone", run: alone },
+    Stage { name: "alone", run: check_each_crate },
     Stage { name: "build", run: |_| built().map(drop) },
     Stage { name: "test", run: test },
     Stage { name: "loom", run: loom },
@@ -50,10 +50,10 @@ const STAGES: &[Stage] = &[
 ];
 
 /// Excludes the load generator from every stage: it compiles a C library, and only `bench` needs it.
-const NOT_BENCH: &[&str] = &["--workspace", "--exclude", "tidemark-bench"];
+const EXCLUDE_BENCH: &[&str] = &["--workspace", "--exclude", "tidemark-bench"];
 
 /// Excludes the stock client tests, which run serially in their own stage.
-const NOT_CLIENTS: &[&str] = &["--exclude", "tidemark-tests"];
+const EXCLUDE_CLIENTS: &[&str] = &["--exclude", "tidemark-tests"];
 
 /// The profile for tests, the simulator and the broker: optimised but quick to build, with all assertions on.
 const PROFILE: &str = "ci";
@@ -108,28 +108,28 @@ pub(crate) fn run(args: &[String]) -> Outcome {
 }
 
 fn fmt(_: &mut Run) -> Outcome {
-    finish(&mut cargo::command(&["fmt", "--all", "--check"]))
+    run_command(&mut cargo::command(&["fmt", "--all", "--check"]))
 }
 
 fn clippy(_: &mut Run) -> Outcome {
     let mut command =
-        cargo::command(&["clippy", "--locked", "--quiet", "--all-targets", "--profile", reading()]);
-    finish(command.args(NOT_BENCH).args(["--", "-D", "warnings"]))
+        cargo::command(&["clippy", "--locked", "--quiet", "--all-targets", "--profile", check_profile()]);
+    run_command(command.args(EXCLUDE_BENCH).args(["--", "-D", "warnings"]))
 }
 
 /// Checks each broker crate on its own. In a workspace build, feature unification can hide a missing feature.
-fn alone(_: &mut Run) -> Outcome {
+fn check_each_crate(_: &mut Run) -> Outcome {
     for package in layers::packages() {
-        let check = ["check", "--locked", "--quiet", "--profile", reading(), "--package", package];
-        finish(&mut cargo::command(&check)).map_err(|why| format!("{package} alone: {why}"))?;
+        let check = ["check", "--locked", "--quiet", "--profile", check_profile(), "--package", package];
+        run_command(&mut cargo::command(&check)).map_err(|why| format!("{package} alone: {why}"))?;
     }
     Ok(())
 }
 
 /// The profile for stages that only analyse the code. In CI it is the build profile, so macros and build
 /// scripts compile once. Elsewhere it is `dev`, which is usually cached.
-fn reading() -> &'static str {
-    if nothing_left_out() { PROFILE } else { "dev" }
+fn check_profile() -> &'static str {
+    if is_ci() { PROFILE } else { "dev" }
 }
 
 /// Builds tests and binaries once for all stages, and returns the output directory. A smaller package
@@ -137,14 +137,14 @@ fn reading() -> &'static str {
 fn built() -> Result<PathBuf, String> {
     let mut command =
         cargo::command(&["build", "--locked", "--quiet", "--all-targets", "--profile", PROFILE]);
-    finish(command.args(NOT_BENCH).args(NOT_CLIENTS))?;
+    run_command(command.args(EXCLUDE_BENCH).args(EXCLUDE_CLIENTS))?;
     Ok(cargo::target_dir().join(PROFILE))
 }
 
 fn test(run: &mut Run) -> Outcome {
     let mut command =
         cargo::command(&["test", "--locked", "--quiet", "--no-fail-fast", "--profile", PROFILE]);
-    count(command.args(NOT_BENCH).args(NOT_CLIENTS), &mut run.tally)
+    run_and_count(command.args(EXCLUDE_BENCH).args(EXCLUDE_CLIENTS), &mut run.tally)
 }
 
 /// Tests the shared-memory primitives under every interleaving that loom explores.
@@ -152,41 +152,41 @@ fn loom(run: &mut Run) -> Outcome {
     let flags = cargo::with_flag(&std::env::var("RUSTFLAGS").unwrap_or_default());
     let mut command = cargo::command(&["test", "--locked", "--quiet", "--lib"]);
     command.args(["--package", "tidemark-sync"]).env("RUSTFLAGS", format!("{flags} --cfg loom"));
-    count(&mut command, &mut run.tally)
+    run_and_count(&mut command, &mut run.tally)
 }
 
 fn doc(_: &mut Run) -> Outcome {
     let mut command =
         cargo::command(&["doc", "--locked", "--quiet", "--no-deps", "--document-private-items"]);
-    command.args(["--profile", reading()]);
+    command.args(["--profile", check_profile()]);
     let flags = cargo::with_flag(&std::env::var("RUSTDOCFLAGS").unwrap_or_default());
-    finish(command.args(NOT_BENCH).env("RUSTDOCFLAGS", format!("{flags} -D warnings")))
+    run_command(command.args(EXCLUDE_BENCH).env("RUSTDOCFLAGS", format!("{flags} -D warnings")))
 }
 
 /// Tests the broker binary with stock clients.
 fn clients(run: &mut Run) -> Outcome {
     match python::with_clients() {
         // The tests that need these clients report that they are skipped.
-        Err(why) if !nothing_left_out() => println!("{why}"),
+        Err(why) if !is_ci() => println!("{why}"),
         installed => drop(installed?),
     }
     let built = built()?;
     let simulator = built.join("tidemark-sim");
     if run.simulates {
         let simulation = simulate::command(&simulator, SIMULATION.map(String::from).to_vec());
-        run.simulation = Some(Aside::begin(&simulation)?);
+        run.simulation = Some(BackgroundJob::start(&simulation)?);
     }
     let mut command =
         cargo::command(&["test", "--locked", "--quiet", "--no-fail-fast", "--profile", PROFILE]);
     command.args(["--package", "tidemark-tests"]);
     command.env("TIDEMARK_BIN", built.join("tidemark")).env("TIDEMARK_SIM", simulator);
     // Run one broker at a time, and show the skip notices.
-    count(command.args(["--", "--test-threads=1", "--nocapture"]), &mut run.tally)
+    run_and_count(command.args(["--", "--test-threads=1", "--nocapture"]), &mut run.tally)
 }
 
 fn simulation(run: &mut Run) -> Outcome {
     match run.simulation.take() {
-        Some(begun) => begun.end(),
+        Some(background) => background.wait(),
         None => simulate::call(&built()?.join("tidemark-sim"), SIMULATION.map(String::from).to_vec()),
     }
 }
@@ -194,7 +194,7 @@ fn simulation(run: &mut Run) -> Outcome {
 /// A short chaos run with librdkafka, which the `clients` stage has already installed.
 fn chaos_round(_: &mut Run) -> Outcome {
     let user = Command::new("id").arg("-u").output().map_err(|why| format!("id -u: {why}"))?;
-    if user.stdout != b"0\n" && !nothing_left_out() {
+    if user.stdout != b"0\n" && !is_ci() {
         println!("skipped: chaos needs root");
         return Ok(());
     }
@@ -203,38 +203,38 @@ fn chaos_round(_: &mut Run) -> Outcome {
 }
 
 /// Whether `CI=true`, in which case no check may be skipped.
-fn nothing_left_out() -> bool {
+fn is_ci() -> bool {
     std::env::var("CI").is_ok_and(|value| value == "true")
 }
 
 /// Runs a command to completion. A nonzero exit code is a failure.
-fn finish(command: &mut Command) -> Outcome {
+fn run_command(command: &mut Command) -> Outcome {
     match command.status() {
         Ok(status) if status.success() => Ok(()),
-        Ok(status) => Err(format!("{} {status}", words(command))),
-        Err(why) => Err(format!("{}: {why}", words(command))),
+        Ok(status) => Err(format!("{} {status}", command_line(command))),
+        Err(why) => Err(format!("{}: {why}", command_line(command))),
     }
 }
 
 /// Like [`run_command`], and also counts the test results in cargo's output.
-fn count(command: &mut Command, tally: &mut Tally) -> Outcome {
+fn run_and_count(command: &mut Command, tally: &mut Tally) -> Outcome {
     let mut child =
-        command.stdout(Stdio::piped()).spawn().map_err(|why| format!("{}: {why}", words(command)))?;
+        command.stdout(Stdio::piped()).spawn().map_err(|why| format!("{}: {why}", command_line(command)))?;
     let output = child.stdout.take().expect("piped above");
     for line in BufReader::new(output).lines() {
-        let line = line.map_err(|why| format!("{}: {why}", words(command)))?;
+        let line = line.map_err(|why| format!("{}: {why}", command_line(command)))?;
         println!("{line}");
         tally.read(&line);
     }
     match child.wait() {
         Ok(status) if status.success() => Ok(()),
-        Ok(status) => Err(format!("{} {status}", words(command))),
-        Err(why) => Err(format!("{}: {why}", words(command))),
+        Ok(status) => Err(format!("{} {status}", command_line(command))),
+        Err(why) => Err(format!("{}: {why}", command_line(command))),
     }
 }
 
 /// Formats a command line for messages.
-fn words(command: &Command) -> String {
+fn command_line(command: &Command) -> String {
     let arguments = command.get_args().map(|argument| argument.to_string_lossy().into_owned());
     std::iter::once("cargo".to_string()).chain(arguments).collect::<Vec<_>>().join(" ")
 }

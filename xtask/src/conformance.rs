@@ -32,7 +32,7 @@ pub(crate) fn run(args: &[String]) -> Outcome {
     {
         return suites::run(rest);
     }
-    let program = built()?;
+    let program = status()?;
     let mut command = cargo::command(&["test", "--locked", "--quiet", "--package", "tidemark-tests"]);
     command.args([
         "--test",
@@ -56,16 +56,16 @@ pub(crate) fn run(args: &[String]) -> Outcome {
     }
     let passed = child.wait().is_ok_and(|status| status.success());
     if args.is_empty() && std::env::var_os("TIDEMARK_PEER").is_none() {
-        keep(&cargo::root().join(TABLE), &read(&lines))?;
+        write_table(&cargo::root().join(TABLE), &read(&lines))?;
     }
     if passed { Ok(()) } else { Err("not every client keeps its claims".to_string()) }
 }
 
 /// Builds the release binary and returns its path.
-fn built() -> Result<PathBuf, String> {
-    let built =
+fn status() -> Result<PathBuf, String> {
+    let status =
         cargo::command(&["build", "--locked", "--quiet", "--release", "--package", "tidemark"]).status();
-    if !built.is_ok_and(|status| status.success()) {
+    if !status.is_ok_and(|status| status.success()) {
         return Err("cargo build --release failed".to_string());
     }
     Ok(cargo::target_dir().join("release").join("tidemark"))
@@ -92,7 +92,7 @@ fn read(lines: &[String]) -> Vec<Run> {
     runs
 }
 
-fn keep(path: &Path, runs: &[Run]) -> Outcome {
+fn write_table(path: &Path, runs: &[Run]) -> Outcome {
     let commit = cargo::commit();
     let mut text = String::from(
         "# Conformance\n\nStock clients in many languages, each held to the claims of `checks.mjs`: `cargo xtask conformance` writes this.\n\n\

@@ -11,15 +11,15 @@
 mod copy;
 pub(crate) mod file;
 mod ledger;
-mod plot;
 mod queue;
+mod worktree;
 
 use crate::{Outcome, cargo};
 use file::Mutant;
-use plot::Plot;
 use queue::Queue;
 use std::path::Path;
 use std::sync::{Mutex, PoisonError, mpsc};
+use worktree::Worktree;
 
 const USAGE: &str = "\
 usage: cargo xtask mutants [ID…] [--missing] [--ledger] [--jobs N]
@@ -30,7 +30,7 @@ usage: cargo xtask mutants [ID…] [--missing] [--ledger] [--jobs N]
 ";
 
 /// The result of running a mutant.
-enum Fate {
+enum MutantResult {
     Killed {
         seed: String,
         /// The number of seeds needed.
@@ -44,10 +44,10 @@ enum Fate {
     Stale(String),
 }
 
-impl std::fmt::Display for Fate {
+impl std::fmt::Display for MutantResult {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
-            Fate::Killed { seed, seeds, regression } => {
+            MutantResult::Killed { seed, seeds, regression } => {
                 write!(f, "killed by seed {seed}, after {seeds} seeds")?;
                 match regression {
                     Some(true) => f.write_str("; its regression shows it"),
@@ -55,16 +55,16 @@ impl std::fmt::Display for Fate {
                     None => Ok(()),
                 }
             }
-            Fate::Survived(why) => write!(f, "SURVIVED: {why}"),
-            Fate::NotApplicable(why) => write!(f, "not applicable: {why}"),
-            Fate::Stale(why) => write!(f, "STALE: {why}"),
+            MutantResult::Survived(why) => write!(f, "SURVIVED: {why}"),
+            MutantResult::NotApplicable(why) => write!(f, "not applicable: {why}"),
+            MutantResult::Stale(why) => write!(f, "STALE: {why}"),
         }
     }
 }
 
 /// The parsed command line.
 #[derive(Debug, PartialEq, Eq)]
-struct Wish {
+struct Options {
     /// The selected mutants. Empty means all.
     ids: Vec<String>,
     missing: bool,
@@ -75,33 +75,33 @@ struct Wish {
 
 pub(crate) fn run(args: &[String]) -> Outcome {
     let cores = cargo::cores();
-    let wish = wish(args, cores)?;
+    let options = options(args, cores)?;
     let (root, commit) = (cargo::root(), cargo::commit());
     let mutants = file::all(&root.join("scenarios/mutants"))?;
-    let (idle, planted): (Vec<&Mutant>, Vec<&Mutant>) =
-        wanted(&mutants, &wish, &root)?.into_iter().partition(|mutant| mutant.not_applicable.is_some());
-    let jobs = wish.jobs.min(planted.len());
-    let plots: Vec<Plot> =
-        (0..jobs).map(|job| Plot::new(&root, job, (cores / jobs).max(1))).collect::<Result<_, _>>()?;
-    let queue = Mutex::new(Queue::new(planted));
-    let idle = idle
+    let (skipped, applicable): (Vec<&Mutant>, Vec<&Mutant>) =
+        wanted(&mutants, &options, &root)?.into_iter().partition(|mutant| mutant.not_applicable.is_some());
+    let jobs = options.jobs.min(applicable.len());
+    let worktrees: Vec<Worktree> =
+        (0..jobs).map(|job| Worktree::new(&root, job, (cores / jobs).max(1))).collect::<Result<_, _>>()?;
+    let queue = Mutex::new(Queue::new(applicable));
+    let skipped = skipped
         .into_iter()
-        .filter_map(|mutant| Some((mutant, Fate::NotApplicable(mutant.not_applicable.clone()?))));
-    let (results, fates) = mpsc::channel();
+        .filter_map(|mutant| Some((mutant, MutantResult::NotApplicable(mutant.not_applicable.clone()?))));
+    let (results, receiver) = mpsc::channel();
     let mut alive: Vec<&str> = Vec::new();
     std::thread::scope(|scope| {
-        for plot in &plots {
+        for worktree in &worktrees {
             let (queue, results) = (&queue, results.clone());
-            scope.spawn(move || work(plot, queue, &results));
+            scope.spawn(move || work(worktree, queue, &results));
         }
         drop(results);
-        for (mutant, fate) in idle.chain(fates) {
-            println!("{:<38} {:<13} {fate}", mutant.id, mutant.invariant);
-            if matches!(fate, Fate::Survived(_) | Fate::Stale(_)) {
+        for (mutant, result) in skipped.chain(receiver) {
+            println!("{:<38} {:<13} {result}", mutant.id, mutant.invariant);
+            if matches!(result, MutantResult::Survived(_) | MutantResult::Stale(_)) {
                 alive.push(&mutant.id);
             }
-            if wish.ledger {
-                ledger::write(&root, mutant, &fate, &commit)?;
+            if options.ledger {
+                ledger::write(&root, mutant, &result, &commit)?;
             }
         }
         Ok::<(), String>(())
@@ -110,46 +110,50 @@ pub(crate) fn run(args: &[String]) -> Outcome {
     if alive.is_empty() { Ok(()) } else { Err(format!("not killed: {}", alive.join(", "))) }
 }
 
-fn wish(args: &[String], cores: usize) -> Result<Wish, String> {
-    let mut wish = Wish { ids: Vec::new(), missing: false, ledger: false, jobs: cores };
+fn options(args: &[String], cores: usize) -> Result<Options, String> {
+    let mut options = Options { ids: Vec::new(), missing: false, ledger: false, jobs: cores };
     let mut words = args.iter();
     while let Some(word) = words.next() {
         match word.as_str() {
-            "--missing" => wish.missing = true,
-            "--ledger" => wish.ledger = true,
+            "--missing" => options.missing = true,
+            "--ledger" => options.ledger = true,
             "--jobs" => {
                 let jobs = words.next().and_then(|word| word.parse::<usize>().ok());
-                wish.jobs = jobs.filter(|jobs| *jobs > 0).ok_or("--jobs wants a number")?;
+                options.jobs = jobs.filter(|jobs| *jobs > 0).ok_or("--jobs wants a number")?;
             }
-            id if !id.starts_with('-') => wish.ids.push(id.to_string()),
+            id if !id.starts_with('-') => options.ids.push(id.to_string()),
             unknown => return Err(format!("{unknown} is not understood\n\n{USAGE}")),
         }
     }
-    Ok(wish)
+    Ok(options)
 }
 
 /// The mutants that the options select.
-fn wanted<'a>(mutants: &'a [Mutant], wish: &Wish, root: &Path) -> Result<Vec<&'a Mutant>, String> {
-    if let Some(unknown) = wish.ids.iter().find(|id| !mutants.iter().any(|mutant| mutant.id == **id)) {
+fn wanted<'a>(mutants: &'a [Mutant], options: &Options, root: &Path) -> Result<Vec<&'a Mutant>, String> {
+    if let Some(unknown) = options.ids.iter().find(|id| !mutants.iter().any(|mutant| mutant.id == **id)) {
         let ids: Vec<&str> = mutants.iter().map(|mutant| mutant.id.as_str()).collect();
         return Err(format!("there is no mutant {unknown}; there are: {}", ids.join(", ")));
     }
-    let tried = if wish.missing { ledger::tried(root)? } else { Vec::new() };
+    let tried = if options.missing { ledger::tried(root)? } else { Vec::new() };
     let is_wanted = |mutant: &&Mutant| {
-        (wish.ids.is_empty() || wish.ids.contains(&mutant.id))
-            && !tried.iter().any(|was| was.id == mutant.id && was.asks_the_same(mutant))
+        (options.ids.is_empty() || options.ids.contains(&mutant.id))
+            && !tried.iter().any(|previous| previous.id == mutant.id && previous.is_equivalent(mutant))
     };
     Ok(mutants.iter().filter(is_wanted).collect())
 }
 
 /// Runs mutants until the queue is empty or the receiver is dropped.
-fn work<'a>(plot: &Plot, queue: &Mutex<Queue<'a>>, results: &mpsc::Sender<(&'a Mutant, Fate)>) {
+fn work<'a>(
+    worktree: &Worktree,
+    queue: &Mutex<Queue<'a>>,
+    results: &mpsc::Sender<(&'a Mutant, MutantResult)>,
+) {
     let mut last = None;
     loop {
         let next = queue.lock().unwrap_or_else(PoisonError::into_inner).next(last);
         let Some(mutant) = next else { return };
-        let fate = plot.plant(mutant).unwrap_or_else(Fate::Stale);
-        if results.send((mutant, fate)).is_err() {
+        let result = worktree.test_mutant(mutant).unwrap_or_else(MutantResult::Stale);
+        if results.send((mutant, result)).is_err() {
             return;
         }
         last = Some(mutant);

@@ -2,24 +2,24 @@
 
 use super::*;
 
-fn understood(words: &str) -> Result<Wish, String> {
-    wish(&words.split_whitespace().map(str::to_string).collect::<Vec<_>>(), 8)
+fn parse(words: &str) -> Result<Options, String> {
+    options(&words.split_whitespace().map(str::to_string).collect::<Vec<_>>(), 8)
 }
 
 #[test]
 fn all_cores_are_used_unless_told_otherwise() {
-    let all = Wish { ids: Vec::new(), missing: false, ledger: false, jobs: 8 };
-    assert_eq!(understood(""), Ok(all));
+    let all = Options { ids: Vec::new(), missing: false, ledger: false, jobs: 8 };
+    assert_eq!(parse(""), Ok(all));
     let ids = vec!["a".to_string(), "b".to_string()];
     assert_eq!(
-        understood("a --jobs 3 b --missing --ledger"),
-        Ok(Wish { ids, missing: true, ledger: true, jobs: 3 })
+        parse("a --jobs 3 b --missing --ledger"),
+        Ok(Options { ids, missing: true, ledger: true, jobs: 3 })
     );
 }
 
 #[test]
 fn what_is_not_understood_is_refused() {
     for words in ["--jobs", "--jobs 0", "--jobs many", "--leger"] {
-        assert!(understood(words).is_err(), "{words}");
+        assert!(parse(words).is_err(), "{words}");
     }
 }

@@ -3,8 +3,7 @@
 //! `sim/src/runner/shrink.rs` describes the algorithm. The result is a concrete scenario in
 //! `scenarios/regressions`, which should be committed with the fix.
 
-use crate::Outcome;
-use crate::{cargo, simulate};
+use crate::{Outcome, cargo, simulate};
 use std::process::Command;
 
 const USAGE: &str = "usage: cargo xtask shrink SCENARIO --seed S | --file SCENARIO.json

@@ -3,8 +3,7 @@
 //! The simulator is a separate binary, because xtask must not depend on it. `sim/src/runner/command.rs` lists
 //! its arguments. It is optimised like a release (profile `sim`) unless `--profile NAME` is given.
 
-use crate::Outcome;
-use crate::cargo;
+use crate::{Outcome, cargo};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 

@@ -46,7 +46,7 @@ pub struct Arguments {
 
     /// Set a node setting, or a topic config with `topics create`. May be repeated. Overrides the file and
     /// the environment.
-    #[arg(long, visible_alias = "override", value_name = "KEY=VALUE", value_parser = pair, global = true)]
+    #[arg(long, visible_alias = "override", value_name = "KEY=VALUE", value_parser = parse_key_value, global = true)]
     pub set: Vec<(String, String)>,
 
     /// Shut down, as on SIGTERM, when standard input is closed or receives a byte. Print `ready` on standard
@@ -119,8 +119,8 @@ impl Arguments {
     /// the exit code.
     pub fn read() -> Result<Arguments, ExitCode> {
         Arguments::try_parse().map_err(|mut error| {
-            let here = in_kafkas_place(&error);
-            if here.is_some() {
+            let hint = kafka_option_hint(&error);
+            if hint.is_some() {
                 // Drop clap's suggestion to pass the option as a value.
                 error.remove(ContextKind::Suggested);
             }
@@ -129,8 +129,8 @@ impl Arguments {
             if let Some(file) = file_as_command(&error) {
                 eprintln!("\n{file} is a file: settings are read by --config {file}");
             }
-            if let Some(here) = here {
-                eprintln!("\n{here}");
+            if let Some(hint) = hint {
+                eprintln!("\n{hint}");
             }
             ExitCode::from(u8::try_from(error.exit_code()).unwrap_or(2))
         })
@@ -138,7 +138,7 @@ impl Arguments {
 }
 
 /// A hint that names Tidemark's equivalent of an option of Kafka's tools.
-fn in_kafkas_place(error: &clap::Error) -> Option<&'static str> {
+fn kafka_option_hint(error: &clap::Error) -> Option<&'static str> {
     let Some(ContextValue::String(option)) = error.get(ContextKind::InvalidArg) else { return None };
     match option.as_str() {
         "--topic" => Some("a topic's name stands by itself, as in: tidemark consume tide"),
@@ -163,7 +163,7 @@ fn file_as_command(error: &clap::Error) -> Option<&str> {
     }
 }
 
-fn pair(text: &str) -> Result<(String, String), String> {
+fn parse_key_value(text: &str) -> Result<(String, String), String> {
     match text.split_once('=') {
         Some((key, value)) if !key.trim().is_empty() => Ok((key.trim().to_owned(), value.trim().to_owned())),
         _ => Err("expected KEY=VALUE".to_owned()),

@@ -37,9 +37,9 @@ fn what_people_are_told_to_type_is_understood() {
         read("docs/troubleshooting.md"),
     ];
     let text = pages.join("\n");
-    let told = [commands(EXAMPLES), commands(&text)].concat();
-    assert!(told.len() > 15, "{told:?}");
-    for words in told {
+    let documented = [commands(EXAMPLES), commands(&text)].concat();
+    assert!(documented.len() > 15, "{documented:?}");
+    for words in documented {
         if let Err(error) = Arguments::try_parse_from(&words) {
             panic!("{}\n{error}", words.join(" "));
         }
@@ -48,18 +48,18 @@ fn what_people_are_told_to_type_is_understood() {
 
 #[test]
 fn options_of_kafkas_tools_are_told_with_what_is_there_in_their_place() {
-    for (typed, told) in [
+    for (typed, expected) in [
         ("consume --topic tide --from-beginning", "tidemark consume tide"),
         ("topics --create --topic tide", "tidemark topics create tide"),
         ("consume tide --property print.key=true", "--print-key"),
         ("format --standalone -t id", "controller.quorum.voters"),
     ] {
         let read = Arguments::try_parse_from(["tidemark"].into_iter().chain(typed.split(' ')));
-        let here = in_kafkas_place(&read.expect_err(typed)).expect(typed);
-        assert!(here.contains(told), "{typed}: {here}");
+        let hint = kafka_option_hint(&read.expect_err(typed)).expect(typed);
+        assert!(hint.contains(expected), "{typed}: {hint}");
     }
     let error = Arguments::try_parse_from(["tidemark", "--tpoic"]).expect_err("no such option");
-    assert_eq!(in_kafkas_place(&error), None);
+    assert_eq!(kafka_option_hint(&error), None);
 }
 
 #[test]
@@ -69,6 +69,6 @@ fn other_names_of_kafkas_tools_mean_the_same() {
     let pair = |name: &str, value: &str| (name.to_owned(), value.to_owned());
     assert_eq!(set, [pair("num.partitions", "4"), pair("log.dirs", "data")]);
     let typed = "tidemark produce tide --request-required-acks -1 --compression-codec lz4";
-    let Some(Command::Produce(how)) = read(typed).command else { panic!("{typed}") };
-    assert_eq!((how.acks, how.compression_type), (Acknowledgements::All, Codec::Lz4));
+    let Some(Command::Produce(options)) = read(typed).command else { panic!("{typed}") };
+    assert_eq!((options.acks, options.compression_type), (Acknowledgements::All, Codec::Lz4));
 }

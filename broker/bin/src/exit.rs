@@ -4,7 +4,7 @@
 //! finished. No acknowledged data is lost, a warning says that the next start runs log recovery, and a
 //! supervisor has no reason to restart the process.
 
-use runtime::Fence;
+use runtime::OfflineReason;
 use server::StartError;
 use std::fmt;
 use std::io::ErrorKind;
@@ -15,7 +15,7 @@ use std::process::ExitCode;
 #[derive(Debug)]
 pub enum Exit {
     /// Code 1: `tidemark status` found a problem with the cluster and has already printed it.
-    Unwell,
+    Unhealthy,
     /// Code 2: the command line or the settings are invalid. A restart does not help.
     Usage(String),
     /// Code 3: a listener's address is in use or cannot be bound.
@@ -29,11 +29,11 @@ pub enum Exit {
     },
     /// Code 5: the disk failed, a log or the metadata is unusable, or another process registered with this
     /// node ID. A restart recovers the acknowledged records.
-    Fenced(Fence),
+    Fatal(OfflineReason),
     /// Code 6: a second signal interrupted the shutdown. The next start runs log recovery.
-    Impatient,
+    ShutdownInterrupted,
     /// Code 6: a second signal interrupted a client command that was still finishing after the first one.
-    Cut(String),
+    ClientInterrupted(String),
     /// Code 7: a node of a local cluster failed.
     Node(String),
     /// Code 8: a client command failed.
@@ -46,7 +46,7 @@ impl Exit {
         match error {
             StartError::Settings(why) => Exit::Usage(why.clone()),
             StartError::Listen { error: why, .. } => {
-                Exit::Address(format!("{error}{}", about_address(why.kind())))
+                Exit::Address(format!("{error}{}", bind_error_hint(why.kind())))
             }
             _ => Exit::Directory { path: data_dir.to_owned(), why: error.to_string() },
         }
@@ -55,12 +55,12 @@ impl Exit {
     /// The process exit code.
     pub fn code(&self) -> ExitCode {
         ExitCode::from(match self {
-            Exit::Unwell => 1,
+            Exit::Unhealthy => 1,
             Exit::Usage(_) => 2,
             Exit::Address(_) => 3,
             Exit::Directory { .. } => 4,
-            Exit::Fenced(_) => 5,
-            Exit::Impatient | Exit::Cut(_) => 6,
+            Exit::Fatal(_) => 5,
+            Exit::ShutdownInterrupted | Exit::ClientInterrupted(_) => 6,
             Exit::Node(_) => 7,
             Exit::Client(_) => 8,
         })
@@ -70,24 +70,32 @@ impl Exit {
 impl fmt::Display for Exit {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Exit::Usage(why) | Exit::Address(why) | Exit::Cut(why) | Exit::Node(why) | Exit::Client(why) => {
-                f.write_str(why)
-            }
+            Exit::Usage(why)
+            | Exit::Address(why)
+            | Exit::ClientInterrupted(why)
+            | Exit::Node(why)
+            | Exit::Client(why) => f.write_str(why),
             Exit::Directory { path, why } => write!(f, "data directory {}: {why}", path.display()),
-            Exit::Unwell => f.write_str("something is wrong with the cluster"),
-            Exit::Impatient => f.write_str("a second signal cut the stop short: the next start recovers"),
-            Exit::Fenced(Fence::SyncFailed) => f.write_str("a sync failed: the next start recovers"),
-            Exit::Fenced(Fence::WriteFailed) => f.write_str("a write failed: the next start recovers"),
-            Exit::Fenced(Fence::Unreadable) => f.write_str("a log can't be read: see to the disk"),
-            Exit::Fenced(Fence::Damaged) => f.write_str("a log is damaged, and of no use as it is"),
-            Exit::Fenced(Fence::MetadataFailed) => f.write_str("the cluster's metadata can't be followed"),
-            Exit::Fenced(Fence::Displaced) => f.write_str("another process is registered under this node.id"),
+            Exit::Unhealthy => f.write_str("something is wrong with the cluster"),
+            Exit::ShutdownInterrupted => {
+                f.write_str("a second signal cut the stop short: the next start recovers")
+            }
+            Exit::Fatal(OfflineReason::SyncFailed) => f.write_str("a sync failed: the next start recovers"),
+            Exit::Fatal(OfflineReason::WriteFailed) => f.write_str("a write failed: the next start recovers"),
+            Exit::Fatal(OfflineReason::Unreadable) => f.write_str("a log can't be read: see to the disk"),
+            Exit::Fatal(OfflineReason::Damaged) => f.write_str("a log is damaged, and of no use as it is"),
+            Exit::Fatal(OfflineReason::MetadataFailed) => {
+                f.write_str("the cluster's metadata can't be followed")
+            }
+            Exit::Fatal(OfflineReason::Displaced) => {
+                f.write_str("another process is registered under this node.id")
+            }
         }
     }
 }
 
 /// The remedy to append to a bind error.
-fn about_address(why: ErrorKind) -> &'static str {
+fn bind_error_hint(why: ErrorKind) -> &'static str {
     match why {
         ErrorKind::AddrInUse => "; if it is another broker: end that, or choose another address by listeners",
         ErrorKind::AddrNotAvailable => {

@@ -3,7 +3,7 @@
 use super::*;
 use std::io;
 
-fn listening(why: ErrorKind) -> String {
+fn bind_error_message(why: ErrorKind) -> String {
     let addr = "192.0.2.1:9092".parse().expect("an address");
     let exit = Exit::start(&StartError::Listen { addr, error: io::Error::from(why) }, Path::new("data"));
     assert!(matches!(exit, Exit::Address(_)), "{exit:?}");
@@ -12,7 +12,7 @@ fn listening(why: ErrorKind) -> String {
 
 #[test]
 fn an_address_that_can_not_be_had_is_told_with_what_to_do() {
-    assert!(listening(ErrorKind::AddrInUse).contains("192.0.2.1:9092"));
-    assert!(listening(ErrorKind::AddrInUse).contains("another broker"));
-    assert!(listening(ErrorKind::AddrNotAvailable).contains("advertised.listeners"));
+    assert!(bind_error_message(ErrorKind::AddrInUse).contains("192.0.2.1:9092"));
+    assert!(bind_error_message(ErrorKind::AddrInUse).contains("another broker"));
+    assert!(bind_error_message(ErrorKind::AddrNotAvailable).contains("advertised.listeners"));
 }

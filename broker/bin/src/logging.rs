@@ -15,7 +15,7 @@ use tracing_subscriber::reload::{self, Handle};
 use tracing_subscriber::util::SubscriberInitExt;
 
 /// The prefix of every log target in this binary.
-const OURS: &str = "tidemark";
+const TARGET_PREFIX: &str = "tidemark";
 
 /// A handle for reading and changing the log levels.
 pub struct Logging(Handle<Targets, Registry>);
@@ -64,7 +64,7 @@ impl Loggers for Logging {
 /// silence the other crates.
 fn levels(wanted: &str) -> Targets {
     let mut levels = Targets::new().with_default(LevelFilter::INFO);
-    for part in parts(wanted) {
+    for part in directives(wanted) {
         let Ok(part) = part.parse::<Targets>() else { continue };
         if let Some(level) = part.default_level() {
             levels = levels.with_default(level);
@@ -76,15 +76,15 @@ fn levels(wanted: &str) -> Targets {
 
 /// The directives in `wanted` that have no effect, because the level or the target does not exist. A bare
 /// word may be either.
-pub fn idle(wanted: &str) -> Vec<&str> {
-    let is_idle = |part: &&str| match part.parse::<Targets>() {
-        Ok(levels) => levels.iter().any(|(name, _)| !name.starts_with(OURS)),
+pub fn ineffective_directives(wanted: &str) -> Vec<&str> {
+    let is_ineffective = |part: &&str| match part.parse::<Targets>() {
+        Ok(levels) => levels.iter().any(|(name, _)| !name.starts_with(TARGET_PREFIX)),
         Err(_) => true,
     };
-    parts(wanted).filter(is_idle).collect()
+    directives(wanted).filter(is_ineffective).collect()
 }
 
-fn parts(wanted: &str) -> impl Iterator<Item = &str> {
+fn directives(wanted: &str) -> impl Iterator<Item = &str> {
     wanted.split(',').map(str::trim).filter(|part| !part.is_empty())
 }
 
@@ -110,8 +110,8 @@ fn level(levels: &Targets, name: &str) -> LogLevel {
         (Level::WARN, LogLevel::Warn),
         (Level::ERROR, LogLevel::Error),
     ];
-    let most = known.into_iter().find(|(level, _)| levels.would_enable(name, level));
-    most.map_or(LogLevel::Fatal, |(_, level)| level)
+    let most_verbose = known.into_iter().find(|(level, _)| levels.would_enable(name, level));
+    most_verbose.map_or(LogLevel::Fatal, |(_, level)| level)
 }
 
 /// `Fatal` maps to `OFF`, because the reason for an exit is printed at every level.

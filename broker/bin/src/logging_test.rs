@@ -4,24 +4,24 @@ use super::*;
 
 #[test]
 fn a_filter_begins_with_info() {
-    let of = |wanted| levels(wanted).to_string();
-    assert_eq!(of(""), "info");
-    assert_eq!(of("debug"), "debug");
-    assert_eq!(of("off"), "off");
-    assert_eq!(of("tidemark_server=trace"), "tidemark_server=trace,info");
-    assert_eq!(of("warn, tidemark_server=trace"), "tidemark_server=trace,warn");
+    let parsed = |wanted| levels(wanted).to_string();
+    assert_eq!(parsed(""), "info");
+    assert_eq!(parsed("debug"), "debug");
+    assert_eq!(parsed("off"), "off");
+    assert_eq!(parsed("tidemark_server=trace"), "tidemark_server=trace,info");
+    assert_eq!(parsed("warn, tidemark_server=trace"), "tidemark_server=trace,warn");
     // An unknown crate, and an unknown level.
-    assert_eq!(of("server=trace"), "server=trace,info");
-    assert_eq!(of("tidemark_server=tarce"), "info");
+    assert_eq!(parsed("server=trace"), "server=trace,info");
+    assert_eq!(parsed("tidemark_server=tarce"), "info");
 }
 
 #[test]
 fn what_changes_nothing_is_known() {
     for wanted in ["", "OFF", "warn, tidemark_server::shard=trace", "tidemark_server", "tidemark=5"] {
-        assert_eq!(idle(wanted), [""; 0], "{wanted}");
+        assert_eq!(ineffective_directives(wanted), [""; 0], "{wanted}");
     }
     let mistyped = ["debgu", "tidemark_server=tarce", "server=trace", "6"];
-    assert_eq!(idle(&format!("info,{}", mistyped.join(", "))), mistyped);
+    assert_eq!(ineffective_directives(&format!("info,{}", mistyped.join(", "))), mistyped);
 }
 
 #[test]
@@ -30,10 +30,10 @@ fn a_logger_has_the_level_of_the_longest_name_that_it_begins_with() {
     let before = levels("tidemark_server=warn");
     assert_eq!(["", shard].map(|name| level(&before, name)), [LogLevel::Info, LogLevel::Warn]);
     let more = changed(&before, &[(shard, Some(LogLevel::Trace)), ("", Some(LogLevel::Fatal))]);
-    let told = ["", "tidemark_server::metadata", "tidemark_server::shard::open"];
-    assert_eq!(told.map(|name| level(&more, name)), [LogLevel::Fatal, LogLevel::Warn, LogLevel::Trace]);
+    let loggers = ["", "tidemark_server::metadata", "tidemark_server::shard::open"];
+    assert_eq!(loggers.map(|name| level(&more, name)), [LogLevel::Fatal, LogLevel::Warn, LogLevel::Trace]);
     let less = changed(&more, &[(shard, None), ("tidemark_server", None), ("", None)]);
-    assert_eq!(told.map(|name| level(&less, name)), [LogLevel::Fatal; 3], "the root always has one");
+    assert_eq!(loggers.map(|name| level(&less, name)), [LogLevel::Fatal; 3], "the root always has one");
     assert_eq!(less.to_string(), "off");
 }
 

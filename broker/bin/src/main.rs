@@ -17,13 +17,7 @@ mod settings;
 mod signals;
 
 use arguments::{Arguments, Command};
-use commands::consume;
-use commands::format;
-use commands::local;
-use commands::local_node;
-use commands::produce;
-use commands::status;
-use commands::topics;
+use commands::{consume, format, local, local_node, produce, status, topics};
 use exit::Exit;
 use logging::Logging;
 use model::config::BrokerSettings;
@@ -36,24 +30,26 @@ use std::sync::Arc;
 use tracing::{Level, enabled, error, info, warn};
 
 fn main() -> ExitCode {
-    end_on_panic();
+    abort_on_panic();
     let arguments = match Arguments::read() {
         Ok(arguments) => arguments,
         Err(code) => return code,
     };
-    let wanted = std::env::var("TIDEMARK_LOG").unwrap_or_default();
-    let logging = Logging::start(&wanted);
-    let idle = logging::idle(&wanted).join(", ");
+    let log_filter = std::env::var("TIDEMARK_LOG").unwrap_or_default();
+    let logging = Logging::start(&log_filter);
+    let ineffective = logging::ineffective_directives(&log_filter).join(", ");
     // Under `tidemark local`, the parent process has already warned.
-    if !idle.is_empty() && !arguments.supervised {
-        warn!("TIDEMARK_LOG has no effect with {idle}: levels are off, error, warn, info, debug and trace");
+    if !ineffective.is_empty() && !arguments.supervised {
+        warn!(
+            "TIDEMARK_LOG has no effect with {ineffective}: levels are off, error, warn, info, debug and trace"
+        );
     }
     match run(&arguments, logging) {
         Ok(()) => ExitCode::SUCCESS,
         Err(exit) => {
             match &exit {
                 // `tidemark status` has already printed the problem.
-                Exit::Unwell => {}
+                Exit::Unhealthy => {}
                 // A client command prints a plain message instead of a log line.
                 Exit::Client(why) => eprintln_escaped!("tidemark: {why}"),
                 exit if enabled!(Level::ERROR) => error!("{exit}"),
@@ -67,7 +63,7 @@ fn main() -> ExitCode {
 
 /// Aborts the process after a panic is reported, in every build profile, because the panic may have left
 /// shared state inconsistent.
-fn end_on_panic() {
+fn abort_on_panic() {
     let report = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
         report(panic);
@@ -81,12 +77,12 @@ fn run(arguments: &Arguments, logging: Logging) -> Result<(), Exit> {
     }
     match &arguments.command {
         None => broker(settings::read(arguments)?, arguments.supervised, logging),
-        Some(Command::Format(how)) => format::format(arguments, how),
-        Some(Command::Local(how)) => local::run(arguments, how),
-        Some(Command::Produce(how)) => produce::run(arguments, how),
-        Some(Command::Consume(how)) => consume::run(arguments, how),
-        Some(Command::Status(how)) => status::run(arguments, how),
-        Some(Command::Topics(how)) => topics::run(arguments, how),
+        Some(Command::Format(options)) => format::format(arguments, options),
+        Some(Command::Local(options)) => local::run(arguments, options),
+        Some(Command::Produce(options)) => produce::run(arguments, options),
+        Some(Command::Consume(options)) => consume::run(arguments, options),
+        Some(Command::Status(options)) => status::run(arguments, options),
+        Some(Command::Topics(options)) => topics::run(arguments, options),
         Some(Command::RandomUuid) => {
             println!("{}", format::random_uuid());
             Ok(())
@@ -97,11 +93,11 @@ fn run(arguments: &Arguments, logging: Logging) -> Result<(), Exit> {
 fn broker(loaded: settings::Loaded, supervised: bool, logging: Logging) -> Result<(), Exit> {
     // Skip this under `tidemark local`, where the parent process supplies the settings of all nodes.
     if !supervised {
-        info!("{}", loaded.beginning());
+        info!("{}", loaded.startup_message());
     }
     let settings = loaded.settings;
     let data_dir = settings.log_dirs[0].clone();
-    local::keep_out(&data_dir)?;
+    local::reject_cluster_dir(&data_dir)?;
     let serve = |rt: TokioRuntime| serve(rt.with_loggers(Arc::new(logging)), settings, supervised);
     let served = Threads::default().run(&data_dir, serve);
     served.map_err(|error| Exit::Directory { path: data_dir, why: error.to_string() })?
@@ -109,7 +105,7 @@ fn broker(loaded: settings::Loaded, supervised: bool, logging: Logging) -> Resul
 
 async fn serve(rt: TokioRuntime, settings: BrokerSettings, supervised: bool) -> Result<(), Exit> {
     let data_dir = settings.log_dirs[0].clone();
-    let mut signals = if supervised { Signals::and_input() } else { Signals::listen() };
+    let mut signals = if supervised { Signals::listen_with_stdin() } else { Signals::listen() };
     let broker = tokio::select! { biased;
         () = signals.next() => {
             warn!("stopped before the start was done: the next one recovers");
@@ -117,8 +113,8 @@ async fn serve(rt: TokioRuntime, settings: BrokerSettings, supervised: bool) -> 
         }
         started = Broker::start(rt, settings, descriptors_max()) => started.map_err(|error| Exit::start(&error, &data_dir))?,
     };
-    let stores = std::path::absolute(&data_dir).unwrap_or(data_dir);
-    info!("listening on {}, storing in {}", broker.addr(), stores.display());
+    let absolute_dir = std::path::absolute(&data_dir).unwrap_or(data_dir);
+    info!("listening on {}, storing in {}", broker.addr(), absolute_dir.display());
     if supervised {
         println!("{}", local_node::READY);
     }
@@ -126,7 +122,7 @@ async fn serve(rt: TokioRuntime, settings: BrokerSettings, supervised: bool) -> 
         stopped = broker.stopped() => stopped,
         () = signals.next() => tokio::select! { biased;
             stopped = broker.stop() => stopped,
-            () = signals.next() => return Err(Exit::Impatient),
+            () = signals.next() => return Err(Exit::ShutdownInterrupted),
         },
     };
     match stopped {
@@ -138,6 +134,6 @@ async fn serve(rt: TokioRuntime, settings: BrokerSettings, supervised: bool) -> 
             warn!("stopped; the clean-shutdown file could not be written, so the next start recovers");
             Ok(())
         }
-        Stopped::Fenced(why) => Err(Exit::Fenced(why)),
+        Stopped::Fenced(why) => Err(Exit::Fatal(why)),
     }
 }

@@ -14,7 +14,7 @@ use crate::exit::Exit;
 use environment::{DEFAULT_CLUSTER_ID, Environment};
 use model::ClusterId;
 use model::config::BrokerSettings;
-pub use notices::meant;
+pub use notices::closest_name;
 use providers::References;
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -43,7 +43,7 @@ pub fn read(arguments: &Arguments) -> Result<Loaded, Exit> {
 }
 
 /// Reads the settings of a node of `tidemark local` from a file, if there is one, and from `set`.
-pub fn of(file: Option<&Path>, set: Vec<(String, String)>) -> Result<BrokerSettings, Exit> {
+pub fn for_local_node(file: Option<&Path>, set: Vec<(String, String)>) -> Result<BrokerSettings, Exit> {
     Ok(load(file, false, &set, &std::env::vars_os().collect())?.logged().settings)
 }
 
@@ -61,12 +61,12 @@ fn load(
         warnings.extend(mapped.warnings);
     }
     let mut given: BTreeMap<String, String> = given.into_iter().chain(set.iter().cloned()).collect();
-    let refused = |errors: Vec<String>| Exit::Usage(errors.join("; "));
-    let references = providers::resolve(&mut given, environment).map_err(refused)?;
+    let invalid = |errors: Vec<String>| Exit::Usage(errors.join("; "));
+    let references = providers::resolve(&mut given, environment).map_err(invalid)?;
     let (mut settings, notices) = BrokerSettings::from_map(given)
-        .map_err(|errors| refused(errors.into_iter().map(|error| references.redact(error)).collect()))?;
+        .map_err(|errors| invalid(errors.into_iter().map(|error| references.redact(error)).collect()))?;
     warnings.extend(notices::grouped(&notices));
-    for check in [notices::superseded, notices::of_other_role, notices::literal] {
+    for check in [notices::superseded, notices::for_other_role, notices::literal] {
         warnings.extend(check(&settings));
     }
     check_directory(&settings, &references)?;
@@ -113,7 +113,7 @@ impl Loaded {
     }
 
     /// The first line of the log: the version and the settings, with references as they were written.
-    pub fn beginning(&self) -> String {
+    pub fn startup_message(&self) -> String {
         let shown = |(name, text): (&Arc<str>, &Arc<str>)| {
             format!("{name}={}", self.references.written(name).unwrap_or(text))
         };

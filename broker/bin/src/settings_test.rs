@@ -52,25 +52,25 @@ fn a_misspelt_name_is_told_with_the_one_that_was_meant() {
         ("acks", None),
         ("", None),
     ] {
-        assert_eq!(meant(Scope::Broker, misspelt), name, "{misspelt}");
+        assert_eq!(closest_name(Scope::Broker, misspelt), name, "{misspelt}");
     }
-    assert_eq!(meant(Scope::Topic, "retention.m"), Some("retention.ms"));
-    assert_eq!(meant(Scope::Broker, &"listeners".repeat(100_000)), None);
+    assert_eq!(closest_name(Scope::Topic, "retention.m"), Some("retention.ms"));
+    assert_eq!(closest_name(Scope::Broker, &"listeners".repeat(100_000)), None);
 }
 
 #[test]
 fn a_start_tells_its_version_and_what_was_set() {
-    let told = |set: &[(&str, &str)]| loaded("", false, &[], set).unwrap().beginning();
+    let message = |set: &[(&str, &str)]| loaded("", false, &[], set).unwrap().startup_message();
     let version = env!("CARGO_PKG_VERSION");
-    assert_eq!(told(&[]), format!("tidemark {version} starts with default settings"));
+    assert_eq!(message(&[]), format!("tidemark {version} starts with default settings"));
     let set = [("num.partitions", "4"), ("log.dirs", "data")];
-    assert_eq!(told(&set), format!("tidemark {version} starts with log.dirs=data, num.partitions=4"));
+    assert_eq!(message(&set), format!("tidemark {version} starts with log.dirs=data, num.partitions=4"));
 }
 
 #[test]
 fn several_disks_are_refused_with_what_to_do() {
     let several = vec![("log.dirs".to_owned(), "one,two".to_owned())];
-    match of(None, several) {
+    match for_local_node(None, several) {
         Err(Exit::Usage(why)) => assert!(why.contains("one volume"), "{why}"),
         other => panic!("{other:?}"),
     }
@@ -103,7 +103,7 @@ fn no_message_shows_a_value_that_a_provider_supplied() {
     let message = |name: &str| {
         let text = format!("{ENV_PROVIDER}{name}=${{env:SECRET}}");
         match loaded(&text, false, &[("SECRET", "hunter2")], &[]) {
-            Ok(loaded) => format!("{} {:?}", loaded.beginning(), loaded.warnings),
+            Ok(loaded) => format!("{} {:?}", loaded.startup_message(), loaded.warnings),
             Err(error) => error,
         }
     };

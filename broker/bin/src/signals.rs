@@ -23,13 +23,13 @@ impl Signals {
 
     /// Listens for signals and on standard input. Each byte is a shutdown request, and so is end of input or
     /// a read error.
-    pub fn and_input() -> Signals {
-        let (asking, supervisor) = mpsc::channel(1);
+    pub fn listen_with_stdin() -> Signals {
+        let (sender, supervisor) = mpsc::channel(1);
         std::thread::spawn(move || {
             let mut byte = [0];
             loop {
                 let more = matches!(std::io::stdin().read(&mut byte), Ok(1));
-                if asking.blocking_send(()).is_err() || !more {
+                if sender.blocking_send(()).is_err() || !more {
                     return;
                 }
             }

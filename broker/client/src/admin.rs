@@ -67,7 +67,7 @@ impl PartitionDescription {
     }
 
     /// Whether the partition has no leader or is under-replicated.
-    pub fn lacks_something(&self) -> bool {
+    pub fn is_offline_or_under_replicated(&self) -> bool {
         self.leader.is_none() || self.missing().next().is_some()
     }
 }
@@ -104,31 +104,31 @@ pub enum AdminError {
 impl<R: Runtime> Admin<R> {
     /// Connects to the first reachable bootstrap server.
     pub async fn connect(runtime: R, config: ClusterConfig) -> Result<Admin<R>, AdminError> {
-        let mut trouble = String::new();
+        let mut last_error = String::new();
         for endpoint in &config.bootstrap {
             let deadline = runtime.now() + config.setup_timeout;
             match Link::open(&runtime, endpoint, &config.client_id, deadline).await {
                 Ok(link) => return Ok(Admin { runtime, link, config }),
-                Err(why) => trouble = format!("{endpoint}: {why}"),
+                Err(why) => last_error = format!("{endpoint}: {why}"),
             }
         }
-        Err(AdminError::Unreachable(trouble))
+        Err(AdminError::Unreachable(last_error))
     }
 
     /// Describes all topics, sorted by name.
     pub async fn topics(&mut self) -> Result<Vec<TopicDescription>, AdminError> {
-        self.described(None, false).await
+        self.describe_topics(None, false).await
     }
 
     /// Describes one topic.
     pub async fn topic(&mut self, name: &str) -> Result<TopicDescription, AdminError> {
-        self.topic_by(name, false).await
+        self.describe_topic(name, false).await
     }
 
-    async fn topic_by(&mut self, name: &str, create: bool) -> Result<TopicDescription, AdminError> {
-        let wanted = vec![MetadataRequestTopic { topic_id: Uuid::ZERO, name: Some(name.to_string()) }];
-        let topics = self.described(Some(wanted), create).await?;
-        topics.into_iter().next().ok_or(AdminError::refused(ErrorCode::UnknownTopicOrPartition))
+    async fn describe_topic(&mut self, name: &str, create: bool) -> Result<TopicDescription, AdminError> {
+        let requested = vec![MetadataRequestTopic { topic_id: Uuid::ZERO, name: Some(name.to_string()) }];
+        let topics = self.describe_topics(Some(requested), create).await?;
+        topics.into_iter().next().ok_or(AdminError::rejected(ErrorCode::UnknownTopicOrPartition))
     }
 
     /// Like [`Admin::topic`], but allows auto-creation and waits up to `within` for a partition to get a
@@ -140,34 +140,34 @@ impl<R: Runtime> Admin<R> {
     ) -> Result<TopicDescription, AdminError> {
         let deadline = self.runtime.now() + within;
         loop {
-            let told = self.topic_by(name, true).await;
+            let result = self.describe_topic(name, true).await;
             let next = self.runtime.now() + self.config.backoff.first;
-            match told {
+            match result {
                 Ok(topic) if topic.partitions.iter().any(|partition| partition.leader.is_some()) => {
                     return Ok(topic);
                 }
                 Ok(_) => {}
                 Err(AdminError::Refused { code, .. }) if code.is_retriable() && next < deadline => {}
-                told => return told,
+                result => return result,
             }
             if next >= deadline {
-                return self.topic_by(name, false).await;
+                return self.describe_topic(name, false).await;
             }
             self.runtime.sleep_until(next).await;
         }
     }
 
-    async fn described(
+    async fn describe_topics(
         &mut self,
         topics: Option<Vec<MetadataRequestTopic>>,
         create: bool,
     ) -> Result<Vec<TopicDescription>, AdminError> {
         let request =
             MetadataRequest { topics, allow_auto_topic_creation: create, ..MetadataRequest::default() };
-        let answer = self.call(&request).await?;
-        check(answer.error_code, None)?;
+        let response = self.call(&request).await?;
+        check(response.error_code, None)?;
         let topics: Result<Vec<TopicDescription>, AdminError> =
-            answer.topics.into_iter().filter(|topic| topic.name.is_some()).map(description).collect();
+            response.topics.into_iter().filter(|topic| topic.name.is_some()).map(description).collect();
         let mut topics = topics?;
         topics.sort_by(|a, b| a.name.cmp(&b.name));
         Ok(topics)
@@ -183,7 +183,7 @@ impl<R: Runtime> Admin<R> {
     /// The value of one config that applies to a topic, whether the topic or the broker sets it.
     pub async fn topic_config(&mut self, name: &str, config: &str) -> Result<Option<String>, AdminError> {
         let configs = self.describe_topic_configs(name).await?;
-        Ok(configs.into_iter().find(|described| described.name == config).and_then(|found| found.value))
+        Ok(configs.into_iter().find(|entry| entry.name == config).and_then(|found| found.value))
     }
 
     async fn describe_topic_configs(
@@ -196,10 +196,10 @@ impl<R: Runtime> Admin<R> {
             configuration_keys: None,
         };
         let request = DescribeConfigsRequest { resources: vec![resource], ..Default::default() };
-        let answer = self.call(&request).await?;
-        let Some(told) = answer.results.into_iter().next() else { return Ok(Vec::new()) };
-        check(told.error_code, told.error_message)?;
-        Ok(told.configs)
+        let response = self.call(&request).await?;
+        let Some(result) = response.results.into_iter().next() else { return Ok(Vec::new()) };
+        check(result.error_code, result.error_message)?;
+        Ok(result.configs)
     }
 
     /// Creates a topic and returns once it exists.
@@ -216,15 +216,15 @@ impl<R: Runtime> Admin<R> {
         };
         let timeout_ms = self.timeout_ms();
         let request = CreateTopicsRequest { topics: vec![topic], timeout_ms, validate_only: false };
-        let mut tries = self.tries();
+        let mut retries = self.retries();
         loop {
-            let answer = self.call(&request).await?;
-            let told = answer.topics.into_iter().next();
-            let told = told.ok_or(AdminError::refused(ErrorCode::UnknownServerError))?;
-            match ErrorCode::from_code(told.error_code) {
-                ErrorCode::NotController if tries.again(&self.runtime).await => {}
-                ErrorCode::TopicAlreadyExists if tries.made > 0 => return Ok(()),
-                _ => return check(told.error_code, told.error_message),
+            let response = self.call(&request).await?;
+            let result = response.topics.into_iter().next();
+            let result = result.ok_or(AdminError::rejected(ErrorCode::UnknownServerError))?;
+            match ErrorCode::from_code(result.error_code) {
+                ErrorCode::NotController if retries.wait_for_next(&self.runtime).await => {}
+                ErrorCode::TopicAlreadyExists if retries.count > 0 => return Ok(()),
+                _ => return check(result.error_code, result.error_message),
             }
         }
     }
@@ -242,16 +242,16 @@ impl<R: Runtime> Admin<R> {
             topic_names: vec![name.to_string()],
             timeout_ms: request.timeout_ms,
         };
-        let mut tries = self.tries();
+        let mut retries = self.retries();
         loop {
             let old = self.link.version::<DeleteTopicsRequest>(i16::MAX).is_some_and(|version| version < 6);
-            let answer = self.call(if old { &by_name } else { &request }).await?;
-            let told = answer.responses.into_iter().next();
-            let told = told.ok_or(AdminError::refused(ErrorCode::UnknownServerError))?;
-            match ErrorCode::from_code(told.error_code) {
-                ErrorCode::NotController if tries.again(&self.runtime).await => {}
-                ErrorCode::UnknownTopicOrPartition if tries.made > 0 => return Ok(()),
-                _ => return check(told.error_code, told.error_message),
+            let response = self.call(if old { &by_name } else { &request }).await?;
+            let result = response.responses.into_iter().next();
+            let result = result.ok_or(AdminError::rejected(ErrorCode::UnknownServerError))?;
+            match ErrorCode::from_code(result.error_code) {
+                ErrorCode::NotController if retries.wait_for_next(&self.runtime).await => {}
+                ErrorCode::UnknownTopicOrPartition if retries.count > 0 => return Ok(()),
+                _ => return check(result.error_code, result.error_message),
             }
         }
     }
@@ -263,37 +263,37 @@ impl<R: Runtime> Admin<R> {
     }
 
     /// Opens another connection to the cluster, with `timeout` as its request timeout.
-    pub(crate) async fn another(&self, patience: Duration) -> Result<Admin<R>, AdminError> {
-        let config = ClusterConfig { request_timeout: patience, ..self.config.clone() };
+    pub(crate) async fn connect_with_timeout(&self, timeout: Duration) -> Result<Admin<R>, AdminError> {
+        let config = ClusterConfig { request_timeout: timeout, ..self.config.clone() };
         Admin::connect(self.runtime.clone(), config).await
     }
 
     pub(crate) async fn call<Q: Request>(&mut self, request: &Q) -> Result<Q::Response, AdminError> {
-        let answer = self.link.call(&self.runtime, request, self.config.request_timeout).await;
-        answer.unwrap_or(Err(CallError::Unspoken)).map_err(AdminError::Failed)
+        let response = self.link.call(&self.runtime, request, self.config.request_timeout).await;
+        response.unwrap_or(Err(CallError::Unspoken)).map_err(AdminError::Failed)
     }
 
     fn timeout_ms(&self) -> i32 {
         i32::try_from(self.config.request_timeout.as_millis()).unwrap_or(i32::MAX)
     }
 
-    fn tries(&self) -> Tries {
+    fn retries(&self) -> Retries {
         let pause = self.config.backoff.most;
-        Tries { made: 0, pause, deadline: self.runtime.now() + self.config.request_timeout }
+        Retries { count: 0, pause, deadline: self.runtime.now() + self.config.request_timeout }
     }
 }
 
 /// The number of retries so far, and the deadline for further ones.
-struct Tries {
-    made: u32,
+struct Retries {
+    count: u32,
     pause: Duration,
     deadline: Instant,
 }
 
-impl Tries {
+impl Retries {
     /// Waits before the next retry. Returns false if the retry would start after the deadline.
-    async fn again(&mut self, runtime: &impl Runtime) -> bool {
-        self.made += 1;
+    async fn wait_for_next(&mut self, runtime: &impl Runtime) -> bool {
+        self.count += 1;
         let next = runtime.now() + self.pause;
         if next < self.deadline {
             runtime.sleep_until(next).await;
@@ -302,12 +302,12 @@ impl Tries {
     }
 }
 
-fn description(told: MetadataResponseTopic) -> Result<TopicDescription, AdminError> {
+fn description(topic: MetadataResponseTopic) -> Result<TopicDescription, AdminError> {
     // A topic with leaderless partitions is still described.
-    if ErrorCode::from_code(told.error_code) != ErrorCode::LeaderNotAvailable {
-        check(told.error_code, None)?;
+    if ErrorCode::from_code(topic.error_code) != ErrorCode::LeaderNotAvailable {
+        check(topic.error_code, None)?;
     }
-    let partitions = told.partitions.into_iter().map(|partition| PartitionDescription {
+    let partitions = topic.partitions.into_iter().map(|partition| PartitionDescription {
         index: partition.partition_index,
         leader: (partition.leader_id >= 0).then_some(partition.leader_id),
         leader_epoch: partition.leader_epoch,
@@ -317,17 +317,17 @@ fn description(told: MetadataResponseTopic) -> Result<TopicDescription, AdminErr
     let mut partitions: Vec<PartitionDescription> = partitions.collect();
     partitions.sort_by_key(|partition| partition.index);
     Ok(TopicDescription {
-        name: told.name.unwrap_or_default(),
-        id: TopicId(told.topic_id),
-        internal: told.is_internal,
+        name: topic.name.unwrap_or_default(),
+        id: TopicId(topic.topic_id),
+        internal: topic.is_internal,
         partitions,
     })
 }
 
-fn check(code: i16, words: Option<String>) -> Result<(), AdminError> {
+fn check(code: i16, message: Option<String>) -> Result<(), AdminError> {
     match ErrorCode::from_code(code) {
         ErrorCode::None => Ok(()),
-        code => Err(AdminError::Refused { code, words }),
+        code => Err(AdminError::Refused { code, words: message }),
     }
 }
 
@@ -342,7 +342,7 @@ impl AdminError {
         matches!(self, AdminError::Refused { code: ErrorCode::TopicAlreadyExists, .. })
     }
 
-    fn refused(code: ErrorCode) -> AdminError {
+    fn rejected(code: ErrorCode) -> AdminError {
         AdminError::Refused { code, words: None }
     }
 }
@@ -350,7 +350,7 @@ impl AdminError {
 impl fmt::Display for AdminError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            AdminError::Unreachable(trouble) => f.write_str(trouble),
+            AdminError::Unreachable(last_error) => f.write_str(last_error),
             AdminError::Refused { code, words: Some(words) } => write!(f, "{words} ({code:?})"),
             AdminError::Refused { code, words: None } => write!(f, "{} ({code:?})", code.description()),
             AdminError::Failed(why) => why.fmt(f),

@@ -6,7 +6,7 @@
 use model::time::Duration;
 
 /// The maximum jitter in either direction, in thousandths of the delay.
-const SPREAD_PERMILLE: u64 = 200;
+const JITTER_PERMILLE: u64 = 200;
 
 /// The delays between retries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -19,11 +19,11 @@ pub struct Backoff {
 
 impl Backoff {
     /// Returns the delay after `failures` consecutive failures (1 or more). `random` selects the jitter.
-    pub fn after(&self, failures: u32, draw: u64) -> Duration {
+    pub fn after(&self, failures: u32, random: u64) -> Duration {
         let doublings = failures.saturating_sub(1).min(20);
         let wait = self.first.saturating_mul(1 << doublings).min(self.most);
         let nanos = u64::try_from(wait.as_nanos()).unwrap_or(u64::MAX / 2).min(u64::MAX / 2_000);
-        let permille = 1_000 - SPREAD_PERMILLE + draw % (2 * SPREAD_PERMILLE + 1);
+        let permille = 1_000 - JITTER_PERMILLE + random % (2 * JITTER_PERMILLE + 1);
         Duration::from_nanos(nanos * permille / 1_000)
     }
 }

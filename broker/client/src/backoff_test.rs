@@ -5,7 +5,7 @@ use super::*;
 const BACKOFF: Backoff = Backoff { first: Duration::from_millis(100), most: Duration::from_millis(1_000) };
 
 fn bounds_ms(failures: u32) -> (u128, u128) {
-    let waits: Vec<u128> = (0..=400).map(|draw| BACKOFF.after(failures, draw).as_millis()).collect();
+    let waits: Vec<u128> = (0..=400).map(|random| BACKOFF.after(failures, random).as_millis()).collect();
     (*waits.iter().min().unwrap(), *waits.iter().max().unwrap())
 }
 

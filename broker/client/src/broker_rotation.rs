@@ -9,22 +9,22 @@ use std::collections::BTreeSet;
 
 /// The brokers that have been tried in the current rotation.
 #[derive(Debug, Default)]
-pub struct Round(BTreeSet<Peer>);
+pub struct BrokerRotation(BTreeSet<Peer>);
 
-impl Round {
+impl BrokerRotation {
     /// Whether `peer` has been tried in this rotation.
-    pub(crate) fn has(&self, peer: &Peer) -> bool {
+    pub(crate) fn was_tried(&self, peer: &Peer) -> bool {
         self.0.contains(peer)
     }
 
     /// Marks a broker as tried, under all of its aliases.
-    pub(crate) fn asked(&mut self, names: impl IntoIterator<Item = Peer>) {
-        self.0.extend(names);
+    pub(crate) fn mark_tried(&mut self, aliases: impl IntoIterator<Item = Peer>) {
+        self.0.extend(aliases);
     }
 
     /// Starts a new rotation once every broker that may be reachable has been tried.
-    pub(crate) fn go_on(&mut self, mut hopeful: impl Iterator<Item = Peer>) {
-        if hopeful.all(|peer| self.has(&peer)) {
+    pub(crate) fn restart_if_exhausted(&mut self, mut candidates: impl Iterator<Item = Peer>) {
+        if candidates.all(|peer| self.was_tried(&peer)) {
             self.0.clear();
         }
     }

@@ -14,7 +14,7 @@
 //! would be delayed too, and the old request must not overtake a retry that was sent elsewhere.
 
 use crate::backoff::Backoff;
-use crate::broker_rotation::Round;
+use crate::broker_rotation::BrokerRotation;
 use crate::endpoint::Endpoint;
 use crate::error::{CallError, Ending};
 use crate::link::{Link, LinkError};
@@ -29,7 +29,7 @@ use tokio::sync::mpsc;
 /// Maximum number of unhandled events. Tasks that produce events wait while the queue is full.
 const EVENTS_MAX: usize = 256;
 /// If a connection takes this long to open, the client also tries another broker.
-const OPENING_PATIENCE: Duration = Duration::from_millis(300);
+const SLOW_CONNECT_THRESHOLD: Duration = Duration::from_millis(300);
 
 /// Connection and metadata settings common to all clients.
 #[derive(Clone, Debug)]
@@ -66,8 +66,8 @@ impl ClusterConfig {
     }
 
     fn freshness(&self) -> Freshness {
-        let patience = Duration::from_millis(300).min(self.request_timeout);
-        Freshness { age_max: self.metadata_age_max, patience, backoff: self.backoff }
+        let retry_timeout = Duration::from_millis(300).min(self.request_timeout);
+        Freshness { age_max: self.metadata_age_max, patience: retry_timeout, backoff: self.backoff }
     }
 }
 
@@ -81,29 +81,29 @@ pub enum Peer {
 }
 
 /// An opaque event to pass to [`Cluster::handle`].
-pub struct Event<R: Runtime, T>(Happened<R, T>);
+pub struct Event<R: Runtime, T>(EventKind<R, T>);
 
-enum Happened<R: Runtime, T> {
-    Opened { peer: Peer, opening: u64, result: Result<Link<R>, LinkError> },
-    Told { peer: Peer, opening: u64, result: Result<MetadataResponse, CallError> },
-    Answered { peer: Peer, opening: u64, broken: bool, answer: T },
+enum EventKind<R: Runtime, T> {
+    Opened { peer: Peer, connection_id: u64, result: Result<Link<R>, LinkError> },
+    Metadata { peer: Peer, connection_id: u64, result: Result<MetadataResponse, CallError> },
+    Response { peer: Peer, connection_id: u64, broken: bool, response: T },
 }
 
 /// The state of the connection to one broker.
-enum Line<R: Runtime> {
+enum ConnectionState<R: Runtime> {
     /// Disconnected after `failures` consecutive failures, with no reconnect before `until`.
     Down {
         until: Instant,
         failures: u32,
     },
     Opening {
-        opening: u64,
+        connection_id: u64,
         since: Instant,
         endpoint: Endpoint,
         failures: u32,
     },
     Open {
-        opening: u64,
+        connection_id: u64,
         endpoint: Endpoint,
         link: Link<R>,
     },
@@ -114,11 +114,11 @@ pub struct Cluster<R: Runtime, T> {
     runtime: R,
     config: ClusterConfig,
     metadata: Metadata,
-    lines: BTreeMap<Peer, Line<R>>,
+    connections: BTreeMap<Peer, ConnectionState<R>>,
     /// The next connection ID. IDs distinguish successive connections to the same broker.
-    next_opening: u64,
+    next_connection_id: u64,
     /// The brokers to skip for Metadata requests: already tried since the last response, or unresponsive.
-    asked: BTreeSet<Peer>,
+    tried: BTreeSet<Peer>,
     /// The most recent connection failure, for error messages.
     trouble: Option<(Endpoint, LinkError)>,
     sender: mpsc::Sender<Event<R, T>>,
@@ -134,9 +134,9 @@ impl<R: Runtime, T: Send + 'static> Cluster<R, T> {
             metadata: Metadata::new(config.freshness()),
             runtime,
             config,
-            lines: BTreeMap::new(),
-            next_opening: 0,
-            asked: BTreeSet::new(),
+            connections: BTreeMap::new(),
+            next_connection_id: 0,
+            tried: BTreeSet::new(),
             trouble: None,
             sender,
             events,
@@ -159,7 +159,7 @@ impl<R: Runtime, T: Send + 'static> Cluster<R, T> {
     }
 
     /// Describes the most recent connection failure, for the caller's timeout error.
-    pub fn trouble(&self) -> Option<String> {
+    pub fn last_connection_error(&self) -> Option<String> {
         self.trouble.as_ref().map(|(endpoint, why)| format!("{endpoint}: {why}"))
     }
 
@@ -172,60 +172,60 @@ impl<R: Runtime, T: Send + 'static> Cluster<R, T> {
     pub fn handle(&mut self, event: Event<R, T>) -> Option<T> {
         let now = self.runtime.now();
         match event.0 {
-            Happened::Opened { peer, opening, result } => {
-                self.opened(peer, opening, result, now);
+            EventKind::Opened { peer, connection_id, result } => {
+                self.opened(peer, connection_id, result, now);
                 None
             }
-            Happened::Told { peer, opening, result } => {
+            EventKind::Metadata { peer, connection_id, result } => {
                 match result {
-                    Ok(answer) => {
-                        self.asked.clear();
-                        self.metadata.learn(&answer, now, self.runtime.draw());
-                        self.forget_moved();
+                    Ok(response) => {
+                        self.tried.clear();
+                        self.metadata.update(&response, now, self.runtime.draw());
+                        self.drop_stale_connections();
                     }
                     Err(_) => {
                         self.metadata.failed(now, self.runtime.draw());
-                        self.close(peer, opening, now);
+                        self.close(peer, connection_id, now);
                     }
                 }
                 None
             }
-            Happened::Answered { peer, opening, broken, answer } => {
+            EventKind::Response { peer, connection_id, broken, response } => {
                 if broken {
-                    self.close(peer, opening, now);
+                    self.close(peer, connection_id, now);
                 }
-                Some(answer)
+                Some(response)
             }
         }
     }
 
     /// Sends a Metadata request if one is due. Call it after every event and when [`Cluster::wake`] has
     /// passed.
-    pub fn turn(&mut self) {
+    pub fn refresh_metadata(&mut self) {
         let now = self.runtime.now();
         if self.metadata.due() > now {
             return;
         }
-        if self.peers().all(|peer| self.asked.contains(&peer)) {
-            self.asked.clear();
+        if self.peers().all(|peer| self.tried.contains(&peer)) {
+            self.tried.clear();
         }
-        let asked = self.asked.clone();
-        let Some(peer) = self.ready_among(|peer| !asked.contains(peer)) else { return };
-        let question = self.metadata.question(self.config.create_topics);
-        let told = |peer, opening, result| Happened::Told { peer, opening, result };
-        match self.put(self.config.request_timeout, peer, i16::MAX, &question, told) {
+        let tried = self.tried.clone();
+        let Some(peer) = self.ready_among(|peer| !tried.contains(peer)) else { return };
+        let request = self.metadata.request(self.config.create_topics);
+        let make_event = |peer, connection_id, result| EventKind::Metadata { peer, connection_id, result };
+        match self.dispatch(self.config.request_timeout, peer, i16::MAX, &request, make_event) {
             Ok(()) => {
-                self.asked.insert(peer);
-                self.metadata.asked(now);
+                self.tried.insert(peer);
+                self.metadata.request_sent(now);
             }
             Err(_) => self.metadata.failed(now, self.runtime.draw()),
         }
     }
 
     /// Marks brokers as unresponsive and refreshes the metadata from other brokers.
-    pub fn suspect(&mut self, silent: impl IntoIterator<Item = i32>) {
-        for node in silent {
-            self.asked.extend(self.names(Peer::Node(node)));
+    pub fn suspect(&mut self, unresponsive: impl IntoIterator<Item = i32>) {
+        for node in unresponsive {
+            self.tried.extend(self.aliases(Peer::Node(node)));
         }
         self.metadata.stale();
     }
@@ -242,13 +242,13 @@ impl<R: Runtime, T: Send + 'static> Cluster<R, T> {
     /// The time at which a caller that waits for any connection should try again. A completed connection
     /// produces an event, but a slow connection or an expired backoff does not.
     pub fn retry_any_at(&self) -> Instant {
-        let next = self.lines.values().filter_map(|line| match line {
-            Line::Down { until, .. } => Some(*until),
-            Line::Opening { since, .. } => Some(*since + OPENING_PATIENCE),
-            Line::Open { .. } => None,
+        let next = self.connections.values().filter_map(|state| match state {
+            ConnectionState::Down { until, .. } => Some(*until),
+            ConnectionState::Opening { since, .. } => Some(*since + SLOW_CONNECT_THRESHOLD),
+            ConnectionState::Open { .. } => None,
         });
         let now = self.runtime.now();
-        next.filter(|at| *at > now).min().unwrap_or(now + OPENING_PATIENCE)
+        next.filter(|at| *at > now).min().unwrap_or(now + SLOW_CONNECT_THRESHOLD)
     }
 
     /// Whether a request can be sent to the broker now. If not, a connection is being opened, or a call after
@@ -259,93 +259,98 @@ impl<R: Runtime, T: Send + 'static> Cluster<R, T> {
 
     /// The time at which to call [`Cluster::ready`] again for a broker in backoff. No event signals it.
     pub fn retry_at(&self, node: i32) -> Option<Instant> {
-        match self.lines.get(&Peer::Node(node)) {
-            Some(Line::Down { until, .. }) => Some(*until),
+        match self.connections.get(&Peer::Node(node)) {
+            Some(ConnectionState::Down { until, .. }) => Some(*until),
             _ => None,
         }
     }
 
     /// Returns a connected broker that has not been tried in this rotation, and marks it as tried. If there
     /// is none, a connection to one is being opened.
-    pub fn ready_in(&mut self, round: &mut Round) -> Option<Peer> {
+    pub fn ready_in(&mut self, rotation: &mut BrokerRotation) -> Option<Peer> {
         let now = self.runtime.now();
-        let hopeful = |peer: &Peer| match self.lines.get(peer) {
-            None | Some(Line::Open { .. }) => true,
-            Some(Line::Opening { since, .. }) => *since + OPENING_PATIENCE > now,
-            Some(Line::Down { until, .. }) => *until <= now,
+        let may_be_reachable = |peer: &Peer| match self.connections.get(peer) {
+            None | Some(ConnectionState::Open { .. }) => true,
+            Some(ConnectionState::Opening { since, .. }) => *since + SLOW_CONNECT_THRESHOLD > now,
+            Some(ConnectionState::Down { until, .. }) => *until <= now,
         };
-        round.go_on(self.peers().filter(hopeful));
-        let peer = self.ready_among(|peer| !round.has(peer))?;
-        round.asked(self.names(peer));
+        rotation.restart_if_exhausted(self.peers().filter(may_be_reachable));
+        let peer = self.ready_among(|peer| !rotation.was_tried(peer))?;
+        rotation.mark_tried(self.aliases(peer));
         Some(peer)
     }
 
     /// Sends a request to a ready broker at the highest common version up to `newest`. The response,
     /// converted by `into_event`, arrives as an event. On error, nothing was sent and no event follows.
-    pub fn ask<Q: Request>(
+    pub fn send<Q: Request>(
         &mut self,
         peer: Peer,
         newest: i16,
-        question: &Q,
-        become_event: impl FnOnce(Result<Q::Response, CallError>) -> T + Send + 'static,
+        request: &Q,
+        into_event: impl FnOnce(Result<Q::Response, CallError>) -> T + Send + 'static,
     ) -> Result<(), CallError> {
-        self.ask_within(self.config.request_timeout, peer, newest, question, become_event)
+        self.send_with_timeout(self.config.request_timeout, peer, newest, request, into_event)
     }
 
     /// Like [`Cluster::send`], with an explicit timeout for requests that the broker may delay.
-    pub fn ask_within<Q: Request>(
+    pub fn send_with_timeout<Q: Request>(
         &mut self,
         timeout: Duration,
         peer: Peer,
         newest: i16,
-        question: &Q,
-        become_event: impl FnOnce(Result<Q::Response, CallError>) -> T + Send + 'static,
+        request: &Q,
+        into_event: impl FnOnce(Result<Q::Response, CallError>) -> T + Send + 'static,
     ) -> Result<(), CallError> {
-        self.put(timeout, peer, newest, question, |peer, opening, result| Happened::Answered {
+        self.dispatch(timeout, peer, newest, request, |peer, connection_id, result| EventKind::Response {
             peer,
-            opening,
+            connection_id,
             broken: result.is_err(),
-            answer: become_event(result),
+            response: into_event(result),
         })
     }
 
     /// Sends a request that has no response (a produce with acks=0) to a ready broker.
-    pub fn tell<Q: Request>(&mut self, peer: Peer, newest: i16, words: &Q) -> Result<(), CallError> {
-        let (_, link, version) = self.line::<Q>(peer, newest)?;
-        link.post_unanswered(version, words)
+    pub fn send_without_response<Q: Request>(
+        &mut self,
+        peer: Peer,
+        newest: i16,
+        request: &Q,
+    ) -> Result<(), CallError> {
+        let (_, link, version) = self.open_link::<Q>(peer, newest)?;
+        link.post_unanswered(version, request)
     }
 
     /// Closes the connection to a broker and abandons its in-flight requests.
-    pub fn hang_up(&mut self, node: i32) {
+    pub fn disconnect(&mut self, node: i32) {
         let peer = Peer::Node(node);
-        if matches!(self.lines.get(&peer), Some(Line::Open { .. })) {
-            self.lines.remove(&peer);
+        if matches!(self.connections.get(&peer), Some(ConnectionState::Open { .. })) {
+            self.connections.remove(&peer);
         }
     }
 
-    fn put<Q: Request>(
+    fn dispatch<Q: Request>(
         &mut self,
         timeout: Duration,
         peer: Peer,
         newest: i16,
-        question: &Q,
-        happened: impl FnOnce(Peer, u64, Result<Q::Response, CallError>) -> Happened<R, T> + Send + 'static,
+        request: &Q,
+        make_event: impl FnOnce(Peer, u64, Result<Q::Response, CallError>) -> EventKind<R, T> + Send + 'static,
     ) -> Result<(), CallError> {
-        let (opening, link, version) = self.line::<Q>(peer, newest)?;
-        let pending = link.post(version, question)?;
+        let (connection_id, link, version) = self.open_link::<Q>(peer, newest)?;
+        let pending = link.post(version, request)?;
         let deadline = self.runtime.now() + timeout;
         let sender = self.sender.clone();
         self.runtime.spawn_detached("client-answer", async move {
-            let result = pending.answer(deadline).await;
+            let result = pending.response(deadline).await;
             // The send fails only if the cluster was dropped.
-            let _ = sender.send(Event(happened(peer, opening, result))).await;
+            let _ = sender.send(Event(make_event(peer, connection_id, result))).await;
         });
         Ok(())
     }
 
     /// All [`Peer`] values with the same endpoint as `peer`. A bootstrap server usually appears in the
     /// metadata too.
-    fn names(&self, peer: Peer) -> Vec<Peer> {
+    fn aliases(&self, peer: Peer) -> Vec<Peer> {
         let nodes = self.metadata.nodes();
         let endpoint = match peer {
             Peer::Seed(at) => self.config.bootstrap.get(at),
@@ -365,47 +370,50 @@ impl<R: Runtime, T: Send + 'static> Cluster<R, T> {
     }
 
     /// Returns the open connection to `peer`, its ID and the request version to use.
-    fn line<Q: Request>(&mut self, peer: Peer, newest: i16) -> Result<(u64, &mut Link<R>, i16), CallError> {
-        match self.lines.get_mut(&peer) {
-            Some(Line::Open { opening, link, .. }) => {
+    fn open_link<Q: Request>(
+        &mut self,
+        peer: Peer,
+        newest: i16,
+    ) -> Result<(u64, &mut Link<R>, i16), CallError> {
+        match self.connections.get_mut(&peer) {
+            Some(ConnectionState::Open { connection_id, link, .. }) => {
                 let version = link.version::<Q>(newest).ok_or(CallError::Unspoken)?;
-                Ok((*opening, link, version))
+                Ok((*connection_id, link, version))
             }
             _ => Err(CallError::Closed(Ending::There)),
         }
     }
 
     /// Returns a connected peer that satisfies `eligible`. If there is none, starts connecting to one.
-    fn ready_among(&mut self, fits: impl Fn(&Peer) -> bool) -> Option<Peer> {
+    fn ready_among(&mut self, eligible: impl Fn(&Peer) -> bool) -> Option<Peer> {
         let now = self.runtime.now();
-        let open = |line: &Line<R>| matches!(line, Line::Open { link, .. } if link.is_open());
+        let open = |state: &ConnectionState<R>| matches!(state, ConnectionState::Open { link, .. } if link.is_open());
         let ready: Vec<Peer> = self
-            .lines
+            .connections
             .iter()
-            .filter(|(peer, line)| open(line) && fits(peer))
+            .filter(|(peer, state)| open(state) && eligible(peer))
             .map(|(peer, _)| *peer)
             .collect();
         if !ready.is_empty() {
-            return Some(ready[self.index(ready.len())]);
+            return Some(ready[self.random_index(ready.len())]);
         }
-        let hopeful =
-            |line: &Line<R>| matches!(line, Line::Opening { since, .. } if *since + OPENING_PATIENCE > now);
-        if self.lines.iter().any(|(peer, line)| hopeful(line) && fits(peer)) {
+        let may_be_reachable = |state: &ConnectionState<R>| matches!(state, ConnectionState::Opening { since, .. } if *since + SLOW_CONNECT_THRESHOLD > now);
+        if self.connections.iter().any(|(peer, state)| may_be_reachable(state) && eligible(peer)) {
             return None;
         }
-        let closed = |peer: &Peer| match self.lines.get(peer) {
+        let closed = |peer: &Peer| match self.connections.get(peer) {
             None => true,
-            Some(Line::Down { until, .. }) => *until <= now,
-            Some(Line::Open { link, .. }) => !link.is_open(),
-            Some(Line::Opening { .. }) => false,
+            Some(ConnectionState::Down { until, .. }) => *until <= now,
+            Some(ConnectionState::Open { link, .. }) => !link.is_open(),
+            Some(ConnectionState::Opening { .. }) => false,
         };
-        let mut closed: Vec<Peer> = self.peers().filter(|peer| closed(peer) && fits(peer)).collect();
+        let mut closed: Vec<Peer> = self.peers().filter(|peer| closed(peer) && eligible(peer)).collect();
         // Bootstrap servers are used only at startup and when no known broker is left to try.
         if closed.iter().any(|peer| matches!(peer, Peer::Node(_))) {
             closed.retain(|peer| matches!(peer, Peer::Node(_)));
         }
         if !closed.is_empty() {
-            let peer = closed[self.index(closed.len())];
+            let peer = closed[self.random_index(closed.len())];
             self.ready_peer(peer);
         }
         None
@@ -413,13 +421,13 @@ impl<R: Runtime, T: Send + 'static> Cluster<R, T> {
 
     fn ready_peer(&mut self, peer: Peer) -> bool {
         let now = self.runtime.now();
-        let failures = match self.lines.get(&peer) {
-            Some(Line::Open { link, .. }) if link.is_open() => return true,
+        let failures = match self.connections.get(&peer) {
+            Some(ConnectionState::Open { link, .. }) if link.is_open() => return true,
             // The broker closed an idle connection, which does not count as a failure.
-            Some(Line::Open { .. }) | None => 0,
-            Some(Line::Opening { .. }) => return false,
-            Some(Line::Down { until, .. }) if *until > now => return false,
-            Some(Line::Down { failures, .. }) => *failures,
+            Some(ConnectionState::Open { .. }) | None => 0,
+            Some(ConnectionState::Opening { .. }) => return false,
+            Some(ConnectionState::Down { until, .. }) if *until > now => return false,
+            Some(ConnectionState::Down { failures, .. }) => *failures,
         };
         let endpoint = match peer {
             Peer::Seed(at) => self.config.bootstrap.get(at).cloned(),
@@ -429,62 +437,70 @@ impl<R: Runtime, T: Send + 'static> Cluster<R, T> {
             self.metadata.stale();
             return false;
         };
-        let opening = self.next_opening;
-        self.next_opening += 1;
+        let connection_id = self.next_connection_id;
+        self.next_connection_id += 1;
         let (runtime, sender) = (self.runtime.clone(), self.sender.clone());
         let (client_id, to) = (self.config.client_id.clone(), endpoint.clone());
         let deadline = now + self.config.setup_timeout;
         self.runtime.spawn_detached("client-opening", async move {
             let result = Link::open(&runtime, &to, &client_id, deadline).await;
-            let _ = sender.send(Event(Happened::Opened { peer, opening, result })).await;
+            let _ = sender.send(Event(EventKind::Opened { peer, connection_id, result })).await;
         });
-        self.lines.insert(peer, Line::Opening { opening, since: now, endpoint, failures });
+        self.connections
+            .insert(peer, ConnectionState::Opening { connection_id, since: now, endpoint, failures });
         false
     }
 
-    fn opened(&mut self, peer: Peer, opening: u64, result: Result<Link<R>, LinkError>, now: Instant) {
-        let Some(Line::Opening { opening: awaited, endpoint, failures, .. }) = self.lines.get(&peer) else {
+    fn opened(&mut self, peer: Peer, connection_id: u64, result: Result<Link<R>, LinkError>, now: Instant) {
+        let Some(ConnectionState::Opening { connection_id: awaited, endpoint, failures, .. }) =
+            self.connections.get(&peer)
+        else {
             return;
         };
-        if *awaited != opening {
+        if *awaited != connection_id {
             return;
         }
         let (endpoint, failures) = (endpoint.clone(), *failures);
-        let line = match result {
-            Ok(link) => Line::Open { opening, endpoint, link },
+        let state = match result {
+            Ok(link) => ConnectionState::Open { connection_id, endpoint, link },
             Err(why) => {
                 self.trouble = Some((endpoint, why));
                 let failures = failures.saturating_add(1);
                 // An unreachable broker may have lost its leaderships.
                 self.metadata.stale();
-                Line::Down { until: now + self.config.backoff.after(failures, self.runtime.draw()), failures }
+                ConnectionState::Down {
+                    until: now + self.config.backoff.after(failures, self.runtime.draw()),
+                    failures,
+                }
             }
         };
-        self.lines.insert(peer, line);
+        self.connections.insert(peer, state);
     }
 
     /// Closes a connection, unless it has already been replaced.
     fn close(&mut self, peer: Peer, closed: u64, now: Instant) {
-        if matches!(self.lines.get(&peer), Some(Line::Open { opening, .. }) if *opening == closed) {
+        if matches!(self.connections.get(&peer), Some(ConnectionState::Open { connection_id, .. }) if *connection_id == closed)
+        {
             let until = now + self.config.backoff.after(1, self.runtime.draw());
-            self.lines.insert(peer, Line::Down { until, failures: 1 });
+            self.connections.insert(peer, ConnectionState::Down { until, failures: 1 });
             self.metadata.stale();
         }
     }
 
     /// Drops the connections to brokers that were removed or changed their endpoint.
-    fn forget_moved(&mut self) {
+    fn drop_stale_connections(&mut self) {
         let nodes = self.metadata.nodes();
-        self.lines.retain(|peer, line| match (peer, line) {
-            (Peer::Node(node), Line::Open { endpoint, .. } | Line::Opening { endpoint, .. }) => {
-                nodes.get(node) == Some(endpoint)
-            }
-            (Peer::Node(node), Line::Down { .. }) => nodes.contains_key(node),
+        self.connections.retain(|peer, state| match (peer, state) {
+            (
+                Peer::Node(node),
+                ConnectionState::Open { endpoint, .. } | ConnectionState::Opening { endpoint, .. },
+            ) => nodes.get(node) == Some(endpoint),
+            (Peer::Node(node), ConnectionState::Down { .. }) => nodes.contains_key(node),
             (Peer::Seed(_), _) => true,
         });
     }
 
-    fn index(&self, len: usize) -> usize {
+    fn random_index(&self, len: usize) -> usize {
         (self.runtime.draw() % len as u64) as usize
     }
 }

@@ -18,14 +18,14 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::sync::{mpsc, oneshot};
 
 /// Maximum response size, in bytes.
-const ANSWER_BYTES_MAX: i32 = 256 << 20;
+const RESPONSE_BYTES_MAX: i32 = 256 << 20;
 /// Minimum number of bytes preallocated for a response before its body arrives.
-const CREDIT_MIN: usize = 64 << 10;
+const PREALLOC_MIN: usize = 64 << 10;
 /// Maximum number of bytes preallocated because earlier responses were large. It covers a follower's fetch of
 /// one partition plus headers. The buffer for a larger response doubles from this size.
-const CREDIT_MAX: usize = (1 << 20) + CREDIT_MIN;
+const PREALLOC_MAX: usize = (1 << 20) + PREALLOC_MIN;
 /// Maximum number of requests waiting to be written or awaiting a response. `send` waits at the limit.
-const UNDER_WAY_MAX: usize = 256;
+const IN_FLIGHT_MAX: usize = 256;
 
 /// A connection to a broker. Dropping it closes the socket and fails pending calls with [`Ending::Here`].
 pub struct Connection<R: Runtime> {
@@ -47,7 +47,7 @@ struct Outgoing {
 
 struct Expected {
     correlation_id: i32,
-    answer: oneshot::Sender<Result<Bytes, Ending>>,
+    response: oneshot::Sender<Result<Bytes, Ending>>,
 }
 
 /// An in-flight request. Dropping it does not cancel the request.
@@ -73,8 +73,8 @@ impl<R: Runtime> Connection<R> {
             () = runtime.sleep_until(deadline) => return Err(ConnectError::TimedOut),
         };
         let (reader, writer) = stream.into_split();
-        let (outbox, outgoing) = mpsc::channel(UNDER_WAY_MAX);
-        let (expect, expected) = mpsc::channel(UNDER_WAY_MAX);
+        let (outbox, outgoing) = mpsc::channel(IN_FLIGHT_MAX);
+        let (expect, expected) = mpsc::channel(IN_FLIGHT_MAX);
         Ok(Connection {
             runtime: runtime.clone(),
             client_id: client_id.to_string(),
@@ -93,28 +93,28 @@ impl<R: Runtime> Connection<R> {
 
     /// Queues a request for writing. Use [`Pending::response`] to wait for the response.
     pub async fn send<Q: Request>(&mut self, version: i16, request: &Q) -> Result<Pending<R, Q>, CallError> {
-        let (sender, answer) = oneshot::channel();
-        self.put(version, request, Some(sender)).await?;
-        Ok(Pending { runtime: self.runtime.clone(), version, answer, request: PhantomData })
+        let (sender, response) = oneshot::channel();
+        self.submit(version, request, Some(sender)).await?;
+        Ok(Pending { runtime: self.runtime.clone(), version, answer: response, request: PhantomData })
     }
 
     /// Like [`Connection::send`], but fails instead of waiting when too many requests are in flight.
     pub fn post<Q: Request>(&mut self, version: i16, request: &Q) -> Result<Pending<R, Q>, CallError> {
-        let (sender, answer) = oneshot::channel();
+        let (sender, response) = oneshot::channel();
         let outgoing = self.outgoing(version, request, Some(sender))?;
-        self.line_up_now(outgoing)?;
-        Ok(Pending { runtime: self.runtime.clone(), version, answer, request: PhantomData })
+        self.try_enqueue(outgoing)?;
+        Ok(Pending { runtime: self.runtime.clone(), version, answer: response, request: PhantomData })
     }
 
     /// Like [`Connection::send_unanswered`], but never waits.
     pub fn post_unanswered<Q: Request>(&mut self, version: i16, request: &Q) -> Result<(), CallError> {
         let outgoing = self.outgoing(version, request, None)?;
-        self.line_up_now(outgoing)
+        self.try_enqueue(outgoing)
     }
 
     /// Sends a request that has no response: a produce with acks=0.
     pub async fn send_unanswered<Q: Request>(&mut self, version: i16, request: &Q) -> Result<(), CallError> {
-        self.put(version, request, None).await
+        self.submit(version, request, None).await
     }
 
     /// Sends a request and waits for its response.
@@ -124,41 +124,41 @@ impl<R: Runtime> Connection<R> {
         request: &Q,
         deadline: Instant,
     ) -> Result<Q::Response, CallError> {
-        self.send(version, request).await?.answer(deadline).await
+        self.send(version, request).await?.response(deadline).await
     }
 
-    async fn put<Q: Request>(
+    async fn submit<Q: Request>(
         &mut self,
         version: i16,
         request: &Q,
-        answer: Option<oneshot::Sender<Result<Bytes, Ending>>>,
+        response: Option<oneshot::Sender<Result<Bytes, Ending>>>,
     ) -> Result<(), CallError> {
-        let outgoing = self.outgoing(version, request, answer)?;
-        self.line_up(outgoing).await
+        let outgoing = self.outgoing(version, request, response)?;
+        self.enqueue(outgoing).await
     }
 
     fn outgoing<Q: Request>(
         &mut self,
         version: i16,
         request: &Q,
-        answer: Option<oneshot::Sender<Result<Bytes, Ending>>>,
+        response: Option<oneshot::Sender<Result<Bytes, Ending>>>,
     ) -> Result<Outgoing, CallError> {
         let correlation_id = self.next_correlation_id;
         self.next_correlation_id = correlation_id.wrapping_add(1);
         let frame = Frame::request(correlation_id, Some(&self.client_id), version, request)
             .map_err(CallError::Encode)?;
-        let expected = answer.map(|answer| Expected { correlation_id, answer });
+        let expected = response.map(|response| Expected { correlation_id, response });
         Ok(Outgoing { frame, expected })
     }
 
-    fn line_up_now(&mut self, outgoing: Outgoing) -> Result<(), CallError> {
+    fn try_enqueue(&mut self, outgoing: Outgoing) -> Result<(), CallError> {
         self.outbox.try_send(outgoing).map_err(|error| match error {
             mpsc::error::TrySendError::Full(_) => CallError::Busy,
             mpsc::error::TrySendError::Closed(_) => CallError::Closed(Ending::There),
         })
     }
 
-    async fn line_up(&mut self, outgoing: Outgoing) -> Result<(), CallError> {
+    async fn enqueue(&mut self, outgoing: Outgoing) -> Result<(), CallError> {
         self.outbox.send(outgoing).await.map_err(|_| CallError::Closed(Ending::There))
     }
 }
@@ -172,12 +172,12 @@ impl<R: Runtime> Drop for Connection<R> {
 
 impl<R: Runtime, Q: Request> Pending<R, Q> {
     /// Waits for the response until `deadline`.
-    pub async fn answer(self, deadline: Instant) -> Result<Q::Response, CallError> {
+    pub async fn response(self, deadline: Instant) -> Result<Q::Response, CallError> {
         let frame = tokio::select! {
             biased;
             // A dropped sender means that the connection was dropped or the writer failed before this
             // request.
-            answer = self.answer => answer.unwrap_or(Err(Ending::Here)).map_err(CallError::Closed)?,
+            response = self.answer => response.unwrap_or(Err(Ending::Here)).map_err(CallError::Closed)?,
             () = self.runtime.sleep_until(deadline) => return Err(CallError::TimedOut),
         };
         let (_, response) = Frame::decode_response::<Q>(frame, self.version).map_err(CallError::Answer)?;
@@ -228,24 +228,24 @@ async fn write_frame(to: &mut (impl AsyncWrite + Send + Unpin), frame: Vec<Bytes
 
 /// Reads responses until the connection ends, then fails all pending calls with the reason.
 async fn read(mut from: impl AsyncRead + Send + Unpin, mut expected: mpsc::Receiver<Expected>) {
-    let mut credit = CREDIT_MIN;
+    let mut prealloc = PREALLOC_MIN;
     let ending = loop {
-        let frame = match read_frame(&mut from, credit).await {
+        let frame = match read_frame(&mut from, prealloc).await {
             Ok(frame) => frame,
             Err(ending) => break ending,
         };
-        credit = credit.max(frame.len().min(CREDIT_MAX));
+        prealloc = prealloc.max(frame.len().min(PREALLOC_MAX));
         let came = Frame::correlation_id(&frame).unwrap_or(-1);
         // Expected responses are registered before the write, so an empty queue means an unsolicited
         // response.
         match expected.try_recv() {
             Ok(next) if next.correlation_id == came => {
                 // The send fails if the caller has stopped waiting.
-                let _ = next.answer.send(Ok(frame));
+                let _ = next.response.send(Ok(frame));
             }
             Ok(next) => {
                 let ending = Ending::Order { due: next.correlation_id, came };
-                let _ = next.answer.send(Err(ending));
+                let _ = next.response.send(Err(ending));
                 break ending;
             }
             Err(_) => break Ending::Order { due: -1, came },
@@ -253,27 +253,27 @@ async fn read(mut from: impl AsyncRead + Send + Unpin, mut expected: mpsc::Recei
     };
     expected.close();
     while let Some(next) = expected.recv().await {
-        let _ = next.answer.send(Err(ending));
+        let _ = next.response.send(Err(ending));
     }
 }
 
 /// Reads the next response frame. At most `prealloc` bytes are allocated before the body arrives.
-async fn read_frame(from: &mut (impl AsyncRead + Send + Unpin), credit: usize) -> Result<Bytes, Ending> {
+async fn read_frame(from: &mut (impl AsyncRead + Send + Unpin), prealloc: usize) -> Result<Bytes, Ending> {
     let mut prefix = [0; 4];
     fill(from.read_exact(&mut prefix)).await?;
     let length = i32::from_be_bytes(prefix);
-    if !(4..=ANSWER_BYTES_MAX).contains(&length) {
+    if !(4..=RESPONSE_BYTES_MAX).contains(&length) {
         return Err(Ending::Length(length));
     }
     let length = length as usize;
-    let mut frame: Vec<u8> = Vec::with_capacity(length.min(credit));
+    let mut frame: Vec<u8> = Vec::with_capacity(length.min(prealloc));
     while frame.len() < length {
         let left = length - frame.len();
         if frame.len() == frame.capacity() {
             frame.reserve_exact(left.min(frame.len()));
         }
-        let room = left.min(frame.capacity() - frame.len());
-        match from.read_buf(&mut (&mut frame).limit(room)).await {
+        let spare = left.min(frame.capacity() - frame.len());
+        match from.read_buf(&mut (&mut frame).limit(spare)).await {
             Ok(0) => return Err(Ending::There),
             Ok(_) => {}
             Err(error) => return Err(Ending::Failed(error.kind())),
@@ -284,7 +284,7 @@ async fn read_frame(from: &mut (impl AsyncRead + Send + Unpin), credit: usize) -
 
 /// Returns the deadline for the first of `addresses` connection attempts, dividing the remaining time
 /// equally.
-pub fn share(now: Instant, deadline: Instant, addresses: usize) -> Instant {
+pub fn attempt_deadline(now: Instant, deadline: Instant, addresses: usize) -> Instant {
     assert!(addresses > 0, "one to try");
     now + (deadline - now) / u32::try_from(addresses).unwrap_or(u32::MAX)
 }

@@ -12,18 +12,18 @@ type Waiting = oneshot::Receiver<Result<Bytes, Ending>>;
 /// Returns a reader that expects these correlation IDs, the other end of its pipe, and the callers'
 /// receivers.
 fn expecting(ids: &[i32]) -> (impl Future<Output = ()>, DuplexStream, Vec<Waiting>) {
-    let (here, there) = duplex(16);
+    let (local, remote) = duplex(16);
     let (expect, expected) = mpsc::channel(16);
     let waiting = ids.iter().map(|correlation_id| {
-        let (answer, waiting) = oneshot::channel();
-        expect.try_send(Expected { correlation_id: *correlation_id, answer }).ok().unwrap();
+        let (response, waiting) = oneshot::channel();
+        expect.try_send(Expected { correlation_id: *correlation_id, response }).ok().unwrap();
         waiting
     });
     let waiting = waiting.collect();
-    (read(here, expected), there, waiting)
+    (read(local, expected), remote, waiting)
 }
 
-fn answer(correlation_id: i32, body: &[u8]) -> Vec<u8> {
+fn response(correlation_id: i32, body: &[u8]) -> Vec<u8> {
     let mut frame = Vec::new();
     frame.put_i32(4 + body.len() as i32);
     frame.put_i32(correlation_id);
@@ -33,11 +33,11 @@ fn answer(correlation_id: i32, body: &[u8]) -> Vec<u8> {
 
 /// Returns each caller's result after `bytes` arrive and the connection closes.
 fn outcomes(ids: &[i32], bytes: Vec<u8>) -> Vec<Result<Bytes, Ending>> {
-    let (reading, mut there, waiting) = expecting(ids);
+    let (reading, mut remote, waiting) = expecting(ids);
     run(async move {
         let writing = async move {
             // The reader may stop before everything is written.
-            let _ = there.write_all(&bytes).await;
+            let _ = remote.write_all(&bytes).await;
         };
         tokio::join!(reading, writing);
         let mut outcomes = Vec::new();
@@ -51,7 +51,7 @@ fn outcomes(ids: &[i32], bytes: Vec<u8>) -> Vec<Result<Bytes, Ending>> {
 #[test]
 fn answers_go_to_their_calls_and_the_rest_hears_of_the_end() {
     let body = vec![7; 100];
-    let bytes = [answer(0, &body), answer(1, &[])].concat();
+    let bytes = [response(0, &body), response(1, &[])].concat();
     let outcomes = outcomes(&[0, 1, 2], bytes);
     assert_eq!(outcomes[0].as_ref().unwrap()[4..], body);
     assert_eq!(outcomes[1].as_ref().unwrap().len(), 4);
@@ -61,7 +61,7 @@ fn answers_go_to_their_calls_and_the_rest_hears_of_the_end() {
 #[test]
 fn an_answer_out_of_turn_ends_the_connection() {
     let ending = Ending::Order { due: 0, came: 1 };
-    assert_eq!(outcomes(&[0, 1], [answer(1, &[]), answer(0, &[])].concat()), [Err(ending), Err(ending)]);
+    assert_eq!(outcomes(&[0, 1], [response(1, &[]), response(0, &[])].concat()), [Err(ending), Err(ending)]);
 }
 
 #[test]
@@ -73,8 +73,8 @@ fn an_absurd_length_ends_the_connection() {
 
 #[test]
 fn long_answers_come_whole() {
-    let bodies = [vec![1; 3 * CREDIT_MIN], vec![2; CREDIT_MAX + 1], vec![3; 2 * CREDIT_MIN]];
-    let bytes = (0..).zip(&bodies).flat_map(|(id, body)| answer(id, body)).collect();
+    let bodies = [vec![1; 3 * PREALLOC_MIN], vec![2; PREALLOC_MAX + 1], vec![3; 2 * PREALLOC_MIN]];
+    let bytes = (0..).zip(&bodies).flat_map(|(id, body)| response(id, body)).collect();
     let outcomes = outcomes(&[0, 1, 2], bytes);
     for (outcome, body) in outcomes.iter().zip(&bodies) {
         assert!(outcome.as_ref().unwrap()[4..] == body[..], "an answer of {} bytes", body.len());
@@ -83,25 +83,25 @@ fn long_answers_come_whole() {
 
 #[test]
 fn half_an_answer_is_none() {
-    assert_eq!(outcomes(&[0], answer(0, &[1, 2, 3])[..9].to_vec()), [Err(Ending::There)]);
+    assert_eq!(outcomes(&[0], response(0, &[1, 2, 3])[..9].to_vec()), [Err(Ending::There)]);
 }
 
 #[test]
 fn frames_leave_whole_and_in_order_through_a_narrow_pipe() {
     run(async {
-        let (here, mut there) = duplex(3);
+        let (local, mut remote) = duplex(3);
         let (outbox, outgoing) = mpsc::channel(4);
         let (expect, mut expected) = mpsc::channel(4);
         for n in 0..3u8 {
             let frame = vec![Bytes::from(vec![n; 5]), Bytes::new(), Bytes::from(vec![n + 10; 2])];
-            let (answer, _) = oneshot::channel();
-            let expected = (n != 1).then_some(Expected { correlation_id: i32::from(n), answer });
+            let (response, _) = oneshot::channel();
+            let expected = (n != 1).then_some(Expected { correlation_id: i32::from(n), response });
             outbox.try_send(Outgoing { frame, expected }).ok().unwrap();
         }
         drop(outbox);
         let mut bytes = Vec::new();
-        let reading = async { there.read_to_end(&mut bytes).await.unwrap() };
-        tokio::join!(write(here, outgoing, expect), reading);
+        let reading = async { remote.read_to_end(&mut bytes).await.unwrap() };
+        tokio::join!(write(local, outgoing, expect), reading);
         assert_eq!(bytes, [0, 0, 0, 0, 0, 10, 10, 1, 1, 1, 1, 1, 11, 11, 2, 2, 2, 2, 2, 12, 12]);
         assert_eq!(expected.recv().await.unwrap().correlation_id, 0);
         assert_eq!(expected.recv().await.unwrap().correlation_id, 2);

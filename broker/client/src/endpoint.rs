@@ -31,7 +31,7 @@ impl Endpoint {
     }
 
     /// Builds an endpoint from a response's fields. Returns `None` for an empty host or an invalid port.
-    pub(crate) fn told(host: &str, port: i32) -> Option<Endpoint> {
+    pub(crate) fn from_response(host: &str, port: i32) -> Option<Endpoint> {
         let port = u16::try_from(port).ok().filter(|port| *port > 0)?;
         (!host.is_empty()).then(|| Endpoint { host: host.to_string(), port })
     }

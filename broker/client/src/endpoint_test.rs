@@ -19,8 +19,8 @@ fn hosts_have_ports_and_lists_have_hosts() {
 
 #[test]
 fn a_broker_without_a_port_is_nowhere() {
-    assert_eq!(Endpoint::told("a", 9092), "a:9092".parse().ok());
+    assert_eq!(Endpoint::from_response("a", 9092), "a:9092".parse().ok());
     for (host, port) in [("", 1), ("a", 0), ("a", -1), ("a", 65_536)] {
-        assert_eq!(Endpoint::told(host, port), None);
+        assert_eq!(Endpoint::from_response(host, port), None);
     }
 }

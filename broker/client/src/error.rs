@@ -1,8 +1,7 @@
 //! Errors for connections and calls.
 
 use protocol::{BodyError, EncodeError};
-use std::fmt;
-use std::io;
+use std::{fmt, io};
 
 /// A connection could not be opened.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -21,24 +21,28 @@ mod broker_rotation;
 mod cluster;
 mod connection;
 pub mod consumer;
+mod deprecated;
 mod endpoint;
 mod error;
 pub mod group;
 mod link;
 mod metadata;
+#[cfg(test)]
+#[path = "mock_runtime_test.rs"]
+mod mock_runtime;
 pub mod producer;
 pub mod several;
 pub mod single;
-#[cfg(test)]
-#[path = "stage_test.rs"]
-mod stage;
 pub mod status;
 
 pub use backoff::Backoff;
-pub use broker_rotation::Round;
+pub use broker_rotation::BrokerRotation;
 pub use cluster::{Cluster, ClusterConfig, Event, Peer};
-pub use connection::{Connection, Pending, share};
+pub use connection::{Connection, Pending, attempt_deadline};
 pub use endpoint::{Endpoint, EndpointError};
 pub use error::{CallError, ConnectError, Ending};
 pub use link::{Link, LinkError};
 pub use metadata::{Freshness, Leader, Metadata, Topic};
+
+#[doc(hidden)]
+pub use deprecated::*;

@@ -1,6 +1,6 @@
 //! A connection with negotiated API versions. Its first request is ApiVersions.
 
-use crate::connection::{Connection, Pending, share};
+use crate::connection::{Connection, Pending, attempt_deadline};
 use crate::endpoint::Endpoint;
 use crate::error::{CallError, ConnectError};
 use model::time::{Duration, Instant};
@@ -8,9 +8,8 @@ use protocol::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
 use protocol::{ErrorCode, Message, Request};
 use runtime::Runtime;
 use std::collections::BTreeMap;
-use std::fmt;
-use std::io;
 use std::net::SocketAddr;
+use std::{fmt, io};
 
 /// The client software name sent in ApiVersions (KIP-511).
 const SOFTWARE: &str = "tidemark";
@@ -19,7 +18,7 @@ const SOFTWARE: &str = "tidemark";
 pub struct Link<R: Runtime> {
     connection: Connection<R>,
     /// The broker's minimum and maximum version, by API key.
-    offered: BTreeMap<i16, (i16, i16)>,
+    supported_versions: BTreeMap<i16, (i16, i16)>,
 }
 
 /// The reason a [`Link`] could not be opened.
@@ -53,8 +52,8 @@ impl<R: Runtime> Link<R> {
         let mut failed = LinkError::Name(io::ErrorKind::NotFound);
         // The broker may listen on only some addresses of its name, and another address may never respond.
         for (tried, address) in addresses.iter().enumerate() {
-            let share = share(runtime.now(), deadline, addresses.len() - tried);
-            match Link::open_at(runtime, *address, client_id, share).await {
+            let attempt_deadline = attempt_deadline(runtime.now(), deadline, addresses.len() - tried);
+            match Link::open_at(runtime, *address, client_id, attempt_deadline).await {
                 Ok(link) => return Ok(link),
                 Err(error) => failed = error,
             }
@@ -69,20 +68,23 @@ impl<R: Runtime> Link<R> {
         deadline: Instant,
     ) -> Result<Link<R>, LinkError> {
         let connection = Connection::open(runtime, address, client_id, deadline).await;
-        Link::greet(connection.map_err(LinkError::Connect)?, deadline).await
+        Link::negotiate_versions(connection.map_err(LinkError::Connect)?, deadline).await
     }
 
-    async fn greet(mut connection: Connection<R>, deadline: Instant) -> Result<Link<R>, LinkError> {
+    async fn negotiate_versions(
+        mut connection: Connection<R>,
+        deadline: Instant,
+    ) -> Result<Link<R>, LinkError> {
         // An older broker rejects an unknown version with a version 0 response, which the newer version
         // cannot decode.
         let newest = ApiVersionsRequest::SCHEMA.versions.max;
         for version in [newest, 0] {
-            match connection.call(version, &hello(), deadline).await {
-                Ok(told) if told.error_code == 0 => {
-                    return Ok(Link { connection, offered: offered(&told) });
+            match connection.call(version, &api_versions_request(), deadline).await {
+                Ok(response) if response.error_code == 0 => {
+                    return Ok(Link { connection, supported_versions: supported_versions(&response) });
                 }
-                Ok(told) if version == 0 => {
-                    return Err(LinkError::Refused(ErrorCode::from_code(told.error_code)));
+                Ok(response) if version == 0 => {
+                    return Err(LinkError::Refused(ErrorCode::from_code(response.error_code)));
                 }
                 Err(error) if version == 0 || !matches!(error, CallError::Answer(_)) => {
                     return Err(LinkError::Hello(error));
@@ -100,7 +102,7 @@ impl<R: Runtime> Link<R> {
 
     /// The highest version of a request that both sides support, up to `newest`.
     pub fn version<Q: Request>(&self, newest: i16) -> Option<i16> {
-        let (min, max) = self.offered.get(&(Q::KEY as i16)).copied()?;
+        let (min, max) = self.supported_versions.get(&(Q::KEY as i16)).copied()?;
         let version = max.min(Q::SCHEMA.versions.max).min(newest);
         (version >= min.max(Q::SCHEMA.versions.min)).then_some(version)
     }
@@ -128,7 +130,7 @@ impl<R: Runtime> Link<R> {
     }
 }
 
-fn hello() -> ApiVersionsRequest {
+fn api_versions_request() -> ApiVersionsRequest {
     ApiVersionsRequest {
         client_software_name: SOFTWARE.into(),
         client_software_version: env!("CARGO_PKG_VERSION").into(),
@@ -136,8 +138,8 @@ fn hello() -> ApiVersionsRequest {
     }
 }
 
-fn offered(told: &ApiVersionsResponse) -> BTreeMap<i16, (i16, i16)> {
-    told.api_keys.iter().map(|api| (api.api_key, (api.min_version, api.max_version))).collect()
+fn supported_versions(response: &ApiVersionsResponse) -> BTreeMap<i16, (i16, i16)> {
+    response.api_keys.iter().map(|api| (api.api_key, (api.min_version, api.max_version))).collect()
 }
 
 impl fmt::Display for LinkError {

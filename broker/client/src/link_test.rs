@@ -1,28 +1,32 @@
 //! Tests for connecting to a host name that has several addresses.
 
 use super::*;
-use crate::stage::{self, Answering, Stage};
+use crate::mock_runtime::{self, MockHost, MockRuntime};
 use protocol::ApiKey;
 
 const ADDRESSES: [&str; 3] = ["10.0.0.1:9092", "10.0.0.2:9092", "10.0.0.3:9092"];
 const DEADLINE: Duration = Duration::from_secs(9);
 
 /// Opens a link to a name that resolves to three addresses, served by `hosts`.
-fn open(hosts: [Option<Answering>; 3]) -> (Result<(), LinkError>, Vec<String>, Duration) {
+fn open(hosts: [Option<MockHost>; 3]) -> (Result<(), LinkError>, Vec<String>, Duration) {
     let hosts = ADDRESSES.into_iter().zip(hosts).filter_map(|(at, host)| Some((at, host?)));
-    stage::run(&[("b", &["10.0.0.1", "10.0.0.2", "10.0.0.3"])], hosts.collect(), async |stage: Stage| {
-        let endpoint = Endpoint { host: "b".into(), port: 9092 };
-        let opened = Link::open(&stage, &endpoint, "test", stage.now() + DEADLINE).await;
-        let tried = stage.tried().iter().map(SocketAddr::to_string).collect();
-        (opened.map(drop), tried, stage.now() - Instant(0))
-    })
+    mock_runtime::run(
+        &[("b", &["10.0.0.1", "10.0.0.2", "10.0.0.3"])],
+        hosts.collect(),
+        async |runtime: MockRuntime| {
+            let endpoint = Endpoint { host: "b".into(), port: 9092 };
+            let opened = Link::open(&runtime, &endpoint, "test", runtime.now() + DEADLINE).await;
+            let tried = runtime.tried().iter().map(SocketAddr::to_string).collect();
+            (opened.map(drop), tried, runtime.now() - Instant(0))
+        },
+    )
 }
 
-fn good() -> Option<Answering> {
-    Some(Box::new(|asked| stage::hello(asked, &[(ApiKey::Metadata, 7)])))
+fn good() -> Option<MockHost> {
+    Some(Box::new(|request| mock_runtime::api_versions(request, &[(ApiKey::Metadata, 7)])))
 }
 
-fn silent() -> Option<Answering> {
+fn unresponsive() -> Option<MockHost> {
     Some(Box::new(|_| None))
 }
 
@@ -32,7 +36,7 @@ fn each_address_is_tried_until_one_answers() {
     assert_eq!((opened, tried, took), (Ok(()), vec![ADDRESSES[0].to_string()], Duration::ZERO));
     let (opened, tried, took) = open([None, good(), None]);
     assert_eq!((opened, tried.len(), took), (Ok(()), 2, Duration::ZERO), "refused at once");
-    let (opened, tried, took) = open([silent(), None, good()]);
+    let (opened, tried, took) = open([unresponsive(), None, good()]);
     assert_eq!((opened, tried.len(), took), (Ok(()), 3, DEADLINE / 3), "it leaves time to the others");
 }
 
@@ -43,9 +47,9 @@ fn whoever_is_silent_may_still_start() {
 
 #[test]
 fn the_last_address_says_why_there_is_none() {
-    let (opened, tried, took) = open([silent(), silent(), silent()]);
+    let (opened, tried, took) = open([unresponsive(), unresponsive(), unresponsive()]);
     assert_eq!((opened, tried.len(), took), (Err(LinkError::Hello(CallError::TimedOut)), 3, DEADLINE));
-    let (opened, tried, _) = open([silent(), None, None]);
-    let refused = ConnectError::Failed(io::ErrorKind::ConnectionRefused);
-    assert_eq!((opened, tried.len()), (Err(LinkError::Connect(refused)), 3));
+    let (opened, tried, _) = open([unresponsive(), None, None]);
+    let rejected = ConnectError::Failed(io::ErrorKind::ConnectionRefused);
+    assert_eq!((opened, tried.len()), (Err(LinkError::Connect(rejected)), 3));
 }

@@ -56,7 +56,7 @@ pub struct Topic {
 
 /// A topic that the client tracks.
 #[derive(Clone, Debug, Default)]
-struct Wanted {
+struct TrackedTopic {
     /// The topic's metadata, or `None` before the first successful response.
     topic: Option<Topic>,
     /// The topic-level error in the last response.
@@ -70,12 +70,12 @@ struct Wanted {
 pub struct Metadata {
     freshness: Freshness,
     nodes: BTreeMap<i32, Endpoint>,
-    topics: BTreeMap<String, Wanted>,
+    topics: BTreeMap<String, TrackedTopic>,
     stale: bool,
     /// The time of the last successful response.
-    learned: Option<Instant>,
+    updated_at: Option<Instant>,
     /// The time at which the in-flight request was sent.
-    under_way: Option<Instant>,
+    in_flight_since: Option<Instant>,
     /// The earliest time for the next request.
     not_before: Instant,
     /// The number of consecutive failures.
@@ -90,8 +90,8 @@ impl Metadata {
             nodes: BTreeMap::new(),
             topics: BTreeMap::new(),
             stale: true,
-            learned: None,
-            under_way: None,
+            updated_at: None,
+            in_flight_since: None,
             not_before: Instant(0),
             failures: 0,
         }
@@ -105,7 +105,7 @@ impl Metadata {
         if self.topics.len() >= TOPICS_MAX {
             return false;
         }
-        self.topics.insert(topic.to_string(), Wanted::default());
+        self.topics.insert(topic.to_string(), TrackedTopic::default());
         self.stale = true;
         true
     }
@@ -134,8 +134,8 @@ impl Metadata {
 
     /// The name of the tracked topic with this ID.
     pub fn name(&self, id: TopicId) -> Option<&str> {
-        let known = |wanted: &Wanted| wanted.topic.as_ref().is_some_and(|topic| topic.id == id);
-        self.topics.iter().find(|(_, wanted)| known(wanted)).map(|(name, _)| name.as_str())
+        let known = |tracked: &TrackedTopic| tracked.topic.as_ref().is_some_and(|topic| topic.id == id);
+        self.topics.iter().find(|(_, tracked)| known(tracked)).map(|(name, _)| name.as_str())
     }
 
     /// The broker endpoints, by node ID.
@@ -145,12 +145,12 @@ impl Metadata {
 
     /// Whether any Metadata response has been applied yet.
     pub fn is_known(&self) -> bool {
-        self.learned.is_some()
+        self.updated_at.is_some()
     }
 
     /// Builds the Metadata request for all tracked topics. `create` allows the cluster to auto-create missing
     /// ones.
-    pub fn question(&self, create: bool) -> MetadataRequest {
+    pub fn request(&self, create: bool) -> MetadataRequest {
         let topic = |name: &String| MetadataRequestTopic { topic_id: Uuid::ZERO, name: Some(name.clone()) };
         MetadataRequest {
             topics: Some(self.topics.keys().map(topic).collect()),
@@ -166,50 +166,51 @@ impl Metadata {
 
     /// The time at which the next Metadata request is due.
     pub fn due(&self) -> Instant {
-        let wanted = match (self.under_way, self.stale, self.learned) {
-            (Some(asked), ..) => asked + self.freshness.patience,
-            (None, false, Some(learned)) => learned + self.freshness.age_max,
+        let due = match (self.in_flight_since, self.stale, self.updated_at) {
+            (Some(sent_at), ..) => sent_at + self.freshness.patience,
+            (None, false, Some(updated_at)) => updated_at + self.freshness.age_max,
             (None, ..) => Instant(0),
         };
-        wanted.max(self.not_before)
+        due.max(self.not_before)
     }
 
     /// Records that a Metadata request was sent.
-    pub fn asked(&mut self, now: Instant) {
-        self.under_way = Some(now);
+    pub fn request_sent(&mut self, now: Instant) {
+        self.in_flight_since = Some(now);
     }
 
     /// Records that the request failed or could not be sent. `random` selects the backoff jitter.
-    pub fn failed(&mut self, now: Instant, draw: u64) {
-        self.under_way = None;
+    pub fn failed(&mut self, now: Instant, random: u64) {
+        self.in_flight_since = None;
         self.stale = true;
         self.failures = self.failures.saturating_add(1);
-        self.not_before = now + self.freshness.backoff.after(self.failures, draw);
+        self.not_before = now + self.freshness.backoff.after(self.failures, random);
     }
 
     /// Applies a Metadata response.
-    pub fn learn(&mut self, answer: &MetadataResponse, now: Instant, draw: u64) {
+    pub fn update(&mut self, response: &MetadataResponse, now: Instant, random: u64) {
         // A broker that has just started may return an empty broker list.
-        if answer.error_code != ErrorCode::None as i16 || answer.brokers.is_empty() {
-            return self.failed(now, draw);
+        if response.error_code != ErrorCode::None as i16 || response.brokers.is_empty() {
+            return self.failed(now, random);
         }
         let endpoint = |broker: &protocol::messages::metadata::MetadataResponseBroker| {
-            Some((broker.node_id, Endpoint::told(&broker.host, broker.port)?))
+            Some((broker.node_id, Endpoint::from_response(&broker.host, broker.port)?))
         };
-        let before = std::mem::replace(&mut self.nodes, answer.brokers.iter().filter_map(endpoint).collect());
-        (self.under_way, self.stale, self.failures) = (None, false, 0);
-        self.learned = Some(now);
-        self.not_before = now + self.freshness.backoff.after(1, draw);
-        for told in &answer.topics {
-            if let Some(wanted) = told.name.as_ref().and_then(|name| self.topics.get_mut(name)) {
-                wanted.learn(told, now);
+        let before =
+            std::mem::replace(&mut self.nodes, response.brokers.iter().filter_map(endpoint).collect());
+        (self.in_flight_since, self.stale, self.failures) = (None, false, 0);
+        self.updated_at = Some(now);
+        self.not_before = now + self.freshness.backoff.after(1, random);
+        for response_topic in &response.topics {
+            if let Some(tracked) = response_topic.name.as_ref().and_then(|name| self.topics.get_mut(name)) {
+                tracked.update(response_topic, now);
             }
         }
-        self.stale = self.topics.values().any(Wanted::is_incomplete);
+        self.stale = self.topics.values().any(TrackedTopic::is_incomplete);
         // A cached leader with a newer epoch than the response may be missing from its broker list. Keep that
         // endpoint.
         let partitions =
-            self.topics.values().filter_map(|wanted| wanted.topic.as_ref()).flat_map(|t| &t.partitions);
+            self.topics.values().filter_map(|tracked| tracked.topic.as_ref()).flat_map(|t| &t.partitions);
         for node in partitions.filter_map(|(_, leader)| leader.node) {
             if let (false, Some(endpoint)) = (self.nodes.contains_key(&node), before.get(&node)) {
                 self.nodes.insert(node, endpoint.clone());
@@ -220,7 +221,7 @@ impl Metadata {
     /// Applies a leader hint from a broker that is not the leader (KIP-951). Returns true if the hint was
     /// applied, which requires a newer epoch than the cached one.
     pub fn hint(&mut self, topic: &str, partition: i32, node: i32, epoch: LeaderEpoch) -> bool {
-        let topic = self.topics.get_mut(topic).and_then(|wanted| wanted.topic.as_mut());
+        let topic = self.topics.get_mut(topic).and_then(|tracked| tracked.topic.as_mut());
         let Some(known) = topic.and_then(|topic| topic.partitions.get_mut(&partition)) else { return false };
         // The leader's endpoint comes with the hint. A leader with no known endpoint is unusable.
         if node < 0 || epoch <= known.epoch || !self.nodes.contains_key(&node) {
@@ -232,15 +233,15 @@ impl Metadata {
 
     /// Records a broker endpoint that came with a leader hint.
     pub fn hint_node(&mut self, node: i32, host: &str, port: i32) {
-        if let Some(endpoint) = Endpoint::told(host, port) {
+        if let Some(endpoint) = Endpoint::from_response(host, port) {
             self.nodes.insert(node, endpoint);
         }
     }
 }
 
-impl Wanted {
-    fn learn(&mut self, told: &MetadataResponseTopic, now: Instant) {
-        let error = ErrorCode::from_code(told.error_code);
+impl TrackedTopic {
+    fn update(&mut self, response_topic: &MetadataResponseTopic, now: Instant) {
+        let error = ErrorCode::from_code(response_topic.error_code);
         self.unknown = (error == ErrorCode::UnknownTopicOrPartition)
             .then(|| (self.unknown.map_or(now, |(first, _)| first), now));
         if error != ErrorCode::None {
@@ -250,16 +251,16 @@ impl Wanted {
             return;
         }
         self.error = None;
-        let id = TopicId(told.topic_id);
+        let id = TopicId(response_topic.topic_id);
         let mut known = self.topic.take().filter(|known| known.id == id).unwrap_or_default();
         known.id = id;
-        for partition in &told.partitions {
+        for partition in &response_topic.partitions {
             let epoch = LeaderEpoch(partition.leader_epoch);
             let node = (partition.leader_id >= 0).then_some(partition.leader_id);
-            let news = Leader { node, epoch };
-            let held = known.partitions.entry(partition.partition_index).or_insert(news);
-            if epoch >= held.epoch || epoch == LeaderEpoch::UNKNOWN {
-                *held = news;
+            let reported = Leader { node, epoch };
+            let cached = known.partitions.entry(partition.partition_index).or_insert(reported);
+            if epoch >= cached.epoch || epoch == LeaderEpoch::UNKNOWN {
+                *cached = reported;
             }
         }
         self.topic = Some(known);

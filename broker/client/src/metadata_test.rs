@@ -15,14 +15,14 @@ fn at(ms: u64) -> Instant {
 }
 
 /// A cache that tracks topic `t`.
-fn wanting() -> Metadata {
+fn tracking_topic() -> Metadata {
     let mut metadata = Metadata::new(freshness());
     assert!(metadata.want("t"));
     metadata
 }
 
 /// A response for topic `t` with the given (leader, epoch) for each partition.
-fn answer(id: u8, partitions: &[(i32, i32)]) -> MetadataResponse {
+fn response(id: u8, partitions: &[(i32, i32)]) -> MetadataResponse {
     let broker = |node_id| MetadataResponseBroker {
         node_id,
         host: format!("b{node_id}"),
@@ -44,10 +44,10 @@ fn answer(id: u8, partitions: &[(i32, i32)]) -> MetadataResponse {
     MetadataResponse { brokers: (1..=3).map(broker).collect(), topics: vec![topic], ..Default::default() }
 }
 
-fn refusal(error: ErrorCode) -> MetadataResponse {
-    let mut answer = answer(0, &[]);
-    answer.topics[0].error_code = error as i16;
-    answer
+fn error_response(error: ErrorCode) -> MetadataResponse {
+    let mut response = response(0, &[]);
+    response.topics[0].error_code = error as i16;
+    response
 }
 
 fn leader(metadata: &Metadata, partition: i32) -> (i32, i32) {
@@ -57,23 +57,23 @@ fn leader(metadata: &Metadata, partition: i32) -> (i32, i32) {
 
 #[test]
 fn an_older_epoch_never_replaces_a_newer_one() {
-    let mut metadata = wanting();
-    metadata.learn(&answer(1, &[(1, 5), (2, 3)]), at(0), 0);
-    metadata.learn(&answer(1, &[(3, 4), (3, 4)]), at(1), 0);
+    let mut metadata = tracking_topic();
+    metadata.update(&response(1, &[(1, 5), (2, 3)]), at(0), 0);
+    metadata.update(&response(1, &[(3, 4), (3, 4)]), at(1), 0);
     assert_eq!((leader(&metadata, 0), leader(&metadata, 1)), ((1, 5), (3, 4)));
     // With an equal epoch the latest response wins, because the leader may have gone offline.
-    metadata.learn(&answer(1, &[(-1, 5), (3, 4)]), at(2), 0);
+    metadata.update(&response(1, &[(-1, 5), (3, 4)]), at(2), 0);
     assert_eq!(leader(&metadata, 0), (-1, 5));
     // A broker with stale metadata omits a new partition.
-    metadata.learn(&answer(1, &[(2, 6)]), at(3), 0);
+    metadata.update(&response(1, &[(2, 6)]), at(3), 0);
     assert_eq!((leader(&metadata, 0), leader(&metadata, 1)), ((2, 6), (3, 4)));
 }
 
 #[test]
 fn a_topic_that_was_created_anew_begins_with_its_own_epochs() {
-    let mut metadata = wanting();
-    metadata.learn(&answer(1, &[(1, 5), (1, 5)]), at(0), 0);
-    metadata.learn(&answer(2, &[(2, 0)]), at(1), 0);
+    let mut metadata = tracking_topic();
+    metadata.update(&response(1, &[(1, 5), (1, 5)]), at(0), 0);
+    metadata.update(&response(2, &[(2, 0)]), at(1), 0);
     assert_eq!(leader(&metadata, 0), (2, 0));
     assert_eq!(metadata.leader("t", 1), None);
     assert_eq!(metadata.name(TopicId(Uuid([2; 16]))), Some("t"));
@@ -82,8 +82,8 @@ fn a_topic_that_was_created_anew_begins_with_its_own_epochs() {
 
 #[test]
 fn a_hint_counts_when_it_is_news() {
-    let mut metadata = wanting();
-    metadata.learn(&answer(1, &[(1, 5)]), at(0), 0);
+    let mut metadata = tracking_topic();
+    metadata.update(&response(1, &[(1, 5)]), at(0), 0);
     for (node, epoch) in [(2, 5), (2, 4), (-1, 6), (9, 6)] {
         assert!(!metadata.hint("t", 0, node, LeaderEpoch(epoch)), "{node} {epoch}");
     }
@@ -94,43 +94,43 @@ fn a_hint_counts_when_it_is_news() {
     assert!(metadata.hint("t", 0, 9, LeaderEpoch(7)));
     assert_eq!(leader(&metadata, 0), (9, 7));
     // A response from a broker with stale metadata does not undo the hint.
-    metadata.learn(&answer(1, &[(1, 5)]), at(1), 0);
+    metadata.update(&response(1, &[(1, 5)]), at(1), 0);
     assert_eq!(leader(&metadata, 0), (9, 7));
 }
 
 #[test]
 fn what_a_broker_does_not_know_is_asked_again_and_what_it_refuses_is_not() {
-    let mut metadata = wanting();
-    metadata.learn(&answer(1, &[(1, 5)]), at(0), 200);
+    let mut metadata = tracking_topic();
+    metadata.update(&response(1, &[(1, 5)]), at(0), 200);
     assert_eq!(metadata.due(), at(60_000));
-    metadata.learn(&refusal(ErrorCode::UnknownTopicOrPartition), at(1_000), 200);
+    metadata.update(&error_response(ErrorCode::UnknownTopicOrPartition), at(1_000), 200);
     assert_eq!((metadata.error("t"), metadata.due()), (Some(ErrorCode::UnknownTopicOrPartition), at(1_100)));
     assert_eq!(leader(&metadata, 0), (1, 5));
-    metadata.learn(&refusal(ErrorCode::InvalidTopicException), at(2_000), 200);
+    metadata.update(&error_response(ErrorCode::InvalidTopicException), at(2_000), 200);
     assert_eq!(metadata.due(), at(62_000));
-    metadata.learn(&answer(1, &[(-1, 6)]), at(3_000), 200);
+    metadata.update(&response(1, &[(-1, 6)]), at(3_000), 200);
     assert_eq!((metadata.error("t"), metadata.due()), (None, at(3_100)));
 }
 
 #[test]
 fn questions_follow_each_other_at_a_distance() {
-    let mut metadata = wanting();
+    let mut metadata = tracking_topic();
     assert_eq!(metadata.due(), at(0));
-    metadata.asked(at(10));
+    metadata.request_sent(at(10));
     // With no response, the request is sent to another broker.
     assert_eq!(metadata.due(), at(510));
-    metadata.asked(at(510));
+    metadata.request_sent(at(510));
     metadata.failed(at(600), 200);
     assert_eq!(metadata.due(), at(700));
     metadata.failed(at(700), 200);
     assert_eq!(metadata.due(), at(900));
-    metadata.learn(&answer(1, &[(1, 5)]), at(1_000), 200);
+    metadata.update(&response(1, &[(1, 5)]), at(1_000), 200);
     assert_eq!(metadata.due(), at(61_000));
     metadata.stale();
     assert_eq!(metadata.due(), at(1_100));
     assert!(!metadata.nodes().is_empty() && metadata.is_known());
     // A response with a top-level error counts as a failure.
-    metadata.learn(
+    metadata.update(
         &MetadataResponse { error_code: ErrorCode::RebootstrapRequired as i16, ..Default::default() },
         at(2_000),
         200,
@@ -143,7 +143,7 @@ fn there_are_so_many_topics_and_no_more() {
     let mut metadata = Metadata::new(freshness());
     assert!((0..TOPICS_MAX).all(|n| metadata.want(&format!("t{n}"))));
     assert!(!metadata.want("one too many") && metadata.want("t7"));
-    let asked = metadata.question(false);
-    assert_eq!(asked.topics.map(|topics| topics.len()), Some(TOPICS_MAX));
-    assert!(!asked.allow_auto_topic_creation);
+    let request = metadata.request(false);
+    assert_eq!(request.topics.map(|topics| topics.len()), Some(TOPICS_MAX));
+    assert!(!request.allow_auto_topic_creation);
 }

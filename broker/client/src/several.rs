@@ -3,6 +3,8 @@
 //! Adjacent partitions of the same topic share one topic entry. Results are looked up by topic and partition,
 //! because a broker may return them in any order.
 
+#[doc(hidden)]
+pub use crate::deprecated::several::*;
 use crate::single::{FetchLimits, Topic};
 use bytes::Bytes;
 use model::{Offset, PartitionIndex};
@@ -13,7 +15,7 @@ use protocol::messages::produce::{
 
 /// A partition of a topic.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Place {
+pub struct TopicPartition {
     /// The topic.
     pub topic: Topic,
     /// The partition index.
@@ -21,9 +23,9 @@ pub struct Place {
 }
 
 /// Builds a Produce request with one batch for each partition.
-pub fn produce(batches: &[(Place, Bytes)], acks: i16, timeout_ms: i32) -> ProduceRequest {
+pub fn produce(batches: &[(TopicPartition, Bytes)], acks: i16, timeout_ms: i32) -> ProduceRequest {
     let mut topic_data: Vec<TopicProduceData> = Vec::new();
-    for (Place { topic, partition }, batch) in batches {
+    for (TopicPartition { topic, partition }, batch) in batches {
         let data = PartitionProduceData { index: partition.0, records: Some(batch.clone()) };
         match topic_data.last_mut().filter(|last| last.name == topic.name) {
             Some(last) => last.partition_data.push(data),
@@ -38,23 +40,26 @@ pub fn produce(batches: &[(Place, Bytes)], acks: i16, timeout_ms: i32) -> Produc
 }
 
 /// Finds the result for one partition in a Produce response.
-pub fn produced<'a>(response: &'a ProduceResponse, place: &Place) -> Option<&'a PartitionProduceResponse> {
+pub fn produced<'a>(
+    response: &'a ProduceResponse,
+    target: &TopicPartition,
+) -> Option<&'a PartitionProduceResponse> {
     response
         .responses
         .iter()
         // Old versions carry only the topic name, and new versions only the topic ID.
-        .filter(|told| {
-            told.name == place.topic.name || (told.name.is_empty() && told.topic_id == place.topic.id.0)
+        .filter(|entry| {
+            entry.name == target.topic.name || (entry.name.is_empty() && entry.topic_id == target.topic.id.0)
         })
-        .flat_map(|told| &told.partition_responses)
-        .find(|told| told.index == place.partition.0)
+        .flat_map(|entry| &entry.partition_responses)
+        .find(|entry| entry.index == target.partition.0)
 }
 
 /// Builds a sessionless Fetch request with an offset for each partition. `limits.max_bytes` is also the limit
 /// per partition.
-pub fn fetch(wanted: &[(Place, Offset)], limits: FetchLimits) -> FetchRequest {
+pub fn fetch(wanted: &[(TopicPartition, Offset)], limits: FetchLimits) -> FetchRequest {
     let mut topics: Vec<FetchTopic> = Vec::new();
-    for (Place { topic, partition }, from) in wanted {
+    for (TopicPartition { topic, partition }, from) in wanted {
         let wanted = FetchPartition {
             partition: partition.0,
             fetch_offset: from.0,
@@ -82,13 +87,14 @@ pub fn fetch(wanted: &[(Place, Offset)], limits: FetchLimits) -> FetchRequest {
 }
 
 /// Finds the data for one partition in a Fetch response.
-pub fn fetched<'a>(response: &'a FetchResponse, place: &Place) -> Option<&'a PartitionData> {
+pub fn fetched<'a>(response: &'a FetchResponse, target: &TopicPartition) -> Option<&'a PartitionData> {
     response
         .responses
         .iter()
-        .filter(|told| {
-            told.topic == place.topic.name || (told.topic.is_empty() && told.topic_id == place.topic.id.0)
+        .filter(|entry| {
+            entry.topic == target.topic.name
+                || (entry.topic.is_empty() && entry.topic_id == target.topic.id.0)
         })
-        .flat_map(|told| &told.partitions)
-        .find(|told| told.partition_index == place.partition.0)
+        .flat_map(|entry| &entry.partitions)
+        .find(|entry| entry.partition_index == target.partition.0)
 }

@@ -4,7 +4,7 @@
 //! The extractors return `None` if the response omits the partition. That is a broker bug, which the caller
 //! must handle.
 
-use crate::several::{self, Place};
+use crate::several::{self, TopicPartition};
 use bytes::Bytes;
 use model::{Offset, PartitionIndex, TopicId, Uuid};
 use protocol::messages::create_topics::{
@@ -46,7 +46,7 @@ pub fn produce(
     timeout_ms: i32,
     batch: Bytes,
 ) -> ProduceRequest {
-    several::produce(&[(Place { topic: topic.clone(), partition }, batch)], acks, timeout_ms)
+    several::produce(&[(TopicPartition { topic: topic.clone(), partition }, batch)], acks, timeout_ms)
 }
 
 /// Returns the partition's result from a Produce response.
@@ -56,7 +56,7 @@ pub fn produced(response: &ProduceResponse) -> Option<&PartitionProduceResponse>
 
 /// Builds a sessionless Fetch request for one partition, starting at `from`.
 pub fn fetch(topic: &Topic, partition: PartitionIndex, from: Offset, limits: FetchLimits) -> FetchRequest {
-    several::fetch(&[(Place { topic: topic.clone(), partition }, from)], limits)
+    several::fetch(&[(TopicPartition { topic: topic.clone(), partition }, from)], limits)
 }
 
 /// Returns the partition's data. Also returns `None` if the response has a top-level `error_code`.

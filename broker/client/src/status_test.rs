@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::cluster::ClusterConfig;
-use crate::stage::{self, Answering, Stage};
+use crate::mock_runtime::{self, MockHost, MockRuntime};
 use model::time::Instant;
 use protocol::ApiKey;
 use protocol::messages::describe_configs::{
@@ -15,23 +15,25 @@ const HOST: &str = "10.0.0.1:9092";
 
 /// Returns the controller, the lagging controllers and the elapsed time when the broker responds to
 /// DescribeQuorum with `quorum`.
-fn told(
+fn observed(
     apis: &'static [(ApiKey, i16)],
     quorum: Option<DescribeQuorumResponse>,
 ) -> (Option<i32>, Vec<i32>, Duration) {
-    let broker: Answering = Box::new(move |asked| match ApiKey::from_key(asked.api_key) {
-        Some(ApiKey::ApiVersions) => stage::hello(asked, apis),
+    let broker: MockHost = Box::new(move |request| match ApiKey::from_key(request.api_key) {
+        Some(ApiKey::ApiVersions) => mock_runtime::api_versions(request, apis),
         Some(ApiKey::Metadata) => {
-            stage::answer(asked, &MetadataResponse { controller_id: 7, ..Default::default() })
+            mock_runtime::respond(request, &MetadataResponse { controller_id: 7, ..Default::default() })
         }
-        Some(ApiKey::DescribeQuorum) => quorum.as_ref().and_then(|quorum| stage::answer(asked, quorum)),
+        Some(ApiKey::DescribeQuorum) => {
+            quorum.as_ref().and_then(|quorum| mock_runtime::respond(request, quorum))
+        }
         other => panic!("nobody offers {other:?}"),
     });
-    stage::run(&[], vec![(HOST, broker)], async |stage: Stage| {
+    mock_runtime::run(&[], vec![(HOST, broker)], async |runtime: MockRuntime| {
         let config = ClusterConfig::new(Endpoint::parse_list(HOST).unwrap(), "test");
-        let mut admin = Admin::connect(stage.clone(), config).await.unwrap();
+        let mut admin = Admin::connect(runtime.clone(), config).await.unwrap();
         let status = admin.status().await.unwrap();
-        (status.controller, status.behind, stage.now() - Instant(0))
+        (status.controller, status.behind, runtime.now() - Instant(0))
     })
 }
 
@@ -50,19 +52,19 @@ fn controllers_that_are_behind_are_told() {
     };
     let topic = AnsweredTopicData { partitions: vec![partition], ..Default::default() };
     let quorum = DescribeQuorumResponse { topics: vec![topic], ..Default::default() };
-    let told = told(&[(ApiKey::Metadata, 7), (ApiKey::DescribeQuorum, 1)], Some(quorum));
-    assert_eq!(told, (Some(2), vec![3, 4], Duration::ZERO));
+    let observed = observed(&[(ApiKey::Metadata, 7), (ApiKey::DescribeQuorum, 1)], Some(quorum));
+    assert_eq!(observed, (Some(2), vec![3, 4], Duration::ZERO));
 }
 
 #[test]
 fn a_cluster_without_a_controller_is_told_of_soon() {
-    let told = told(&[(ApiKey::Metadata, 7), (ApiKey::DescribeQuorum, 1)], None);
-    assert_eq!(told, (None, vec![], CONTROLLER_MAX));
+    let observed = observed(&[(ApiKey::Metadata, 7), (ApiKey::DescribeQuorum, 1)], None);
+    assert_eq!(observed, (None, vec![], QUORUM_TIMEOUT));
 }
 
 #[test]
 fn whoever_has_no_quorum_tells_the_controller_with_the_brokers() {
-    assert_eq!(told(&[(ApiKey::Metadata, 7)], None), (Some(7), vec![], Duration::ZERO));
+    assert_eq!(observed(&[(ApiKey::Metadata, 7)], None), (Some(7), vec![], Duration::ZERO));
 }
 
 #[test]
@@ -86,25 +88,25 @@ fn partitions_with_too_few_replicas_in_sync_are_known() {
         value: Some("2".to_owned()),
         ..Default::default()
     };
-    let told = DescribeConfigsResult {
+    let observed = DescribeConfigsResult {
         resource_name: "tide".to_owned(),
         configs: vec![config],
         ..Default::default()
     };
-    let configs = DescribeConfigsResponse { results: vec![told], ..Default::default() };
-    let broker: Answering = Box::new(move |asked| match ApiKey::from_key(asked.api_key) {
+    let configs = DescribeConfigsResponse { results: vec![observed], ..Default::default() };
+    let broker: MockHost = Box::new(move |request| match ApiKey::from_key(request.api_key) {
         Some(ApiKey::ApiVersions) => {
-            stage::hello(asked, &[(ApiKey::Metadata, 7), (ApiKey::DescribeConfigs, 4)])
+            mock_runtime::api_versions(request, &[(ApiKey::Metadata, 7), (ApiKey::DescribeConfigs, 4)])
         }
-        Some(ApiKey::Metadata) => stage::answer(asked, &metadata),
-        Some(ApiKey::DescribeConfigs) => stage::answer(asked, &configs),
+        Some(ApiKey::Metadata) => mock_runtime::respond(request, &metadata),
+        Some(ApiKey::DescribeConfigs) => mock_runtime::respond(request, &configs),
         other => panic!("nobody offers {other:?}"),
     });
-    let status = stage::run(&[], vec![(HOST, broker)], async |stage: Stage| {
+    let status = mock_runtime::run(&[], vec![(HOST, broker)], async |runtime: MockRuntime| {
         let config = ClusterConfig::new(Endpoint::parse_list(HOST).unwrap(), "test");
-        Admin::connect(stage, config).await.unwrap().status().await.unwrap()
+        Admin::connect(runtime, config).await.unwrap().status().await.unwrap()
     });
-    let short = status.topics[0].partitions.iter().map(|at| status.is_short("tide", at));
-    assert_eq!(short.collect::<Vec<_>>(), [true, false, false]);
-    assert!(!status.is_well());
+    let under_min_isr = status.topics[0].partitions.iter().map(|at| status.is_under_min_isr("tide", at));
+    assert_eq!(under_min_isr.collect::<Vec<_>>(), [true, false, false]);
+    assert!(!status.is_healthy());
 }

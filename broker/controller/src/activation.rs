@@ -38,7 +38,7 @@ pub(crate) fn activate(image: &ClusterImage, settings: &Settings) -> Decision<()
         records.push(min_insync_replicas(image, settings));
         records.push(MetadataRecord::EndTransaction(EndTransactionRecord {}));
     }
-    Decision::whole(records, ())
+    Decision::atomic(records, ())
 }
 
 /// The record that sets the cluster-wide `min.insync.replicas`. If it is unset, the value comes from this

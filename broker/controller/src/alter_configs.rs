@@ -10,7 +10,7 @@
 //! Every prefix of the records is therefore safe. `min.insync.replicas` must be the same on all brokers, or
 //! the controller could not compute the ELR.
 
-use crate::decision::{Decision, RECORDS_MAX, Reason, Refusal};
+use crate::decision::{ApiError, Decision, RECORDS_MAX, Reason};
 use crate::features;
 use crate::image::ClusterImage;
 use crate::image::configs::{ConfigResource, ResourceKind, check_sizes};
@@ -75,26 +75,26 @@ pub(crate) fn alter_configs(
     image: &ClusterImage,
     request: &AlterConfigs,
     settings: &Settings,
-) -> Decision<Vec<Result<(), Refusal>>> {
+) -> Decision<Vec<Result<(), ApiError>>> {
     let mut occurrences: BTreeMap<(i8, &str), usize> = BTreeMap::new();
     for resource in &request.resources {
         *occurrences.entry((resource.kind, &resource.name)).or_default() += 1;
     }
     let mut records = Vec::new();
-    let mut decide = |wanted: &AlteredResource| {
-        if occurrences[&(wanted.kind, wanted.name.as_str())] > 1 {
+    let mut decide = |requested: &AlteredResource| {
+        if occurrences[&(requested.kind, requested.name.as_str())] > 1 {
             return invalid("Each resource must appear at most once.");
         }
-        records.extend(alter(image, wanted, request.replaces, settings)?);
+        records.extend(alter(image, requested, request.replaces, settings)?);
         Ok(())
     };
     let outcomes = request.resources.iter().map(&mut decide).collect();
     if request.validate_only {
         return Decision::nothing(outcomes);
     }
-    let records = with_leaders(image, records, settings);
+    let records = with_partition_changes(image, records, settings);
     match records.len() {
-        0..=RECORDS_MAX => Decision::whole(records, outcomes),
+        0..=RECORDS_MAX => Decision::atomic(records, outcomes),
         _ => Decision::prefixes(records, outcomes),
     }
 }
@@ -102,37 +102,38 @@ pub(crate) fn alter_configs(
 /// Validates the changes to one resource and returns their records.
 fn alter(
     image: &ClusterImage,
-    wanted: &AlteredResource,
+    requested: &AlteredResource,
     replaces: bool,
     settings: &Settings,
-) -> Result<Vec<MetadataRecord>, Refusal> {
-    let names: BTreeSet<&str> = wanted.configs.iter().map(|config| config.name.as_str()).collect();
-    if names.len() < wanted.configs.len() {
+) -> Result<Vec<MetadataRecord>, ApiError> {
+    let names: BTreeSet<&str> = requested.configs.iter().map(|config| config.name.as_str()).collect();
+    if names.len() < requested.configs.len() {
         return invalid("Error due to duplicate config keys");
     }
-    let without =
+    let missing_value =
         |config: &&AlteredConfig| config.value.is_none() && config.operation != AlteredConfig::DELETE;
-    let without: Vec<&str> = wanted.configs.iter().filter(without).map(|config| &*config.name).collect();
-    if !without.is_empty() {
-        return invalid(format!("Null value not supported for : {}", without.join(", ")));
+    let missing_value: Vec<&str> =
+        requested.configs.iter().filter(missing_value).map(|config| &*config.name).collect();
+    if !missing_value.is_empty() {
+        return invalid(format!("Null value not supported for : {}", missing_value.join(", ")));
     }
-    let Some(kind) = ResourceKind::from_code(wanted.kind) else {
-        return invalid(format!("Unknown resource type {}", wanted.kind));
+    let Some(kind) = ResourceKind::from_code(requested.kind) else {
+        return invalid(format!("Unknown resource type {}", requested.kind));
     };
     // For a broker, Kafka checks the node id, then all operations, and only then any name or value.
     if kind == ResourceKind::Broker {
-        node_id(&wanted.name)?;
+        node_id(&requested.name)?;
     }
     let is_unknown = |operation: &i8| !(AlteredConfig::SET..=AlteredConfig::SUBTRACT).contains(operation);
     if kind == ResourceKind::Broker
-        && let Some(operation) = wanted.configs.iter().map(|config| config.operation).find(is_unknown)
+        && let Some(operation) = requested.configs.iter().map(|config| config.operation).find(is_unknown)
     {
         return invalid(format!("Unknown operations type {operation}"));
     }
-    let resource = ConfigResource { kind, name: Arc::from(wanted.name.as_str()) };
+    let resource = ConfigResource { kind, name: Arc::from(requested.name.as_str()) };
     let before = image.overrides(&resource);
     let mut after = if replaces { Overrides::new() } else { before.clone() };
-    for config in &wanted.configs {
+    for config in &requested.configs {
         apply(config, kind.scope(), &mut after)?;
     }
     check_sizes(&after)?;
@@ -151,13 +152,13 @@ fn alter(
         }
         ResourceKind::ClientMetrics => {
             // As in Kafka, an unknown name or an out-of-range number is INVALID_REQUEST.
-            let is_of_request = |error: &ConfigError| match error {
+            let is_request_error = |error: &ConfigError| match error {
                 ConfigError::Unknown { .. } => true,
                 ConfigError::Invalid { value, .. } => value.parse::<i32>().is_ok(),
                 ConfigError::Conflict(_) => false,
             };
-            config::check_own(kind.scope(), &after).map_err(|error| match is_of_request(&error) {
-                true => Refusal::new(Reason::InvalidRequest, error.to_string()),
+            config::check_own(kind.scope(), &after).map_err(|error| match is_request_error(&error) {
+                true => ApiError::new(Reason::InvalidRequest, error.to_string()),
                 false => misconfigured(error),
             })?;
         }
@@ -166,7 +167,7 @@ fn alter(
 }
 
 /// Applies one operation to `configs`.
-fn apply(config: &AlteredConfig, scope: Scope, configs: &mut Overrides) -> Result<(), Refusal> {
+fn apply(config: &AlteredConfig, scope: Scope, configs: &mut Overrides) -> Result<(), ApiError> {
     let AlteredConfig { name, operation, value } = config;
     let value = value.as_deref().unwrap_or_default();
     let members = match *operation {
@@ -185,7 +186,7 @@ fn apply(config: &AlteredConfig, scope: Scope, configs: &mut Overrides) -> Resul
             let Some(default) = list_default(scope, name) else {
                 let verb = if *operation == AlteredConfig::APPEND { "APPEND" } else { "SUBTRACT" };
                 let message = format!("Can't {verb} to key {name} because its type is not LIST.");
-                return Err(Refusal::new(Reason::InvalidConfig, message));
+                return Err(ApiError::new(Reason::InvalidConfig, message));
             };
             let members = configs.get(name.as_str()).map_or(default, |text| text);
             let mut members: Vec<&str> = members.split(',').filter(|member| !member.is_empty()).collect();
@@ -220,7 +221,7 @@ fn check_topic(
     name: &str,
     configs: &Overrides,
     settings: &Settings,
-) -> Result<(), Refusal> {
+) -> Result<(), ApiError> {
     if name.is_empty() {
         return invalid("Default topic resources are not allowed.");
     }
@@ -229,13 +230,13 @@ fn check_topic(
     TopicConfig::validate(configs, below).map_err(misconfigured)?;
     if image.topic_named(name).is_none() {
         let message = format!("The topic '{name}' does not exist.");
-        return Err(Refusal::new(Reason::UnknownTopicOrPartition, message));
+        return Err(ApiError::new(Reason::UnknownTopicOrPartition, message));
     }
     Ok(())
 }
 
 /// The broker that a resource names, or `None` for the default of all brokers.
-fn node_id(name: &str) -> Result<Option<BrokerId>, Refusal> {
+fn node_id(name: &str) -> Result<Option<BrokerId>, ApiError> {
     match name.parse() {
         Ok(id) => Ok(Some(BrokerId(id))),
         Err(_) if name.is_empty() => Ok(None),
@@ -251,21 +252,21 @@ fn check_broker(
     named: &BTreeSet<&str>,
     before: &Overrides,
     after: &Overrides,
-) -> Result<(), Refusal> {
+) -> Result<(), ApiError> {
     let id = node_id(name)?;
-    let told = after.iter().filter(|(name, text)| before.get(*name) != Some(text));
-    let told: Overrides = told.map(|(name, text)| (name.clone(), text.clone())).collect();
-    config::check_dynamic(&told, id.is_none())
-        .map_err(|error| Refusal::new(Reason::InvalidRequest, error.to_string()))?;
+    let changed = after.iter().filter(|(name, text)| before.get(*name) != Some(text));
+    let changed: Overrides = changed.map(|(name, text)| (name.clone(), text.clone())).collect();
+    config::check_dynamic(&changed, id.is_none())
+        .map_err(|error| ApiError::new(Reason::InvalidRequest, error.to_string()))?;
     if image.feature_level(features::ELIGIBLE_LEADER_REPLICAS) > 0 {
         let removed = before.contains_key(MIN_INSYNC_REPLICAS) && !after.contains_key(MIN_INSYNC_REPLICAS);
         let touched = removed || named.contains(MIN_INSYNC_REPLICAS);
-        let refused = match id {
+        let message = match id {
             Some(_) if touched => "Broker-level min.insync.replicas cannot be altered while ELR is enabled.",
             None if removed => "Cluster-level min.insync.replicas cannot be removed while ELR is enabled.",
             _ => return check_node(image, id),
         };
-        return Err(Refusal::new(Reason::InvalidConfig, refused));
+        return Err(ApiError::new(Reason::InvalidConfig, message));
     }
     check_node(image, id)
 }
@@ -274,14 +275,18 @@ fn check_broker(
 /// topic.
 fn check_defaults(
     image: &ClusterImage,
-    of_all: bool,
+    is_cluster_default: bool,
     before: &Overrides,
     after: &Overrides,
     settings: &Settings,
-) -> Result<(), Refusal> {
+) -> Result<(), ApiError> {
     let (none, below) = (Overrides::new(), image.layers_below(settings.node, &settings.fixed));
     let with = |set| {
-        let layers = if of_all { Layers { cluster: set, ..below } } else { Layers { broker: set, ..below } };
+        let layers = if is_cluster_default {
+            Layers { cluster: set, ..below }
+        } else {
+            Layers { broker: set, ..below }
+        };
         ConnectionLimits::of(&layers).check()?;
         TopicConfig::validate(&none, layers)
     };
@@ -291,10 +296,10 @@ fn check_defaults(
     }
 }
 
-fn check_node(image: &ClusterImage, id: Option<BrokerId>) -> Result<(), Refusal> {
+fn check_node(image: &ClusterImage, id: Option<BrokerId>) -> Result<(), ApiError> {
     match id {
         Some(id) if image.broker(id).is_none() && image.controller(id).is_none() => {
-            Err(Refusal::new(Reason::BrokerIdNotRegistered, format!("No node with id {id} found.")))
+            Err(ApiError::new(Reason::BrokerIdNotRegistered, format!("No node with id {id} found.")))
         }
         _ => Ok(()),
     }
@@ -314,16 +319,16 @@ fn differences(resource: &ConfigResource, before: &Overrides, after: &Overrides)
 }
 
 /// Adds the partition changes that the config records cause, ordered so that every prefix is safe.
-fn with_leaders(
+fn with_partition_changes(
     image: &ClusterImage,
     configs: Vec<MetadataRecord>,
     settings: &Settings,
 ) -> Vec<MetadataRecord> {
-    let matters = |record: &MetadataRecord| match record {
+    let affects_elections = |record: &MetadataRecord| match record {
         MetadataRecord::Config(config) => [MIN_INSYNC_REPLICAS, UNCLEAN_ELECTION].contains(&&*config.name),
         _ => false,
     };
-    if !configs.iter().any(matters) {
+    if !configs.iter().any(affects_elections) {
         return configs;
     }
     let mut after = image.clone();
@@ -341,19 +346,19 @@ fn with_leaders(
         }
         _ => false,
     };
-    let changes = election::changes(&after, Event::Configured, settings);
+    let changes = election::changes(&after, Event::ConfigsChanged, settings);
     let (elected, mut records): (Vec<_>, Vec<_>) = changes.into_iter().partition(elects);
     records.extend(configs);
     records.extend(elected);
     records
 }
 
-fn invalid<T>(message: impl Into<String>) -> Result<T, Refusal> {
-    Err(Refusal::new(Reason::InvalidRequest, message))
+fn invalid<T>(message: impl Into<String>) -> Result<T, ApiError> {
+    Err(ApiError::new(Reason::InvalidRequest, message))
 }
 
-fn misconfigured(error: ConfigError) -> Refusal {
-    Refusal::new(Reason::InvalidConfig, error.to_string())
+fn misconfigured(error: ConfigError) -> ApiError {
+    ApiError::new(Reason::InvalidConfig, error.to_string())
 }
 
 #[cfg(test)]

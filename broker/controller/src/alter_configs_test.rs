@@ -1,8 +1,8 @@
 //! Tests config changes, their error messages and their effect on leader election.
 
 use super::*;
+use crate::fixture::Fixture;
 use crate::image::topic::Partition;
-use crate::scene::Scene;
 use model::PartitionIndex;
 
 const TOPIC: i8 = 2;
@@ -22,44 +22,48 @@ fn resource(kind: i8, name: &str, configs: &[AlteredConfig]) -> AlteredResource 
     AlteredResource { kind, name: name.to_owned(), configs: configs.to_vec() }
 }
 
-fn alter(scene: &mut Scene, resources: Vec<AlteredResource>, replaces: bool) -> Vec<Result<(), Refusal>> {
+fn alter(
+    fixture: &mut Fixture,
+    resources: Vec<AlteredResource>,
+    replaces: bool,
+) -> Vec<Result<(), ApiError>> {
     let request = AlterConfigs { resources, replaces, validate_only: false };
-    let decision = scene.controller.alter_configs(&request).unwrap();
-    scene.append(decision)
+    let decision = fixture.controller.alter_configs(&request).unwrap();
+    fixture.append(decision)
 }
 
 /// Alters one resource. Returns an empty string on success, or the error's reason and message.
-fn one(scene: &mut Scene, kind: i8, name: &str, configs: &[AlteredConfig]) -> String {
-    let outcome = alter(scene, vec![resource(kind, name, configs)], false).remove(0);
-    outcome.map_or_else(|refusal| refusal.to_string(), |()| String::new())
+fn alter_one(fixture: &mut Fixture, kind: i8, name: &str, configs: &[AlteredConfig]) -> String {
+    let outcome = alter(fixture, vec![resource(kind, name, configs)], false).remove(0);
+    outcome.map_or_else(|rejection| rejection.to_string(), |()| String::new())
 }
 
-fn overrides(scene: &Scene, kind: ResourceKind, name: &str) -> Vec<(String, String)> {
+fn overrides(fixture: &Fixture, kind: ResourceKind, name: &str) -> Vec<(String, String)> {
     let resource = ConfigResource { kind, name: name.into() };
-    let overrides = scene.image().overrides(&resource);
+    let overrides = fixture.image().overrides(&resource);
     overrides.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect()
 }
 
 /// A fixture with a one-partition topic that is replicated on all `brokers` and has one config.
-fn scene_with(brokers: &[i32], name: &str, value: &str) -> Scene {
-    let mut scene = Scene::with_brokers(brokers);
-    let mut topic = scene.topic("t");
+fn fixture_with(brokers: &[i32], name: &str, value: &str) -> Fixture {
+    let mut fixture = Fixture::with_brokers(brokers);
+    let mut topic = fixture.topic("t");
     (topic.partitions, topic.replication_factor) = (1, brokers.len() as i16);
     topic.configs = vec![(name.to_owned(), Some(value.to_owned()))];
-    scene.create(vec![topic]).unwrap().remove(0).1.unwrap();
-    scene
+    fixture.create(vec![topic]).unwrap().remove(0).1.unwrap();
+    fixture
 }
 
-fn partition(scene: &Scene) -> &Partition {
-    scene.image().topic_named("t").unwrap().partition(PartitionIndex(0)).unwrap()
+fn partition(fixture: &Fixture) -> &Partition {
+    fixture.image().topic_named("t").unwrap().partition(PartitionIndex(0)).unwrap()
 }
 
 #[test]
 fn values_are_set_and_taken_away_and_members_come_and_go() {
-    let mut scene = scene_with(&[1], "retention.ms", "1000");
+    let mut fixture = fixture_with(&[1], "retention.ms", "1000");
     let mut step = |operation, name, value| {
-        assert_eq!(one(&mut scene, TOPIC, "t", &[config(name, operation, value)]), "");
-        overrides(&scene, ResourceKind::Topic, "t").into_iter().map(|(_, value)| value).collect::<Vec<_>>()
+        assert_eq!(alter_one(&mut fixture, TOPIC, "t", &[config(name, operation, value)]), "");
+        overrides(&fixture, ResourceKind::Topic, "t").into_iter().map(|(_, value)| value).collect::<Vec<_>>()
     };
     assert_eq!(
         step(AlteredConfig::APPEND, "cleanup.policy", Some("compact,delete")),
@@ -75,28 +79,28 @@ fn values_are_set_and_taken_away_and_members_come_and_go() {
 #[test]
 fn what_is_not_named_stays_or_goes_with_the_kind_of_request() {
     for (replaces, expected) in [(false, 2), (true, 1)] {
-        let mut scene = scene_with(&[1], "retention.ms", "1000");
-        let outcomes = alter(&mut scene, vec![resource(TOPIC, "t", &[set("segment.ms", "7")])], replaces);
+        let mut fixture = fixture_with(&[1], "retention.ms", "1000");
+        let outcomes = alter(&mut fixture, vec![resource(TOPIC, "t", &[set("segment.ms", "7")])], replaces);
         assert_eq!(outcomes, [Ok(())]);
-        assert_eq!(overrides(&scene, ResourceKind::Topic, "t").len(), expected);
+        assert_eq!(overrides(&fixture, ResourceKind::Topic, "t").len(), expected);
     }
 }
 
 #[test]
 fn only_differences_are_written_and_nothing_where_it_is_only_asked_for() {
-    let scene = scene_with(&[1], "retention.ms", "1000");
+    let fixture = fixture_with(&[1], "retention.ms", "1000");
     let resources = vec![resource(TOPIC, "t", &[set("retention.ms", "1000"), set("segment.ms", "7")])];
     let mut request = AlterConfigs { resources, replaces: false, validate_only: false };
-    assert_eq!(scene.controller.alter_configs(&request).unwrap().records.len(), 1);
+    assert_eq!(fixture.controller.alter_configs(&request).unwrap().records.len(), 1);
     request.validate_only = true;
-    let decision = scene.controller.alter_configs(&request).unwrap();
+    let decision = fixture.controller.alter_configs(&request).unwrap();
     assert_eq!((decision.records.len(), decision.reply), (0, vec![Ok(())]));
 }
 
 /// The messages match Kafka 4.3, except for unknown config names.
 #[test]
 fn refusals_say_what_was_wrong() {
-    let mut scene = scene_with(&[1], "retention.ms", "1000");
+    let mut fixture = fixture_with(&[1], "retention.ms", "1000");
     let two = [set("retention.ms", "1"), set("retention.ms", "2")];
     let cases: &[(i8, &str, &[AlteredConfig], &str)] = &[
         (TOPIC, "none", &[], "UnknownTopicOrPartition: The topic 'none' does not exist."),
@@ -166,135 +170,143 @@ fn refusals_say_what_was_wrong() {
         ),
         (8, "1", &[], "InvalidRequest: Unknown resource type 8"),
     ];
-    let before = scene.image().clone();
+    let before = fixture.image().clone();
     for (kind, name, configs, expected) in cases {
-        assert_eq!(one(&mut scene, *kind, name, configs), *expected);
+        assert_eq!(alter_one(&mut fixture, *kind, name, configs), *expected);
     }
     let long = "9".repeat(40_000);
-    let message = one(&mut scene, TOPIC, "t", &[set("leader.replication.throttled.replicas", &long)]);
+    let message = alter_one(&mut fixture, TOPIC, "t", &[set("leader.replication.throttled.replicas", &long)]);
     assert!(message.contains("exceeds the maximum value size"), "{message}");
-    assert_eq!(scene.image(), &before);
+    assert_eq!(fixture.image(), &before);
 }
 
 #[test]
 fn each_thing_is_decided_by_itself_and_none_twice() {
-    let mut scene = scene_with(&[1], "retention.ms", "1000");
+    let mut fixture = fixture_with(&[1], "retention.ms", "1000");
     let twice = resource(TOPIC, "t", &[set("retention.ms", "1")]);
     let all = resource(BROKER, "", &[set("log.retention.ms", "2")]);
-    let of_one = resource(BROKER, "1", &[set("log.retention.ms", "3")]);
+    let one_broker = resource(BROKER, "1", &[set("log.retention.ms", "3")]);
     let group = resource(GROUP, "t", &[set("consumer.session.timeout.ms", "50000")]);
-    let outcomes = alter(&mut scene, vec![twice.clone(), all, of_one, twice, group], false);
+    let outcomes = alter(&mut fixture, vec![twice.clone(), all, one_broker, twice, group], false);
     let done: Vec<bool> = outcomes.iter().map(Result::is_ok).collect();
     assert_eq!(done, [false, true, true, false, true]);
     assert_eq!(outcomes[0].as_ref().unwrap_err().message, "Each resource must appear at most once.");
-    assert_eq!(overrides(&scene, ResourceKind::Topic, "t")[0].1, "1000");
-    assert_eq!(overrides(&scene, ResourceKind::Broker, "1")[0].1, "3");
-    assert_eq!(scene.image().configured().count(), 4);
+    assert_eq!(overrides(&fixture, ResourceKind::Topic, "t")[0].1, "1000");
+    assert_eq!(overrides(&fixture, ResourceKind::Broker, "1")[0].1, "3");
+    assert_eq!(fixture.image().configured().count(), 4);
 }
 
 /// A config that other software wrote to the log does not block later changes.
 #[test]
 fn what_a_broker_has_been_told_before_is_not_judged_again() {
-    let mut scene = Scene::with_brokers(&[1]);
+    let mut fixture = Fixture::with_brokers(&[1]);
     let record = ConfigRecord {
         resource_type: BROKER,
         resource_name: "1".to_owned(),
         name: "plugin.setting".to_owned(),
         value: Some("x".to_owned()),
     };
-    scene.append(Decision::whole(vec![record.into()], ()));
-    assert_eq!(one(&mut scene, BROKER, "1", &[set("message.max.bytes", "5000")]), "");
-    assert_eq!(one(&mut scene, BROKER, "1", &[config("plugin.setting", 1, None)]), "");
-    assert_eq!(overrides(&scene, ResourceKind::Broker, "1").len(), 1);
+    fixture.append(Decision::atomic(vec![record.into()], ()));
+    assert_eq!(alter_one(&mut fixture, BROKER, "1", &[set("message.max.bytes", "5000")]), "");
+    assert_eq!(alter_one(&mut fixture, BROKER, "1", &[config("plugin.setting", 1, None)]), "");
+    assert_eq!(overrides(&fixture, ResourceKind::Broker, "1").len(), 1);
 }
 
 #[test]
 fn who_is_eligible_stays_so_only_while_its_leader_does_not_commit_alone() {
-    let mut scene = scene_with(&[1, 2, 3], "min.insync.replicas", "3");
-    [2, 3].into_iter().for_each(|id| scene.fence(id));
-    assert_eq!((partition(&scene).isr.len(), partition(&scene).elr.len()), (1, 2));
-    assert_eq!(one(&mut scene, TOPIC, "t", &[set("min.insync.replicas", "2")]), "");
-    assert_eq!(partition(&scene).elr.len(), 2);
+    let mut fixture = fixture_with(&[1, 2, 3], "min.insync.replicas", "3");
+    [2, 3].into_iter().for_each(|id| fixture.fence(id));
+    assert_eq!((partition(&fixture).isr.len(), partition(&fixture).elr.len()), (1, 2));
+    assert_eq!(alter_one(&mut fixture, TOPIC, "t", &[set("min.insync.replicas", "2")]), "");
+    assert_eq!(partition(&fixture).elr.len(), 2);
 
     let resources = vec![resource(TOPIC, "t", &[set("min.insync.replicas", "1")])];
     let request = AlterConfigs { resources, replaces: false, validate_only: false };
-    let decision = scene.controller.alter_configs(&request).unwrap();
+    let decision = fixture.controller.alter_configs(&request).unwrap();
     let first = &decision.records[0];
     assert!(
         matches!(first, MetadataRecord::PartitionChange(_)),
         "nobody is eligible before it is allowed: {first:?}"
     );
-    scene.append(decision);
-    assert_eq!((partition(&scene).isr.len(), partition(&scene).elr.len()), (1, 0));
+    fixture.append(decision);
+    assert_eq!((partition(&fixture).isr.len(), partition(&fixture).elr.len()), (1, 0));
 }
 
 #[test]
 fn nobody_has_committed_anything_where_nobody_leads() {
-    let mut scene = scene_with(&[1, 2], "min.insync.replicas", "2");
-    [1, 2].into_iter().for_each(|id| scene.fence(id));
-    assert_eq!((partition(&scene).leader, partition(&scene).elr.len()), (None, 2));
+    let mut fixture = fixture_with(&[1, 2], "min.insync.replicas", "2");
+    [1, 2].into_iter().for_each(|id| fixture.fence(id));
+    assert_eq!((partition(&fixture).leader, partition(&fixture).elr.len()), (None, 2));
     let all = [set("min.insync.replicas", "1")];
-    assert_eq!(one(&mut scene, BROKER, "", &all), "");
-    assert_eq!(one(&mut scene, TOPIC, "t", &[config("min.insync.replicas", 1, None)]), "");
-    assert_eq!(partition(&scene).elr.len(), 2, "either may lead when it is back");
+    assert_eq!(alter_one(&mut fixture, BROKER, "", &all), "");
+    assert_eq!(alter_one(&mut fixture, TOPIC, "t", &[config("min.insync.replicas", 1, None)]), "");
+    assert_eq!(partition(&fixture).elr.len(), 2, "either may lead when it is back");
 }
 
 #[test]
 fn a_leader_is_elected_as_soon_as_anybody_may_lead() {
-    let mut scene = scene_with(&[1, 2], "min.insync.replicas", "1");
-    scene.fence(2);
-    scene.fence(1);
-    scene.unfence(2);
-    assert_eq!((partition(&scene).leader, &*partition(&scene).elr), (None, &[BrokerId(1)][..]));
-    assert_eq!(one(&mut scene, TOPIC, "t", &[set("unclean.leader.election.enable", "true")]), "");
-    assert_eq!(partition(&scene).leader, Some(BrokerId(2)));
+    let mut fixture = fixture_with(&[1, 2], "min.insync.replicas", "1");
+    fixture.fence(2);
+    fixture.fence(1);
+    fixture.unfence(2);
+    assert_eq!((partition(&fixture).leader, &*partition(&fixture).elr), (None, &[BrokerId(1)][..]));
+    assert_eq!(alter_one(&mut fixture, TOPIC, "t", &[set("unclean.leader.election.enable", "true")]), "");
+    assert_eq!(partition(&fixture).leader, Some(BrokerId(2)));
 }
 
 #[test]
 fn the_defaults_of_topics_do_not_come_to_contradict_each_other() {
     for broker in ["", "1"] {
-        let mut scene = Scene::with_brokers(&[1]);
+        let mut fixture = Fixture::with_brokers(&[1]);
         let mut lag = |bound: &str, ms| {
-            one(&mut scene, BROKER, broker, &[set(&format!("log.cleaner.{bound}.compaction.lag.ms"), ms)])
+            alter_one(
+                &mut fixture,
+                BROKER,
+                broker,
+                &[set(&format!("log.cleaner.{bound}.compaction.lag.ms"), ms)],
+            )
         };
         assert_eq!(lag("min", "100"), "");
-        let refused = lag("max", "10");
-        assert!(refused.contains("conflict topic config setting"), "{refused}");
+        let rejected = lag("max", "10");
+        assert!(rejected.contains("conflict topic config setting"), "{rejected}");
         assert_eq!(lag("max", "100"), "");
     }
 }
 
 #[test]
 fn append_drops_trailing_commas_and_accepts_a_member_that_is_already_listed() {
-    let mut scene = scene_with(&[1], "cleanup.policy", "delete");
+    let mut fixture = fixture_with(&[1], "cleanup.policy", "delete");
     for (value, stored) in
         [(",", "delete"), ("compact,", "delete,compact"), (" delete", "delete,compact, delete")]
     {
         let append = config("cleanup.policy", AlteredConfig::APPEND, Some(value));
-        assert_eq!(one(&mut scene, TOPIC, "t", &[append]), "", "{value:?}");
-        assert_eq!(overrides(&scene, ResourceKind::Topic, "t")[0].1, stored);
+        assert_eq!(alter_one(&mut fixture, TOPIC, "t", &[append]), "", "{value:?}");
+        assert_eq!(overrides(&fixture, ResourceKind::Topic, "t")[0].1, stored);
     }
 }
 
 #[test]
 fn zero_connections_per_ip_is_rejected_without_overrides() {
-    let mut scene = Scene::with_brokers(&[1]);
+    let mut fixture = Fixture::with_brokers(&[1]);
     let zero = set("max.connections.per.ip", "0");
-    let error = one(&mut scene, BROKER, "", std::slice::from_ref(&zero));
+    let error = alter_one(&mut fixture, BROKER, "", std::slice::from_ref(&zero));
     assert!(error.contains("can be 0 only if max.connections.per.ip.overrides is set"), "{error}");
-    assert_eq!(one(&mut scene, BROKER, "", &[zero, set("max.connections.per.ip.overrides", "app:5")]), "");
+    assert_eq!(
+        alter_one(&mut fixture, BROKER, "", &[zero, set("max.connections.per.ip.overrides", "app:5")]),
+        ""
+    );
 }
 
 #[test]
 fn append_to_a_list_that_only_kafka_has_is_rejected_as_unsupported() {
     let append = config("metric.reporters", AlteredConfig::APPEND, Some("com.example.Reporter"));
-    let error = one(&mut Scene::with_brokers(&[1]), BROKER, "", &[append]);
+    let error = alter_one(&mut Fixture::with_brokers(&[1]), BROKER, "", &[append]);
     assert!(error.contains("Configuration metric.reporters is not supported"), "{error}");
 }
 
 #[test]
 fn invalid_node_id_is_reported_before_an_invalid_operation() {
     let append = config("log.retention.ms", AlteredConfig::APPEND, Some("1000"));
-    let outcome = one(&mut Scene::with_brokers(&[1]), BROKER, "one", &[append]);
+    let outcome = alter_one(&mut Fixture::with_brokers(&[1]), BROKER, "one", &[append]);
     assert!(outcome.contains("Node id must be an integer"), "{outcome}");
 }

@@ -2,7 +2,7 @@
 //!
 //! All accepted entries of a request form one batch. Only changed values produce records.
 
-use crate::decision::{Decision, RECORDS_MAX, Reason, Refusal};
+use crate::decision::{ApiError, Decision, RECORDS_MAX, Reason};
 use crate::image::ClusterImage;
 use crate::image::quotas::{EntityKind, QuotaEntity, Quotas, record};
 use records::metadata::MetadataRecord;
@@ -34,17 +34,17 @@ pub struct AlteredQuotas {
 pub(crate) fn alter_quotas(
     image: &ClusterImage,
     request: &AlterQuotas,
-) -> Decision<Vec<Result<(), Refusal>>> {
+) -> Decision<Vec<Result<(), ApiError>>> {
     let mut seen = BTreeSet::new();
     let mut records = Vec::new();
-    let mut decide = |wanted: &AlteredQuotas| {
-        let entity = entity(&wanted.entity)?;
+    let mut decide = |requested: &AlteredQuotas| {
+        let entity = entity(&requested.entity)?;
         if !seen.insert(entity.clone()) {
             return invalid("Ignoring duplicate entity");
         }
-        let changes = changes(image, &entity, &wanted.quotas)?;
+        let changes = changes(image, &entity, &requested.quotas)?;
         if records.len() + changes.len() > RECORDS_MAX {
-            return Err(Refusal::new(Reason::PolicyViolation, "Too many quotas in one request"));
+            return Err(ApiError::new(Reason::PolicyViolation, "Too many quotas in one request"));
         }
         records.extend(changes);
         Ok(())
@@ -52,12 +52,12 @@ pub(crate) fn alter_quotas(
     let outcomes = request.entries.iter().map(&mut decide).collect();
     match request.validate_only {
         true => Decision::nothing(outcomes),
-        false => Decision::whole(records, outcomes),
+        false => Decision::atomic(records, outcomes),
     }
 }
 
 /// Parses and validates a quota entity.
-fn entity(parts: &[(String, Option<String>)]) -> Result<QuotaEntity, Refusal> {
+fn entity(parts: &[(String, Option<String>)]) -> Result<QuotaEntity, ApiError> {
     let mut entity = QuotaEntity::new();
     for (kind, name) in parts {
         let Some(known) = EntityKind::from_name(kind) else {
@@ -66,7 +66,7 @@ fn entity(parts: &[(String, Option<String>)]) -> Result<QuotaEntity, Refusal> {
         if name.as_deref() == Some("") {
             return invalid(format!("Empty {kind} not supported"));
         }
-        if entity.insert(known, name.as_deref().map(|name| known.known_as(name))).is_some() {
+        if entity.insert(known, name.as_deref().map(|name| known.canonical_name(name))).is_some() {
             return invalid(format!("Invalid client quota entity, duplicate entity entry {kind}"));
         }
     }
@@ -90,17 +90,17 @@ fn entity(parts: &[(String, Option<String>)]) -> Result<QuotaEntity, Refusal> {
 fn changes(
     image: &ClusterImage,
     entity: &QuotaEntity,
-    wanted: &[(String, Option<f64>)],
-) -> Result<Vec<MetadataRecord>, Refusal> {
-    let wanted_once: BTreeMap<&str, Option<f64>> =
-        wanted.iter().map(|(key, value)| (key.as_str(), *value)).collect();
-    if wanted_once.len() < wanted.len() {
+    requested: &[(String, Option<f64>)],
+) -> Result<Vec<MetadataRecord>, ApiError> {
+    let by_key: BTreeMap<&str, Option<f64>> =
+        requested.iter().map(|(key, value)| (key.as_str(), *value)).collect();
+    if by_key.len() < requested.len() {
         return invalid("Duplicate quota key");
     }
     let none = Quotas::new();
     let before = image.quotas.get(entity).map_or(&none, |quotas| quotas);
     let mut records = Vec::new();
-    for (key, value) in wanted_once {
+    for (key, value) in by_key {
         if let Some(value) = value {
             check(entity, key, value)?;
         }
@@ -112,8 +112,8 @@ fn changes(
 }
 
 /// Checks that a quota key applies to the entity and that its value is valid.
-fn check(entity: &QuotaEntity, key: &str, value: f64) -> Result<(), Refusal> {
-    let is_whole = match (key, entity.contains_key(&EntityKind::Ip)) {
+fn check(entity: &QuotaEntity, key: &str, value: f64) -> Result<(), ApiError> {
+    let is_integer = match (key, entity.contains_key(&EntityKind::Ip)) {
         ("producer_byte_rate" | "consumer_byte_rate", false) | ("connection_creation_rate", true) => true,
         ("request_percentage" | "controller_mutation_rate", false) => false,
         _ => return invalid(format!("Invalid configuration key {key}")),
@@ -122,17 +122,17 @@ fn check(entity: &QuotaEntity, key: &str, value: f64) -> Result<(), Refusal> {
         return invalid(format!("Quota {key} must be greater than 0"));
     }
     let max = if key == "connection_creation_rate" { f64::from(i32::MAX) } else { i64::MAX as f64 };
-    if is_whole && value > max {
+    if is_integer && value > max {
         return invalid(format!("Quota {key} must be at most {max}"));
     }
-    if is_whole && ((value + EPSILON).trunc() - value).abs() > EPSILON {
+    if is_integer && ((value + EPSILON).trunc() - value).abs() > EPSILON {
         return invalid(format!("Configuration {key} must be a Long value"));
     }
     Ok(())
 }
 
-fn invalid<T>(message: impl Into<String>) -> Result<T, Refusal> {
-    Err(Refusal::new(Reason::InvalidRequest, message))
+fn invalid<T>(message: impl Into<String>) -> Result<T, ApiError> {
+    Err(ApiError::new(Reason::InvalidRequest, message))
 }
 
 #[cfg(test)]

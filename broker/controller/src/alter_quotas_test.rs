@@ -1,7 +1,7 @@
 //! Tests setting and removing quotas, their validation and their presence in snapshots.
 
 use super::*;
-use crate::scene::{self, Scene};
+use crate::fixture::{self, Fixture};
 
 fn entry(entity: &[(&str, Option<&str>)], quotas: &[(&str, Option<f64>)]) -> AlteredQuotas {
     AlteredQuotas {
@@ -10,42 +10,43 @@ fn entry(entity: &[(&str, Option<&str>)], quotas: &[(&str, Option<f64>)]) -> Alt
     }
 }
 
-fn alter(scene: &mut Scene, entries: Vec<AlteredQuotas>) -> Vec<String> {
+fn alter(fixture: &mut Fixture, entries: Vec<AlteredQuotas>) -> Vec<String> {
     let request = AlterQuotas { entries, validate_only: false };
-    let decision = scene.controller.alter_quotas(&request).unwrap();
-    let said =
-        |outcome: Result<(), Refusal>| outcome.map_or_else(|refusal| refusal.message, |()| String::new());
-    scene.append(decision).into_iter().map(said).collect()
+    let decision = fixture.controller.alter_quotas(&request).unwrap();
+    let message = |outcome: Result<(), ApiError>| {
+        outcome.map_or_else(|rejection| rejection.message, |()| String::new())
+    };
+    fixture.append(decision).into_iter().map(message).collect()
 }
 
-fn told(image: &ClusterImage) -> Vec<String> {
+fn describe_quotas(image: &ClusterImage) -> Vec<String> {
     image.quotas().map(|(entity, quotas)| format!("{entity:?} {quotas:?}")).collect()
 }
 
 #[test]
 fn quotas_come_and_go_and_outlive_a_snapshot() {
-    let mut scene = Scene::with_brokers(&[1]);
+    let mut fixture = Fixture::with_brokers(&[1]);
     let (rate, percentage) = ("producer_byte_rate", "request_percentage");
     let set =
         entry(&[("user", Some("u")), ("client-id", None)], &[(rate, Some(9.0)), (percentage, Some(1.5))]);
-    assert_eq!(alter(&mut scene, vec![set.clone()]), [""]);
-    let before = scene.end;
-    assert_eq!(alter(&mut scene, vec![set]), [""]);
-    assert_eq!(scene.end, before, "nothing has changed");
-    let mut again = ClusterImage::new(scene::cluster_id());
-    for (record, at) in scene.image().records().zip(0..) {
-        again.replay(model::Offset(at), &record).unwrap();
+    assert_eq!(alter(&mut fixture, vec![set.clone()]), [""]);
+    let before = fixture.end;
+    assert_eq!(alter(&mut fixture, vec![set]), [""]);
+    assert_eq!(fixture.end, before, "nothing has changed");
+    let mut restored = ClusterImage::new(fixture::cluster_id());
+    for (record, at) in fixture.image().records().zip(0..) {
+        restored.replay(model::Offset(at), &record).unwrap();
     }
-    assert_eq!(told(&again), told(scene.image()));
-    assert_eq!(told(&again).len(), 1);
-    let away = entry(&[("client-id", None), ("user", Some("u"))], &[(rate, None), (percentage, None)]);
-    assert_eq!(alter(&mut scene, vec![away]), [""]);
-    assert!(told(scene.image()).is_empty());
+    assert_eq!(describe_quotas(&restored), describe_quotas(fixture.image()));
+    assert_eq!(describe_quotas(&restored).len(), 1);
+    let remove = entry(&[("client-id", None), ("user", Some("u"))], &[(rate, None), (percentage, None)]);
+    assert_eq!(alter(&mut fixture, vec![remove]), [""]);
+    assert!(describe_quotas(fixture.image()).is_empty());
 }
 
 #[test]
 fn what_means_nothing_is_refused_and_the_rest_is_done() {
-    let mut scene = Scene::with_brokers(&[1]);
+    let mut fixture = Fixture::with_brokers(&[1]);
     let good = ("producer_byte_rate", Some(1.0));
     let entries = vec![
         entry(&[], &[good]),
@@ -63,8 +64,8 @@ fn what_means_nothing_is_refused_and_the_rest_is_done() {
         entry(&[("user", Some("d"))], &[good]),
         entry(&[("ip", Some("::1"))], &[("connection_creation_rate", Some(1.0))]),
     ];
-    let said = alter(&mut scene, entries);
-    let words = [
+    let messages = alter(&mut fixture, entries);
+    let expected = [
         "Invalid empty client quota entity",
         "Unhandled client quota entity type: group",
         "Empty user not supported",
@@ -80,15 +81,18 @@ fn what_means_nothing_is_refused_and_the_rest_is_done() {
         "Ignoring duplicate entity",
         "Ignoring duplicate entity",
     ];
-    for (said, words) in said.iter().zip(words) {
-        assert!(said.contains(words) && said.is_empty() == words.is_empty(), "{said:?} for {words:?}");
+    for (messages, expected) in messages.iter().zip(expected) {
+        assert!(
+            messages.contains(expected) && messages.is_empty() == expected.is_empty(),
+            "{messages:?} for {expected:?}"
+        );
     }
-    assert_eq!(told(scene.image()).len(), 1);
+    assert_eq!(describe_quotas(fixture.image()).len(), 1);
 }
 
 #[test]
 fn a_quota_beyond_the_range_of_its_type_is_rejected() {
-    let mut scene = Scene::with_brokers(&[1]);
+    let mut fixture = Fixture::with_brokers(&[1]);
     let entries = vec![
         entry(&[("user", Some("a"))], &[("producer_byte_rate", Some(1e19))]),
         entry(&[("ip", Some("::1"))], &[("connection_creation_rate", Some(3e9))]),
@@ -97,7 +101,8 @@ fn a_quota_beyond_the_range_of_its_type_is_rejected() {
             &[("producer_byte_rate", Some(3e9)), ("request_percentage", Some(1e19))],
         ),
     ];
-    let rejected: Vec<bool> = alter(&mut scene, entries).iter().map(|why| why.contains("at most")).collect();
+    let rejected: Vec<bool> =
+        alter(&mut fixture, entries).iter().map(|why| why.contains("at most")).collect();
     assert_eq!(rejected, [true, true, false]);
-    assert_eq!(told(scene.image()).len(), 1);
+    assert_eq!(describe_quotas(fixture.image()).len(), 1);
 }

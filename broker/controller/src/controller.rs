@@ -14,33 +14,28 @@
 use crate::activation;
 use crate::alter_configs::{self, AlterConfigs};
 use crate::alter_quotas::{self, AlterQuotas};
-use crate::brokers::heartbeat;
 use crate::brokers::heartbeat::{Heartbeat, HeartbeatReply};
-use crate::brokers::registration;
 use crate::brokers::registration::{BrokerRegistration, ControllerRegistration};
 use crate::brokers::sessions::Sessions;
-use crate::decision::{Decision, Reason, Refusal};
+use crate::brokers::{heartbeat, registration};
+use crate::decision::{ApiError, Decision, Reason};
 use crate::image::ClusterImage;
 use crate::image::replay::ReplayError;
-use crate::partitions::alter_partition;
 use crate::partitions::alter_partition::{AlterOutcome, AlterPartitions};
-use crate::partitions::elect_leaders;
-use crate::partitions::elect_leaders::{Balance, ElectLeaders, ElectionOutcomes};
-use crate::partitions::lost_replicas;
+use crate::partitions::elect_leaders::{ElectLeaders, ElectionOutcomes, LeaderBalancer};
 use crate::partitions::lost_replicas::{LoseReplicas, LossOutcome};
-use crate::partitions::reassign_partitions;
 use crate::partitions::reassign_partitions::{ReassignPartitions, ReassignmentOutcomes};
-use crate::partitions::unclean_recovery;
 use crate::partitions::unclean_recovery::Recovery;
+use crate::partitions::{
+    alter_partition, elect_leaders, lost_replicas, reassign_partitions, unclean_recovery,
+};
 use crate::producer_ids::{self, ProducerIdBlock};
 use crate::settings::Settings;
-use crate::topics::create_partitions;
 use crate::topics::create_partitions::{CreatePartitions, PartitionsOutcome};
-use crate::topics::create_topics;
 use crate::topics::create_topics::{CreateTopics, TopicOutcome};
-use crate::topics::delete_topics;
 use crate::topics::delete_topics::{DeletedTopic, TopicToDelete};
 use crate::topics::mutation_quota::Permits;
+use crate::topics::{create_partitions, create_topics, delete_topics};
 use crate::update_features::{self, UpdateFeatures};
 use model::{BrokerEpoch, BrokerId, ClusterId, Instant, LeaderEpoch, Offset, PartitionKey};
 use records::metadata::MetadataRecord;
@@ -61,12 +56,12 @@ pub struct Controller {
     /// The broker sessions. Only the active controller tracks them, and they are not persisted.
     sessions: Sessions,
     /// The schedule of preferred leader elections. Only the active controller uses it.
-    balance: Balance,
+    balance: LeaderBalancer,
 }
 
 /// An action that the active controller takes on a timer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Due {
+pub enum TimedAction {
     /// This broker was fenced because its session expired (`broker.session.timeout.ms`).
     Fenced(BrokerId, BrokerEpoch),
     /// Preferred leaders were elected for this number of partitions.
@@ -78,7 +73,7 @@ impl Controller {
     pub fn new(cluster_id: ClusterId, settings: Settings) -> Controller {
         let image = ClusterImage::new(cluster_id);
         let sessions = Sessions::new(settings.session_timeout);
-        let balance = Balance::new(settings.leader_balance);
+        let balance = LeaderBalancer::new(settings.leader_balance);
         Controller {
             settings,
             committed: image.clone(),
@@ -194,7 +189,7 @@ impl Controller {
         &self,
         request: &CreateTopics,
         permits: &mut Permits,
-    ) -> Result<Decision<Vec<TopicOutcome>>, Refusal> {
+    ) -> Result<Decision<Vec<TopicOutcome>>, ApiError> {
         create_topics::create_topics(self.ready()?, request, &self.settings, permits)
     }
 
@@ -203,7 +198,7 @@ impl Controller {
         &self,
         request: &[TopicToDelete],
         permits: &mut Permits,
-    ) -> Result<Decision<Vec<DeletedTopic>>, Refusal> {
+    ) -> Result<Decision<Vec<DeletedTopic>>, ApiError> {
         delete_topics::delete_topics(self.ready()?, request, &self.settings, permits)
     }
 
@@ -212,7 +207,7 @@ impl Controller {
         &self,
         request: &CreatePartitions,
         permits: &mut Permits,
-    ) -> Result<Decision<Vec<PartitionsOutcome>>, Refusal> {
+    ) -> Result<Decision<Vec<PartitionsOutcome>>, ApiError> {
         create_partitions::create_partitions(self.ready()?, request, permits)
     }
 
@@ -220,17 +215,20 @@ impl Controller {
     pub fn alter_configs(
         &self,
         request: &AlterConfigs,
-    ) -> Result<Decision<Vec<Result<(), Refusal>>>, Refusal> {
+    ) -> Result<Decision<Vec<Result<(), ApiError>>>, ApiError> {
         Ok(alter_configs::alter_configs(self.ready()?, request, &self.settings))
     }
 
     /// Handles an AlterClientQuotas request.
-    pub fn alter_quotas(&self, request: &AlterQuotas) -> Result<Decision<Vec<Result<(), Refusal>>>, Refusal> {
+    pub fn alter_quotas(
+        &self,
+        request: &AlterQuotas,
+    ) -> Result<Decision<Vec<Result<(), ApiError>>>, ApiError> {
         Ok(alter_quotas::alter_quotas(self.ready()?, request))
     }
 
     /// Handles an UpdateFeatures request.
-    pub fn update_features(&self, request: &UpdateFeatures) -> Result<Decision<()>, Refusal> {
+    pub fn update_features(&self, request: &UpdateFeatures) -> Result<Decision<()>, ApiError> {
         update_features::update_features(self.ready()?, request, &self.settings)
     }
 
@@ -240,7 +238,7 @@ impl Controller {
         &self,
         request: &ElectLeaders,
         recoveries: &[Recovery],
-    ) -> Result<Decision<Vec<ElectionOutcomes>>, Refusal> {
+    ) -> Result<Decision<Vec<ElectionOutcomes>>, ApiError> {
         elect_leaders::elect_leaders(self.ready()?, request, recoveries, &self.settings)
     }
 
@@ -259,7 +257,7 @@ impl Controller {
     pub fn recover(
         &self,
         recoveries: &[Recovery],
-    ) -> Result<Decision<Vec<(PartitionKey, BrokerId)>>, Refusal> {
+    ) -> Result<Decision<Vec<(PartitionKey, BrokerId)>>, ApiError> {
         Ok(unclean_recovery::recover(self.ready()?, recoveries, &self.settings))
     }
 
@@ -267,7 +265,7 @@ impl Controller {
     pub fn reassign_partitions(
         &self,
         request: &ReassignPartitions,
-    ) -> Result<Decision<Vec<ReassignmentOutcomes>>, Refusal> {
+    ) -> Result<Decision<Vec<ReassignmentOutcomes>>, ApiError> {
         Ok(reassign_partitions::reassign(self.ready()?, request, &self.settings))
     }
 
@@ -275,12 +273,12 @@ impl Controller {
     pub fn alter_partitions(
         &self,
         request: &AlterPartitions,
-    ) -> Result<Decision<Vec<AlterOutcome>>, Refusal> {
+    ) -> Result<Decision<Vec<AlterOutcome>>, ApiError> {
         alter_partition::alter_partitions(self.ready()?, request, &self.settings)
     }
 
     /// Handles a broker's report that it has lost replicas.
-    pub fn lose_replicas(&self, request: &LoseReplicas) -> Result<Decision<Vec<LossOutcome>>, Refusal> {
+    pub fn lose_replicas(&self, request: &LoseReplicas) -> Result<Decision<Vec<LossOutcome>>, ApiError> {
         lost_replicas::lose_replicas(self.ready()?, request, &self.settings)
     }
 
@@ -289,7 +287,7 @@ impl Controller {
         &self,
         id: BrokerId,
         epoch: BrokerEpoch,
-    ) -> Result<Decision<ProducerIdBlock>, Refusal> {
+    ) -> Result<Decision<ProducerIdBlock>, ApiError> {
         producer_ids::allocate(self.ready()?, id, epoch)
     }
 
@@ -300,12 +298,12 @@ impl Controller {
         request: &BrokerRegistration,
         next: Offset,
         in_session: bool,
-    ) -> Result<Decision<BrokerEpoch>, Refusal> {
+    ) -> Result<Decision<BrokerEpoch>, ApiError> {
         registration::register(self.ready()?, request, next, in_session, &self.settings)
     }
 
     /// Unregisters a broker that an operator has permanently removed. It stays in existing replica lists.
-    pub fn unregister_broker(&self, id: BrokerId) -> Result<Decision<()>, Refusal> {
+    pub fn unregister_broker(&self, id: BrokerId) -> Result<Decision<()>, ApiError> {
         registration::unregister(self.ready()?, id, &self.settings)
     }
 
@@ -314,14 +312,14 @@ impl Controller {
         &mut self,
         now: Instant,
         request: &Heartbeat,
-    ) -> Result<Decision<HeartbeatReply>, Refusal> {
+    ) -> Result<Decision<HeartbeatReply>, ApiError> {
         self.ready()?;
         heartbeat::heartbeat(&self.speculative, &mut self.sessions, now, request, &self.settings)
     }
 
     /// Renews a broker's session on other contact, such as a metadata fetch. A stale broker epoch is ignored.
-    pub fn heard_of(&mut self, now: Instant, id: BrokerId, epoch: BrokerEpoch) {
-        self.sessions.heard_of(now, id, epoch, None);
+    pub fn record_contact(&mut self, now: Instant, id: BrokerId, epoch: BrokerEpoch) {
+        self.sessions.record_contact(now, id, epoch, None);
     }
 
     /// Whether the incarnation registered as `id` is known to be alive. If so, no other may register with
@@ -331,8 +329,8 @@ impl Controller {
     }
 
     /// The time of the last contact with a broker's incarnation since this node became the active controller.
-    pub fn heard(&self, id: BrokerId, epoch: BrokerEpoch) -> Option<Instant> {
-        self.sessions.heard(id, epoch)
+    pub fn last_contact(&self, id: BrokerId, epoch: BrokerEpoch) -> Option<Instant> {
+        self.sessions.last_contact(id, epoch)
     }
 
     /// The time at which to call [`Controller::expire`], or `None` on a standby.
@@ -342,47 +340,47 @@ impl Controller {
 
     /// Restarts all session timeouts after this node has stalled, as a newly elected controller would.
     /// Brokers may have stopped sending heartbeats to it in the meantime.
-    pub fn held_up(&mut self, now: Instant) {
-        self.sessions.held_up(now);
+    pub fn extend_sessions(&mut self, now: Instant) {
+        self.sessions.extend_all(now);
     }
 
     /// Returns the next timed action: fencing a broker whose session expired, or else electing preferred
     /// leaders. Append each decision and call again until it returns `None`, so that each one sees the
     /// previous one. Process received heartbeats first, so that a stalled controller does not fence live
     /// brokers.
-    pub fn expire(&mut self, now: Instant) -> Option<Decision<Due>> {
+    pub fn expire(&mut self, now: Instant) -> Option<Decision<TimedAction>> {
         if !self.is_ready() {
             return None;
         }
         if let Some((id, epoch)) = self.sessions.expire(now, &self.speculative) {
             let fence = registration::fence(&self.speculative, id, epoch, &self.settings);
             let Decision { records, .. } = fence.expect("the session is of the registered epoch");
-            return Some(Decision::prefixes(records, Due::Fenced(id, epoch)));
+            return Some(Decision::prefixes(records, TimedAction::Fenced(id, epoch)));
         }
         let records = self.balance.round(now, &self.speculative, &self.settings)?;
         let elected = records.len();
-        Some(Decision::prefixes(records, Due::Balanced(elected)))
+        Some(Decision::prefixes(records, TimedAction::Balanced(elected)))
     }
 
     /// Fences a broker whose process is known to be dead. Its next incarnation may register immediately.
-    pub fn gone(&mut self, id: BrokerId, epoch: BrokerEpoch) -> Result<Decision<()>, Refusal> {
+    pub fn fence_dead_broker(&mut self, id: BrokerId, epoch: BrokerEpoch) -> Result<Decision<()>, ApiError> {
         let decision = registration::fence(self.ready()?, id, epoch, &self.settings)?;
-        self.sessions.over(id, epoch);
+        self.sessions.end_session(id, epoch);
         Ok(decision)
     }
 
     /// Handles a controller registration.
-    pub fn register_controller(&self, request: &ControllerRegistration) -> Result<Decision<()>, Refusal> {
+    pub fn register_controller(&self, request: &ControllerRegistration) -> Result<Decision<()>, ApiError> {
         registration::register_controller(self.ready()?, request)
     }
 
     /// The image to make decisions on, or NOT_CONTROLLER.
-    fn ready(&self) -> Result<&ClusterImage, Refusal> {
+    fn ready(&self) -> Result<&ClusterImage, ApiError> {
         if self.is_ready() {
             return Ok(&self.speculative);
         }
         let message = format!("Node {} is not the active controller.", self.settings.node);
-        Err(Refusal::new(Reason::NotController, message))
+        Err(ApiError::new(Reason::NotController, message))
     }
 
     /// Whether this node is the active controller and has completed its activation.

@@ -2,13 +2,13 @@
 //! log (I15).
 
 use super::*;
-use crate::partitions::election::TopicRules;
-use crate::scene::{Scene, cluster_id};
+use crate::fixture::{Fixture, cluster_id};
+use crate::partitions::election::ElectionRulesCache;
 use crate::topics::create_topics::ReplicaAssignment;
 use crate::{
     AlterConfigs, AlterPartition, AlterPartitions, AlteredConfig, AlteredResource, Changes, ConfigResource,
-    ElectionKind, Fate, LeaderRecovery, LoseReplicas, MorePartitions, PartitionChange, ReassignPartitions,
-    ReassignedPartition, ResourceKind,
+    ElectionKind, LeaderRecovery, LoseReplicas, MorePartitions, PartitionChange, ReassignPartitions,
+    ReassignedPartition, ReplicaChange, ResourceKind,
 };
 use model::{PartitionEpoch, PartitionIndex, PartitionKey, TopicId};
 use proptest::prelude::*;
@@ -30,9 +30,9 @@ enum Step {
         want_fence: bool,
         want_shutdown: bool,
     },
-    HeardOf(i32),
-    Gone(i32),
-    Pass(u64),
+    Contact(i32),
+    FoundDead(i32),
+    AdvanceTime(u64),
     Create {
         name: usize,
         partitions: i32,
@@ -94,9 +94,9 @@ fn step() -> impl Strategy<Value = Step> {
         1 => broker.clone().prop_map(Step::ShutDown),
         6 => (broker.clone(), any::<u8>(), prop::bool::weighted(0.1), prop::bool::weighted(0.2))
             .prop_map(|(id, applied, want_fence, want_shutdown)| Step::Heartbeat { id, applied, want_fence, want_shutdown }),
-        1 => broker.clone().prop_map(Step::HeardOf),
-        1 => broker.clone().prop_map(Step::Gone),
-        2 => (0..12u64).prop_map(Step::Pass),
+        1 => broker.clone().prop_map(Step::Contact),
+        1 => broker.clone().prop_map(Step::FoundDead),
+        2 => (0..12u64).prop_map(Step::AdvanceTime),
         4 => (name.clone(), -1..5i32, -1..4i16, any::<u64>(), any::<bool>())
             .prop_map(|(name, partitions, factor, start, unclean)| Step::Create { name, partitions, factor, start, unclean }),
         1 => (name.clone(), prop::collection::vec(1..6i32, 0..4)).prop_map(|(name, brokers)| Step::Assign { name, brokers }),
@@ -121,63 +121,64 @@ fn step() -> impl Strategy<Value = Step> {
 
 /// Applies a step if it is possible. The request may be rejected, but an accepted one must have its specified
 /// effect.
-fn take(scene: &mut Scene, step: &Step) {
-    let registered = |scene: &Scene, id: &i32| scene.image().broker(BrokerId(*id)).is_some();
+fn apply(fixture: &mut Fixture, step: &Step) {
+    let registered = |fixture: &Fixture, id: &i32| fixture.image().broker(BrokerId(*id)).is_some();
     match step {
-        Step::Lead if scene.controller.active().is_none() => scene.lead(),
+        Step::Lead if fixture.controller.active().is_none() => fixture.lead(),
         Step::Commit(share) => {
-            let from = scene.controller.committed().end().0;
-            let to = from + (scene.end.0 - from) * i64::from(*share) / 255;
-            scene.controller.committed_to(Offset(to));
+            let from = fixture.controller.committed().end().0;
+            let to = from + (fixture.end.0 - from) * i64::from(*share) / 255;
+            fixture.controller.committed_to(Offset(to));
         }
-        _ if scene.controller.active().is_none() => {}
+        _ if fixture.controller.active().is_none() => {}
         Step::Resign => {
-            let committed = scene.controller.committed().clone();
-            scene.resign();
-            assert_eq!(scene.image(), &committed, "speculative reverted is committed");
+            let committed = fixture.controller.committed().clone();
+            fixture.resign();
+            assert_eq!(fixture.image(), &committed, "speculative reverted is committed");
         }
         Step::Register { id, lossless } => {
-            let restarts = *lossless && registered(scene, id);
-            let epoch = if restarts { scene.restart(*id) } else { scene.register(*id) };
-            let eligible = scene.image().partitions_eligible_on(BrokerId(*id)).count();
+            let restarts = *lossless && registered(fixture, id);
+            let epoch = if restarts { fixture.restart(*id) } else { fixture.register(*id) };
+            let eligible = fixture.image().partitions_eligible_on(BrokerId(*id)).count();
             assert!(restarts || eligible == 0, "who may have lost records is not eligible");
-            let broker = scene.image().broker(BrokerId(*id)).unwrap();
+            let broker = fixture.image().broker(BrokerId(*id)).unwrap();
             assert!(broker.fenced && broker.epoch == epoch);
-            assert_eq!(led_by(scene, *id), 0, "a new incarnation leads nothing");
+            assert_eq!(led_by(fixture, *id), 0, "a new incarnation leads nothing");
         }
-        Step::Unfence(id) if registered(scene, id) => scene.unfence(*id),
-        Step::Fence(id) if registered(scene, id) => {
-            scene.fence(*id);
-            assert_eq!(led_by(scene, *id), 0, "a fenced broker leads nothing");
+        Step::Unfence(id) if registered(fixture, id) => fixture.unfence(*id),
+        Step::Fence(id) if registered(fixture, id) => {
+            fixture.fence(*id);
+            assert_eq!(led_by(fixture, *id), 0, "a fenced broker leads nothing");
         }
-        Step::ShutDown(id) if registered(scene, id) => {
-            scene.shut_down(*id);
-            assert_eq!(led_by(scene, *id), 0, "a broker on its way down leads nothing");
+        Step::ShutDown(id) if registered(fixture, id) => {
+            fixture.shut_down(*id);
+            assert_eq!(led_by(fixture, *id), 0, "a broker on its way down leads nothing");
         }
-        Step::Heartbeat { id, applied, want_fence, want_shutdown } if registered(scene, id) => {
-            let end = scene.controller.committed().end().0;
-            let reply = scene.heartbeat_with(*id, |request| {
+        Step::Heartbeat { id, applied, want_fence, want_shutdown } if registered(fixture, id) => {
+            let end = fixture.controller.committed().end().0;
+            let reply = fixture.heartbeat_with(*id, |request| {
                 request.metadata_offset = Offset(end * i64::from(*applied) / 255 - 1);
                 (request.want_fence, request.want_shutdown) = (*want_fence, *want_shutdown);
             });
-            check_heartbeat(scene, *id, reply);
+            check_heartbeat(fixture, *id, reply);
         }
-        Step::HeardOf(id) if registered(scene, id) => {
-            scene.controller.heard_of(scene.now, BrokerId(*id), scene.epoch_of(*id));
-            assert!(scene.controller.in_session(scene.now, BrokerId(*id)));
+        Step::Contact(id) if registered(fixture, id) => {
+            fixture.controller.record_contact(fixture.now, BrokerId(*id), fixture.epoch_of(*id));
+            assert!(fixture.controller.in_session(fixture.now, BrokerId(*id)));
         }
-        Step::Gone(id) if registered(scene, id) => {
-            let decision = scene.controller.gone(BrokerId(*id), scene.epoch_of(*id)).unwrap();
-            scene.append(decision);
-            assert!(scene.image().broker(BrokerId(*id)).unwrap().fenced);
-            assert!(!scene.controller.in_session(scene.now, BrokerId(*id)));
+        Step::FoundDead(id) if registered(fixture, id) => {
+            let decision =
+                fixture.controller.fence_dead_broker(BrokerId(*id), fixture.epoch_of(*id)).unwrap();
+            fixture.append(decision);
+            assert!(fixture.image().broker(BrokerId(*id)).unwrap().fenced);
+            assert!(!fixture.controller.in_session(fixture.now, BrokerId(*id)));
         }
-        Step::Pass(seconds) => {
-            scene.pass(model::time::Duration::from_secs(*seconds));
-            assert!(scene.controller.next_deadline().is_none_or(|deadline| deadline > scene.now));
+        Step::AdvanceTime(seconds) => {
+            fixture.advance(model::time::Duration::from_secs(*seconds));
+            assert!(fixture.controller.next_deadline().is_none_or(|deadline| deadline > fixture.now));
         }
         Step::Create { name, partitions, factor, start, unclean } => {
-            let mut topic = scene.topic(NAMES[*name]);
+            let mut topic = fixture.topic(NAMES[*name]);
             (topic.partitions, topic.replication_factor, topic.draws.start) = (*partitions, *factor, *start);
             if *unclean {
                 topic.configs = vec![("unclean.leader.election.enable".to_owned(), Some("true".to_owned()))];
@@ -185,21 +186,21 @@ fn take(scene: &mut Scene, step: &Step) {
                 let min_isr = start % 3 + 1;
                 topic.configs = vec![("min.insync.replicas".to_owned(), Some(min_isr.to_string()))];
             }
-            create(scene, topic);
+            create(fixture, topic);
         }
         Step::Assign { name, brokers } => {
-            let mut topic = scene.topic(NAMES[*name]);
+            let mut topic = fixture.topic(NAMES[*name]);
             topic.assignments = vec![ReplicaAssignment { partition: 0, brokers: brokers.clone() }];
-            create(scene, topic);
+            create(fixture, topic);
         }
         Step::Remove(name) => {
             let topic = TopicToDelete { name: Some(NAMES[*name].to_owned()), id: TopicId::default() };
-            let existed = scene.image().topic_named(NAMES[*name]).is_some();
-            let decision = scene.controller.delete_topics(&[topic], &mut Permits::unlimited()).unwrap();
+            let existed = fixture.image().topic_named(NAMES[*name]).is_some();
+            let decision = fixture.controller.delete_topics(&[topic], &mut Permits::unlimited()).unwrap();
             assert_eq!(decision.records.len(), usize::from(existed));
-            assert_eq!(scene.append(decision)[0].outcome.is_ok(), existed);
-            assert!(scene.image().topic_named(NAMES[*name]).is_none());
-            assert!(scene.image().overrides(&ConfigResource::topic(NAMES[*name])).is_empty());
+            assert_eq!(fixture.append(decision)[0].outcome.is_ok(), existed);
+            assert!(fixture.image().topic_named(NAMES[*name]).is_none());
+            assert!(fixture.image().overrides(&ConfigResource::topic(NAMES[*name])).is_empty());
         }
         Step::Grow { name, count, start } => {
             let more = MorePartitions {
@@ -208,24 +209,24 @@ fn take(scene: &mut Scene, step: &Step) {
                 assignments: None,
                 start: *start,
             };
-            let before = scene.image().clone();
+            let before = fixture.image().clone();
             let request = CreatePartitions { topics: vec![more], validate_only: false };
-            let decision = scene.controller.create_partitions(&request, &mut Permits::unlimited()).unwrap();
-            match scene.append(decision).remove(0).1 {
+            let decision = fixture.controller.create_partitions(&request, &mut Permits::unlimited()).unwrap();
+            match fixture.append(decision).remove(0).1 {
                 Ok(()) => {
-                    let topic = scene.image().topic_named(NAMES[*name]).unwrap();
+                    let topic = fixture.image().topic_named(NAMES[*name]).unwrap();
                     assert_eq!(topic.partitions.len() as i32, *count);
                 }
-                Err(_) => assert_eq!(scene.image(), &before, "a refusal changes nothing"),
+                Err(_) => assert_eq!(fixture.image(), &before, "a refusal changes nothing"),
             }
         }
         Step::Elect { unclean } => {
             let kind = if *unclean { ElectionKind::Unclean } else { ElectionKind::Preferred };
-            let before = scene.image().clone();
+            let before = fixture.image().clone();
             let request = ElectLeaders { kind, partitions: None };
-            for (name, outcomes) in scene.elect(&request) {
+            for (name, outcomes) in fixture.elect(&request) {
                 let (before, after) =
-                    (before.topic_named(&name).unwrap(), scene.image().topic_named(&name).unwrap());
+                    (before.topic_named(&name).unwrap(), fixture.image().topic_named(&name).unwrap());
                 for (index, outcome) in outcomes {
                     let index = PartitionIndex(index);
                     let (before, after) = (before.partition(index).unwrap(), after.partition(index).unwrap());
@@ -238,33 +239,33 @@ fn take(scene: &mut Scene, step: &Step) {
             }
         }
         Step::Recover => {
-            scene.recover();
-            assert_eq!(scene.controller.recoveries(), [], "what was due has a leader");
+            fixture.recover();
+            assert_eq!(fixture.controller.recoveries(), [], "what was due has a leader");
         }
-        Step::Alter { name, mask, stale } => alter(scene, NAMES[*name], *mask, *stale),
-        Step::Lose { name, id } if registered(scene, id) => lose(scene, NAMES[*name], *id),
-        Step::Reassign { name, brokers } => reassign(scene, NAMES[*name], brokers),
-        Step::Configure { name, min_isr, unclean } => configure(scene, *name, *min_isr, *unclean),
-        Step::Unregister(id) if registered(scene, id) => {
-            let decision = scene.controller.unregister_broker(BrokerId(*id)).unwrap();
-            scene.append(decision);
-            assert!(!registered(scene, id));
-            assert_eq!(led_by(scene, *id), 0, "an unknown broker leads nothing");
+        Step::Alter { name, mask, stale } => alter(fixture, NAMES[*name], *mask, *stale),
+        Step::Lose { name, id } if registered(fixture, id) => lose(fixture, NAMES[*name], *id),
+        Step::Reassign { name, brokers } => reassign(fixture, NAMES[*name], brokers),
+        Step::Configure { name, min_isr, unclean } => configure(fixture, *name, *min_isr, *unclean),
+        Step::Unregister(id) if registered(fixture, id) => {
+            let decision = fixture.controller.unregister_broker(BrokerId(*id)).unwrap();
+            fixture.append(decision);
+            assert!(!registered(fixture, id));
+            assert_eq!(led_by(fixture, *id), 0, "an unknown broker leads nothing");
         }
-        Step::ProducerIds(id) if registered(scene, id) => {
-            let next = scene.image().next_producer_id();
-            let epoch = scene.epoch_of(*id);
-            let decision = scene.controller.allocate_producer_ids(BrokerId(*id), epoch).unwrap();
-            assert_eq!(scene.append(decision).first, next);
-            assert_eq!(scene.image().next_producer_id().0, next.0 + 1000);
+        Step::ProducerIds(id) if registered(fixture, id) => {
+            let next = fixture.image().next_producer_id();
+            let epoch = fixture.epoch_of(*id);
+            let decision = fixture.controller.allocate_producer_ids(BrokerId(*id), epoch).unwrap();
+            assert_eq!(fixture.append(decision).first, next);
+            assert_eq!(fixture.image().next_producer_id().0, next.0 + 1000);
         }
         Step::Lead
         | Step::Unfence(_)
         | Step::Fence(_)
         | Step::ShutDown(_)
         | Step::Heartbeat { .. }
-        | Step::HeardOf(_)
-        | Step::Gone(_)
+        | Step::Contact(_)
+        | Step::FoundDead(_)
         | Step::Lose { .. }
         | Step::Unregister(_)
         | Step::ProducerIds(_) => {}
@@ -273,23 +274,24 @@ fn take(scene: &mut Scene, step: &Step) {
 
 /// Checks that the reply matches the image, and that a broker allowed to shut down is fenced and leads
 /// nothing.
-fn check_heartbeat(scene: &Scene, id: i32, reply: HeartbeatReply) {
-    let broker = scene.image().broker(BrokerId(id)).unwrap();
+fn check_heartbeat(fixture: &Fixture, id: i32, reply: HeartbeatReply) {
+    let broker = fixture.image().broker(BrokerId(id)).unwrap();
     assert_eq!(reply.fenced, broker.fenced);
     assert!(!reply.should_shut_down || broker.fenced);
-    assert!(broker.fenced || scene.controller.in_session(scene.now, BrokerId(id)));
-    assert!(broker.is_active() || led_by(scene, id) == 0);
-    assert!(broker.fenced || scene.controller.next_deadline().is_some(), "who is available is watched");
+    assert!(broker.fenced || fixture.controller.in_session(fixture.now, BrokerId(id)));
+    assert!(broker.is_active() || led_by(fixture, id) == 0);
+    assert!(broker.fenced || fixture.controller.next_deadline().is_some(), "who is available is watched");
 }
 
 /// The leader of a topic's first partition requests an ISR of itself and the replicas in `mask`.
-fn alter(scene: &mut Scene, name: &str, mask: u8, stale: bool) {
-    let Some(topic) = scene.image().topic_named(name).cloned() else { return };
+fn alter(fixture: &mut Fixture, name: &str, mask: u8, stale: bool) {
+    let Some(topic) = fixture.image().topic_named(name).cloned() else { return };
     let key = topic.key(PartitionIndex(0));
     let before = topic.partition(key.index).unwrap().clone();
     let Some(leader) = before.leader else { return };
-    let wanted = before.replicas.iter().filter(|id| **id == leader || mask & (1 << id.0) != 0);
-    let isr: Vec<_> = wanted.map(|id| (*id, scene.image().broker(*id).map(|broker| broker.epoch))).collect();
+    let requested = before.replicas.iter().filter(|id| **id == leader || mask & (1 << id.0) != 0);
+    let isr: Vec<_> =
+        requested.map(|id| (*id, fixture.image().broker(*id).map(|broker| broker.epoch))).collect();
     let version = before.partition_epoch.0 - i32::from(stale);
     let partition = AlterPartition {
         key,
@@ -298,18 +300,19 @@ fn alter(scene: &mut Scene, name: &str, mask: u8, stale: bool) {
         isr,
         recovery: LeaderRecovery::Recovered,
     };
-    let active = |id: &BrokerId| scene.image().broker(*id).is_some_and(|broker| broker.is_active());
+    let active = |id: &BrokerId| fixture.image().broker(*id).is_some_and(|broker| broker.is_active());
     let possible = !stale && partition.isr.iter().all(|(id, _)| active(id));
-    let epoch = scene.epoch_of(leader.0);
+    let epoch = fixture.epoch_of(leader.0);
     let request = AlterPartitions { leader, epoch, partitions: vec![partition] };
-    let decision = scene.controller.alter_partitions(&request).unwrap();
-    let outcome = scene.append(decision).remove(0).1;
-    let after = scene.image().partition(key).unwrap();
-    let arrived = before.is_moving() && !after.is_moving();
-    let passed_on = outcome.as_ref().is_err_and(|refusal| refusal.reason == Reason::NewLeaderElected);
-    assert_eq!(outcome.is_ok() || passed_on, possible, "{outcome:?}");
-    assert_eq!(passed_on, after.leader != before.leader);
-    assert!(arrived || (after.leader, after.leader_epoch) == (before.leader, before.leader_epoch));
+    let decision = fixture.controller.alter_partitions(&request).unwrap();
+    let outcome = fixture.append(decision).remove(0).1;
+    let after = fixture.image().partition(key).unwrap();
+    let move_completed = before.is_moving() && !after.is_moving();
+    let leader_replaced =
+        outcome.as_ref().is_err_and(|rejection| rejection.reason == Reason::NewLeaderElected);
+    assert_eq!(outcome.is_ok() || leader_replaced, possible, "{outcome:?}");
+    assert_eq!(leader_replaced, after.leader != before.leader);
+    assert!(move_completed || (after.leader, after.leader_epoch) == (before.leader, before.leader_epoch));
     if let Ok(altered) = outcome {
         assert_eq!(altered.leader_epoch, after.leader_epoch);
         assert_eq!((&altered.isr, altered.partition_epoch), (&after.isr, after.partition_epoch));
@@ -318,34 +321,34 @@ fn alter(scene: &mut Scene, name: &str, mask: u8, stale: bool) {
 }
 
 /// Checks that a lost replica leaves the ISR and ELR, and that a complete replica leads in a newer epoch.
-fn lose(scene: &mut Scene, name: &str, id: i32) {
-    let Some(topic) = scene.image().topic_named(name).cloned() else { return };
+fn lose(fixture: &mut Fixture, name: &str, id: i32) {
+    let Some(topic) = fixture.image().topic_named(name).cloned() else { return };
     let key = topic.key(PartitionIndex(0));
-    let before = scene.image().clone();
-    let (broker, epoch) = (BrokerId(id), scene.epoch_of(id));
+    let before = fixture.image().clone();
+    let (broker, epoch) = (BrokerId(id), fixture.epoch_of(id));
     let request = LoseReplicas { broker, epoch, partitions: [key].into() };
-    let decision = scene.controller.lose_replicas(&request).unwrap();
-    if scene.append(decision).remove(0).1.is_err() {
-        return assert_eq!(scene.image(), &before, "a refusal changes nothing");
+    let decision = fixture.controller.lose_replicas(&request).unwrap();
+    if fixture.append(decision).remove(0).1.is_err() {
+        return assert_eq!(fixture.image(), &before, "a refusal changes nothing");
     }
-    let (before, after) = (before.partition(key).unwrap(), scene.image().partition(key).unwrap());
+    let (before, after) = (before.partition(key).unwrap(), fixture.image().partition(key).unwrap());
     assert!(!after.isr.contains(&broker) && !after.elr.contains(&broker), "{after:?}");
-    let had_all = |id: BrokerId| id != broker && (before.isr.contains(&id) || before.elr.contains(&id));
-    assert!(after.leader.is_some_and(had_all), "{before:?}, {after:?}");
+    let was_complete = |id: BrokerId| id != broker && (before.isr.contains(&id) || before.elr.contains(&id));
+    assert!(after.leader.is_some_and(was_complete), "{before:?}, {after:?}");
     assert!(after.leader_epoch > before.leader_epoch);
 }
 
 /// Checks that a reassignment adds its target replicas immediately, and that a rejected one changes nothing.
-fn reassign(scene: &mut Scene, name: &str, brokers: &Option<Vec<i32>>) {
-    let wanted = ReassignedPartition { index: 0, replicas: brokers.clone() };
-    let topics = vec![(name.to_owned(), vec![wanted])];
+fn reassign(fixture: &mut Fixture, name: &str, brokers: &Option<Vec<i32>>) {
+    let requested = ReassignedPartition { index: 0, replicas: brokers.clone() };
+    let topics = vec![(name.to_owned(), vec![requested])];
     let request = ReassignPartitions { topics, allow_factor_change: true };
-    let before = scene.image().clone();
-    let decision = scene.controller.reassign_partitions(&request).unwrap();
-    if scene.append(decision).remove(0).1.remove(0).1.is_err() {
-        return assert_eq!(scene.image(), &before, "a refusal changes nothing");
+    let before = fixture.image().clone();
+    let decision = fixture.controller.reassign_partitions(&request).unwrap();
+    if fixture.append(decision).remove(0).1.remove(0).1.is_err() {
+        return assert_eq!(fixture.image(), &before, "a refusal changes nothing");
     }
-    let partition = scene.image().topic_named(name).unwrap().partition(PartitionIndex(0)).unwrap();
+    let partition = fixture.image().topic_named(name).unwrap().partition(PartitionIndex(0)).unwrap();
     match brokers {
         Some(brokers) => {
             assert!(partition.replicas.iter().map(|id| id.0).take(brokers.len()).eq(brokers.iter().copied()));
@@ -356,7 +359,7 @@ fn reassign(scene: &mut Scene, name: &str, brokers: &Option<Vec<i32>>) {
 
 /// Checks that a config change adds no ELR members, and empties the ELR of partitions whose leader can
 /// commit.
-fn configure(scene: &mut Scene, name: Option<usize>, min_isr: u8, unclean: bool) {
+fn configure(fixture: &mut Fixture, name: Option<usize>, min_isr: u8, unclean: bool) {
     let set = |name: &str, value: String| AlteredConfig {
         name: name.to_owned(),
         operation: AlteredConfig::SET,
@@ -369,24 +372,25 @@ fn configure(scene: &mut Scene, name: Option<usize>, min_isr: u8, unclean: bool)
     let kind = if name.is_some() { ResourceKind::Topic } else { ResourceKind::Broker }.code();
     let named = name.map_or("", |name| NAMES[name]);
     let resource = AlteredResource { kind, name: named.to_owned(), configs };
-    let before = scene.image().clone();
+    let before = fixture.image().clone();
     let request = AlterConfigs { resources: vec![resource], replaces: false, validate_only: false };
-    let decision = scene.controller.alter_configs(&request).unwrap();
-    let outcome = scene.append(decision).remove(0);
+    let decision = fixture.controller.alter_configs(&request).unwrap();
+    let outcome = fixture.append(decision).remove(0);
     assert_eq!(outcome.is_ok(), name.is_none() || before.topic_named(named).is_some(), "{outcome:?}");
-    if let Some(topic) = scene.image().topic_named(named) {
+    if let Some(topic) = fixture.image().topic_named(named) {
         let commits = |partition: &crate::Partition| {
             partition.leader.is_some()
                 && partition.isr.len() >= topic.replication_factor().min(min_isr.into())
         };
         assert!(topic.partitions.values().all(|partition| !commits(partition) || partition.elr.is_empty()));
     }
-    for PartitionChange { topic, before, after, .. } in scene.image().changes_since(&before).partitions {
+    for PartitionChange { topic, before, after, .. } in fixture.image().changes_since(&before).partitions {
         let (before, after) = (before.unwrap(), after.unwrap());
         assert!(after.elr.iter().all(|id| before.elr.contains(id)), "{topic}: {after:?}");
         // A config change runs the elections of all topics, each under its own config.
-        let (settings, image) = (Scene::settings(), scene.image());
-        let unclean = TopicRules::new(image, &settings).of(image.topic_named(&topic).unwrap()).unclean;
+        let (settings, image) = (Fixture::settings(), fixture.image());
+        let unclean =
+            ElectionRulesCache::new(image, &settings).for_topic(image.topic_named(&topic).unwrap()).unclean;
         // A failover in the middle of a registration can leave the only replica available and without leadership.
         let is_last_leader = before.elr.is_empty() && after.replicas == before.last_known_elr;
         let was_eligible = after.isr.iter().all(|id| before.elr.contains(id));
@@ -397,33 +401,33 @@ fn configure(scene: &mut Scene, name: Option<usize>, min_isr: u8, unclean: bool)
     }
 }
 
-fn create(scene: &mut Scene, topic: crate::NewTopic) {
-    let before = scene.image().clone();
-    let Ok(outcomes) = scene.create(vec![topic.clone()]) else {
+fn create(fixture: &mut Fixture, topic: crate::NewTopic) {
+    let before = fixture.image().clone();
+    let Ok(outcomes) = fixture.create(vec![topic.clone()]) else {
         panic!("an active controller answers");
     };
     match &outcomes[0].1 {
         Ok(created) => {
-            let made = scene.image().topic_named(&topic.name).unwrap();
+            let made = fixture.image().topic_named(&topic.name).unwrap();
             assert_eq!((made.id, made.partitions.len() as i32), (created.id, created.partitions));
             assert_eq!(made.replication_factor() as i16, created.replication_factor);
             assert!(made.partitions.values().all(|partition| partition.leader.is_some()));
         }
-        Err(_) => assert_eq!(scene.image(), &before, "a refusal changes nothing"),
+        Err(_) => assert_eq!(fixture.image(), &before, "a refusal changes nothing"),
     }
 }
 
-fn led_by(scene: &Scene, id: i32) -> usize {
-    let partitions = scene.image().topics().flat_map(|topic| topic.partitions.values());
+fn led_by(fixture: &Fixture, id: i32) -> usize {
+    let partitions = fixture.image().topics().flat_map(|topic| topic.partitions.values());
     partitions.filter(|partition| partition.leader == Some(BrokerId(id))).count()
 }
 
 /// All partitions of an image.
 fn partitions(image: &ClusterImage) -> BTreeMap<PartitionKey, crate::Partition> {
-    let of = |topic: &std::sync::Arc<crate::Topic>| -> Vec<_> {
+    let entries = |topic: &std::sync::Arc<crate::Topic>| -> Vec<_> {
         topic.partitions.iter().map(|(index, partition)| (topic.key(*index), (**partition).clone())).collect()
     };
-    image.topics().flat_map(of).collect()
+    image.topics().flat_map(entries).collect()
 }
 
 /// Applying the changes to the partitions of the older image gives those of the newer one.
@@ -437,9 +441,9 @@ fn check_changes(older: &ClusterImage, newer: &ClusterImage) {
     }
     assert_eq!(built, partitions(newer));
     for broker in (1..5).map(BrokerId) {
-        for (fate, change) in changes.of(broker) {
+        for (effect, change) in changes.of(broker) {
             let held = older.partition(change.key).is_some_and(|partition| partition.is_replica(broker));
-            assert_eq!(held, fate != Fate::Gained);
+            assert_eq!(held, effect != ReplicaChange::Gained);
         }
     }
     assert_eq!(changes.features, older.finalized_features().ne(newer.finalized_features()));
@@ -473,37 +477,37 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 250, ..ProptestConfig::default() })]
 
     #[test]
-    fn images_are_what_the_log_says(crowd in 0..4i32, steps in prop::collection::vec(step(), 1..100)) {
-        let mut scene = Scene::standby();
-        scene.lead();
-        for id in 1..=crowd {
-            scene.register(id);
-            scene.unfence(id);
+    fn images_are_what_the_log_says(broker_count in 0..4i32, steps in prop::collection::vec(step(), 1..100)) {
+        let mut fixture = Fixture::standby();
+        fixture.lead();
+        for id in 1..=broker_count {
+            fixture.register(id);
+            fixture.unfence(id);
         }
-        let mut seen = scene.controller.committed().clone();
+        let mut seen = fixture.controller.committed().clone();
         for step in &steps {
-            let before = scene.image().clone();
-            take(&mut scene, step);
+            let before = fixture.image().clone();
+            apply(&mut fixture, step);
             if !matches!(step, Step::Resign) {
-                check_epochs(&before, scene.image());
+                check_epochs(&before, fixture.image());
             }
-            scene.image().assert_invariants();
-            let committed = scene.controller.committed();
+            fixture.image().assert_invariants();
+            let committed = fixture.controller.committed();
             committed.assert_invariants();
             check_changes(&seen, committed);
-            check_snapshot(scene.image());
+            check_snapshot(fixture.image());
             seen = committed.clone();
         }
-        let mut replayed = scene.replayed();
-        replayed.skip_to(scene.image().end());
-        prop_assert_eq!(&replayed, scene.image());
+        let mut replayed = fixture.replayed();
+        replayed.skip_to(fixture.image().end());
+        prop_assert_eq!(&replayed, fixture.image());
 
         // A standby that replays the log in different batches reaches the same image.
-        let mut standby = Scene::standby().controller;
-        for (offset, record) in &scene.log {
+        let mut standby = Fixture::standby().controller;
+        for (offset, record) in &fixture.log {
             standby.follow(*offset, std::slice::from_ref(record)).unwrap();
         }
-        standby.follow_to(scene.image().end());
-        prop_assert_eq!(standby.committed(), scene.image());
+        standby.follow_to(fixture.image().end());
+        prop_assert_eq!(standby.committed(), fixture.image());
     }
 }

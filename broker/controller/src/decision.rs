@@ -47,11 +47,11 @@ pub struct Decision<T> {
 impl<T> Decision<T> {
     /// A decision that changes nothing.
     pub fn nothing(reply: T) -> Decision<T> {
-        Decision::whole(Vec::new(), reply)
+        Decision::atomic(Vec::new(), reply)
     }
 
     /// A decision whose records are appended atomically.
-    pub(crate) fn whole(records: Vec<MetadataRecord>, reply: T) -> Decision<T> {
+    pub(crate) fn atomic(records: Vec<MetadataRecord>, reply: T) -> Decision<T> {
         assert!(records.len() <= RECORDS_MAX, "{} records in one batch", records.len());
         Decision { records, atomicity: Atomicity::Whole, reply }
     }
@@ -138,23 +138,23 @@ pub enum Reason {
 
 /// The error for a request or for one of its items: a kind and a human-readable message.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Refusal {
+pub struct ApiError {
     /// The kind of error.
     pub reason: Reason,
     /// The message, which matches Kafka's where Kafka has one.
     pub message: String,
 }
 
-impl Refusal {
-    pub(crate) fn new(reason: Reason, message: impl Into<String>) -> Refusal {
-        Refusal { reason, message: message.into() }
+impl ApiError {
+    pub(crate) fn new(reason: Reason, message: impl Into<String>) -> ApiError {
+        ApiError { reason, message: message.into() }
     }
 }
 
-impl fmt::Display for Refusal {
+impl fmt::Display for ApiError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{:?}: {}", self.reason, self.message)
     }
 }
 
-impl std::error::Error for Refusal {}
+impl std::error::Error for ApiError {}

@@ -3,6 +3,8 @@
 //! A feature is listed only once it is implemented, because clients rely on advertised and finalized
 //! features. With `transaction.version` 2, for example, producers stop sending AddPartitionsToTxn.
 
+#[doc(hidden)]
+pub use crate::deprecated::features::*;
 use crate::image::broker::FeatureRange;
 use std::collections::BTreeMap;
 
@@ -16,25 +18,25 @@ pub const METADATA_VERSION_4_3: i16 = records::metadata::METADATA_VERSION;
 pub const ELIGIBLE_LEADER_REPLICAS: &str = "eligible.leader.replicas.version";
 
 /// The level at which eligible leader replicas are enabled.
-const ELIGIBLE_LEADER_REPLICAS_KNOWN: i16 = 1;
+const ELIGIBLE_LEADER_REPLICAS_ENABLED: i16 = 1;
 
 /// The quorum's feature. Its level is stored in control records, and a FeatureLevelRecord for it is ignored.
 pub const KRAFT_VERSION: &str = "kraft.version";
 
 /// Features that affect only clients and not the metadata records, so a log can be replayed at any of their
 /// levels. No broker can register while an unsupported one is finalized.
-pub const OF_CLIENTS: [&str; 4] =
+pub const CLIENT_FEATURES: [&str; 4] =
     ["group.version", "share.version", "streams.version", "transaction.version"];
 
 /// The supported feature ranges, for registrations and ApiVersions. Only one metadata version is supported,
 /// because records are written in only one format.
 pub fn supported() -> BTreeMap<String, FeatureRange> {
     let metadata = FeatureRange { min: METADATA_VERSION_4_3, max: METADATA_VERSION_4_3 };
-    let eligible = FeatureRange { min: 0, max: ELIGIBLE_LEADER_REPLICAS_KNOWN };
+    let eligible = FeatureRange { min: 0, max: ELIGIBLE_LEADER_REPLICAS_ENABLED };
     BTreeMap::from([(METADATA_VERSION.to_owned(), metadata), (ELIGIBLE_LEADER_REPLICAS.to_owned(), eligible)])
 }
 
 /// The features that a new cluster's first leader finalizes, in write order.
 pub fn bootstrap() -> &'static [(&'static str, i16)] {
-    &[(METADATA_VERSION, METADATA_VERSION_4_3), (ELIGIBLE_LEADER_REPLICAS, ELIGIBLE_LEADER_REPLICAS_KNOWN)]
+    &[(METADATA_VERSION, METADATA_VERSION_4_3), (ELIGIBLE_LEADER_REPLICAS, ELIGIBLE_LEADER_REPLICAS_ENABLED)]
 }

@@ -33,13 +33,14 @@ mod alter_quotas;
 mod brokers;
 mod controller;
 mod decision;
+mod deprecated;
 pub mod features;
+#[cfg(test)]
+#[path = "fixture_test.rs"]
+mod fixture;
 mod image;
 mod partitions;
 mod producer_ids;
-#[cfg(test)]
-#[path = "scene_test.rs"]
-mod scene;
 mod settings;
 mod topics;
 mod update_features;
@@ -48,11 +49,11 @@ pub use alter_configs::{AlterConfigs, AlteredConfig, AlteredResource};
 pub use alter_quotas::{AlterQuotas, AlteredQuotas};
 pub use brokers::heartbeat::{Heartbeat, HeartbeatReply};
 pub use brokers::registration::{BrokerRegistration, ControllerRegistration};
-pub use controller::{Controller, Due};
-pub use decision::{Atomicity, Decision, RECORDS_MAX, Reason, Refusal};
+pub use controller::{Controller, TimedAction};
+pub use decision::{ApiError, Atomicity, Decision, RECORDS_MAX, Reason};
 pub use image::broker::{Broker, ControllerNode, FeatureRange, NodeEndpoint};
 pub use image::configs::{ConfigResource, ResourceKind};
-pub use image::delta::{Changes, Fate, PartitionChange};
+pub use image::delta::{Changes, PartitionChange, ReplicaChange};
 pub use image::quotas::{Allowance, EntityKind, QuotaEntity, Quotas};
 pub use image::replay::ReplayError;
 pub use image::topic::{LeaderRecovery, Partition, Topic};
@@ -72,3 +73,6 @@ pub use topics::delete_topics::{DeletedTopic, TopicToDelete};
 pub use topics::mutation_quota::Permits;
 pub use topics::topic_name::{INTERNAL_TOPICS, METADATA_TOPIC, check_topic_name};
 pub use update_features::{Direction, FeatureUpdate, UpdateFeatures};
+
+#[doc(hidden)]
+pub use deprecated::*;

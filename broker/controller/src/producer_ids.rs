@@ -4,7 +4,7 @@
 //! allows.
 
 use crate::brokers::registration;
-use crate::decision::{Decision, Reason, Refusal};
+use crate::decision::{ApiError, Decision, Reason};
 use crate::image::ClusterImage;
 use model::{BrokerEpoch, BrokerId, ProducerId};
 use records::metadata::ProducerIdsRecord;
@@ -26,15 +26,15 @@ pub(crate) fn allocate(
     image: &ClusterImage,
     id: BrokerId,
     epoch: BrokerEpoch,
-) -> Result<Decision<ProducerIdBlock>, Refusal> {
+) -> Result<Decision<ProducerIdBlock>, ApiError> {
     registration::check_epoch(image, id, epoch)?;
     let first = image.next_producer_id();
     let Some(next) = first.0.checked_add(i64::from(PRODUCER_ID_BLOCK_SIZE)) else {
         let message =
             "Exhausted all producerIds as the next block's end producerId has exceeded the int64 type limit";
-        return Err(Refusal::new(Reason::Unexpected, message));
+        return Err(ApiError::new(Reason::Unexpected, message));
     };
     let record = ProducerIdsRecord { broker_id: id.0, broker_epoch: epoch.0, next_producer_id: next };
     let block = ProducerIdBlock { first, size: PRODUCER_ID_BLOCK_SIZE };
-    Ok(Decision::whole(vec![record.into()], block))
+    Ok(Decision::atomic(vec![record.into()], block))
 }

@@ -1,8 +1,7 @@
 //! The broker settings that the controller's decisions depend on.
 
 use model::BrokerId;
-use model::config::BrokerSettings;
-use model::config::Overrides;
+use model::config::{BrokerSettings, Overrides};
 use model::time::Duration;
 
 /// The parts of the node's configuration that the controller uses.

@@ -8,15 +8,14 @@
 //! replicas between the ISR and the ELR, because they may have the only copies of committed records. Enabling
 //! it also makes `min.insync.replicas` cluster-wide, as in a new cluster.
 
-use crate::activation;
 use crate::alter_configs::MIN_INSYNC_REPLICAS;
-use crate::decision::{Decision, RECORDS_MAX, Reason, Refusal};
-use crate::features;
+use crate::decision::{ApiError, Decision, RECORDS_MAX, Reason};
 use crate::image::ClusterImage;
 use crate::image::broker::FeatureRange;
 use crate::image::configs::{ConfigResource, ResourceKind};
 use crate::image::snapshot::broker_ids;
 use crate::settings::Settings;
+use crate::{activation, features};
 use model::{BrokerId, PartitionKey};
 use records::metadata::{ConfigRecord, FeatureLevelRecord, MetadataRecord, PartitionChangeRecord};
 
@@ -58,9 +57,9 @@ pub(crate) fn update_features(
     image: &ClusterImage,
     request: &UpdateFeatures,
     settings: &Settings,
-) -> Result<Decision<()>, Refusal> {
+) -> Result<Decision<()>, ApiError> {
     if request.updates.len() > UPDATES_MAX {
-        return Err(Refusal::new(Reason::PolicyViolation, "Too many features in one request"));
+        return Err(ApiError::new(Reason::PolicyViolation, "Too many features in one request"));
     }
     // If the request names a feature twice, the last update counts, as in Kafka.
     let is_last = |(at, update): &(usize, &FeatureUpdate)| {
@@ -69,9 +68,9 @@ pub(crate) fn update_features(
     let mut records = Vec::new();
     for (_, update) in request.updates.iter().enumerate().filter(is_last) {
         let FeatureUpdate { name, level, .. } = update;
-        if let Some(why) = objection(image, update, settings) {
+        if let Some(why) = rejection_reason(image, update, settings) {
             let message = format!("Invalid update version {level} for feature {name}. {why}");
-            return Err(Refusal::new(Reason::InvalidUpdateVersion, message));
+            return Err(ApiError::new(Reason::InvalidUpdateVersion, message));
         }
         if *level == image.feature_level(name) {
             continue;
@@ -86,16 +85,16 @@ pub(crate) fn update_features(
     }
     if records.len() > RECORDS_MAX {
         let message = "Too many partitions wait for brokers that are away: ask again when they are back.";
-        return Err(Refusal::new(Reason::PolicyViolation, message));
+        return Err(ApiError::new(Reason::PolicyViolation, message));
     }
     Ok(match request.validate_only {
         true => Decision::nothing(()),
-        false => Decision::whole(records, ()),
+        false => Decision::atomic(records, ()),
     })
 }
 
 /// Kafka's message for why a feature cannot be finalized at a level, or `None` if it can.
-fn objection(image: &ClusterImage, update: &FeatureUpdate, settings: &Settings) -> Option<String> {
+fn rejection_reason(image: &ClusterImage, update: &FeatureUpdate, settings: &Settings) -> Option<String> {
     let FeatureUpdate { name, level, direction } = update;
     let Some(direction) = direction else {
         return Some("The controller does not support the given upgrade type.".to_owned());
@@ -107,19 +106,23 @@ fn objection(image: &ClusterImage, update: &FeatureUpdate, settings: &Settings) 
     let brokers = image.brokers().map(|node| (format!("Broker {}", node.id), node.features.clone()));
     let controllers =
         image.controllers().map(|node| (format!("Controller {}", node.id), node.features.clone()));
-    for (who, supported) in std::iter::once(own).chain(brokers).chain(controllers) {
+    for (node_name, supported) in std::iter::once(own).chain(brokers).chain(controllers) {
         match supported.get(name).copied().unwrap_or(FeatureRange { min: 0, max: 0 }) {
             range if range.contains(*level) => {}
-            FeatureRange { max: 0, .. } => return Some(format!("{who} does not support this feature.")),
-            FeatureRange { min, max } if min == max => {
-                return Some(format!("{who} only supports versions {max}"));
+            FeatureRange { max: 0, .. } => {
+                return Some(format!("{node_name} does not support this feature."));
             }
-            FeatureRange { min, max } => return Some(format!("{who} only supports versions {min}-{max}")),
+            FeatureRange { min, max } if min == max => {
+                return Some(format!("{node_name} only supports versions {max}"));
+            }
+            FeatureRange { min, max } => {
+                return Some(format!("{node_name} only supports versions {min}-{max}"));
+            }
         }
     }
     let before = image.feature_level(name);
     let is_known = features::supported().contains_key(name)
-        || features::OF_CLIENTS.contains(&name.as_str())
+        || features::CLIENT_FEATURES.contains(&name.as_str())
         || name == features::KRAFT_VERSION;
     // An unknown feature that a newer controller has finalized can still be disabled.
     if !is_known && before == 0 {
@@ -143,11 +146,11 @@ fn isr_to_eligible(image: &ClusterImage, settings: &Settings) -> Vec<MetadataRec
     if !image.overrides(&ConfigResource::cluster()).contains_key(MIN_INSYNC_REPLICAS) {
         records.push(activation::min_insync_replicas(image, settings));
     }
-    let of_one = image.configured().filter(|resource| {
-        let is_one = resource.kind == ResourceKind::Broker && !resource.name.is_empty();
-        is_one && image.overrides(resource).contains_key(MIN_INSYNC_REPLICAS)
+    let per_broker = image.configured().filter(|resource| {
+        let is_single_broker = resource.kind == ResourceKind::Broker && !resource.name.is_empty();
+        is_single_broker && image.overrides(resource).contains_key(MIN_INSYNC_REPLICAS)
     });
-    records.extend(of_one.map(|resource| {
+    records.extend(per_broker.map(|resource| {
         MetadataRecord::Config(ConfigRecord {
             resource_type: resource.kind.code(),
             resource_name: resource.name.to_string(),
@@ -155,19 +158,19 @@ fn isr_to_eligible(image: &ClusterImage, settings: &Settings) -> Vec<MetadataRec
             value: None,
         })
     }));
-    let is_here = |id: &BrokerId| image.broker(*id).is_some_and(|broker| !broker.fenced);
+    let is_online = |id: &BrokerId| image.broker(*id).is_some_and(|broker| !broker.fenced);
     for topic in image.topics() {
         for (index, partition) in &topic.partitions {
-            let (here, away): (Vec<_>, Vec<_>) = partition.isr.iter().copied().partition(is_here);
-            if away.is_empty() {
+            let (online, offline): (Vec<_>, Vec<_>) = partition.isr.iter().copied().partition(is_online);
+            if offline.is_empty() {
                 continue;
             }
             let key = topic.key(*index);
             let change = match partition.leader {
-                Some(_) => change(key, &here, &[], &[]),
+                Some(_) => change(key, &online, &[], &[]),
                 // Record a last known leader, so that it can lead as a last resort even if it returns with
                 // data loss.
-                None => change(key, &here, &away, &away[..1]),
+                None => change(key, &online, &offline, &offline[..1]),
             };
             records.push(change.into());
         }

@@ -2,8 +2,8 @@
 
 use super::*;
 use crate::LeaderRecovery;
+use crate::fixture::Fixture;
 use crate::image::topic::Partition;
-use crate::scene::Scene;
 use model::PartitionIndex;
 use std::collections::BTreeSet;
 
@@ -14,42 +14,42 @@ fn update(name: &str, level: i16, direction: Direction) -> FeatureUpdate {
 }
 
 /// Sends a request. Returns an empty string on success, or the error's reason and message.
-fn ask(scene: &mut Scene, updates: &[FeatureUpdate]) -> String {
+fn send(fixture: &mut Fixture, updates: &[FeatureUpdate]) -> String {
     let request = UpdateFeatures { updates: updates.to_vec(), validate_only: false };
-    match scene.controller.update_features(&request) {
+    match fixture.controller.update_features(&request) {
         Ok(decision) => {
-            scene.append(decision);
+            fixture.append(decision);
             String::new()
         }
-        Err(refusal) => refusal.to_string(),
+        Err(rejection) => rejection.to_string(),
     }
 }
 
-fn known(scene: &mut Scene) {
-    assert_eq!(ask(scene, &[update(ELR, 1, Direction::Up)]), "");
+fn enable_elr(fixture: &mut Fixture) {
+    assert_eq!(send(fixture, &[update(ELR, 1, Direction::Up)]), "");
 }
 
-fn unknown(scene: &mut Scene) {
-    assert_eq!(ask(scene, &[update(ELR, 0, Direction::Down)]), "");
+fn disable_elr(fixture: &mut Fixture) {
+    assert_eq!(send(fixture, &[update(ELR, 0, Direction::Down)]), "");
 }
 
 /// Brokers 1 and 2, and one partition on both with `min.insync.replicas` 2.
-fn scene() -> Scene {
-    let mut scene = Scene::with_brokers(&[1, 2]);
-    let mut topic = scene.topic("t");
+fn fixture() -> Fixture {
+    let mut fixture = Fixture::with_brokers(&[1, 2]);
+    let mut topic = fixture.topic("t");
     (topic.partitions, topic.replication_factor) = (1, 2);
     topic.configs = vec![(MIN_INSYNC_REPLICAS.to_owned(), Some("2".to_owned()))];
-    scene.create(vec![topic]).unwrap().remove(0).1.unwrap();
-    scene
+    fixture.create(vec![topic]).unwrap().remove(0).1.unwrap();
+    fixture
 }
 
-fn partition(scene: &Scene) -> &Partition {
-    scene.image().topic_named("t").unwrap().partition(PartitionIndex(0)).unwrap()
+fn partition(fixture: &Fixture) -> &Partition {
+    fixture.image().topic_named("t").unwrap().partition(PartitionIndex(0)).unwrap()
 }
 
 /// The partition's leader, sorted ISR and sorted ELR.
-fn state(scene: &Scene) -> (Option<i32>, Vec<i32>, Vec<i32>) {
-    let partition = partition(scene);
+fn state(fixture: &Fixture) -> (Option<i32>, Vec<i32>, Vec<i32>) {
+    let partition = partition(fixture);
     let sorted = |ids: &[BrokerId]| ids.iter().map(|id| id.0).collect::<BTreeSet<_>>().into_iter().collect();
     (partition.leader.map(|id| id.0), sorted(&partition.isr), sorted(&partition.elr))
 }
@@ -66,11 +66,11 @@ fn config(resource: &str, value: Option<&str>) -> MetadataRecord {
 /// The messages are those of Kafka 4.3.
 #[test]
 fn a_level_that_cannot_be_is_refused_and_the_others_with_it() {
-    let mut scene = scene();
+    let mut fixture = fixture();
     let (up, down) = (Direction::Up, Direction::Down);
-    let somewhere = FeatureUpdate { name: ELR.to_owned(), level: 1, direction: None };
+    let unknown_direction = FeatureUpdate { name: ELR.to_owned(), level: 1, direction: None };
     let cases = [
-        (somewhere, "The controller does not support the given upgrade type."),
+        (unknown_direction, "The controller does not support the given upgrade type."),
         (update(ELR, -1, down), "A feature version cannot be less than 0."),
         (update(ELR, 2, up), "Local controller 1 only supports versions 0-1"),
         (update("metadata.version", 29, down), "Local controller 1 only supports versions 30"),
@@ -82,110 +82,111 @@ fn a_level_that_cannot_be_is_refused_and_the_others_with_it() {
              unsafe downgrade.",
         ),
     ];
-    let before = scene.image().clone();
-    for (refused, why) in cases {
-        let what = format!("Invalid update version {} for feature {}.", refused.level, refused.name);
+    let before = fixture.image().clone();
+    for (rejected, why) in cases {
+        let what = format!("Invalid update version {} for feature {}.", rejected.level, rejected.name);
         let other = update("kraft.version", 0, up);
-        assert_eq!(ask(&mut scene, &[other, refused]), format!("InvalidUpdateVersion: {what} {why}"));
+        assert_eq!(send(&mut fixture, &[other, rejected]), format!("InvalidUpdateVersion: {what} {why}"));
     }
     let twice = [update(ELR, 0, down), update(ELR, 1, up)];
-    assert_eq!(ask(&mut scene, &twice), ask(&mut scene, &twice[1..]), "the last update counts");
+    assert_eq!(send(&mut fixture, &twice), send(&mut fixture, &twice[1..]), "the last update counts");
     let many = vec![update(ELR, 0, down); UPDATES_MAX + 1];
-    assert_eq!(ask(&mut scene, &many), "PolicyViolation: Too many features in one request");
-    assert_eq!(scene.image(), &before);
+    assert_eq!(send(&mut fixture, &many), "PolicyViolation: Too many features in one request");
+    assert_eq!(fixture.image(), &before);
 }
 
 #[test]
 fn a_level_is_finalized_that_every_node_supports() {
-    let mut scene = scene();
-    unknown(&mut scene);
-    let mut request = scene.registration(3);
+    let mut fixture = fixture();
+    disable_elr(&mut fixture);
+    let mut request = fixture.registration(3);
     request.features.remove(ELR);
-    let decision = scene.controller.register_broker(&request, scene.end, false).unwrap();
-    scene.append(decision);
-    let message = ask(&mut scene, &[update(ELR, 1, Direction::Up)]);
+    let decision = fixture.controller.register_broker(&request, fixture.end, false).unwrap();
+    fixture.append(decision);
+    let message = send(&mut fixture, &[update(ELR, 1, Direction::Up)]);
     assert!(message.ends_with("Broker 3 does not support this feature."), "{message}");
-    scene.register(3);
-    let message = ask(&mut scene, &[update(ELR, 1, Direction::Down)]);
+    fixture.register(3);
+    let message = send(&mut fixture, &[update(ELR, 1, Direction::Down)]);
     assert!(message.ends_with("Can't downgrade to a newer version."), "{message}");
-    known(&mut scene);
+    enable_elr(&mut fixture);
 }
 
 #[test]
 fn nothing_is_written_for_what_is_so_already_or_only_asked_for() {
-    let scene = scene();
+    let fixture = fixture();
     let mut request = UpdateFeatures {
         updates: vec![update(ELR, 1, Direction::Up), update("metadata.version", 30, Direction::Down)],
         validate_only: false,
     };
-    assert_eq!(scene.controller.update_features(&request).unwrap().records, []);
+    assert_eq!(fixture.controller.update_features(&request).unwrap().records, []);
     request.updates[0] = update(ELR, 0, Direction::Down);
-    assert_eq!(scene.controller.update_features(&request).unwrap().records.len(), 1);
+    assert_eq!(fixture.controller.update_features(&request).unwrap().records.len(), 1);
     request.validate_only = true;
-    assert_eq!(scene.controller.update_features(&request).unwrap().records, []);
+    assert_eq!(fixture.controller.update_features(&request).unwrap().records, []);
 }
 
 #[test]
 fn whoever_was_eligible_may_lead_when_that_is_known_no_more() {
-    let mut scene = scene();
-    [1, 2].into_iter().for_each(|id| scene.fence(id));
-    assert_eq!(state(&scene), (None, vec![], vec![1, 2]));
-    unknown(&mut scene);
-    assert_eq!(state(&scene), (None, vec![1, 2], vec![]));
-    scene.unfence(2);
-    assert_eq!(state(&scene), (Some(2), vec![1, 2], vec![]), "2 finds out itself that 1 does not follow");
-    known(&mut scene);
-    assert_eq!(state(&scene), (Some(2), vec![2], vec![]), "nobody who is away is in sync");
+    let mut fixture = fixture();
+    [1, 2].into_iter().for_each(|id| fixture.fence(id));
+    assert_eq!(state(&fixture), (None, vec![], vec![1, 2]));
+    disable_elr(&mut fixture);
+    assert_eq!(state(&fixture), (None, vec![1, 2], vec![]));
+    fixture.unfence(2);
+    assert_eq!(state(&fixture), (Some(2), vec![1, 2], vec![]), "2 finds out itself that 1 does not follow");
+    enable_elr(&mut fixture);
+    assert_eq!(state(&fixture), (Some(2), vec![2], vec![]), "nobody who is away is in sync");
 }
 
 #[test]
 fn whoever_was_in_sync_last_is_eligible_when_that_becomes_known() {
-    let mut scene = scene();
-    unknown(&mut scene);
-    [1, 2].into_iter().for_each(|id| scene.fence(id));
-    assert_eq!(state(&scene), (None, vec![2], vec![]));
-    known(&mut scene);
-    assert_eq!(state(&scene), (None, vec![], vec![2]));
-    scene.unfence(1);
-    assert_eq!(state(&scene).0, None);
-    scene.unfence(2);
-    assert_eq!(state(&scene), (Some(2), vec![2], vec![]));
+    let mut fixture = fixture();
+    disable_elr(&mut fixture);
+    [1, 2].into_iter().for_each(|id| fixture.fence(id));
+    assert_eq!(state(&fixture), (None, vec![2], vec![]));
+    enable_elr(&mut fixture);
+    assert_eq!(state(&fixture), (None, vec![], vec![2]));
+    fixture.unfence(1);
+    assert_eq!(state(&fixture).0, None);
+    fixture.unfence(2);
+    assert_eq!(state(&fixture), (Some(2), vec![2], vec![]));
 }
 
 /// The last leader may have lost records, but no other replica is eligible.
 #[test]
 fn whoever_led_last_leads_again_though_he_comes_back_without_a_word() {
-    for known_from_the_start in [false, true] {
-        let mut scene = scene();
-        unknown(&mut scene);
-        if known_from_the_start {
-            known(&mut scene);
+    for enabled_first in [false, true] {
+        let mut fixture = fixture();
+        disable_elr(&mut fixture);
+        if enabled_first {
+            enable_elr(&mut fixture);
         }
-        [1, 2].into_iter().for_each(|id| scene.fence(id));
-        if !known_from_the_start {
-            known(&mut scene);
+        [1, 2].into_iter().for_each(|id| fixture.fence(id));
+        if !enabled_first {
+            enable_elr(&mut fixture);
         }
-        [1, 2].into_iter().for_each(|id| _ = scene.register(id));
-        assert_eq!(state(&scene), (None, vec![], vec![]));
-        if known_from_the_start {
-            unknown(&mut scene);
-            assert_eq!(state(&scene), (None, vec![2], vec![]));
+        [1, 2].into_iter().for_each(|id| _ = fixture.register(id));
+        assert_eq!(state(&fixture), (None, vec![], vec![]));
+        if enabled_first {
+            disable_elr(&mut fixture);
+            assert_eq!(state(&fixture), (None, vec![2], vec![]));
         }
-        scene.unfence(2);
-        scene.recover();
-        assert_eq!(state(&scene), (Some(2), vec![2], vec![]));
-        assert_eq!(partition(&scene).recovery, LeaderRecovery::Recovering);
+        fixture.unfence(2);
+        fixture.recover();
+        assert_eq!(state(&fixture), (Some(2), vec![2], vec![]));
+        assert_eq!(partition(&fixture).recovery, LeaderRecovery::Recovering);
     }
 }
 
 #[test]
 fn brokers_do_not_differ_in_what_eligibility_depends_on() {
-    let mut scene = scene();
-    unknown(&mut scene);
+    let mut fixture = fixture();
+    disable_elr(&mut fixture);
     let configs = vec![config("", None), config("1", Some("3")), config("2", Some("2"))];
-    scene.append(Decision::whole(configs, ()));
-    known(&mut scene);
-    let of = |resource: &ConfigResource| scene.image().overrides(resource).get(MIN_INSYNC_REPLICAS).cloned();
-    assert_eq!(of(&ConfigResource::cluster()).as_deref(), Some("1"));
-    assert_eq!([1, 2].map(|id| of(&ConfigResource::broker(BrokerId(id)))), [None, None]);
+    fixture.append(Decision::atomic(configs, ()));
+    enable_elr(&mut fixture);
+    let min_isr_of =
+        |resource: &ConfigResource| fixture.image().overrides(resource).get(MIN_INSYNC_REPLICAS).cloned();
+    assert_eq!(min_isr_of(&ConfigResource::cluster()).as_deref(), Some("1"));
+    assert_eq!([1, 2].map(|id| min_isr_of(&ConfigResource::broker(BrokerId(id)))), [None, None]);
 }

@@ -5,8 +5,8 @@
 //! reports them, and revokes those missing from its new assignment. The leader does not reassign a partition
 //! until its owner has revoked it (KIP-429).
 
-use crate::scene::{Scene, member, subscription};
-use crate::{Answer, Client, Join, Joined, Member, Question, Refusal, Sync, Token};
+use crate::fixture::{Fixture, member, subscription};
+use crate::{Client, GroupError, GroupRequest, GroupResponse, Join, Joined, Member, Sync, Token};
 use bytes::Bytes;
 use model::Instant;
 use model::time::Duration;
@@ -29,19 +29,19 @@ pub(crate) struct Consumer {
     id: String,
     pub(crate) generation: i32,
     pub(crate) owned: BTreeSet<u8>,
-    pub(crate) doing: Doing,
+    pub(crate) phase: Phase,
 }
 
 /// The consumer's position in the rebalance protocol.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) enum Doing {
+pub(crate) enum Phase {
     /// Not in the group; sends JoinGroup next.
-    Out,
+    Unjoined,
     /// Waiting for the response to a request sent at this time.
     Joining(Token, Instant),
     Syncing(Token, Instant),
     /// Has an assignment and is consuming.
-    In,
+    Consuming,
     /// Another consumer took its instance ID, so it must not rejoin.
     Fenced,
 }
@@ -54,77 +54,82 @@ impl Consumer {
             id: String::new(),
             generation: -1,
             owned: BTreeSet::new(),
-            doing: Doing::Out,
+            phase: Phase::Unjoined,
         }
     }
 
-    pub(crate) fn who(&self) -> Member {
+    pub(crate) fn identity(&self) -> Member {
         Member { instance: self.instance.clone(), ..member("g", &self.id, self.generation) }
     }
 
     /// Takes the next step, and appends any request that it sends to the list. Returns true if it received an
     /// assignment.
-    pub(crate) fn act(&mut self, scene: &mut Scene, asked: &mut Vec<Question>) -> bool {
-        let mut ask = |scene: &mut Scene, question: Question| {
-            asked.push(question.clone());
-            scene.send(question)
+    pub(crate) fn step(&mut self, fixture: &mut Fixture, requests: &mut Vec<GroupRequest>) -> bool {
+        let mut send = |fixture: &mut Fixture, request: GroupRequest| {
+            requests.push(request.clone());
+            fixture.send(request)
         };
-        match self.doing {
-            Doing::Out => self.doing = Doing::Joining(ask(scene, Question::Join(self.join())), scene.now),
-            Doing::Joining(token, since) => match scene.answer_to(token) {
-                Some(Answer::Joined(Ok(joined))) => {
+        match self.phase {
+            Phase::Unjoined => {
+                self.phase = Phase::Joining(send(fixture, GroupRequest::Join(self.join())), fixture.now)
+            }
+            Phase::Joining(token, since) => match fixture.take_response(token) {
+                Some(GroupResponse::Joined(Ok(joined))) => {
                     (self.id, self.generation) = (joined.member.clone(), joined.generation);
-                    let sync = Question::Sync(self.sync(&joined));
-                    self.doing = Doing::Syncing(ask(scene, sync), scene.now);
+                    let sync = GroupRequest::Sync(self.sync(&joined));
+                    self.phase = Phase::Syncing(send(fixture, sync), fixture.now);
                 }
-                Some(Answer::Joined(Err(refused))) if refused.refusal == Refusal::MemberIdRequired => {
-                    (self.id, self.doing) = (refused.member, Doing::Out);
+                Some(GroupResponse::Joined(Err(rejected)))
+                    if rejected.refusal == GroupError::MemberIdRequired =>
+                {
+                    (self.id, self.phase) = (rejected.member, Phase::Unjoined);
                 }
-                Some(Answer::Joined(Err(refused))) => self.refused(refused.refusal),
+                Some(GroupResponse::Joined(Err(rejected))) => self.on_error(rejected.refusal),
                 Some(other) => panic!("{other:?} to a JoinGroup"),
-                None => self.wait(scene, token, since),
+                None => self.wait(fixture, token, since),
             },
-            Doing::Syncing(token, since) => match scene.answer_to(token) {
-                Some(Answer::Synced(Ok(synced))) => {
-                    let gets: BTreeSet<u8> = synced.assignment.iter().copied().collect();
-                    let gives_up = self.cooperative && !self.owned.is_subset(&gets);
-                    (self.owned, self.doing) = (gets, if gives_up { Doing::Out } else { Doing::In });
+            Phase::Syncing(token, since) => match fixture.take_response(token) {
+                Some(GroupResponse::Synced(Ok(synced))) => {
+                    let assigned: BTreeSet<u8> = synced.assignment.iter().copied().collect();
+                    let must_revoke = self.cooperative && !self.owned.is_subset(&assigned);
+                    (self.owned, self.phase) =
+                        (assigned, if must_revoke { Phase::Unjoined } else { Phase::Consuming });
                     return true;
                 }
-                Some(Answer::Synced(Err(refusal))) => self.refused(refusal),
+                Some(GroupResponse::Synced(Err(error))) => self.on_error(error),
                 Some(other) => panic!("{other:?} to a SyncGroup"),
-                None => self.wait(scene, token, since),
+                None => self.wait(fixture, token, since),
             },
-            Doing::In => {
-                let token = ask(scene, Question::Heartbeat(self.who()));
-                match scene.answer_to(token) {
-                    Some(Answer::Alive(Ok(()))) => {}
-                    Some(Answer::Alive(Err(refusal))) => self.refused(refusal),
+            Phase::Consuming => {
+                let token = send(fixture, GroupRequest::Heartbeat(self.identity()));
+                match fixture.take_response(token) {
+                    Some(GroupResponse::Alive(Ok(()))) => {}
+                    Some(GroupResponse::Alive(Err(error))) => self.on_error(error),
                     other => panic!("{other:?} to a Heartbeat"),
                 }
             }
-            Doing::Fenced => {}
+            Phase::Fenced => {}
         }
         false
     }
 
-    fn wait(&mut self, scene: &Scene, token: Token, since: Instant) {
+    fn wait(&mut self, fixture: &Fixture, token: Token, since: Instant) {
         // A coordinator that has failed never responds: the connection closes or the request times out.
-        if !scene.is_owed(token) || scene.now - since > REQUEST_TIMEOUT {
-            self.doing = Doing::Out;
+        if !fixture.is_pending(token) || fixture.now - since > REQUEST_TIMEOUT {
+            self.phase = Phase::Unjoined;
         }
     }
 
-    fn refused(&mut self, refusal: Refusal) {
-        self.doing = Doing::Out;
-        match refusal {
-            Refusal::RebalanceInProgress if self.cooperative => {}
-            Refusal::RebalanceInProgress => self.owned.clear(),
-            Refusal::IllegalGeneration => (self.generation, self.owned) = (-1, BTreeSet::new()),
-            Refusal::UnknownMemberId => {
+    fn on_error(&mut self, error: GroupError) {
+        self.phase = Phase::Unjoined;
+        match error {
+            GroupError::RebalanceInProgress if self.cooperative => {}
+            GroupError::RebalanceInProgress => self.owned.clear(),
+            GroupError::IllegalGeneration => (self.generation, self.owned) = (-1, BTreeSet::new()),
+            GroupError::UnknownMemberId => {
                 (self.id, self.generation, self.owned) = (String::new(), -1, BTreeSet::new());
             }
-            Refusal::FencedInstanceId => (self.doing, self.owned) = (Doing::Fenced, BTreeSet::new()),
+            GroupError::FencedInstanceId => (self.phase, self.owned) = (Phase::Fenced, BTreeSet::new()),
             other => panic!("a consumer is refused for {other:?}"),
         }
     }
@@ -155,20 +160,23 @@ impl Consumer {
             .iter()
             .flat_map(|(id, _, metadata)| metadata[fixed..].iter().map(move |partition| (*partition, id)))
             .collect();
-        let mut shares: BTreeMap<&String, Vec<u8>> = BTreeMap::new();
+        let mut assignments: BTreeMap<&String, Vec<u8>> = BTreeMap::new();
         if !joined.skip_assignment {
             for partition in (0..PARTITIONS).filter(|_| !joined.members.is_empty()) {
                 let (id, ..) = &joined.members[usize::from(partition) % joined.members.len()];
                 if owners.get(&partition).is_none_or(|owner| *owner == id) {
-                    shares.entry(id).or_default().push(partition);
+                    assignments.entry(id).or_default().push(partition);
                 }
             }
         }
         Sync {
-            who: self.who(),
+            who: self.identity(),
             protocol_type: Some(joined.protocol_type.clone()),
             protocol: Some(joined.protocol.clone()),
-            assignments: shares.into_iter().map(|(id, share)| (id.clone(), Bytes::from(share))).collect(),
+            assignments: assignments
+                .into_iter()
+                .map(|(id, partitions)| (id.clone(), Bytes::from(partitions)))
+                .collect(),
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Read-only views of a group: DescribeGroups, ListGroups, and committed offsets for monitoring.
 
 use crate::classic::group::{Group, State};
-use crate::{DescribedMember, Description, List, Listed, Surveyed};
+use crate::{DescribedMember, Description, GroupSummary, List, Listed};
 use model::{Offset, PartitionIndex};
 use records::group::OffsetCommitValue;
 
@@ -14,13 +14,15 @@ impl Group {
         let protocol = self.protocol.clone().filter(|_| stable).unwrap_or_default();
         // As in Kafka, the last assignment is shown until a later generation ends without one.
         let last_ended = self.generation - i32::from(matches!(self.state, State::CompletingRebalance));
-        let is_current = self.recorded.generation().is_some_and(|assigned| assigned.generation >= last_ended);
-        let assignment = |id| self.recorded.member(id).filter(|_| is_current).map(|it| it.assignment.clone());
+        let is_current =
+            self.persisted.generation().is_some_and(|assigned| assigned.generation >= last_ended);
+        let assignment =
+            |id| self.persisted.member(id).filter(|_| is_current).map(|it| it.assignment.clone());
         let members = self.members.iter().map(|(id, member)| DescribedMember {
             member: id.clone(),
             instance: member.instance.clone(),
             client: member.client.clone(),
-            metadata: member.terms.metadata(&protocol).filter(|_| stable).cloned().unwrap_or_default(),
+            metadata: member.parameters.metadata(&protocol).filter(|_| stable).cloned().unwrap_or_default(),
             assignment: assignment(id).unwrap_or_default(),
         });
         Description {
@@ -31,15 +33,15 @@ impl Group {
         }
     }
 
-    pub(crate) fn survey(&self) -> Surveyed {
+    pub(crate) fn survey(&self) -> GroupSummary {
         let mut offsets = Vec::new();
-        for (topic, partitions) in self.recorded.offsets() {
-            let of = |(index, value): (&i32, &OffsetCommitValue)| {
+        for (topic, partitions) in self.persisted.offsets() {
+            let to_entry = |(index, value): (&i32, &OffsetCommitValue)| {
                 (topic.clone(), PartitionIndex(*index), Offset(value.offset))
             };
-            offsets.extend(partitions.iter().map(of));
+            offsets.extend(partitions.iter().map(to_entry));
         }
-        Surveyed { group: self.id.clone(), members: self.members.len(), offsets }
+        GroupSummary { group: self.id.clone(), members: self.members.len(), offsets }
     }
 
     /// The group's ListGroups entry, if it matches the request's filters.

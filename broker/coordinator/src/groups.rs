@@ -1,14 +1,16 @@
 //! All groups of one `__consumer_offsets` partition. Routes requests and timers to the right group.
 
 use crate::classic::group::Group;
-use crate::expiry::Sweep;
+use crate::expiry::ExpiryScan;
 use crate::memory::Memory;
-use crate::persisted_group::Recorded;
+use crate::persisted_group::PersistedGroup;
 use crate::settings::Settings;
-use crate::step_context::Turn;
+use crate::step_context::StepContext;
 use crate::timers::Timers;
 use crate::uncommitted::Uncommitted;
-use crate::{Answer, Commit, Effects, FetchOffsets, Join, Leave, Question, Refusal, Token, Topics};
+use crate::{
+    Commit, Effects, FetchOffsets, GroupError, GroupRequest, GroupResponse, Join, Leave, Token, Topics,
+};
 use model::{Instant, Timestamp, TopicId, Uuid};
 use records::group::GroupRecord;
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,24 +19,24 @@ use std::collections::{BTreeMap, BTreeSet};
 #[derive(Clone, Debug)]
 pub struct Groups {
     settings: Settings,
-    by_id: ById,
+    by_id: GroupMap,
     timers: Timers,
-    sweep: Sweep,
+    expiry_scan: ExpiryScan,
     uncommitted: Uncommitted,
     memory: Memory,
 }
 
 /// Groups by group ID.
-pub(crate) type ById = BTreeMap<String, Group>;
+pub(crate) type GroupMap = BTreeMap<String, Group>;
 
 impl Groups {
     /// Creates a coordinator without groups. Replay the log next, then call [`Groups::loaded`].
     pub fn new(settings: Settings) -> Groups {
         Groups {
             settings,
-            by_id: ById::new(),
+            by_id: GroupMap::new(),
             timers: Timers::default(),
-            sweep: Sweep::default(),
+            expiry_scan: ExpiryScan::default(),
             uncommitted: Uncommitted::default(),
             memory: Memory::default(),
         }
@@ -43,11 +45,11 @@ impl Groups {
     /// Applies a record from the log during loading. Records generated later are applied as they are
     /// generated.
     pub fn replay(&mut self, record: &GroupRecord) {
-        assert_eq!(self.sweep.next, None, "the log is replayed before anybody asks");
+        assert_eq!(self.expiry_scan.next, None, "the log is replayed before anybody asks");
         let Some(id) = group_of(record) else { return };
         let group = self.by_id.entry(id.to_owned()).or_insert_with(|| Group::new(id));
-        group.recorded.replay(record);
-        if group.recorded.is_empty() {
+        group.persisted.replay(record);
+        if group.persisted.is_empty() {
             self.by_id.remove(id);
         }
     }
@@ -55,64 +57,67 @@ impl Groups {
     /// Like [`Groups::replay`], for a record that is not known to be committed. All later records must be
     /// replayed this way too, and reported through [`Groups::committed`].
     pub fn replay_uncommitted(&mut self, record: &GroupRecord) {
-        let nothing = Recorded::default();
+        let empty = PersistedGroup::default();
         let known = group_of(record).and_then(|id| self.by_id.get(id));
-        self.uncommitted.inherit(record, known.map_or(&nothing, |group| &group.recorded));
+        self.uncommitted.inherit(record, known.map_or(&empty, |group| &group.persisted));
         self.replay(record);
     }
 
     /// Finishes loading after the whole log was replayed, and starts a session for each persisted member.
     pub fn loaded(&mut self, now: Instant, wall: Timestamp) -> Effects {
-        let Groups { settings, by_id, timers, sweep, uncommitted, memory } = self;
-        let mut turn = Turn { settings, timers, uncommitted, memory, now, wall, effects: Effects::default() };
-        sweep.begin(&turn);
+        let Groups { settings, by_id, timers, expiry_scan, uncommitted, memory } = self;
+        let mut context =
+            StepContext { settings, timers, uncommitted, memory, now, wall, effects: Effects::default() };
+        expiry_scan.begin(&context);
         for group in by_id.values_mut() {
-            group.resume(&mut turn);
-            turn.memory.recount(group);
+            group.resume(&mut context);
+            context.memory.recount(group);
             group.assert_invariants();
         }
-        turn.effects
+        context.effects
     }
 
     /// Handles a request. The UUID must be random, because it may become part of a member ID. The response is
     /// in the effects of this call or of a later one.
-    pub fn ask(
+    pub fn handle(
         &mut self,
         token: Token,
-        question: Question,
+        request: GroupRequest,
         now: Instant,
         wall: Timestamp,
-        drawn: Uuid,
+        random_uuid: Uuid,
     ) -> Effects {
-        let Groups { settings, by_id, timers, sweep, uncommitted, memory } = self;
-        assert!(sweep.next.is_some(), "nobody asks before the groups are loaded");
-        let mut turn = Turn { settings, timers, uncommitted, memory, now, wall, effects: Effects::default() };
-        let changed = match &question {
-            Question::Join(join) => Some(join.group.clone()),
-            Question::Sync(sync) => Some(sync.who.group.clone()),
-            Question::Leave(leave) => Some(leave.group.clone()),
+        let Groups { settings, by_id, timers, expiry_scan, uncommitted, memory } = self;
+        assert!(expiry_scan.next.is_some(), "nobody asks before the groups are loaded");
+        let mut context =
+            StepContext { settings, timers, uncommitted, memory, now, wall, effects: Effects::default() };
+        let changed = match &request {
+            GroupRequest::Join(join) => Some(join.group.clone()),
+            GroupRequest::Sync(sync) => Some(sync.who.group.clone()),
+            GroupRequest::Leave(leave) => Some(leave.group.clone()),
             _ => None,
         };
-        answer(by_id, token, question, drawn, &mut turn);
+        dispatch(by_id, token, request, random_uuid, &mut context);
         if let Some(group) = changed.and_then(|id| by_id.get_mut(&id)) {
-            turn.memory.recount(group);
+            context.memory.recount(group);
         }
-        turn.effects
+        context.effects
     }
 
     /// Runs expired timers and the expiry scan. Call it at [`Groups::next_deadline`], after handling the
     /// requests that have arrived.
     pub fn tick(&mut self, now: Instant, wall: Timestamp) -> Effects {
-        let Groups { settings, by_id, timers, sweep, uncommitted, memory } = self;
-        let mut turn = Turn { settings, timers, uncommitted, memory, now, wall, effects: Effects::default() };
-        while let Some(whose) = turn.timers.take(now) {
-            let group = by_id.get_mut(&whose.group).expect("a group that is gone has no alarms");
-            group.ring(whose, &mut turn);
-            turn.memory.recount(group);
+        let Groups { settings, by_id, timers, expiry_scan, uncommitted, memory } = self;
+        let mut context =
+            StepContext { settings, timers, uncommitted, memory, now, wall, effects: Effects::default() };
+        while let Some(key) = context.timers.pop_due(now) {
+            let group = by_id.get_mut(&key.group).expect("a group that is gone has no alarms");
+            group.on_timer(key, &mut context);
+            context.memory.recount(group);
             group.assert_invariants();
         }
-        sweep.go_on(by_id, &mut turn);
-        turn.effects
+        expiry_scan.step(by_id, &mut context);
+        context.effects
     }
 
     /// Marks the oldest `records` uncommitted records, generated or replayed, as committed. Call it before
@@ -137,7 +142,7 @@ impl Groups {
     pub fn topics(&self) -> Topics {
         let mut topics: BTreeSet<(&str, TopicId)> = BTreeSet::new();
         for group in self.by_id.values() {
-            for (topic, partitions) in group.recorded.offsets() {
+            for (topic, partitions) in group.persisted.offsets() {
                 topics.extend(partitions.values().map(|value| (topic.as_str(), TopicId(value.topic_id))));
             }
         }
@@ -146,8 +151,8 @@ impl Groups {
 
     /// When to call [`Groups::tick`] next. None before the groups are loaded.
     pub fn next_deadline(&self) -> Option<Instant> {
-        let sweep = self.sweep.next?;
-        Some(self.timers.next().map_or(sweep, |next| next.min(sweep)))
+        let expiry_scan = self.expiry_scan.next?;
+        Some(self.timers.next().map_or(expiry_scan, |next| next.min(expiry_scan)))
     }
 }
 
@@ -163,14 +168,14 @@ fn group_of(record: &GroupRecord) -> Option<&str> {
 
 /// Runs `act` on a group. Fails with `InvalidGroupId` if the ID is empty, and with `missing` if the group
 /// does not exist.
-fn with<R>(
-    by_id: &mut ById,
+fn with_group<R>(
+    by_id: &mut GroupMap,
     id: &str,
-    missing: Refusal,
+    missing: GroupError,
     act: impl FnOnce(&mut Group) -> R,
-) -> Result<R, Refusal> {
+) -> Result<R, GroupError> {
     if id.is_empty() {
-        return Err(Refusal::InvalidGroupId);
+        return Err(GroupError::InvalidGroupId);
     }
     let group = by_id.get_mut(id).ok_or(missing)?;
     let result = act(group);
@@ -179,83 +184,94 @@ fn with<R>(
 }
 
 /// Dispatches a request to its group.
-fn answer(by_id: &mut ById, token: Token, question: Question, drawn: Uuid, turn: &mut Turn) {
-    match question {
-        Question::Join(join) => join_group(by_id, token, &join, drawn, turn),
-        Question::Sync(sync) => {
-            let sync = with(by_id, &sync.who.group, Refusal::UnknownMemberId, |group| {
-                group.sync(token, &sync, turn)
+fn dispatch(
+    by_id: &mut GroupMap,
+    token: Token,
+    request: GroupRequest,
+    random_uuid: Uuid,
+    context: &mut StepContext,
+) {
+    match request {
+        GroupRequest::Join(join) => join_group(by_id, token, &join, random_uuid, context),
+        GroupRequest::Sync(sync) => {
+            let sync = with_group(by_id, &sync.who.group, GroupError::UnknownMemberId, |group| {
+                group.sync(token, &sync, context)
             });
-            if let Err(refusal) = sync {
-                turn.answer(token, Answer::Synced(Err(refusal)));
+            if let Err(error) = sync {
+                context.respond(token, GroupResponse::Synced(Err(error)));
             }
         }
-        Question::Heartbeat(who) => {
-            let alive =
-                with(by_id, &who.group, Refusal::UnknownMemberId, |group| group.heartbeat(&who, turn));
-            turn.answer(token, Answer::Alive(alive.and_then(|alive| alive)));
+        GroupRequest::Heartbeat(member) => {
+            let alive = with_group(by_id, &member.group, GroupError::UnknownMemberId, |group| {
+                group.heartbeat(&member, context)
+            });
+            context.respond(token, GroupResponse::Alive(alive.and_then(|alive| alive)));
         }
-        Question::Leave(leave) => {
-            let left = leave_group(by_id, &leave, turn);
+        GroupRequest::Leave(leave) => {
+            let left = leave_group(by_id, &leave, context);
             // When the last member leaves, an empty generation is persisted.
-            turn.answer_committed(token, Answer::Left(left));
+            context.respond_after_commit(token, GroupResponse::Left(left));
         }
-        Question::Commit(commit) => {
-            let committed = commit_offsets(by_id, &commit, turn);
-            turn.answer_committed(token, Answer::Committed(committed));
+        GroupRequest::Commit(commit) => {
+            let committed = commit_offsets(by_id, &commit, context);
+            context.respond_after_commit(token, GroupResponse::Committed(committed));
         }
-        Question::Fetch(fetch) => fetch_offsets(by_id, token, &fetch, turn),
-        Question::DeleteOffsets(delete) => {
-            let deleted = with(by_id, &delete.group, Refusal::GroupIdNotFound, |group| {
-                group.delete_offsets(&delete, turn)
+        GroupRequest::Fetch(fetch) => fetch_offsets(by_id, token, &fetch, context),
+        GroupRequest::DeleteOffsets(delete) => {
+            let deleted = with_group(by_id, &delete.group, GroupError::GroupIdNotFound, |group| {
+                group.delete_offsets(&delete, context)
             });
-            turn.answer_committed(token, Answer::OffsetsDeleted(deleted.and_then(|deleted| deleted)));
+            context.respond_after_commit(
+                token,
+                GroupResponse::OffsetsDeleted(deleted.and_then(|deleted| deleted)),
+            );
         }
-        Question::Describe(id) => {
+        GroupRequest::Describe(id) => {
             // Respond immediately, so that an operator can inspect groups while the log cannot commit.
-            let described = by_id.get(&id).map(Group::describe).ok_or(Refusal::GroupIdNotFound);
-            turn.answer(token, Answer::Described(described));
+            let described = by_id.get(&id).map(Group::describe).ok_or(GroupError::GroupIdNotFound);
+            context.respond(token, GroupResponse::Described(described));
         }
-        Question::List(list) => {
+        GroupRequest::List(list) => {
             let listed = by_id.values().filter_map(|group| group.list(&list)).collect();
-            turn.answer(token, Answer::Listed(listed));
+            context.respond(token, GroupResponse::Listed(listed));
         }
-        Question::Survey => {
+        GroupRequest::Survey => {
             let surveyed = by_id.values().map(Group::survey).collect();
-            turn.answer(token, Answer::Surveyed(surveyed));
+            context.respond(token, GroupResponse::Surveyed(surveyed));
         }
-        Question::Delete(id) => {
+        GroupRequest::Delete(id) => {
             // A group with an empty ID can have offsets, as in Kafka.
-            let deleted = by_id.get_mut(&id).ok_or(Refusal::GroupIdNotFound);
-            let deleted = deleted.and_then(|group| group.delete(turn));
+            let deleted = by_id.get_mut(&id).ok_or(GroupError::GroupIdNotFound);
+            let deleted = deleted.and_then(|group| group.delete(context));
             if deleted.is_ok() {
-                turn.memory.forget(by_id.remove(&id).expect("found above"));
+                context.memory.release(by_id.remove(&id).expect("found above"));
             }
-            turn.answer_committed(token, Answer::Deleted(deleted));
+            context.respond_after_commit(token, GroupResponse::Deleted(deleted));
         }
-        Question::TopicsDeleted(gone) => {
+        GroupRequest::TopicsDeleted(deleted_topics) => {
             for group in by_id.values_mut() {
-                group.forget_topics(&gone, turn);
+                group.delete_topic_offsets(&deleted_topics, context);
             }
-            turn.answer_committed(token, Answer::Deleted(Ok(())));
+            context.respond_after_commit(token, GroupResponse::Deleted(Ok(())));
         }
     }
 }
 
 /// Handles JoinGroup. The first member creates the group.
-fn join_group(by_id: &mut ById, token: Token, join: &Join, drawn: Uuid, turn: &mut Turn) {
-    let timeouts = turn.settings.session_timeout_min_ms..=turn.settings.session_timeout_max_ms;
+fn join_group(by_id: &mut GroupMap, token: Token, join: &Join, random_uuid: Uuid, context: &mut StepContext) {
+    let timeouts = context.settings.session_timeout_min_ms..=context.settings.session_timeout_max_ms;
     if !join.group.is_empty() && !timeouts.contains(&join.session_timeout_ms) {
-        return turn.refuse_join(token, Refusal::InvalidSessionTimeout, join.member.clone());
+        return context.reject_join(token, GroupError::InvalidSessionTimeout, join.member.clone());
     }
     let is_new = !join.group.is_empty() && join.member.is_empty() && !by_id.contains_key(&join.group);
     if is_new {
         by_id.insert(join.group.clone(), Group { creator: join.client.clone(), ..Group::new(&join.group) });
     }
-    let joined =
-        with(by_id, &join.group, Refusal::UnknownMemberId, |group| group.join(token, join, drawn, turn));
-    if let Err(refusal) = joined {
-        turn.refuse_join(token, refusal, join.member.clone());
+    let joined = with_group(by_id, &join.group, GroupError::UnknownMemberId, |group| {
+        group.join(token, join, random_uuid, context)
+    });
+    if let Err(error) = joined {
+        context.reject_join(token, error, join.member.clone());
     }
     // A rejected join leaves no group behind: that would use memory without a limit.
     if is_new && by_id[&join.group].members.is_empty() && by_id[&join.group].pending.is_empty() {
@@ -265,44 +281,48 @@ fn join_group(by_id: &mut ById, token: Token, join: &Join, drawn: Uuid, turn: &m
 
 /// Handles LeaveGroup. If the group does not exist, every member is unknown.
 fn leave_group(
-    by_id: &mut ById,
+    by_id: &mut GroupMap,
     leave: &Leave,
-    turn: &mut Turn,
-) -> Result<Vec<Result<(), Refusal>>, Refusal> {
-    match with(by_id, &leave.group, Refusal::UnknownMemberId, |group| group.leave(leave, turn)) {
-        Err(Refusal::UnknownMemberId) => Ok(vec![Err(Refusal::UnknownMemberId); leave.members.len()]),
+    context: &mut StepContext,
+) -> Result<Vec<Result<(), GroupError>>, GroupError> {
+    match with_group(by_id, &leave.group, GroupError::UnknownMemberId, |group| group.leave(leave, context)) {
+        Err(GroupError::UnknownMemberId) => Ok(vec![Err(GroupError::UnknownMemberId); leave.members.len()]),
         left => left,
     }
 }
 
 /// Handles OffsetCommit. A client that assigns partitions itself may commit to any empty group, including a
 /// new one or one with an empty ID.
-fn commit_offsets(by_id: &mut ById, commit: &Commit, turn: &mut Turn) -> Vec<Result<(), Refusal>> {
+fn commit_offsets(
+    by_id: &mut GroupMap,
+    commit: &Commit,
+    context: &mut StepContext,
+) -> Vec<Result<(), GroupError>> {
     if commit.generation < 0 && !by_id.contains_key(&commit.group) {
         let mut group = Group::new(&commit.group);
-        let results = group.commit(commit, turn);
+        let results = group.commit(commit, context);
         // A commit that stores nothing creates no group, so rejected requests use no memory.
-        if !group.recorded.is_empty() {
+        if !group.persisted.is_empty() {
             by_id.insert(commit.group.clone(), group);
         }
         return results;
     }
     match by_id.get_mut(&commit.group) {
-        Some(group) => group.commit(commit, turn),
-        None => vec![Err(Refusal::GroupIdNotFound); commit.offsets.len()],
+        Some(group) => group.commit(commit, context),
+        None => vec![Err(GroupError::GroupIdNotFound); commit.offsets.len()],
     }
 }
 
 /// Handles OffsetFetch. Responds immediately with the replicated offsets if they are known and the request
 /// does not require stable offsets. Otherwise responds with the latest offsets once their records are
 /// committed. A group that does not exist has no offsets.
-fn fetch_offsets(by_id: &ById, token: Token, fetch: &FetchOffsets, turn: &mut Turn) {
-    let nothing = Recorded::default();
-    let recorded = by_id.get(&fetch.group).map_or(&nothing, |group| &group.recorded);
-    let before = turn.uncommitted.before(&fetch.group).filter(|_| !fetch.stable);
-    let at_once = before.is_some();
-    let offsets = Answer::Offsets(Ok(recorded.fetch(fetch, &before.unwrap_or_default())));
-    if at_once { turn.answer(token, offsets) } else { turn.answer_committed(token, offsets) }
+fn fetch_offsets(by_id: &GroupMap, token: Token, fetch: &FetchOffsets, context: &mut StepContext) {
+    let empty = PersistedGroup::default();
+    let persisted = by_id.get(&fetch.group).map_or(&empty, |group| &group.persisted);
+    let before = context.uncommitted.before(&fetch.group).filter(|_| !fetch.stable);
+    let respond_now = before.is_some();
+    let offsets = GroupResponse::Offsets(Ok(persisted.fetch(fetch, &before.unwrap_or_default())));
+    if respond_now { context.respond(token, offsets) } else { context.respond_after_commit(token, offsets) }
 }
 
 #[cfg(test)]

@@ -13,8 +13,8 @@
 //! every request gets a response.
 
 use super::*;
-use crate::consumer::{Consumer, Doing, PARTITIONS, REBALANCE_TIMEOUT, SESSION_TIMEOUT};
-use crate::scene::{Scene, commit, member};
+use crate::consumer::{Consumer, PARTITIONS, Phase, REBALANCE_TIMEOUT, SESSION_TIMEOUT};
+use crate::fixture::{Fixture, commit, member};
 use crate::{DeleteOffsets, List, Member};
 use model::PartitionIndex;
 use model::time::Duration;
@@ -32,9 +32,9 @@ enum Step {
     Leave(usize),
     Commit(usize),
     /// An earlier request arrives again.
-    Again(u16),
+    Duplicate(u16),
     /// Time advances by this many milliseconds.
-    Pass(u64),
+    Advance(u64),
     /// This fraction of the uncommitted records is committed, in 255ths.
     Write(u8),
     /// A new coordinator takes over. It keeps the fraction `kept` of the uncommitted records, and knows that
@@ -44,7 +44,7 @@ enum Step {
         known: u8,
     },
     /// A client commits without being a member.
-    CommitAlone {
+    StandaloneCommit {
         group: usize,
         partition: i32,
         keep: Option<i64>,
@@ -70,13 +70,13 @@ fn step() -> impl Strategy<Value = Step> {
         4 => consumer.clone().prop_map(Step::Start),
         1 => consumer.clone().prop_map(Step::Leave),
         6 => consumer.prop_map(Step::Commit),
-        3 => any::<u16>().prop_map(Step::Again),
-        10 => (0..4_000u64).prop_map(Step::Pass),
-        1 => (0..100_000u64).prop_map(Step::Pass),
+        3 => any::<u16>().prop_map(Step::Duplicate),
+        10 => (0..4_000u64).prop_map(Step::Advance),
+        1 => (0..100_000u64).prop_map(Step::Advance),
         10 => any::<u8>().prop_map(Step::Write),
         1 => any::<(u8, u8)>().prop_map(|(kept, known)| Step::FailOver { kept, known }),
         2 => (group.clone(), 0..3i32, prop::option::of(0..200_000i64))
-            .prop_map(|(group, partition, keep)| Step::CommitAlone { group, partition, keep }),
+            .prop_map(|(group, partition, keep)| Step::StandaloneCommit { group, partition, keep }),
         1 => group.clone().prop_map(Step::Describe),
         1 => group.clone().prop_map(Step::Delete),
         1 => group.prop_map(Step::DeleteOffsets),
@@ -85,37 +85,37 @@ fn step() -> impl Strategy<Value = Step> {
 }
 
 /// The consumers and their coordinator.
-struct Town {
-    scene: Scene,
+struct Harness {
+    fixture: Fixture,
     cooperative: bool,
     consumers: Vec<Option<Consumer>>,
     /// All requests sent so far.
-    asked: Vec<Question>,
+    requests: Vec<GroupRequest>,
     /// OffsetCommit requests without a response yet, with their offsets.
     commits: Vec<(Token, i64)>,
     /// The last offset sent. Each commit uses the next one.
     next_offset: i64,
 }
 
-impl Town {
-    fn new(cooperative: bool) -> Town {
+impl Harness {
+    fn new(cooperative: bool) -> Harness {
         let settings = Settings {
             // Short enough for some offsets to expire during the test.
             offsets_retention: Duration::from_secs(90),
             expiry_check_every: Duration::from_secs(20),
             ..Settings::default()
         };
-        Town {
-            scene: Scene::new(settings),
+        Harness {
+            fixture: Fixture::new(settings),
             cooperative,
             consumers: vec![None; CONSUMERS],
-            asked: Vec::new(),
+            requests: Vec::new(),
             commits: Vec::new(),
             next_offset: 0,
         }
     }
 
-    fn take(&mut self, step: &Step) {
+    fn apply(&mut self, step: &Step) {
         match step {
             Step::Act(at) => self.act(*at),
             Step::Crash(at) => self.consumers[*at] = None,
@@ -126,99 +126,108 @@ impl Town {
             }
             Step::Leave(at) => {
                 if let Some(consumer) = self.consumers[*at].take() {
-                    let who = consumer.who();
-                    let members = vec![(who.member, who.instance)];
-                    self.ask(Question::Leave(Leave { group: who.group, members }));
+                    let identity = consumer.identity();
+                    let members = vec![(identity.member, identity.instance)];
+                    self.send(GroupRequest::Leave(Leave { group: identity.group, members }));
                 }
             }
             Step::Commit(at) => {
                 let Some(consumer) = &self.consumers[*at] else { return };
-                let who = consumer.who();
-                self.commit(who, i32::from(PARTITIONS) - 1, None);
+                let identity = consumer.identity();
+                self.commit(identity, i32::from(PARTITIONS) - 1, None);
             }
-            Step::Again(which) => {
-                if let Some(question) = self.asked.get(usize::from(*which) % self.asked.len().max(1)).cloned()
+            Step::Duplicate(which) => {
+                if let Some(request) =
+                    self.requests.get(usize::from(*which) % self.requests.len().max(1)).cloned()
                 {
-                    self.ask(question);
+                    self.send(request);
                 }
             }
-            Step::Pass(ms) => self.scene.pass(Duration::from_millis(*ms)),
-            Step::Write(share) => self.scene.commit(self.up_to(*share)),
+            Step::Advance(ms) => self.fixture.advance(Duration::from_millis(*ms)),
+            Step::Write(fraction) => self.fixture.commit(self.up_to(*fraction)),
             Step::FailOver { kept, known } => {
-                let known = self.scene.committed * usize::from(*known) / 255;
-                self.scene.take_over(self.up_to(*kept), known);
+                let known = self.fixture.committed * usize::from(*known) / 255;
+                self.fixture.take_over(self.up_to(*kept), known);
             }
-            Step::CommitAlone { group, partition, keep } => {
+            Step::StandaloneCommit { group, partition, keep } => {
                 self.commit(member(GROUPS[*group], "", -1), *partition, *keep);
             }
             Step::Describe(group) => {
-                self.ask(Question::Describe(GROUPS[*group].into()));
-                self.ask(Question::List(List { states: vec!["stable".into()], types: vec![] }));
+                self.send(GroupRequest::Describe(GROUPS[*group].into()));
+                self.send(GroupRequest::List(List { states: vec!["stable".into()], types: vec![] }));
             }
             Step::Delete(group) => {
-                self.ask(Question::Delete(GROUPS[*group].into()));
+                self.send(GroupRequest::Delete(GROUPS[*group].into()));
             }
             Step::DeleteOffsets(group) => {
                 let partitions = vec![("t".into(), PartitionIndex(0)), ("t".into(), PartitionIndex(1))];
-                self.ask(Question::DeleteOffsets(DeleteOffsets { group: GROUPS[*group].into(), partitions }));
+                self.send(GroupRequest::DeleteOffsets(DeleteOffsets {
+                    group: GROUPS[*group].into(),
+                    partitions,
+                }));
             }
             Step::TopicDeleted => {
-                self.ask(Question::TopicsDeleted(self.scene.groups.topics()));
-                assert_eq!(self.scene.groups.topics(), Topics::new(), "nothing is left of what is gone");
+                self.send(GroupRequest::TopicsDeleted(self.fixture.groups.topics()));
+                assert_eq!(self.fixture.groups.topics(), Topics::new(), "nothing is left of what is gone");
             }
         }
     }
 
     /// The log position that includes this fraction of the uncommitted records, in 255ths.
-    fn up_to(&self, share: u8) -> usize {
-        let open = self.scene.log.len() - self.scene.committed;
-        self.scene.committed + open * usize::from(share) / 255
+    fn up_to(&self, fraction: u8) -> usize {
+        let open = self.fixture.log.len() - self.fixture.committed;
+        self.fixture.committed + open * usize::from(fraction) / 255
     }
 
-    fn ask(&mut self, question: Question) -> Token {
-        self.asked.push(question.clone());
-        self.scene.send(question)
+    fn send(&mut self, request: GroupRequest) -> Token {
+        self.requests.push(request.clone());
+        self.fixture.send(request)
     }
 
-    fn commit(&mut self, who: Member, partition: i32, retention_ms: Option<i64>) {
+    fn commit(&mut self, identity: Member, partition: i32, retention_ms: Option<i64>) {
         self.next_offset += 1;
-        let before = self.scene.log.len();
-        let stale = who.group == "g" && (0..self.scene.told).contains(&who.generation);
-        let commit = Commit { retention_ms, ..commit(who, partition, self.next_offset) };
-        let token = self.ask(Question::Commit(commit));
-        assert!(!stale || self.scene.log.len() == before, "who is in an earlier generation commits nothing");
+        let before = self.fixture.log.len();
+        let stale =
+            identity.group == "g" && (0..self.fixture.latest_generation).contains(&identity.generation);
+        let commit = Commit { retention_ms, ..commit(identity, partition, self.next_offset) };
+        let token = self.send(GroupRequest::Commit(commit));
+        assert!(
+            !stale || self.fixture.log.len() == before,
+            "who is in an earlier generation commits nothing"
+        );
         self.commits.push((token, self.next_offset));
     }
 
     fn act(&mut self, at: usize) {
         let Some(consumer) = &mut self.consumers[at] else { return };
-        if !consumer.act(&mut self.scene, &mut self.asked) {
+        if !consumer.step(&mut self.fixture, &mut self.requests) {
             return;
         }
-        let gets: Vec<u8> = consumer.owned.iter().copied().collect();
+        let assigned: Vec<u8> = consumer.owned.iter().copied().collect();
         let has_it = |record: &GroupRecord| {
             let GroupRecord::Group(_, Some(value)) = record else { return false };
             let mut members = value.members.iter();
-            let member = members.find(|member| member.member_id == consumer.who().member);
-            value.generation == consumer.generation && member.is_some_and(|member| member.assignment == gets)
+            let member = members.find(|member| member.member_id == consumer.identity().member);
+            value.generation == consumer.generation
+                && member.is_some_and(|member| member.assignment == assigned)
         };
-        assert!(self.scene.log[..self.scene.committed].iter().any(has_it), "what is told is committed");
+        assert!(self.fixture.log[..self.fixture.committed].iter().any(has_it), "what is told is committed");
     }
 
     /// Checks the invariants that hold after every step.
     fn check(&mut self) {
-        self.scene.check_log();
-        self.scene.check_told(&GROUPS);
-        self.scene.groups.audit();
+        self.fixture.check_log();
+        self.fixture.check_unstable_fetch(&GROUPS);
+        self.fixture.groups.audit();
         self.check_owners();
         for (token, offset) in std::mem::take(&mut self.commits) {
-            match self.scene.answer_to(token) {
-                Some(Answer::Committed(results)) if results == [Ok(())] => {
+            match self.fixture.take_response(token) {
+                Some(GroupResponse::Committed(results)) if results == [Ok(())] => {
                     let has_it = |record: &GroupRecord| matches!(record, GroupRecord::Offset(_, Some(value)) if value.offset == offset);
-                    let committed = &self.scene.log[..self.scene.committed];
+                    let committed = &self.fixture.log[..self.fixture.committed];
                     assert!(committed.iter().any(has_it), "what is acknowledged is committed");
                 }
-                None if self.scene.is_owed(token) => self.commits.push((token, offset)),
+                None if self.fixture.is_pending(token) => self.commits.push((token, offset)),
                 _ => {}
             }
         }
@@ -228,7 +237,7 @@ impl Town {
     /// owner.
     fn check_owners(&self) {
         let mut owners: BTreeMap<(i32, u8), &String> = BTreeMap::new();
-        for record in &self.scene.log {
+        for record in &self.fixture.log {
             let GroupRecord::Group(_, value) = record else { continue };
             // A recreated group restarts its generation numbers.
             let Some(value) = value else {
@@ -247,22 +256,22 @@ impl Town {
 
     /// Runs all consumers without faults until the group must be stable.
     fn settle(&mut self) {
-        let until = self.scene.now + SESSION_TIMEOUT + REBALANCE_TIMEOUT;
-        while self.scene.now < until {
+        let until = self.fixture.now + SESSION_TIMEOUT + REBALANCE_TIMEOUT;
+        while self.fixture.now < until {
             for at in (0..CONSUMERS).cycle().take(3 * CONSUMERS) {
                 self.act(at);
-                self.scene.commit(self.scene.log.len());
+                self.fixture.commit(self.fixture.log.len());
             }
-            self.scene.pass(Duration::from_secs(1));
+            self.fixture.advance(Duration::from_secs(1));
         }
-        let here = self.consumers.iter().flatten().filter(|consumer| consumer.doing != Doing::Fenced);
-        let here: Vec<&Consumer> = here.collect();
-        let Some(first) = here.first() else { return };
-        for consumer in &here {
-            assert_eq!(consumer.doing, Doing::In, "{consumer:?}");
+        let running = self.consumers.iter().flatten().filter(|consumer| consumer.phase != Phase::Fenced);
+        let running: Vec<&Consumer> = running.collect();
+        let Some(first) = running.first() else { return };
+        for consumer in &running {
+            assert_eq!(consumer.phase, Phase::Consuming, "{consumer:?}");
             assert_eq!(consumer.generation, first.generation, "all are in the same generation");
         }
-        let mut read: Vec<u8> = here.iter().flat_map(|consumer| consumer.owned.iter().copied()).collect();
+        let mut read: Vec<u8> = running.iter().flat_map(|consumer| consumer.owned.iter().copied()).collect();
         read.sort_unstable();
         assert_eq!(read, (0..PARTITIONS).collect::<Vec<u8>>(), "everything is read, once");
     }
@@ -275,22 +284,22 @@ proptest! {
         cooperative: bool,
         settled: bool,
     ) {
-        let mut town = Town::new(cooperative);
+        let mut harness = Harness::new(cooperative);
         for at in 0..3 {
-            town.take(&Step::Start(at));
+            harness.apply(&Step::Start(at));
         }
         if settled {
-            town.settle();
+            harness.settle();
         }
         for step in &steps {
-            town.take(step);
-            town.check();
+            harness.apply(step);
+            harness.check();
         }
-        town.settle();
-        town.check();
+        harness.settle();
+        harness.check();
         // With no further requests, every delayed request gets its response once all timeouts have expired.
-        town.scene.pass(Duration::from_secs(600));
-        town.check();
-        prop_assert_eq!(&town.scene.waiting, &BTreeSet::new());
+        harness.fixture.advance(Duration::from_secs(600));
+        harness.check();
+        prop_assert_eq!(&harness.fixture.waiting, &BTreeSet::new());
     }
 }

@@ -18,6 +18,7 @@
 //! ```
 
 mod classic;
+mod deprecated;
 mod describe;
 mod expiry;
 mod groups;
@@ -34,14 +35,16 @@ pub use groups::Groups;
 pub use messages::*;
 pub use settings::Settings;
 
+#[doc(hidden)]
+pub use deprecated::*;
 #[cfg(test)]
 #[path = "consumer_test.rs"]
 mod consumer;
 
 #[cfg(test)]
-#[path = "scene_test.rs"]
-mod scene;
+#[path = "fixture_test.rs"]
+mod fixture;
 
 #[cfg(test)]
-#[path = "strangers_prop.rs"]
-mod strangers;
+#[path = "arbitrary_requests_prop.rs"]
+mod arbitrary_requests;

@@ -65,12 +65,12 @@ impl Memory {
     }
 
     /// Stops counting a group that is removed.
-    pub(crate) fn forget(&mut self, mut group: Group) {
+    pub(crate) fn release(&mut self, mut group: Group) {
         self.count(&mut group, 0);
     }
 
     fn count(&mut self, group: &mut Group, bytes: usize) {
-        let before = std::mem::replace(&mut group.counted, bytes);
+        let before = std::mem::replace(&mut group.charged_bytes, bytes);
         if before == bytes {
             return;
         }
@@ -95,11 +95,11 @@ impl Group {
         // Each member and each pending id has a timer, which repeats the group's id.
         let timers = (self.members.len() + self.pending.len()) * self.id.len();
         let members = self.members.bytes() + 2 * pending + self.pending.len() * MEMBER_BYTES + timers;
-        if members == 0 && !self.recorded.offsets().is_empty() {
+        if members == 0 && !self.persisted.offsets().is_empty() {
             return 0;
         }
-        let texts = 2 * (self.id.len() + self.creator.id.len()) + self.protocol_type.len();
-        GROUP_BYTES + texts + members + self.recorded.generation_bytes()
+        let strings = 2 * (self.id.len() + self.creator.id.len()) + self.protocol_type.len();
+        GROUP_BYTES + strings + members + self.persisted.generation_bytes()
     }
 }
 

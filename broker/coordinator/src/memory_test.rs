@@ -1,6 +1,6 @@
 //! Which client is rejected when group metadata reaches its limit.
 
-use crate::{Answer, Client, Groups, Join, Member, Question, Refusal, Settings, Sync, Token};
+use crate::{Client, GroupError, GroupRequest, GroupResponse, Groups, Join, Member, Settings, Sync, Token};
 use bytes::Bytes;
 use model::{Instant, Timestamp, Uuid};
 
@@ -20,16 +20,17 @@ impl Fixture {
         Fixture { groups, now: Instant(0), requests: 0 }
     }
 
-    fn ask(&mut self, question: Question) -> Option<Answer> {
+    fn send(&mut self, request: GroupRequest) -> Option<GroupResponse> {
         self.requests += 1;
-        let (token, drawn) = (Token(self.requests), Uuid::from_draws(self.requests, self.requests));
-        let effects = self.groups.ask(token, question, self.now, Timestamp(0), drawn);
-        effects.answers.into_iter().find(|answered| answered.token == token).map(|answered| answered.answer)
+        let (token, random_uuid) =
+            (Token(self.requests), Uuid::from_random_bits(self.requests, self.requests));
+        let effects = self.groups.handle(token, request, self.now, Timestamp(0), random_uuid);
+        effects.answers.into_iter().find(|outgoing| outgoing.token == token).map(|outgoing| outgoing.answer)
     }
 
     fn is_rejected(&mut self, join: Join) -> bool {
-        let answer = self.ask(Question::Join(join));
-        matches!(answer, Some(Answer::Joined(Err(refused))) if refused.refusal == Refusal::MetadataLimitReached)
+        let response = self.send(GroupRequest::Join(join));
+        matches!(response, Some(GroupResponse::Joined(Err(rejected))) if rejected.refusal == GroupError::MetadataLimitReached)
     }
 
     /// Joins new groups until one is rejected. Returns the number of accepted joins.
@@ -38,28 +39,30 @@ impl Fixture {
         (0..).take_while(|n| !self.is_rejected(join(*n))).count()
     }
 
-    fn pass(&mut self, seconds: u64) -> Vec<Answer> {
-        let (until, mut answers) = (Instant(self.now.0 + seconds * 1_000_000_000), Vec::new());
+    fn advance(&mut self, seconds: u64) -> Vec<GroupResponse> {
+        let (until, mut responses) = (Instant(self.now.0 + seconds * 1_000_000_000), Vec::new());
         while let Some(next) = self.groups.next_deadline().filter(|next| *next <= until) {
             self.now = self.now.max(next);
-            answers
+            responses
                 .extend(self.groups.tick(self.now, Timestamp(0)).answers.into_iter().map(|one| one.answer));
         }
         self.now = until;
-        answers
+        responses
     }
 
     /// The only member of a new group, before its SyncGroup.
     fn leader(&mut self, group: &str, bytes: usize) -> Member {
         assert!(!self.is_rejected(join(group, "app", bytes)));
-        let Some(Answer::Joined(Ok(joined))) = self.pass(3).pop() else { panic!("not joined") };
+        let Some(GroupResponse::Joined(Ok(joined))) = self.advance(3).pop() else { panic!("not joined") };
         Member { group: group.into(), member: joined.member, instance: None, generation: joined.generation }
     }
 
-    fn sync(&mut self, who: &Member, bytes: usize) -> Result<(), Refusal> {
-        let assignments = vec![(who.member.clone(), Bytes::from(vec![0; bytes]))];
-        let sync = Sync { who: who.clone(), protocol_type: None, protocol: None, assignments };
-        let Some(Answer::Synced(synced)) = self.ask(Question::Sync(sync)) else { panic!("not answered") };
+    fn sync(&mut self, member: &Member, bytes: usize) -> Result<(), GroupError> {
+        let assignments = vec![(member.member.clone(), Bytes::from(vec![0; bytes]))];
+        let sync = Sync { who: member.clone(), protocol_type: None, protocol: None, assignments };
+        let Some(GroupResponse::Synced(synced)) = self.send(GroupRequest::Sync(sync)) else {
+            panic!("not answered")
+        };
         synced.map(drop)
     }
 }
@@ -106,7 +109,7 @@ fn a_large_assignment_is_rejected_like_a_large_member() {
     let mut fixture = Fixture::new();
     let (large, small) = (fixture.leader("large", 10), fixture.leader("small", 10));
     fixture.groups.limit_metadata(LIMIT, LIMIT / 2);
-    assert_eq!(fixture.sync(&large, 500_000), Err(Refusal::MetadataLimitReached));
+    assert_eq!(fixture.sync(&large, 500_000), Err(GroupError::MetadataLimitReached));
     assert_eq!(fixture.sync(&small, 500), Ok(()));
 }
 
@@ -124,8 +127,8 @@ fn an_existing_group_rebalances_at_the_limit() {
 fn expired_members_and_groups_release_all_their_bytes() {
     let mut fixture = Fixture::new();
     fixture.flood("app", 900_000, false);
-    fixture.pass(20);
+    fixture.advance(20);
     assert!(fixture.groups.metadata_bytes() < 100_000);
-    fixture.pass(600);
+    fixture.advance(600);
     assert_eq!(fixture.groups.metadata_bytes(), 0);
 }

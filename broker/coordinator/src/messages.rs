@@ -19,18 +19,18 @@ pub struct Effects {
     /// Records to append as one batch. The coordinator has already applied them.
     pub records: Vec<GroupRecord>,
     /// Responses to send.
-    pub answers: Vec<Answered>,
+    pub answers: Vec<OutgoingResponse>,
 }
 
 /// A response, with its request's token and the condition for sending it.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Answered {
+pub struct OutgoingResponse {
     /// The token of the request.
     pub token: Token,
     /// When the response may be sent.
     pub when: When,
     /// The response.
-    pub answer: Answer,
+    pub answer: GroupResponse,
 }
 
 /// The condition for sending a response.
@@ -44,7 +44,7 @@ pub enum When {
 
 /// A request to the coordinator.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Question {
+pub enum GroupRequest {
     /// JoinGroup.
     Join(Join),
     /// SyncGroup.
@@ -77,35 +77,35 @@ pub type Topics = BTreeSet<(String, TopicId)>;
 
 /// The response to a [`GroupRequest`].
 #[derive(Clone, Debug, PartialEq)]
-pub enum Answer {
+pub enum GroupResponse {
     /// Response to `Join`.
-    Joined(Result<Joined, JoinRefused>),
+    Joined(Result<Joined, JoinGroupError>),
     /// Response to `Sync`.
-    Synced(Result<Synced, Refusal>),
+    Synced(Result<Synced, GroupError>),
     /// Response to `Heartbeat`.
-    Alive(Result<(), Refusal>),
+    Alive(Result<(), GroupError>),
     /// Response to `Leave`: one result per member in request order, or an error for the whole request.
-    Left(Result<Vec<Result<(), Refusal>>, Refusal>),
+    Left(Result<Vec<Result<(), GroupError>>, GroupError>),
     /// Response to `Commit`: one result per offset, in request order.
-    Committed(Vec<Result<(), Refusal>>),
+    Committed(Vec<Result<(), GroupError>>),
     /// Response to `Fetch`.
-    Offsets(Result<Offsets, Refusal>),
+    Offsets(Result<Offsets, GroupError>),
     /// Response to `DeleteOffsets`: one result per partition in request order, or an error for the whole
     /// request.
-    OffsetsDeleted(Result<Vec<Result<(), Refusal>>, Refusal>),
+    OffsetsDeleted(Result<Vec<Result<(), GroupError>>, GroupError>),
     /// Response to `Describe`.
-    Described(Result<Description, Refusal>),
+    Described(Result<Description, GroupError>),
     /// Response to `List`.
     Listed(Vec<Listed>),
     /// Response to `Survey`.
-    Surveyed(Vec<Surveyed>),
+    Surveyed(Vec<GroupSummary>),
     /// Response to `Delete` and to `TopicsDeleted`.
-    Deleted(Result<(), Refusal>),
+    Deleted(Result<(), GroupError>),
 }
 
 /// The reason why a request is rejected. The server maps each variant to a Kafka error code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Refusal {
+pub enum GroupError {
     /// INVALID_GROUP_ID.
     InvalidGroupId,
     /// UNKNOWN_MEMBER_ID.
@@ -199,9 +199,9 @@ pub struct Joined {
 
 /// A failed JoinGroup response.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct JoinRefused {
+pub struct JoinGroupError {
     /// The error.
-    pub refusal: Refusal,
+    pub refusal: GroupError,
     /// The member ID from the request, or the ID to use in the next request.
     pub member: String,
 }
@@ -364,7 +364,7 @@ pub struct Description {
 
 /// A group's member count and offsets, for monitoring.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Surveyed {
+pub struct GroupSummary {
     /// The group ID.
     pub group: String,
     /// Number of members.

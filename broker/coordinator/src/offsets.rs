@@ -2,11 +2,11 @@
 
 use crate::classic::group::{Group, State};
 use crate::classic::subscription;
-use crate::persisted_group::Recorded;
-use crate::step_context::Turn;
-use crate::uncommitted::Before;
+use crate::persisted_group::PersistedGroup;
+use crate::step_context::StepContext;
+use crate::uncommitted::PreviousOffsets;
 use crate::{
-    Commit, CommitOffset, CommittedOffset, DeleteOffsets, FetchOffsets, Member, Offsets, Refusal, Topics,
+    Commit, CommitOffset, CommittedOffset, DeleteOffsets, FetchOffsets, GroupError, Member, Offsets, Topics,
 };
 use model::{LeaderEpoch, Offset, PartitionIndex, TopicId, Uuid};
 use records::group::{GroupRecord, OffsetCommitKey, OffsetCommitValue};
@@ -19,27 +19,33 @@ const COMMIT_BYTES_MAX: usize = 1024 * 1024;
 
 impl Group {
     /// Handles OffsetCommit from a member, or from a client that assigns partitions itself.
-    pub(crate) fn commit(&mut self, commit: &Commit, turn: &mut Turn) -> Vec<Result<(), Refusal>> {
-        if let Err(refusal) = self.check_commit(commit) {
-            return vec![Err(refusal); commit.offsets.len()];
+    pub(crate) fn commit(
+        &mut self,
+        commit: &Commit,
+        context: &mut StepContext,
+    ) -> Vec<Result<(), GroupError>> {
+        if let Err(error) = self.check_commit(commit) {
+            return vec![Err(error); commit.offsets.len()];
         }
         if self.members.get(&commit.member).is_some() {
-            self.hear_of(&commit.member, turn);
+            self.renew_session(&commit.member, context);
         }
-        if self.bytes_of(commit, turn) > COMMIT_BYTES_MAX {
-            return vec![Err(Refusal::InvalidCommitOffsetSize); commit.offsets.len()];
+        if self.commit_bytes(commit, context) > COMMIT_BYTES_MAX {
+            return vec![Err(GroupError::InvalidCommitOffsetSize); commit.offsets.len()];
         }
-        let keep = commit.retention_ms.map_or(-1, |keep| turn.wall.0.saturating_add(keep));
-        commit.offsets.iter().map(|offset| self.commit_one(offset, keep, turn)).collect()
+        let expire_timestamp = commit
+            .retention_ms
+            .map_or(-1, |expire_timestamp| context.wall.0.saturating_add(expire_timestamp));
+        commit.offsets.iter().map(|offset| self.commit_one(offset, expire_timestamp, context)).collect()
     }
 
     /// Total bytes of the strings in a commit's records.
-    fn bytes_of(&self, commit: &Commit, turn: &Turn) -> usize {
-        let written = commit.offsets.iter().filter(|offset| !says_too_much(offset, turn));
+    fn commit_bytes(&self, commit: &Commit, context: &StepContext) -> usize {
+        let written = commit.offsets.iter().filter(|offset| !is_metadata_too_large(offset, context));
         written.map(|offset| self.id.len() + offset.topic.len() + offset.metadata.len()).sum()
     }
 
-    fn check_commit(&self, commit: &Commit) -> Result<(), Refusal> {
+    fn check_commit(&self, commit: &Commit) -> Result<(), GroupError> {
         if let State::Empty = self.state
             && commit.generation < 0
         {
@@ -47,7 +53,7 @@ impl Group {
         }
         if commit.generation < 0 && commit.member.is_empty() && commit.instance.is_none() {
             // The group has members, so a client outside it must not commit.
-            return Err(Refusal::UnknownMemberId);
+            return Err(GroupError::UnknownMemberId);
         }
         self.check_member(&Member {
             group: String::new(),
@@ -57,17 +63,22 @@ impl Group {
         })?;
         match self.state {
             // No member has an assignment in this generation yet.
-            State::CompletingRebalance => Err(Refusal::RebalanceInProgress),
+            State::CompletingRebalance => Err(GroupError::RebalanceInProgress),
             _ => Ok(()),
         }
     }
 
-    fn commit_one(&mut self, offset: &CommitOffset, keep: i64, turn: &mut Turn) -> Result<(), Refusal> {
-        if says_too_much(offset, turn) {
-            return Err(Refusal::OffsetMetadataTooLarge);
+    fn commit_one(
+        &mut self,
+        offset: &CommitOffset,
+        expire_timestamp: i64,
+        context: &mut StepContext,
+    ) -> Result<(), GroupError> {
+        if is_metadata_too_large(offset, context) {
+            return Err(GroupError::OffsetMetadataTooLarge);
         }
         // The record version with an expiry timestamp has no leader epoch or topic ID.
-        let (epoch, topic) = if keep == -1 {
+        let (epoch, topic) = if expire_timestamp == -1 {
             (offset.epoch.0, offset.topic_id.0)
         } else {
             (LeaderEpoch::UNKNOWN.0, Uuid::ZERO)
@@ -76,12 +87,12 @@ impl Group {
             offset: offset.offset.0,
             leader_epoch: epoch,
             metadata: offset.metadata.clone(),
-            commit_timestamp: turn.wall.0,
-            expire_timestamp: keep,
+            commit_timestamp: context.wall.0,
+            expire_timestamp: expire_timestamp,
             topic_id: topic,
         };
         let key = self.offset_key(&offset.topic, offset.partition.0);
-        self.decide(GroupRecord::Offset(key, Some(value)), turn);
+        self.append(GroupRecord::Offset(key, Some(value)), context);
         Ok(())
     }
 
@@ -89,18 +100,18 @@ impl Group {
     pub(crate) fn delete_offsets(
         &mut self,
         delete: &DeleteOffsets,
-        turn: &mut Turn,
-    ) -> Result<Vec<Result<(), Refusal>>, Refusal> {
-        if !matches!(self.state, State::Empty) && !self.is_of_consumers() {
-            return Err(Refusal::NonEmptyGroup);
+        context: &mut StepContext,
+    ) -> Result<Vec<Result<(), GroupError>>, GroupError> {
+        if !matches!(self.state, State::Empty) && !self.uses_consumer_protocol() {
+            return Err(GroupError::NonEmptyGroup);
         }
-        let read = self.subscribed();
+        let subscribed = self.subscribed();
         let deleted = delete.partitions.iter().map(|(topic, partition)| {
-            if read.has(topic) {
-                return Err(Refusal::GroupSubscribedToTopic);
+            if subscribed.contains(topic) {
+                return Err(GroupError::GroupSubscribedToTopic);
             }
-            if self.recorded.offset(topic, partition.0).is_some() {
-                self.decide(GroupRecord::Offset(self.offset_key(topic, partition.0), None), turn);
+            if self.persisted.offset(topic, partition.0).is_some() {
+                self.append(GroupRecord::Offset(self.offset_key(topic, partition.0), None), context);
             }
             Ok(())
         });
@@ -108,17 +119,17 @@ impl Group {
     }
 
     /// Deletes the offsets of deleted topics. Offsets of a later topic with the same name remain.
-    pub(crate) fn forget_topics(&mut self, gone: &Topics, turn: &mut Turn) {
+    pub(crate) fn delete_topic_offsets(&mut self, deleted: &Topics, context: &mut StepContext) {
         let mut keys = Vec::new();
-        for (topic, partitions) in self.recorded.offsets() {
-            let of_name =
-                gone.range((topic.clone(), TopicId(Uuid::ZERO))..).take_while(|(name, _)| name == topic);
-            let ids: Vec<Uuid> = of_name.map(|(_, id)| id.0).collect();
-            let over = partitions.iter().filter(|(_, value)| ids.contains(&value.topic_id));
-            keys.extend(over.map(|(partition, _)| self.offset_key(topic, *partition)));
+        for (topic, partitions) in self.persisted.offsets() {
+            let same_name =
+                deleted.range((topic.clone(), TopicId(Uuid::ZERO))..).take_while(|(name, _)| name == topic);
+            let ids: Vec<Uuid> = same_name.map(|(_, id)| id.0).collect();
+            let matching = partitions.iter().filter(|(_, value)| ids.contains(&value.topic_id));
+            keys.extend(matching.map(|(partition, _)| self.offset_key(topic, *partition)));
         }
         for key in keys {
-            self.decide(GroupRecord::Offset(key, None), turn);
+            self.append(GroupRecord::Offset(key, None), context);
         }
     }
 
@@ -127,20 +138,20 @@ impl Group {
     }
 
     /// Whether the members use the consumer protocol, whose subscriptions the coordinator can parse.
-    pub(crate) fn is_of_consumers(&self) -> bool {
+    pub(crate) fn uses_consumer_protocol(&self) -> bool {
         self.protocol_type == "consumer"
     }
 
     /// The topics that the members subscribe to.
     pub(crate) fn subscribed(&self) -> Subscribed {
-        if !self.is_of_consumers() || matches!(self.state, State::Empty) {
+        if !self.uses_consumer_protocol() || matches!(self.state, State::Empty) {
             return Subscribed::To(BTreeSet::new());
         }
         let Some(protocol) = &self.protocol else { return Subscribed::Unknown };
         let mut all = BTreeSet::new();
         for (_, member) in self.members.iter() {
             // A member that has rejoined with other assignors has no metadata for this generation's assignor.
-            let Some(metadata) = member.terms.metadata(protocol) else { continue };
+            let Some(metadata) = member.parameters.metadata(protocol) else { continue };
             let Some(topics) = subscription::topics(metadata) else { return Subscribed::Unknown };
             all.extend(topics);
         }
@@ -149,8 +160,8 @@ impl Group {
 }
 
 /// Whether the offset's metadata is too long. Kafka counts UTF-16 code units, as Java does.
-fn says_too_much(offset: &CommitOffset, turn: &Turn) -> bool {
-    offset.metadata.encode_utf16().count() > turn.settings.offset_metadata_bytes_max
+fn is_metadata_too_large(offset: &CommitOffset, context: &StepContext) -> bool {
+    offset.metadata.encode_utf16().count() > context.settings.offset_metadata_bytes_max
 }
 
 /// The topics that a group subscribes to.
@@ -162,7 +173,7 @@ pub(crate) enum Subscribed {
 }
 
 impl Subscribed {
-    pub(crate) fn has(&self, topic: &str) -> bool {
+    pub(crate) fn contains(&self, topic: &str) -> bool {
         match self {
             Subscribed::Unknown => true,
             Subscribed::To(topics) => topics.contains(topic),
@@ -170,37 +181,37 @@ impl Subscribed {
     }
 }
 
-impl Recorded {
+impl PersistedGroup {
     /// The requested offsets. Values in `before` take the place of changes that are not committed in the log
     /// yet.
-    pub(crate) fn fetch(&self, fetch: &FetchOffsets, before: &Before<'_>) -> Offsets {
+    pub(crate) fn fetch(&self, fetch: &FetchOffsets, before: &PreviousOffsets<'_>) -> Offsets {
         let committed = |topic: &str, partition: i32| {
             let before = before.get(topic).and_then(|partitions| partitions.get(&partition));
             before.copied().unwrap_or_else(|| self.offset(topic, partition))
         };
         let Some(topics) = &fetch.topics else {
             let all = self.known(before).into_iter().map(|(topic, partitions)| {
-                let told = partitions.into_iter().filter_map(|partition| {
-                    Some((PartitionIndex(partition), Some(told(committed(topic, partition)?))))
+                let entries = partitions.into_iter().filter_map(|partition| {
+                    Some((PartitionIndex(partition), Some(to_committed_offset(committed(topic, partition)?))))
                 });
-                (topic.to_owned(), told.collect::<Vec<_>>())
+                (topic.to_owned(), entries.collect::<Vec<_>>())
             });
             return all.filter(|(_, partitions)| !partitions.is_empty()).collect();
         };
-        let asked = topics.iter().map(|(topic, id, partitions)| {
+        let requested = topics.iter().map(|(topic, id, partitions)| {
             let offset = |partition: &PartitionIndex| {
                 let value = committed(topic, partition.0)?;
                 // The offset may belong to an earlier topic with the same name.
                 let same = value.topic_id == Uuid::ZERO || id.0 == Uuid::ZERO || value.topic_id == id.0;
-                same.then(|| told(value))
+                same.then(|| to_committed_offset(value))
             };
             (topic.clone(), partitions.iter().map(|partition| (*partition, offset(partition))).collect())
         });
-        asked.collect()
+        requested.collect()
     }
 
     /// The partitions with a current offset or an entry in `before`, by topic.
-    fn known<'a>(&'a self, before: &Before<'a>) -> BTreeMap<&'a str, BTreeSet<i32>> {
+    fn known<'a>(&'a self, before: &PreviousOffsets<'a>) -> BTreeMap<&'a str, BTreeSet<i32>> {
         let mut known: BTreeMap<&str, BTreeSet<i32>> = BTreeMap::new();
         for (topic, partitions) in self.offsets() {
             known.entry(topic.as_str()).or_default().extend(partitions.keys());
@@ -212,7 +223,7 @@ impl Recorded {
     }
 }
 
-fn told(value: &OffsetCommitValue) -> CommittedOffset {
+fn to_committed_offset(value: &OffsetCommitValue) -> CommittedOffset {
     CommittedOffset {
         topic_id: TopicId(value.topic_id),
         offset: Offset(value.offset),

@@ -3,7 +3,7 @@
 //! Only [`PersistedGroup::replay`] changes it, with records that are in the log or about to be. All other
 //! group state is lost when the coordinator changes.
 
-use crate::classic::group::bytes_of;
+use crate::classic::group::record_size;
 use model::Uuid;
 use records::group::{GroupMetadataValue, GroupRecord, MemberMetadata, OffsetCommitValue};
 use std::collections::BTreeMap;
@@ -13,7 +13,7 @@ pub(crate) type Partitions = BTreeMap<i32, OffsetCommitValue>;
 
 /// The state of a group according to the log.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(crate) struct Recorded {
+pub(crate) struct PersistedGroup {
     /// The last generation, or `None` for a group that only commits offsets. Invariant: members are sorted by
     /// ID.
     generation: Option<GroupMetadataValue>,
@@ -23,19 +23,19 @@ pub(crate) struct Recorded {
     offsets: BTreeMap<String, Partitions>,
 }
 
-impl Recorded {
+impl PersistedGroup {
     /// Applies a record of this group.
     pub(crate) fn replay(&mut self, record: &GroupRecord) {
         match record {
             GroupRecord::Group(_, value) => {
                 self.generation = value.clone();
-                self.generation_bytes = value.as_ref().map_or(0, bytes_of);
+                self.generation_bytes = value.as_ref().map_or(0, record_size);
                 if let Some(value) = &mut self.generation {
                     value.members.sort_by(|a, b| a.member_id.cmp(&b.member_id));
                 }
             }
             GroupRecord::Offset(key, Some(value)) => self.commit(&key.topic, key.partition, value.clone()),
-            GroupRecord::Offset(key, None) => self.forget(&key.topic, key.partition),
+            GroupRecord::Offset(key, None) => self.remove_offset(&key.topic, key.partition),
             GroupRecord::LegacyOffset(key, Some(value)) => {
                 let value = OffsetCommitValue {
                     offset: value.offset,
@@ -47,7 +47,7 @@ impl Recorded {
                 };
                 self.commit(&key.topic, key.partition, value);
             }
-            GroupRecord::LegacyOffset(key, None) => self.forget(&key.topic, key.partition),
+            GroupRecord::LegacyOffset(key, None) => self.remove_offset(&key.topic, key.partition),
             GroupRecord::Other { .. } => {}
         }
     }
@@ -59,7 +59,7 @@ impl Recorded {
         };
     }
 
-    fn forget(&mut self, topic: &str, partition: i32) {
+    fn remove_offset(&mut self, topic: &str, partition: i32) {
         let Some(partitions) = self.offsets.get_mut(topic) else { return };
         partitions.remove(&partition);
         if partitions.is_empty() {

@@ -1,6 +1,6 @@
 //! The broker settings that apply to groups.
 
-use model::Calendar;
+use model::RetentionClock;
 use model::time::Duration;
 
 /// Kafka's group coordinator settings.
@@ -25,7 +25,7 @@ pub struct Settings {
     /// `__consumer_offsets`.
     pub record_bytes_max: usize,
     /// The initial state of the clock that offset expiry uses. Not configurable.
-    pub calendar: Calendar,
+    pub calendar: RetentionClock,
 }
 
 impl Default for Settings {
@@ -40,7 +40,7 @@ impl Default for Settings {
             offsets_retention: Duration::from_secs(7 * 24 * 60 * 60),
             expiry_check_every: Duration::from_secs(600),
             record_bytes_max: 1_000_000,
-            calendar: Calendar::default(),
+            calendar: RetentionClock::default(),
         }
     }
 }

@@ -5,10 +5,10 @@ use crate::memory::Memory;
 use crate::settings::Settings;
 use crate::timers::Timers;
 use crate::uncommitted::Uncommitted;
-use crate::{Answer, Answered, Effects, JoinRefused, Refusal, Token, When};
+use crate::{Effects, GroupError, GroupResponse, JoinGroupError, OutgoingResponse, Token, When};
 use model::{Instant, Timestamp};
 
-pub(crate) struct Turn<'a> {
+pub(crate) struct StepContext<'a> {
     pub(crate) settings: &'a Settings,
     pub(crate) timers: &'a mut Timers,
     pub(crate) uncommitted: &'a mut Uncommitted,
@@ -19,19 +19,19 @@ pub(crate) struct Turn<'a> {
     pub(crate) effects: Effects,
 }
 
-impl Turn<'_> {
+impl StepContext<'_> {
     /// Responds immediately.
-    pub(crate) fn answer(&mut self, token: Token, answer: Answer) {
-        self.effects.answers.push(Answered { token, when: When::Now, answer });
+    pub(crate) fn respond(&mut self, token: Token, response: GroupResponse) {
+        self.effects.answers.push(OutgoingResponse { token, when: When::Now, answer: response });
     }
 
     /// Responds once all records generated so far are committed.
-    pub(crate) fn answer_committed(&mut self, token: Token, answer: Answer) {
-        self.effects.answers.push(Answered { token, when: When::Committed, answer });
+    pub(crate) fn respond_after_commit(&mut self, token: Token, response: GroupResponse) {
+        self.effects.answers.push(OutgoingResponse { token, when: When::Committed, answer: response });
     }
 
     /// Rejects a JoinGroup, and names the member ID for the next attempt.
-    pub(crate) fn refuse_join(&mut self, token: Token, refusal: Refusal, member: String) {
-        self.answer(token, Answer::Joined(Err(JoinRefused { refusal, member })));
+    pub(crate) fn reject_join(&mut self, token: Token, error: GroupError, member: String) {
+        self.respond(token, GroupResponse::Joined(Err(JoinGroupError { refusal: error, member })));
     }
 }

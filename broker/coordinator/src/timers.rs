@@ -14,7 +14,7 @@ const LATE_MAX: Duration = Duration::from_secs(1);
 
 /// Identifies a timer by its group and member.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Whose {
+pub(crate) struct TimerKey {
     pub(crate) group: String,
     /// The member ID, or empty for the group's own timer.
     pub(crate) member: String,
@@ -22,27 +22,27 @@ pub(crate) struct Whose {
 
 /// A timer of a member or a group.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Alarm {
-    set: Option<Times>,
+pub(crate) struct GroupTimer {
+    set: Option<Schedule>,
 }
 
 #[derive(Clone, Copy, Debug)]
-struct Times {
+struct Schedule {
     /// When the timer should fire.
     due: Instant,
     /// The time of its queue entry. Invariant: not after `due`.
-    listed: Instant,
+    queued_at: Instant,
 }
 
 /// The queue of all timers that are set.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Timers {
-    listed: BTreeSet<(Instant, Whose)>,
+    queue: BTreeSet<(Instant, TimerKey)>,
     /// The end of the grace period after a stall. No timer fires before it.
-    quiet_until: Instant,
+    grace_until: Instant,
 }
 
-impl Alarm {
+impl GroupTimer {
     /// Whether the timer is set.
     pub(crate) fn is_set(&self) -> bool {
         self.set.is_some()
@@ -52,61 +52,61 @@ impl Alarm {
 impl Timers {
     /// The time of the earliest queue entry. Its timer may have been postponed.
     pub(crate) fn next(&self) -> Option<Instant> {
-        self.listed.first().map(|(at, _)| *at)
+        self.queue.first().map(|(at, _)| *at)
     }
 
     /// Sets or moves a timer.
-    pub(crate) fn set(&mut self, alarm: &mut Alarm, group: &str, member: &str, due: Instant) {
-        if let Some(times) = &mut alarm.set
-            && times.listed <= due
+    pub(crate) fn set(&mut self, timer: &mut GroupTimer, group: &str, member: &str, due: Instant) {
+        if let Some(schedule) = &mut timer.set
+            && schedule.queued_at <= due
         {
-            times.due = due;
+            schedule.due = due;
             return;
         }
-        self.clear(alarm, group, member);
-        self.list(alarm, Whose::new(group, member), due);
+        self.clear(timer, group, member);
+        self.enqueue(timer, TimerKey::new(group, member), due);
     }
 
     /// Cancels a timer.
-    pub(crate) fn clear(&mut self, alarm: &mut Alarm, group: &str, member: &str) {
-        if let Some(times) = alarm.set.take() {
-            let listed = self.listed.remove(&(times.listed, Whose::new(group, member)));
-            assert!(listed, "an alarm of {group:?} {member:?} that is set is listed");
+    pub(crate) fn clear(&mut self, timer: &mut GroupTimer, group: &str, member: &str) {
+        if let Some(schedule) = timer.set.take() {
+            let was_queued = self.queue.remove(&(schedule.queued_at, TimerKey::new(group, member)));
+            assert!(was_queued, "an alarm of {group:?} {member:?} that is set is listed");
         }
     }
 
     /// Takes the next queue entry that is due. The caller must pass it to `fires`.
-    pub(crate) fn take(&mut self, now: Instant) -> Option<Whose> {
-        let (at, _) = self.listed.first()?;
+    pub(crate) fn pop_due(&mut self, now: Instant) -> Option<TimerKey> {
+        let (at, _) = self.queue.first()?;
         if *at > now {
             return None;
         }
         if now - *at > LATE_MAX {
-            self.quiet_until = now + LATE_MAX;
+            self.grace_until = now + LATE_MAX;
         }
-        self.listed.pop_first().map(|(_, whose)| whose)
+        self.queue.pop_first().map(|(_, key)| key)
     }
 
     /// Whether the timer of a dequeued entry fires now. If not, it is queued again.
-    pub(crate) fn rings(&mut self, alarm: &mut Alarm, whose: Whose, now: Instant) -> bool {
-        let due = alarm.set.take().expect("only alarms that are set are listed").due;
+    pub(crate) fn fires(&mut self, timer: &mut GroupTimer, key: TimerKey, now: Instant) -> bool {
+        let due = timer.set.take().expect("only alarms that are set are listed").due;
         if due > now {
-            self.list(alarm, whose, due);
-        } else if now < self.quiet_until {
-            self.list(alarm, whose, self.quiet_until);
+            self.enqueue(timer, key, due);
+        } else if now < self.grace_until {
+            self.enqueue(timer, key, self.grace_until);
         }
-        !alarm.is_set()
+        !timer.is_set()
     }
 
-    fn list(&mut self, alarm: &mut Alarm, whose: Whose, due: Instant) {
-        self.listed.insert((due, whose));
-        alarm.set = Some(Times { due, listed: due });
+    fn enqueue(&mut self, timer: &mut GroupTimer, key: TimerKey, due: Instant) {
+        self.queue.insert((due, key));
+        timer.set = Some(Schedule { due, queued_at: due });
     }
 }
 
-impl Whose {
-    fn new(group: &str, member: &str) -> Whose {
-        Whose { group: group.to_owned(), member: member.to_owned() }
+impl TimerKey {
+    fn new(group: &str, member: &str) -> TimerKey {
+        TimerKey { group: group.to_owned(), member: member.to_owned() }
     }
 }
 

@@ -7,7 +7,7 @@
 //! previous coordinator may have known and exposed them, so the earlier value would be stale, and a fetch for
 //! such a group waits. Kafka returns the stale offset in this case.
 
-use crate::persisted_group::Recorded;
+use crate::persisted_group::PersistedGroup;
 use records::group::{GroupRecord, LegacyOffsetCommitKey, OffsetCommitKey, OffsetCommitValue};
 use std::collections::{BTreeMap, VecDeque};
 
@@ -15,39 +15,39 @@ use std::collections::{BTreeMap, VecDeque};
 const CHANGES_MAX: usize = 100_000;
 
 /// Capacity that the queue keeps while it is empty.
-const CHANGES_KEPT: usize = 1_000;
+const IDLE_CAPACITY: usize = 1_000;
 
 /// A group's offsets before its uncommitted changes, by topic and partition.
-pub(crate) type Before<'a> = BTreeMap<&'a str, BTreeMap<i32, Option<&'a OffsetCommitValue>>>;
+pub(crate) type PreviousOffsets<'a> = BTreeMap<&'a str, BTreeMap<i32, Option<&'a OffsetCommitValue>>>;
 
 /// The uncommitted offset changes of all groups.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Uncommitted {
     /// Number of records after those that were known to be committed at load time.
-    decided: usize,
+    appended: usize,
     /// How many of those records are committed. Invariant: at most `appended`.
     committed: usize,
     /// The offset changes of the uncommitted records, oldest first. Bound: [`CHANGES_MAX`].
-    changes: VecDeque<Change>,
+    changes: VecDeque<OffsetChange>,
     /// Number of records that must be committed before all remaining changes are tracked again.
-    forgotten: usize,
+    untracked_until: usize,
     /// Number of records inherited from earlier coordinators. They are the oldest ones.
     inherited: usize,
 }
 
 /// An uncommitted change of one offset.
 #[derive(Clone, Debug)]
-struct Change {
+struct OffsetChange {
     /// The record count up to and including this change.
-    decided: usize,
+    appended: usize,
     key: OffsetCommitKey,
     before: Option<OffsetCommitValue>,
 }
 
 impl Uncommitted {
     /// Tracks a new record. `persisted` is the group's state before the record.
-    pub(crate) fn note(&mut self, record: &GroupRecord, recorded: &Recorded) {
-        self.decided += 1;
+    pub(crate) fn track(&mut self, record: &GroupRecord, persisted: &PersistedGroup) {
+        self.appended += 1;
         let key = match record {
             GroupRecord::Offset(key, _) => key.clone(),
             GroupRecord::LegacyOffset(LegacyOffsetCommitKey { group, topic, partition }, _) => {
@@ -56,41 +56,41 @@ impl Uncommitted {
             GroupRecord::Group(..) | GroupRecord::Other { .. } => return,
         };
         if self.changes.len() == CHANGES_MAX {
-            self.forgotten = self.decided;
+            self.untracked_until = self.appended;
             return;
         }
-        let before = recorded.offset(&key.topic, key.partition).cloned();
-        self.changes.push_back(Change { decided: self.decided, key, before });
+        let before = persisted.offset(&key.topic, key.partition).cloned();
+        self.changes.push_back(OffsetChange { appended: self.appended, key, before });
     }
 
     /// Tracks a record from the log that may be uncommitted, like [`Uncommitted::track`]. Valid only before
     /// this coordinator generates records.
-    pub(crate) fn inherit(&mut self, record: &GroupRecord, recorded: &Recorded) {
-        self.note(record, recorded);
-        self.inherited = self.decided;
+    pub(crate) fn inherit(&mut self, record: &GroupRecord, persisted: &PersistedGroup) {
+        self.track(record, persisted);
+        self.inherited = self.appended;
     }
 
     /// Marks the oldest `records` uncommitted records as committed.
     pub(crate) fn commit(&mut self, records: usize) {
         self.committed += records;
-        assert!(self.committed <= self.decided, "what is committed was decided");
-        while self.changes.front().is_some_and(|change| change.decided <= self.committed) {
+        assert!(self.committed <= self.appended, "what is committed was decided");
+        while self.changes.front().is_some_and(|change| change.appended <= self.committed) {
             self.changes.pop_front();
         }
         if self.changes.is_empty() {
-            self.changes.shrink_to(CHANGES_KEPT);
+            self.changes.shrink_to(IDLE_CAPACITY);
         }
     }
 
     /// A group's offsets before its uncommitted changes, or `None` if they are unknown or may be stale.
-    pub(crate) fn before(&self, group: &str) -> Option<Before<'_>> {
-        if self.committed < self.forgotten {
+    pub(crate) fn before(&self, group: &str) -> Option<PreviousOffsets<'_>> {
+        if self.committed < self.untracked_until {
             return None;
         }
-        let mut before = Before::new();
+        let mut before = PreviousOffsets::new();
         // Iterate from newest to oldest, so that the oldest change wins.
         for change in self.changes.iter().rev().filter(|change| change.key.group == group) {
-            if change.decided <= self.inherited {
+            if change.appended <= self.inherited {
                 // A client may already have seen either this change or the value before it.
                 return None;
             }

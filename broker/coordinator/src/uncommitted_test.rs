@@ -3,12 +3,17 @@
 use super::*;
 
 /// Writes an offset, or its tombstone, for a partition of `t`.
-fn change(uncommitted: &mut Uncommitted, recorded: &mut Recorded, partition: i32, offset: Option<i64>) {
+fn change(
+    uncommitted: &mut Uncommitted,
+    persisted: &mut PersistedGroup,
+    partition: i32,
+    offset: Option<i64>,
+) {
     let key = OffsetCommitKey { group: "g".into(), topic: "t".into(), partition };
     let value = offset.map(|offset| OffsetCommitValue { offset, ..Default::default() });
     let record = GroupRecord::Offset(key, value);
-    uncommitted.note(&record, recorded);
-    recorded.replay(&record);
+    uncommitted.track(&record, persisted);
+    persisted.replay(&record);
 }
 
 /// The previous offsets by partition, or `None` if they are unknown.
@@ -20,46 +25,46 @@ fn before(uncommitted: &Uncommitted) -> Option<Vec<(i32, Option<i64>)>> {
 
 #[test]
 fn what_there_was_before_the_oldest_change_counts() {
-    let (mut uncommitted, mut recorded) = (Uncommitted::default(), Recorded::default());
+    let (mut uncommitted, mut persisted) = (Uncommitted::default(), PersistedGroup::default());
     for (partition, offset) in [(0, Some(5)), (1, Some(6)), (0, Some(7)), (0, None)] {
-        change(&mut uncommitted, &mut recorded, partition, offset);
+        change(&mut uncommitted, &mut persisted, partition, offset);
     }
     assert_eq!(before(&uncommitted), Some(vec![(0, None), (1, None)]));
     uncommitted.commit(2);
     assert_eq!(before(&uncommitted), Some(vec![(0, Some(5))]));
     uncommitted.commit(1);
     assert_eq!(before(&uncommitted), Some(vec![(0, Some(7))]));
-    assert_eq!(uncommitted.before("h"), Some(Before::new()), "another group");
+    assert_eq!(uncommitted.before("h"), Some(PreviousOffsets::new()), "another group");
     uncommitted.commit(1);
     assert_eq!(before(&uncommitted), Some(vec![]));
 }
 
 #[test]
 fn what_there_was_before_is_no_answer_where_others_have_changed_it() {
-    let (mut uncommitted, mut recorded) = (Uncommitted::default(), Recorded::default());
+    let (mut uncommitted, mut persisted) = (Uncommitted::default(), PersistedGroup::default());
     let key = |group: &str| OffsetCommitKey { group: group.into(), topic: "t".into(), partition: 0 };
     for group in ["g", "h"] {
-        uncommitted.inherit(&GroupRecord::Offset(key(group), None), &recorded);
+        uncommitted.inherit(&GroupRecord::Offset(key(group), None), &persisted);
     }
-    change(&mut uncommitted, &mut recorded, 0, Some(5));
+    change(&mut uncommitted, &mut persisted, 0, Some(5));
     assert_eq!((before(&uncommitted), uncommitted.before("h")), (None, None));
-    assert_eq!(uncommitted.before("i"), Some(Before::new()), "another group");
+    assert_eq!(uncommitted.before("i"), Some(PreviousOffsets::new()), "another group");
     uncommitted.commit(1);
     assert_eq!(before(&uncommitted), Some(vec![(0, None)]), "the last one was decided here");
     assert_eq!(uncommitted.before("h"), None);
     uncommitted.commit(1);
-    assert_eq!(uncommitted.before("h"), Some(Before::new()));
+    assert_eq!(uncommitted.before("h"), Some(PreviousOffsets::new()));
 }
 
 #[test]
 fn only_so_many_changes_are_remembered() {
-    let (mut uncommitted, mut recorded) = (Uncommitted::default(), Recorded::default());
+    let (mut uncommitted, mut persisted) = (Uncommitted::default(), PersistedGroup::default());
     for offset in 0..=CHANGES_MAX as i64 {
-        change(&mut uncommitted, &mut recorded, 0, Some(offset));
+        change(&mut uncommitted, &mut persisted, 0, Some(offset));
     }
     assert_eq!((before(&uncommitted), uncommitted.changes.len()), (None, CHANGES_MAX));
     uncommitted.commit(CHANGES_MAX);
-    change(&mut uncommitted, &mut recorded, 0, Some(-7));
+    change(&mut uncommitted, &mut persisted, 0, Some(-7));
     assert_eq!(before(&uncommitted), None, "the one that was not remembered may be lost");
     uncommitted.commit(1);
     assert_eq!(before(&uncommitted), Some(vec![(0, Some(CHANGES_MAX as i64))]));

@@ -78,7 +78,7 @@ impl TransactionIndex {
             let entries: Vec<AbortedTransaction> = content.chunks_exact(ENTRY_LEN).map(decode).collect();
             // A crash may have extended the file with zeros.
             let valid = entries.iter().filter(|entry| entry.first < entry.marker);
-            index.files.insert(*base, outline(&entries));
+            index.files.insert(*base, file_summary(&entries));
             valid.for_each(|entry| index.insert(*entry));
         }
         Ok(index)
@@ -122,10 +122,10 @@ impl TransactionIndex {
         let wanted: BTreeMap<Offset, &[AbortedTransaction]> =
             by_segment.map(|entries| (segment(&entries[0]), entries)).collect();
         for (base, entries) in &wanted {
-            if self.files.get(base) != Some(&outline(entries)) {
+            if self.files.get(base) != Some(&file_summary(entries)) {
                 let name = format!("{:020}{}", base.0, names::TRANSACTION_INDEX);
                 replace(disk, dir, &name, encode(entries)).await?;
-                self.files.insert(*base, outline(entries));
+                self.files.insert(*base, file_summary(entries));
             }
         }
         // Last, because compaction may have moved their entries to the file of an earlier segment.
@@ -147,13 +147,13 @@ impl TransactionIndex {
 impl<D: Disk> Log<D> {
     /// The aborted transactions of this log.
     pub fn aborted_transactions(&self) -> AbortedTransactions {
-        self.account.transactions.aborted.clone()
+        self.producer_state.transactions.aborted.clone()
     }
 
     /// Drops the transactions that are no longer in the log, and brings the files up to date. A log without
     /// aborted transactions does no I/O here.
     pub(crate) async fn save_aborted(&mut self) -> Result<(), DiskError> {
-        let index = &mut self.account.transactions;
+        let index = &mut self.producer_state.transactions;
         if index.files.is_empty() && index.aborted.all().is_empty() {
             return Ok(());
         }
@@ -166,14 +166,14 @@ impl<D: Disk> Log<D> {
     /// Removes the entries of markers at or beyond the log end, durably, before other records take their
     /// offsets.
     pub(crate) async fn truncate_aborted(&mut self) -> Result<(), DiskError> {
-        match self.account.transactions.aborted.all().last() {
+        match self.producer_state.transactions.aborted.all().last() {
             Some(last) if last.marker >= self.end.0 => self.save_aborted().await,
             _ => Ok(()),
         }
     }
 }
 
-fn outline(entries: &[AbortedTransaction]) -> (Option<Offset>, usize) {
+fn file_summary(entries: &[AbortedTransaction]) -> (Option<Offset>, usize) {
     (entries.first().map(|first| first.marker), entries.len())
 }
 

@@ -124,7 +124,7 @@ fn log_that_starts_over_has_no_aborted_transactions() {
     let (disk, log) = written();
     finish(log.close()).unwrap();
     let mut log = open(&disk, Recovery { clean: true, ..point(9) });
-    finish(log.start_over(Offset(0))).unwrap();
+    finish(log.reset_to(Offset(0))).unwrap();
     assert_eq!(listed(&log, 0, 9), []);
     assert!(!disk.paths().iter().any(|path| path.ends_with(".txnindex")), "{:?}", disk.paths());
 }

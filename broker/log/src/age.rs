@@ -8,9 +8,9 @@
 //! * The segment's file is itself older than `retention.ms`. A follower copies batches without validating them, so a new
 //!   segment may hold old batches.
 
-use crate::batch_scanner::{Step, Walk};
+use crate::batch_scanner::{BatchScanner, ScanStep};
 use crate::checkpoint::{decode_lines, encode_lines, read_text};
-use crate::read::{ReadError, View};
+use crate::read::{LogView, ReadError};
 use crate::scan::{self, STORED_LIMITS};
 use model::{Offset, Timestamp};
 use records::batch::{Compression, TimestampType};
@@ -27,7 +27,7 @@ const CHECKPOINT_FROM_BYTES: u64 = 16 << 20;
 ///
 /// The checkpoint carries that offset across restarts. It is not fsynced and errors are ignored: without it, retention
 /// only reads more.
-pub(crate) async fn validated_from<D: Disk>(view: &View<D>, opened_end: Offset, size: u64) -> Offset {
+pub(crate) async fn validated_from<D: Disk>(view: &LogView<D>, opened_end: Offset, size: u64) -> Offset {
     if size < CHECKPOINT_FROM_BYTES {
         return opened_end;
     }
@@ -52,7 +52,7 @@ pub(crate) async fn latest_record<F: File>(
     written: Timestamp,
 ) -> Result<Timestamp, ReadError> {
     let mut latest = Timestamp::NONE;
-    match read_all(Walk::new(file, 0, size), &mut latest).await {
+    match read_all(BatchScanner::new(file, 0, size), &mut latest).await {
         Ok(true) => Ok(latest),
         Err(error) if error.kind != DiskErrorKind::Unreadable => Err(error.into()),
         _ => Ok(latest.max(written)),
@@ -60,13 +60,13 @@ pub(crate) async fn latest_record<F: File>(
 }
 
 /// Raises `latest` to each timestamp that it reads. Returns whether it could read all records.
-async fn read_all<F: File>(mut walk: Walk<F>, latest: &mut Timestamp) -> Result<bool, DiskError> {
+async fn read_all<F: File>(mut walk: BatchScanner<F>, latest: &mut Timestamp) -> Result<bool, DiskError> {
     let mut is_complete = true;
     loop {
         let at = match walk.next().await? {
-            Step::Batch(at) => at,
-            Step::End => return Ok(is_complete),
-            Step::Flaw(_) => return Ok(false),
+            ScanStep::Batch(at) => at,
+            ScanStep::End => return Ok(is_complete),
+            ScanStep::InvalidBatch(_) => return Ok(false),
         };
         // Every release has written the right max timestamp for these.
         if at.header.compression() == Compression::None
@@ -74,7 +74,7 @@ async fn read_all<F: File>(mut walk: Walk<F>, latest: &mut Timestamp) -> Result<
         {
             continue;
         }
-        let Ok(batch) = walk.checked(&at).await? else {
+        let Ok(batch) = walk.read_verified(&at).await? else {
             is_complete = false;
             continue;
         };

@@ -12,8 +12,8 @@ const RETENTION: Retention = Retention { bytes: None, ms: Some(100) };
 
 /// The log start offset that retention computes at `now`.
 fn start_at(log: &mut TestLog, now: i64) -> i64 {
-    match log.look(RETENTION, Timestamp(now), log.end().0) {
-        Some(look) => log.looked(finish(look.read()).unwrap()).0,
+    match log.plan_retention(RETENTION, Timestamp(now), log.end().0) {
+        Some(look) => log.finish_retention(finish(look.read()).unwrap()).0,
         None => log.start().0,
     }
 }
@@ -42,7 +42,10 @@ fn segment_of_an_earlier_process_stays_until_its_hidden_record_expires() {
         }
         let mut log = reopen(&disk, log);
         assert_eq!(start_at(&mut log, 1000), 0);
-        assert!(log.look(RETENTION, Timestamp(5100), Offset(3)).is_none(), "the segment is read once");
+        assert!(
+            log.plan_retention(RETENTION, Timestamp(5100), Offset(3)).is_none(),
+            "the segment is read once"
+        );
         assert_eq!(start_at(&mut log, 5101), 3);
     }
 }

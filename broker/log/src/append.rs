@@ -1,10 +1,9 @@
 //! Appends batches with one vectored write per call, and decides when to roll the active segment.
 
-use crate::Log;
-use crate::checkpoint::past_retrying;
+use crate::checkpoint::non_retriable;
 use crate::names::{self, segment_file};
-use crate::rewrite;
-use crate::segment::{Active, remove_files, remove_segment};
+use crate::segment::{ActiveSegment, remove_files, remove_segment};
+use crate::{Log, rewrite};
 use bytes::Bytes;
 use model::{LogEnd, Offset, Timestamp};
 use records::batch::{BatchHeader, crc32c};
@@ -89,27 +88,27 @@ impl<D: Disk> Log<D> {
         batches: &[AppendBatch],
         now: Option<Timestamp>,
     ) -> Result<(), AppendError> {
-        if let Some(failure) = self.durability.fence() {
+        if let Some(failure) = self.durability.failure() {
             return Err(AppendError::Fenced(failure.clone()));
         }
-        let Some(call) = Call::of(batches, self.end.0, now) else { return Ok(()) };
-        match self.write(&call, batches).await {
+        let Some(summary) = AppendSummary::new(batches, self.end.0, now) else { return Ok(()) };
+        match self.write(&summary, batches).await {
             Ok(()) => {}
-            Err(error) if self.survives(&error) => {
+            Err(error) if self.is_recoverable(&error) => {
                 // Free the space of the partial write. If this fails, the next append retries it.
-                let _ = self.cut_garbage().await;
+                let _ = self.truncate_partial_write().await;
                 return Err(AppendError::NoSpace(error));
             }
             Err(error) => {
-                self.durability.set_fence(&error);
+                self.durability.set_failed(&error);
                 return Err(AppendError::Io(error));
             }
         }
         self.active.indexes.first_append = self.active.indexes.first_append.or(now);
         let mut position = self.active.size;
         for AppendBatch { header, head, rest } in batches {
-            self.account.apply(header, || [head.clone(), rest.clone()].concat().into());
-            self.active.indexes.note(header, position, &self.config);
+            self.producer_state.apply(header, || [head.clone(), rest.clone()].concat().into());
+            self.active.indexes.add_batch(header, position, &self.config);
             position += header.total_len() as u64;
             if header.leader_epoch.0 >= 0 {
                 self.assign_epoch(header.leader_epoch, header.base_offset);
@@ -117,18 +116,18 @@ impl<D: Disk> Log<D> {
         }
         self.durability.appended(position - self.active.size);
         self.active.size = position;
-        self.end = LogEnd(call.next);
+        self.end = LogEnd(summary.next);
         self.assert_invariants();
         Ok(())
     }
 
     /// Runs the fallible part of an append. A failure can leave an early roll or a partial write. Both are
     /// harmless: the partial write is never read, and the next append truncates it.
-    async fn write(&mut self, call: &Call, batches: &[AppendBatch]) -> Result<(), DiskError> {
-        self.cut_garbage().await?;
-        self.replace_if_worn().await?;
-        if self.must_roll(call) {
-            self.roll_at(self.base_for(call)).await?;
+    async fn write(&mut self, summary: &AppendSummary, batches: &[AppendBatch]) -> Result<(), DiskError> {
+        self.truncate_partial_write().await?;
+        self.replace_if_sync_unreliable().await?;
+        if self.must_roll(summary) {
+            self.roll_at(self.base_for(summary)).await?;
         } else if self.active.indexes.offsets.tail().len() >= ENTRIES_IN_MEMORY_MAX {
             self.spill_indexes().await?;
         }
@@ -141,10 +140,10 @@ impl<D: Disk> Log<D> {
     }
 
     /// Truncates the bytes that a failed write left after the last batch.
-    pub(crate) async fn cut_garbage(&mut self) -> Result<(), DiskError> {
+    pub(crate) async fn truncate_partial_write(&mut self) -> Result<(), DiskError> {
         if self.active.torn {
             self.active.file.set_len(self.active.size).await?;
-            self.active.cut = true;
+            self.active.truncated = true;
             self.active.torn = false;
         }
         Ok(())
@@ -153,25 +152,25 @@ impl<D: Disk> Log<D> {
     /// The jitter that is subtracted from `segment.ms` for the active segment. It is derived from the file
     /// name, so a restart does not change it.
     fn jitter_ms(&self) -> i64 {
-        let most = self.config.segment_jitter_ms.min(self.config.segment_ms);
-        if most <= 0 {
+        let max_jitter = self.config.segment_jitter_ms.min(self.config.segment_ms);
+        if max_jitter <= 0 {
             return 0;
         }
-        let drawn =
+        let hash =
             crc32c(segment_file(&self.dir, self.active.base, names::LOG).as_os_str().as_encoded_bytes());
-        i64::from(drawn) % most
+        i64::from(hash) % max_jitter
     }
 
     /// Replaces the file of an empty active segment if an fsync of it is unreliable. A segment with batches
     /// is rolled instead.
-    pub(crate) async fn replace_if_worn(&mut self) -> Result<(), DiskError> {
-        if self.active.worn && self.active.size == 0 {
+    pub(crate) async fn replace_if_sync_unreliable(&mut self) -> Result<(), DiskError> {
+        if self.active.sync_unreliable && self.active.size == 0 {
             // Index files left by a killed process have unknown content. The next sync makes their removal
             // durable.
             let indexes = [names::OFFSET_INDEX, names::TIME_INDEX];
             remove_files(&self.disk, &self.dir, self.active.base, &indexes).await?;
             self.active.file = rewrite::replace_by_empty(&self.disk, &self.dir, self.active.base).await?;
-            self.active.worn = false;
+            self.active.sync_unreliable = false;
             self.durability.file_created();
         }
         Ok(())
@@ -179,36 +178,38 @@ impl<D: Disk> Log<D> {
 
     /// Kafka's `LogSegment.shouldRoll`. A segment ages by the wall clock if its first batch has no timestamp, as in Kafka,
     /// and also if the new batches have none.
-    fn must_roll(&self, call: &Call) -> bool {
+    fn must_roll(&self, summary: &AppendSummary) -> bool {
         let active = &self.active;
         if active.size == 0 {
             // A failed append may have rolled to a base offset after a gap. That segment cannot hold lower
             // offsets.
-            return call.first < active.base || call.last.0 - active.base.0 > i64::from(i32::MAX);
+            return summary.first < active.base || summary.last.0 - active.base.0 > i64::from(i32::MAX);
         }
         let (since, until) = match active.indexes.first_timestamp {
-            Some(first) if first.min(call.highest) > Timestamp::NONE => (Some(first), Some(call.highest)),
-            _ => (active.indexes.first_append, call.now),
+            Some(first) if first.min(summary.highest) > Timestamp::NONE => {
+                (Some(first), Some(summary.highest))
+            }
+            _ => (active.indexes.first_append, summary.now),
         };
         let waited_ms = since.zip(until).map_or(0, |(since, until)| until.0.saturating_sub(since.0));
-        active.worn
-            || active.size + call.bytes > u64::from(self.config.segment_bytes)
+        active.sync_unreliable
+            || active.size + summary.bytes > u64::from(self.config.segment_bytes)
             || waited_ms > self.config.segment_ms - self.jitter_ms()
-            || active.indexes.full(&self.config)
-            || call.last.0 - active.base.0 > i64::from(i32::MAX)
+            || active.indexes.is_full(&self.config)
+            || summary.last.0 - active.base.0 > i64::from(i32::MAX)
     }
 
     /// The base offset of a new segment. This is the log end, so that a gap between two segments always means
     /// corruption. If the batch is too far ahead for the index's relative offsets, it is the batch's first
     /// offset.
-    fn base_for(&self, call: &Call) -> Offset {
-        if call.first.0 - self.end.0.0 < GAP_MIN { self.end.0 } else { call.first }
+    fn base_for(&self, summary: &AppendSummary) -> Offset {
+        if summary.first.0 - self.end.0.0 < GAP_MIN { self.end.0 } else { summary.first }
     }
 
     /// Seals the active segment and starts a new one at the log end. Does nothing if the active segment is
     /// empty.
     pub async fn roll(&mut self) -> Result<(), AppendError> {
-        if let Some(failure) = self.durability.fence() {
+        if let Some(failure) = self.durability.failure() {
             return Err(AppendError::Fenced(failure.clone()));
         }
         if self.active.size == 0 {
@@ -216,9 +217,9 @@ impl<D: Disk> Log<D> {
         }
         match self.roll_at(self.end.0).await {
             Ok(()) => Ok(()),
-            Err(error) if self.survives(&error) => Err(AppendError::NoSpace(error)),
+            Err(error) if self.is_recoverable(&error) => Err(AppendError::NoSpace(error)),
             Err(error) => {
-                self.durability.set_fence(&error);
+                self.durability.set_failed(&error);
                 Err(AppendError::Io(error))
             }
         }
@@ -226,20 +227,20 @@ impl<D: Disk> Log<D> {
 
     /// Whether the log stays usable after `error`. Only a full disk is recoverable, and not if an fsync
     /// reported it.
-    fn survives(&self, error: &DiskError) -> bool {
-        error.kind == DiskErrorKind::NoSpace && !self.durability.is_fenced()
+    fn is_recoverable(&self, error: &DiskError) -> bool {
+        error.kind == DiskErrorKind::NoSpace && !self.durability.is_failed()
     }
 
     pub(crate) async fn roll_at(&mut self, base: Offset) -> Result<(), DiskError> {
         assert!(base >= self.end.0, "rolled back to {base}");
-        self.cut_garbage().await?;
+        self.truncate_partial_write().await?;
         self.seal(Some(base)).await?;
-        if self.active.worn {
+        if self.active.sync_unreliable {
             // Stale index files may have had the same names. If a crash restored them next to a later
             // segment, recovery would trust them.
-            self.disk.sync_dir(&self.dir).await.map_err(past_retrying)?;
+            self.disk.sync_dir(&self.dir).await.map_err(non_retriable)?;
         }
-        let next = Active::create(&self.disk, &self.dir, base).await?;
+        let next = ActiveSegment::create(&self.disk, &self.dir, base).await?;
         self.durability.file_created();
         let sealed = std::mem::replace(&mut self.active, next);
         if sealed.size == 0 {
@@ -260,7 +261,7 @@ impl<D: Disk> Log<D> {
     /// also writes a producer snapshot at that offset.
     pub(crate) async fn seal(&mut self, producers: Option<Offset>) -> Result<(), DiskError> {
         let mut files = self.active.indexes.seal(&self.disk, &self.dir).await?.to_vec();
-        if self.active.cut {
+        if self.active.truncated {
             files.push(self.active.file.clone());
         }
         let mut stored = None;
@@ -271,15 +272,15 @@ impl<D: Disk> Log<D> {
             Err(error) => return Err(error),
         };
         if let Some(at) = producers.filter(|_| self.config.producers && is_indexed)
-            && let Some(file) = self.account.write(&self.disk, &self.dir, at).await?
+            && let Some(file) = self.producer_state.write(&self.disk, &self.dir, at).await?
         {
             files.push(file);
             stored = Some(at);
         }
-        let synced = self.disk.sync_many(files).await.map_err(past_retrying);
-        synced.inspect_err(|error| self.durability.set_fence(error))?;
+        let synced = self.disk.sync_many(files).await.map_err(non_retriable);
+        synced.inspect_err(|error| self.durability.set_failed(error))?;
         if let Some(at) = stored {
-            self.account.place(&self.disk, &self.dir, at).await?;
+            self.producer_state.publish(&self.disk, &self.dir, at).await?;
         }
         Ok(())
     }
@@ -306,7 +307,7 @@ impl<D: Disk> Log<D> {
 }
 
 /// A summary of the batches of one append.
-struct Call {
+struct AppendSummary {
     first: Offset,
     last: Offset,
     /// The log end offset after the append.
@@ -318,24 +319,40 @@ struct Call {
     now: Option<Timestamp>,
 }
 
-impl Call {
+impl AppendSummary {
     /// Returns `None` if there are no batches. Panics if they are out of order, because the caller assigns
     /// the offsets.
-    fn of(batches: &[AppendBatch], end: Offset, now: Option<Timestamp>) -> Option<Call> {
+    fn new(batches: &[AppendBatch], end: Offset, now: Option<Timestamp>) -> Option<AppendSummary> {
         let first = batches.first()?.header;
-        let mut call =
-            Call { first: first.base_offset, last: end, next: end, bytes: 0, highest: Timestamp::NONE, now };
+        let mut summary = AppendSummary {
+            first: first.base_offset,
+            last: end,
+            next: end,
+            bytes: 0,
+            highest: Timestamp::NONE,
+            now,
+        };
         for AppendBatch { header, head, rest } in batches {
-            assert!(header.base_offset >= call.next, "batch at {} behind {}", header.base_offset, call.next);
+            assert!(
+                header.base_offset >= summary.next,
+                "batch at {} behind {}",
+                header.base_offset,
+                summary.next
+            );
             assert_eq!(header.total_len(), head.len() + rest.len(), "header of another batch");
-            call.last = header.last_offset();
-            call.next = header.next_offset();
-            call.bytes += header.total_len() as u64;
-            call.highest = call.highest.max(header.max_timestamp);
+            summary.last = header.last_offset();
+            summary.next = header.next_offset();
+            summary.bytes += header.total_len() as u64;
+            summary.highest = summary.highest.max(header.max_timestamp);
         }
-        assert!(call.bytes <= i32::MAX as u64, "an append of {} bytes", call.bytes);
-        assert!(call.next.0 - call.first.0 <= SPAN_MAX, "an append from {} to {}", call.first, call.last);
-        Some(call)
+        assert!(summary.bytes <= i32::MAX as u64, "an append of {} bytes", summary.bytes);
+        assert!(
+            summary.next.0 - summary.first.0 <= SPAN_MAX,
+            "an append from {} to {}",
+            summary.first,
+            summary.last
+        );
+        Some(summary)
     }
 }
 

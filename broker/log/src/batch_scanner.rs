@@ -14,7 +14,7 @@ const CHUNK_LEN: usize = 256 << 10;
 
 /// The reason why the bytes at a position are not a valid next batch of a log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Flaw {
+pub enum InvalidBatch {
     /// The batch is malformed or incomplete, or its checksum does not match.
     Batch(BatchError),
     /// The batch's base offset is too low.
@@ -35,33 +35,33 @@ pub enum Flaw {
     TooFar,
 }
 
-impl fmt::Display for Flaw {
+impl fmt::Display for InvalidBatch {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Flaw::Batch(error) => error.fmt(f),
-            Flaw::Offset { found, expected } => {
+            InvalidBatch::Batch(error) => error.fmt(f),
+            InvalidBatch::Offset { found, expected } => {
                 write!(f, "base offset {found} where {expected} is the least")
             }
-            Flaw::Epoch { found, after } => write!(f, "leader epoch {found} after {after}"),
-            Flaw::TooFar => f.write_str("too far from the segment's base"),
+            InvalidBatch::Epoch { found, after } => write!(f, "leader epoch {found} after {after}"),
+            InvalidBatch::TooFar => f.write_str("too far from the segment's base"),
         }
     }
 }
 
 /// The result of one scan step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Step {
+pub(crate) enum ScanStep {
     /// A batch that is entirely within the limit. Its checksum is not verified yet.
-    Batch(At),
+    Batch(LocatedBatch),
     /// The scan reached its limit.
     End,
     /// The bytes are not a batch.
-    Flaw(Flaw),
+    InvalidBatch(InvalidBatch),
 }
 
 /// A batch header and its position in the file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct At {
+pub(crate) struct LocatedBatch {
     /// Its header.
     pub(crate) header: BatchHeader,
     /// The position of its first byte.
@@ -69,7 +69,7 @@ pub(crate) struct At {
 }
 
 /// A sequential scan over the batches of a file.
-pub(crate) struct Walk<F> {
+pub(crate) struct BatchScanner<F> {
     file: F,
     /// The start position.
     from: u64,
@@ -82,10 +82,10 @@ pub(crate) struct Walk<F> {
     chunk_at: u64,
 }
 
-impl<F: File> Walk<F> {
+impl<F: File> BatchScanner<F> {
     /// Scans from `from`, which must be a batch boundary, to `limit`.
-    pub(crate) fn new(file: F, from: u64, limit: u64) -> Walk<F> {
-        Walk { file, from, next: from, limit, chunk: Bytes::new(), chunk_at: 0 }
+    pub(crate) fn new(file: F, from: u64, limit: u64) -> BatchScanner<F> {
+        BatchScanner { file, from, next: from, limit, chunk: Bytes::new(), chunk_at: 0 }
     }
 
     /// The position of the next batch.
@@ -95,7 +95,7 @@ impl<F: File> Walk<F> {
 
     /// Whether the scan started inside the file and has found no batch. After an invalid batch, this means
     /// that the index entry was wrong.
-    pub(crate) fn misled(&self) -> bool {
+    pub(crate) fn started_at_bad_position(&self) -> bool {
         self.next == self.from && self.from > 0
     }
 
@@ -105,27 +105,30 @@ impl<F: File> Walk<F> {
     }
 
     /// The next batch. After an invalid batch the position does not advance.
-    pub(crate) async fn next(&mut self) -> Result<Step, DiskError> {
+    pub(crate) async fn next(&mut self) -> Result<ScanStep, DiskError> {
         if self.next >= self.limit {
-            return Ok(Step::End);
+            return Ok(ScanStep::End);
         }
         let position = self.next;
         let bytes = self.read(position, HEADER_LEN).await?;
         let header = match BatchHeader::parse(&bytes) {
             Ok(header) => header,
-            Err(error) => return Ok(Step::Flaw(Flaw::Batch(error))),
+            Err(error) => return Ok(ScanStep::InvalidBatch(InvalidBatch::Batch(error))),
         };
-        let room = self.limit - position;
-        if header.total_len() as u64 > room {
-            let error = BatchError::Truncated { needed: header.total_len(), have: room as usize };
-            return Ok(Step::Flaw(Flaw::Batch(error)));
+        let remaining = self.limit - position;
+        if header.total_len() as u64 > remaining {
+            let error = BatchError::Truncated { needed: header.total_len(), have: remaining as usize };
+            return Ok(ScanStep::InvalidBatch(InvalidBatch::Batch(error)));
         }
         self.next = position + header.total_len() as u64;
-        Ok(Step::Batch(At { header, position }))
+        Ok(ScanStep::Batch(LocatedBatch { header, position }))
     }
 
     /// Reads a whole batch that `next` returned, and verifies its checksum.
-    pub(crate) async fn checked(&mut self, at: &At) -> Result<Result<Bytes, BatchError>, DiskError> {
+    pub(crate) async fn read_verified(
+        &mut self,
+        at: &LocatedBatch,
+    ) -> Result<Result<Bytes, BatchError>, DiskError> {
         let bytes = self.read(at.position, at.header.total_len()).await?;
         Ok(check_crc(&bytes).map(|()| bytes))
     }
@@ -149,7 +152,7 @@ impl<F: File> Walk<F> {
 
 /// Validates the offsets and epochs of consecutive batches.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Order {
+pub(crate) struct OrderValidator {
     /// The segment's base offset.
     base: Offset,
     /// The lowest valid base offset of the next batch.
@@ -158,23 +161,23 @@ pub(crate) struct Order {
     epoch: LeaderEpoch,
 }
 
-impl Order {
+impl OrderValidator {
     /// A validator for the start of a segment.
-    pub(crate) fn new(base: Offset) -> Order {
-        Order { base, expected: base, epoch: LeaderEpoch::UNKNOWN }
+    pub(crate) fn new(base: Offset) -> OrderValidator {
+        OrderValidator { base, expected: base, epoch: LeaderEpoch::UNKNOWN }
     }
 
     /// Validates the next batch. Offset gaps are allowed, because compaction on this replica or on the leader
     /// creates them.
-    pub(crate) fn admit(&mut self, header: &BatchHeader, position: u64) -> Result<(), Flaw> {
+    pub(crate) fn admit(&mut self, header: &BatchHeader, position: u64) -> Result<(), InvalidBatch> {
         if header.base_offset < self.expected {
-            return Err(Flaw::Offset { found: header.base_offset, expected: self.expected });
+            return Err(InvalidBatch::Offset { found: header.base_offset, expected: self.expected });
         }
         if header.leader_epoch < self.epoch {
-            return Err(Flaw::Epoch { found: header.leader_epoch, after: self.epoch });
+            return Err(InvalidBatch::Epoch { found: header.leader_epoch, after: self.epoch });
         }
         if header.last_offset().0 - self.base.0 > i64::from(i32::MAX) || position > i32::MAX as u64 {
-            return Err(Flaw::TooFar);
+            return Err(InvalidBatch::TooFar);
         }
         self.expected = header.next_offset();
         self.epoch = header.leader_epoch;

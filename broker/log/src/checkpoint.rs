@@ -74,9 +74,9 @@ pub async fn replace<D: Disk>(disk: &D, dir: &Path, name: &str, content: Bytes) 
             return Err(error);
         }
     };
-    file.sync().await.map_err(past_retrying)?;
-    disk.rename(&temporary, &dir.join(name)).await.map_err(past_retrying)?;
-    disk.sync_dir(dir).await.map_err(past_retrying)
+    file.sync().await.map_err(non_retriable)?;
+    disk.rename(&temporary, &dir.join(name)).await.map_err(non_retriable)?;
+    disk.sync_dir(dir).await.map_err(non_retriable)
 }
 
 /// Creates a file, and first removes any leftover with that name. An fsync of the leftover may have failed,
@@ -105,15 +105,15 @@ pub(crate) async fn replace_or_remove<D: Disk>(
         Err(error) => return Err(error),
     }
     match disk.remove_file(&dir.join(name)).await {
-        Err(error) if error.kind != DiskErrorKind::NotFound => return Err(past_retrying(error)),
-        _ => disk.sync_dir(dir).await.map_err(past_retrying)?,
+        Err(error) if error.kind != DiskErrorKind::NotFound => return Err(non_retriable(error)),
+        _ => disk.sync_dir(dir).await.map_err(non_retriable)?,
     }
     Ok(false)
 }
 
 /// Converts a full-disk error to an I/O error. Use it for an fsync or a half-done operation, which must not
 /// be retried.
-pub(crate) fn past_retrying(error: DiskError) -> DiskError {
+pub(crate) fn non_retriable(error: DiskError) -> DiskError {
     match error.kind {
         DiskErrorKind::NoSpace => DiskError { kind: DiskErrorKind::Io, ..error },
         _ => error,

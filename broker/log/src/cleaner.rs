@@ -20,12 +20,14 @@ mod groups;
 mod offset_map;
 mod target;
 
-pub use cleaning::{Cleaned, Cleaning, Host, How};
-pub use dirty::{Dirty, Due, When};
+pub use cleaning::{Cleaned, CleanerParams, Cleaning, Host};
+pub use dirty::{CleanerThresholds, Dirty, Due};
 pub use filter::Skipped;
 
+#[doc(hidden)]
+pub use crate::deprecated::cleaner::*;
 use crate::read::ReadError;
-use crate::swap::Renewed;
+use crate::swap::NewSegment;
 use model::Offset;
 use runtime::DiskError;
 use std::fmt;
@@ -39,19 +41,19 @@ pub(crate) struct Compaction<F> {
     /// is held.
     cleaning: Option<Arc<()>>,
     /// New segments whose files are being renamed. Readers use these open handles.
-    pub(crate) moving: Option<Arc<Vec<Renewed<F>>>>,
+    pub(crate) swapping: Option<Arc<Vec<NewSegment<F>>>>,
     /// A token that is replaced when a swap gives a segment's name to another file.
-    pub(crate) intact: Arc<()>,
+    pub(crate) names_token: Arc<()>,
 }
 
 impl<F> Compaction<F> {
     pub(crate) fn new(clean_to: Offset) -> Compaction<F> {
-        Compaction { clean_to, cleaning: None, moving: None, intact: Arc::new(()) }
+        Compaction { clean_to, cleaning: None, swapping: None, names_token: Arc::new(()) }
     }
 
     /// Records a truncation to `end`, which cancels a running cleaning.
-    pub(crate) fn cut(&mut self, end: Offset) {
-        assert!(self.moving.is_none(), "cut while a swap is under way");
+    pub(crate) fn truncated(&mut self, end: Offset) {
+        assert!(self.swapping.is_none(), "cut while a swap is under way");
         self.cleaning = None;
         self.clean_to = self.clean_to.min(end);
     }
@@ -59,7 +61,7 @@ impl<F> Compaction<F> {
 
 /// The memory limit of the offset map.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Memory {
+pub struct DedupeBuffer {
     /// `log.cleaner.dedupe.buffer.size`.
     pub bytes: u64,
     /// `log.cleaner.io.buffer.load.factor`: the fraction of the buffer that may be filled.
@@ -68,7 +70,7 @@ pub struct Memory {
 
 /// The reason why a cleaning did not finish. Segments that it already replaced stay replaced.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Unclean {
+pub enum CleanerError {
     /// The cleaning was cancelled, because the log was truncated or closed.
     Over,
     /// The disk is full, or too many files are open. A later attempt may succeed.
@@ -79,24 +81,24 @@ pub enum Unclean {
     Failed(DiskError),
 }
 
-impl fmt::Display for Unclean {
+impl fmt::Display for CleanerError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Unclean::Over => f.write_str("the log has changed meanwhile"),
-            Unclean::Full(error) | Unclean::Failed(error) => error.fmt(f),
-            Unclean::Unreadable(error) => error.fmt(f),
+            CleanerError::Over => f.write_str("the log has changed meanwhile"),
+            CleanerError::Full(error) | CleanerError::Failed(error) => error.fmt(f),
+            CleanerError::Unreadable(error) => error.fmt(f),
         }
     }
 }
 
-impl std::error::Error for Unclean {}
+impl std::error::Error for CleanerError {}
 
+#[cfg(test)]
+#[path = "cleaner/fixture_test.rs"]
+pub(crate) mod fixture;
 #[cfg(test)]
 #[path = "cleaner/golden_test.rs"]
 mod golden;
 #[cfg(test)]
 #[path = "cleaner/cleaner_prop.rs"]
 mod properties;
-#[cfg(test)]
-#[path = "cleaner/scene_test.rs"]
-pub(crate) mod scene;

@@ -10,7 +10,7 @@
 //! to allow the truncation.
 
 use crate::OpenError;
-use crate::batch_scanner::Flaw;
+use crate::batch_scanner::InvalidBatch;
 use crate::checkpoint::replace;
 use bytes::Bytes;
 use records::batch::{BatchError, BatchHeader, CRC_COVERS_FROM, HEADER_LEN, crc32c_append};
@@ -22,28 +22,28 @@ pub(crate) const FILE: &str = "damaged";
 
 /// Bytes per read when searching for the end of a batch. If its length is corrupt, the search may read the
 /// rest of the file.
-const LOOK_LEN: usize = 1 << 20;
+const SCAN_LEN: usize = 1 << 20;
 
 /// Durably writes the corruption marker for the log in `dir`.
-pub(crate) async fn note<D: Disk>(disk: &D, dir: &Path, what: &OpenError) -> Result<(), DiskError> {
-    replace(disk, dir, FILE, Bytes::from(format!("{what}\n"))).await
+pub(crate) async fn write_marker<D: Disk>(disk: &D, dir: &Path, error: &OpenError) -> Result<(), DiskError> {
+    replace(disk, dir, FILE, Bytes::from(format!("{error}\n"))).await
 }
 
 /// Durably removes the corruption marker.
-pub(crate) async fn forget<D: Disk>(disk: &D, dir: &Path) -> Result<(), DiskError> {
+pub(crate) async fn remove_marker<D: Disk>(disk: &D, dir: &Path) -> Result<(), DiskError> {
     disk.remove_file(&dir.join(FILE)).await?;
     disk.sync_dir(dir).await
 }
 
 /// Whether a kill explains the invalid batch at `position` in the last segment: the rest of the file must be
 /// a prefix of one batch.
-pub(crate) async fn is_cut_short<D: Disk>(
+pub(crate) async fn is_partial_write<D: Disk>(
     disk: &D,
     path: &Path,
     position: u64,
-    flaw: Flaw,
+    flaw: InvalidBatch,
 ) -> Result<bool, DiskError> {
-    if !matches!(flaw, Flaw::Batch(BatchError::Truncated { .. })) {
+    if !matches!(flaw, InvalidBatch::Batch(BatchError::Truncated { .. })) {
         return Ok(false);
     }
     let file = disk.open(path, OpenMode::Read).await?;
@@ -54,9 +54,9 @@ pub(crate) async fn is_cut_short<D: Disk>(
     let mut at = position + HEADER_LEN as u64;
     loop {
         // Include the bytes that may be the next batch's header.
-        let bytes = file.read_at(at, LOOK_LEN + HEADER_LEN).await?;
-        let is_last = bytes.len() < LOOK_LEN + HEADER_LEN;
-        let len = if is_last { bytes.len() } else { LOOK_LEN };
+        let bytes = file.read_at(at, SCAN_LEN + HEADER_LEN).await?;
+        let is_last = bytes.len() < SCAN_LEN + HEADER_LEN;
+        let len = if is_last { bytes.len() } else { SCAN_LEN };
         if ends_within(&bytes, len, &mut crc, header.crc) {
             return Ok(false);
         }
@@ -70,12 +70,12 @@ pub(crate) async fn is_cut_short<D: Disk>(
 /// Whether a batch with checksum `expected_crc` ends within the next `len` bytes, although its header
 /// declares a greater length. The checksum does not cover the length field, so it identifies the real end,
 /// where the file ends or another batch starts. `crc` is the running checksum of the batch.
-fn ends_within(bytes: &[u8], len: usize, crc: &mut u32, whole: u32) -> bool {
+fn ends_within(bytes: &[u8], len: usize, crc: &mut u32, expected_crc: u32) -> bool {
     let mut covered = 0;
     for end in (0..=len).filter(|end| *end == len || may_begin(&bytes[*end..])) {
         *crc = crc32c_append(*crc, &bytes[covered..end]);
         covered = end;
-        if *crc == whole && may_begin(&bytes[end..]) {
+        if *crc == expected_crc && may_begin(&bytes[end..]) {
             return true;
         }
     }

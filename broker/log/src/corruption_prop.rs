@@ -21,7 +21,7 @@ proptest! {
 
     /// The interrupted write has three batches.
     #[test]
-    fn a_write_that_was_cut_short_is_no_damage(before in 0..8i64, noted in 0..8i64, cut in any::<Index>()) {
+    fn a_write_that_was_cut_short_is_no_damage(before in 0..8i64, recovery_point in 0..8i64, cut in any::<Index>()) {
         let (disk, len) = (MemoryDisk::default(), batch(0).head.len());
         let mut log = open(&disk, point(0));
         append(&mut log, before as usize);
@@ -31,7 +31,7 @@ proptest! {
         let content = disk.content(&last).expect("written to");
         let written = cut.index(3 * len + 1);
         disk.put(&last, &content[..content.len() - 3 * len + written]);
-        let log = open(&disk, killed(noted.min(before)));
+        let log = open(&disk, killed(recovery_point.min(before)));
         prop_assert_eq!(log.end().0, Offset(before + (written / len) as i64));
         check_records(&log);
     }
@@ -40,13 +40,13 @@ proptest! {
     #[test]
     fn whatever_else_has_changed_is_damage(
         victim in 0..6i64,
-        behind in 0..4i64,
-        noted in 0..6i64,
+        following in 0..4i64,
+        recovery_point in 0..6i64,
         cut in any::<Index>(),
         at in any::<Index>(),
         flipped in 1..=255u8,
     ) {
-        let (disk, len, count) = (MemoryDisk::default(), batch(0).head.len(), victim + 1 + behind);
+        let (disk, len, count) = (MemoryDisk::default(), batch(0).head.len(), victim + 1 + following);
         append(&mut open(&disk, point(0)), count as usize);
         // Also append a prefix of one more batch.
         let last = segment(count / FULL * FULL);
@@ -58,7 +58,7 @@ proptest! {
         let mut content = disk.content(&path).expect("written to");
         content[(victim % FULL) as usize * len + at.get(&covered)] ^= flipped;
         disk.put(&path, &content);
-        let found = end(&disk, killed(noted.min(victim)));
+        let found = end(&disk, killed(recovery_point.min(victim)));
         prop_assert!(matches!(found, Err(OpenError::Changed { .. })), "{:?}", found);
     }
 }

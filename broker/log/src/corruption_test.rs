@@ -18,12 +18,12 @@ pub(super) fn killed(recovery_point: i64) -> Recovery {
 }
 
 /// Opens the log and returns its end offset.
-pub(super) fn end(disk: &MemoryDisk, how: Recovery) -> Result<LogEnd, OpenError> {
-    finish(Log::open(disk.clone(), PathBuf::from("t-0"), config(), how)).map(|(log, _)| log.end())
+pub(super) fn end(disk: &MemoryDisk, recovery: Recovery) -> Result<LogEnd, OpenError> {
+    finish(Log::open(disk.clone(), PathBuf::from("t-0"), config(), recovery)).map(|(log, _)| log.end())
 }
 
 /// A disk with a log of `batches` batches, all fsynced.
-fn left(batches: usize) -> MemoryDisk {
+fn disk_with_log(batches: usize) -> MemoryDisk {
     let disk = MemoryDisk::default();
     let mut log = open(&disk, point(0));
     append(&mut log, batches);
@@ -33,18 +33,18 @@ fn left(batches: usize) -> MemoryDisk {
 
 #[test]
 fn a_damaged_log_is_refused_until_it_is_whole_or_somebody_decides() {
-    let (disk, len) = (left(5), batch(0).head.len());
+    let (disk, len) = (disk_with_log(5), batch(0).head.len());
     let whole = disk.content(SEGMENT).expect("three batches");
-    let mut rotten = whole.clone();
-    rotten[len + 100] ^= 1;
-    disk.put(SEGMENT, &rotten);
+    let mut corrupted = whole.clone();
+    corrupted[len + 100] ^= 1;
+    disk.put(SEGMENT, &corrupted);
     // A later start may not know about the kill, or may follow a power loss.
-    for how in [killed(0), point(0), Recovery { clean: true, ..point(0) }] {
-        let refused = end(&disk, how);
-        let there = matches!(refused, Err(OpenError::Changed { position, .. }) if position == len as u64);
-        assert!(there, "{refused:?}");
+    for recovery in [killed(0), point(0), Recovery { clean: true, ..point(0) }] {
+        let result = end(&disk, recovery);
+        let there = matches!(result, Err(OpenError::Changed { position, .. }) if position == len as u64);
+        assert!(there, "{result:?}");
         disk.power_loss(0);
-        assert!(disk.content(SEGMENT).as_ref() == Some(&rotten), "it was touched");
+        assert!(disk.content(SEGMENT).as_ref() == Some(&corrupted), "it was touched");
     }
     disk.put(SEGMENT, &whole);
     let log = open(&disk, point(0));
@@ -54,45 +54,45 @@ fn a_damaged_log_is_refused_until_it_is_whole_or_somebody_decides() {
     disk.power_loss(0);
     assert_eq!(disk.content("t-0/damaged"), None);
 
-    disk.put(SEGMENT, &rotten);
+    disk.put(SEGMENT, &corrupted);
     end(&disk, killed(0)).expect_err("damaged again");
-    disk.forget("t-0/damaged");
+    disk.delete("t-0/damaged");
     assert_eq!(end(&disk, point(0)), Ok(LogEnd(Offset(1))), "what lies before it is kept");
 }
 
 #[test]
 fn a_segment_that_is_gone_is_damage_after_a_kill() {
-    let found = |how| {
-        let disk = left(9);
-        disk.forget("t-0/00000000000000000003.log");
-        end(&disk, how)
+    let found = |recovery| {
+        let disk = disk_with_log(9);
+        disk.delete("t-0/00000000000000000003.log");
+        end(&disk, recovery)
     };
     assert_eq!(found(killed(0)), Err(OpenError::Lost { end: Offset(3), reached: Offset(6) }));
     assert_eq!(found(point(0)), Ok(LogEnd(Offset(3))));
 }
 
 /// Whether a log that ends with these bytes counts as ending in a partial write.
-fn cut_short(bytes: &[u8]) -> bool {
+fn is_partial(bytes: &[u8]) -> bool {
     let disk = MemoryDisk::default();
     disk.put(SEGMENT, bytes);
-    let flaw = Flaw::Batch(BatchError::Truncated { needed: usize::MAX, have: bytes.len() });
-    finish(is_cut_short(&disk, Path::new(SEGMENT), 0, flaw)).expect("reads")
+    let flaw = InvalidBatch::Batch(BatchError::Truncated { needed: usize::MAX, have: bytes.len() });
+    finish(is_partial_write(&disk, Path::new(SEGMENT), 0, flaw)).expect("reads")
 }
 
 #[test]
 fn a_batch_that_says_it_is_longer_is_known_by_its_checksum() {
     let mut builder = BatchBuilder::new(Offset(1), LeaderEpoch(0));
-    builder.push(Timestamp(1), None, Some(&vec![7; LOOK_LEN + 100]));
+    builder.push(Timestamp(1), None, Some(&vec![7; SCAN_LEN + 100]));
     // The second batch ends beyond the first read.
     for whole in [batch(1).head, builder.build()] {
         let next = batch(2).head;
         let mut longer = whole.to_vec();
         longer[8] = 1;
         for behind in [0, 5, 40, 100, next.len()] {
-            assert!(!cut_short(&[&longer[..], &next[..behind]].concat()), "{behind} bytes behind it");
+            assert!(!is_partial(&[&longer[..], &next[..behind]].concat()), "{behind} bytes behind it");
         }
         for there in [0, 5, 40, HEADER_LEN, 100, whole.len() - 1] {
-            assert!(cut_short(&whole[..there]), "the first {there} bytes");
+            assert!(is_partial(&whole[..there]), "the first {there} bytes");
         }
     }
 }
@@ -103,14 +103,14 @@ fn only_batches_have_to_be_readable() {
     let mut log = open(&disk, point(0));
     append(&mut log, 5);
     finish(log.close()).expect("closes");
-    disk.spoil("t-0/leader-epoch-checkpoint");
-    disk.spoil("t-0/00000000000000000005.snapshot");
+    disk.make_unreadable("t-0/leader-epoch-checkpoint");
+    disk.make_unreadable("t-0/00000000000000000005.snapshot");
     let log = open(&disk, Recovery { clean: true, ..point(5) });
     assert_eq!(log.end(), LogEnd(Offset(5)));
     check_records(&log);
     drop(log);
 
-    disk.spoil(SEGMENT);
+    disk.make_unreadable(SEGMENT);
     let Err(OpenError::Disk(error)) = end(&disk, killed(0)) else { panic!("read all the same") };
     assert_eq!(error.kind, DiskErrorKind::Unreadable);
     assert_eq!(disk.content("t-0/damaged"), None, "the disk may give it back");
@@ -119,11 +119,11 @@ fn only_batches_have_to_be_readable() {
 /// A corrupt log may stay on disk for a long time.
 #[test]
 fn a_damaged_log_is_not_kept_twice() {
-    let disk = left(9);
+    let disk = disk_with_log(9);
     let last = "t-0/00000000000000000006.log";
-    let mut rotten = disk.content(last).expect("three batches");
-    rotten[100] ^= 1;
-    disk.put(last, &rotten);
+    let mut corrupted = disk.content(last).expect("three batches");
+    corrupted[100] ^= 1;
+    disk.put(last, &corrupted);
     end(&disk, killed(0)).expect_err("damaged");
     assert!(!disk.paths().iter().any(|path| path.ends_with(".cleaned")), "{:?}", disk.paths());
 }

@@ -16,11 +16,11 @@ pub(crate) const FILE: &str = "leader-epoch-checkpoint";
 
 /// The epochs of one log, oldest first. Epochs and start offsets both strictly increase.
 #[derive(Clone, Debug, PartialEq, Eq, Default)]
-pub(crate) struct Epochs {
+pub(crate) struct LeaderEpochCache {
     entries: Vec<EpochStart>,
 }
 
-impl Epochs {
+impl LeaderEpochCache {
     /// The epochs, oldest first.
     pub(crate) fn entries(&self) -> &[EpochStart] {
         &self.entries
@@ -64,7 +64,7 @@ impl Epochs {
     }
 
     /// A copy that is limited to a log that spans `start..end`.
-    pub(crate) fn within(&self, start: Offset, end: Offset) -> Epochs {
+    pub(crate) fn within(&self, start: Offset, end: Offset) -> LeaderEpochCache {
         let mut within = self.clone();
         within.truncate_from_end(end);
         within.truncate_from_start(start);
@@ -109,7 +109,7 @@ impl Epochs {
         encode_lines(self.entries.iter().map(|entry| format!("{} {}", entry.epoch, entry.start)))
     }
 
-    fn decode(text: &str) -> Result<Epochs, String> {
+    fn decode(text: &str) -> Result<LeaderEpochCache, String> {
         let entries = decode_lines(text, |fields| match fields {
             [epoch, start] => {
                 let entry = EpochStart {
@@ -120,7 +120,7 @@ impl Epochs {
             }
             _ => None,
         })?;
-        let mut epochs = Epochs::default();
+        let mut epochs = LeaderEpochCache::default();
         for entry in entries {
             epochs.assign(entry.epoch, entry.start);
         }
@@ -135,10 +135,10 @@ impl Epochs {
 
 /// Reads the checkpoint. Returns `None` if it is missing, empty, unreadable or malformed. Recovery then
 /// rebuilds it from the batches.
-pub(crate) async fn load<D: Disk>(disk: &D, dir: &Path) -> Result<Option<Epochs>, DiskError> {
+pub(crate) async fn load<D: Disk>(disk: &D, dir: &Path) -> Result<Option<LeaderEpochCache>, DiskError> {
     match read_text(disk, &dir.join(FILE)).await {
         Err(CheckpointError::Disk(error)) if error.kind != DiskErrorKind::Unreadable => Err(error),
-        Ok(Some(text)) if !text.is_empty() => Ok(Epochs::decode(&text).ok()),
+        Ok(Some(text)) if !text.is_empty() => Ok(LeaderEpochCache::decode(&text).ok()),
         _ => Ok(None),
     }
 }

@@ -4,19 +4,19 @@ use super::*;
 use crate::memory_disk::{MemoryDisk, finish};
 use proptest::prelude::*;
 
-fn epochs(entries: &[(i32, i64)]) -> Epochs {
-    let mut epochs = Epochs::default();
+fn epochs(entries: &[(i32, i64)]) -> LeaderEpochCache {
+    let mut epochs = LeaderEpochCache::default();
     for (epoch, start) in entries {
         epochs.assign(LeaderEpoch(*epoch), Offset(*start));
     }
     epochs
 }
 
-fn entries(epochs: &Epochs) -> Vec<(i32, i64)> {
+fn entries(epochs: &LeaderEpochCache) -> Vec<(i32, i64)> {
     epochs.entries().iter().map(|entry| (entry.epoch.0, entry.start.0)).collect()
 }
 
-fn end(epochs: &Epochs, epoch: i32) -> Option<(i32, i64)> {
+fn end(epochs: &LeaderEpochCache, epoch: i32) -> Option<(i32, i64)> {
     epochs.end_of(LeaderEpoch(epoch), Offset(100)).map(|end| (end.epoch.0, end.end.0))
 }
 
@@ -30,7 +30,7 @@ fn an_epoch_ends_where_the_next_begins() {
     assert_eq!(end(&epochs, 8), None, "unknown: higher than any");
     assert_eq!(end(&epochs, 1), Some((1, 10)), "older than any: where the log begins");
     assert_eq!(end(&epochs, -1), None);
-    assert_eq!(end(&Epochs::default(), 0), None);
+    assert_eq!(end(&LeaderEpochCache::default(), 0), None);
 }
 
 #[test]
@@ -87,9 +87,9 @@ fn deletion_moves_the_oldest_epoch_up() {
 #[test]
 fn the_file_is_kafkas() {
     assert_eq!(&epochs(&[(0, 0), (5, 42)]).encode()[..], b"0\n2\n0 0\n5 42\n");
-    assert_eq!(Epochs::decode("0\n2\n0 0\n5 42\n"), Ok(epochs(&[(0, 0), (5, 42)])));
+    assert_eq!(LeaderEpochCache::decode("0\n2\n0 0\n5 42\n"), Ok(epochs(&[(0, 0), (5, 42)])));
     for bad in ["1\n0\n", "0\n2\n0 0\n", "0\n1\n-1 0\n", "0\n1\n0 x\n", "0\nx\n", "0\n1\n0 0 0\n"] {
-        assert!(Epochs::decode(bad).is_err(), "{bad:?}");
+        assert!(LeaderEpochCache::decode(bad).is_err(), "{bad:?}");
     }
 }
 
@@ -110,7 +110,7 @@ fn a_missing_or_damaged_file_is_no_cache() {
 proptest! {
     #[test]
     fn any_assignments_leave_ascending_epochs(pairs in prop::collection::vec((0i32..9, 0i64..30), 0..20)) {
-        let mut known = Epochs::default();
+        let mut known = LeaderEpochCache::default();
         for (epoch, start) in pairs {
             known.assign(LeaderEpoch(epoch), Offset(start));
             prop_assert!(known.entries().windows(2).all(|w| w[0].epoch < w[1].epoch && w[0].start < w[1].start));

@@ -1,6 +1,6 @@
 //! Reads the batches of a log that is not open. Nothing is recovered or written.
 
-use crate::batch_scanner::{Step, Walk};
+use crate::batch_scanner::{BatchScanner, ScanStep};
 use crate::names::{self, FileName, segment_file};
 use bytes::Bytes;
 use model::Offset;
@@ -24,9 +24,9 @@ pub async fn inspect<D: Disk>(
     let segments: Vec<(Offset, u64)> = entries.iter().filter_map(segment).collect();
     for (base, len) in segments {
         let file = disk.open(&segment_file(dir, base, names::LOG), OpenMode::Read).await?;
-        let mut walk = Walk::new(file, 0, len);
-        while let Step::Batch(at) = walk.next().await?
-            && let Ok(batch) = walk.checked(&at).await?
+        let mut walk = BatchScanner::new(file, 0, len);
+        while let ScanStep::Batch(at) = walk.next().await?
+            && let Ok(batch) = walk.read_verified(&at).await?
         {
             visit(&at.header, &batch);
         }

@@ -12,6 +12,7 @@ mod checkpoint;
 pub mod cleaner;
 mod config;
 mod corruption;
+mod deprecated;
 mod dir;
 mod epochs;
 mod index;
@@ -47,20 +48,22 @@ pub use config::{LogConfig, Recovery};
 pub use dir::clean_shutdown::CleanShutdown;
 pub use dir::{Directory, DirectoryError, Predecessor, lock_existing};
 
-pub use batch_scanner::Flaw;
+pub use batch_scanner::InvalidBatch;
 pub use dir::meta_properties::MetaProperties;
 pub use inspect::inspect;
 pub use log::Log;
 pub use log_start::{Removal, Removed};
-pub use names::{Aside, PartitionName, is_deleted_dir, kept_of};
+pub use names::{PartitionName, RenameReason, is_deleted_dir, stray_dir_partition};
 pub use open::{OpenError, Recovered};
 pub use read::{ReadError, Slice};
-pub use retention::{Look, Looked, Retention};
+pub use retention::{Retention, RetentionCheck, RetentionResult};
 pub use search::{TimedOffset, TimestampSearch};
 pub use swap::{Replacement, Swap, Swapped};
-pub use sync::{SyncDone, SyncTicket, sync_round};
+pub use sync::{SyncDone, SyncTicket, group_commit};
 pub use truncate::TruncateError;
 
+#[doc(hidden)]
+pub use deprecated::*;
 #[cfg(test)]
 #[path = "golden_test.rs"]
 mod golden;
@@ -78,5 +81,5 @@ mod model_properties;
 mod recovery_tests;
 
 #[cfg(test)]
-#[path = "taken_over_test.rs"]
-mod taken_over_tests;
+#[path = "kafka_compat_test.rs"]
+mod kafka_compat_tests;

@@ -12,11 +12,11 @@
 //! permanently marks the log as failed. Recovery at the next start determines what is on disk.
 
 use crate::cleaner::Compaction;
-use crate::epochs::Epochs;
+use crate::epochs::LeaderEpochCache;
 use crate::producers::Producers;
-use crate::producers::files::Account;
-use crate::retention::Oldest;
-use crate::segment::{Active, Sealed};
+use crate::producers::files::ProducerState;
+use crate::retention::OldestSegment;
+use crate::segment::{ActiveSegment, SealedSegment};
 use crate::sync::Durability;
 use crate::{LogConfig, SyncTicket};
 use model::{DurableEnd, EpochEnd, EpochStart, LeaderEpoch, LogEnd, Offset, Timestamp};
@@ -37,11 +37,11 @@ pub struct Log<D: Disk> {
     pub(crate) end: LogEnd,
     /// The segments before the active one, in offset order. Slices share the list, so it is replaced and
     /// never modified.
-    pub(crate) sealed: Arc<Vec<Sealed>>,
-    pub(crate) active: Active<D>,
-    pub(crate) epochs: Epochs,
+    pub(crate) sealed: Arc<Vec<SealedSegment>>,
+    pub(crate) active: ActiveSegment<D>,
+    pub(crate) epochs: LeaderEpochCache,
     /// The cached age of the first segment, if retention has read it.
-    pub(crate) oldest: Option<Oldest>,
+    pub(crate) oldest: Option<OldestSegment>,
     /// The log end offset when the log was opened. See `age`.
     pub(crate) opened_end: Offset,
     /// Whether a segment removal is in progress.
@@ -49,7 +49,7 @@ pub struct Log<D: Disk> {
     /// The compaction state.
     pub(crate) compaction: Compaction<D::File>,
     /// The producer state after all batches up to `end`.
-    pub(crate) account: Account,
+    pub(crate) producer_state: ProducerState,
     pub(crate) durability: Durability<D>,
 }
 
@@ -117,12 +117,12 @@ impl<D: Disk> Log<D> {
 
     /// The producer state.
     pub fn producers(&self) -> &Producers {
-        &self.account.table
+        &self.producer_state.table
     }
 
     /// Expires producers that have been idle for `after_ms`, and returns their number. See [`Producers`].
-    pub fn forget_producers(&mut self, now: Timestamp, after_ms: i64) -> usize {
-        self.account.table.forget(now, after_ms)
+    pub fn expire_producers(&mut self, now: Timestamp, after_ms: i64) -> usize {
+        self.producer_state.table.expire(now, after_ms)
     }
 
     /// The total size of all batches in bytes.
@@ -155,8 +155,8 @@ impl<D: Disk> Log<D> {
     }
 
     /// Whether the log has failed. A failed log accepts no more writes or syncs.
-    pub fn is_fenced(&self) -> bool {
-        self.durability.is_fenced()
+    pub fn is_failed(&self) -> bool {
+        self.durability.is_failed()
     }
 
     /// Returns a ticket that makes all appended records durable. Returns `None` if they already are, if
@@ -170,14 +170,14 @@ impl<D: Disk> Log<D> {
     /// recovery point. No ticket may be outstanding.
     pub async fn close(mut self) -> Result<Offset, DiskError> {
         self.assert_idle();
-        if let Some(failure) = self.durability.fence() {
+        if let Some(failure) = self.durability.failure() {
             return Err(failure.clone());
         }
-        self.cut_garbage().await?;
+        self.truncate_partial_write().await?;
         let end = self.end.0;
         // The next start trusts a cleanly closed log, and appends to its last file.
-        self.replace_if_worn().await?;
-        if self.active.worn {
+        self.replace_if_sync_unreliable().await?;
+        if self.active.sync_unreliable {
             self.roll_at(end).await?;
         }
         self.seal((end > self.start).then_some(end)).await?;
@@ -194,7 +194,7 @@ impl<D: Disk> Log<D> {
     pub(crate) fn assert_idle(&self) {
         self.durability.assert_idle();
         assert!(!self.removing, "a removal is under way");
-        assert!(self.compaction.moving.is_none(), "a swap is under way");
+        assert!(self.compaction.swapping.is_none(), "a swap is under way");
     }
 
     pub(crate) fn assert_invariants(&self) {

@@ -22,7 +22,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 /// Maximum number of segments per removal. Each needs an fsync, and the log cannot be truncated meanwhile.
-const AT_ONCE_MAX: usize = 16;
+const SEGMENTS_PER_REMOVAL_MAX: usize = 16;
 
 /// The pending deletion of a log's oldest segments.
 #[must_use = "the log waits for its removal to come back"]
@@ -81,7 +81,7 @@ impl<D: Disk> Log<D> {
     }
 
     /// Whether any segment is entirely below the log start offset.
-    pub fn has_garbage(&self) -> bool {
+    pub fn has_deletable_segments(&self) -> bool {
         self.sealed.first().is_some_and(|first| first.base < self.first_needed())
     }
 
@@ -98,18 +98,24 @@ impl<D: Disk> Log<D> {
     pub fn begin_removal(&mut self, below: Offset) -> Option<Removal<D>> {
         assert!(!self.removing, "two removals at once");
         assert!(below <= self.durable_end().0, "trimmed to {below}, durable up to {}", self.durable_end());
-        if self.is_fenced() || self.is_being_cleaned() {
+        if self.is_failed() || self.is_being_cleaned() {
             return None;
         }
         // A segment ends at or before the next segment's base offset.
         let next_bases = self.sealed.iter().skip(1).map(|next| next.base).chain([self.active.base]);
-        let gone = self.sealed.iter().zip(next_bases).take_while(|(_, next_base)| *next_base <= below);
-        let gone: Vec<(Offset, Offset)> =
-            gone.map(|(segment, next_base)| (segment.base, next_base)).take(AT_ONCE_MAX).collect();
-        let first = gone.last()?.1;
+        let deletable = self.sealed.iter().zip(next_bases).take_while(|(_, next_base)| *next_base <= below);
+        let deletable: Vec<(Offset, Offset)> = deletable
+            .map(|(segment, next_base)| (segment.base, next_base))
+            .take(SEGMENTS_PER_REMOVAL_MAX)
+            .collect();
+        let first = deletable.last()?.1;
         self.removing = true;
-        let segments = gone.into_iter().map(|(base, _)| base).collect();
-        let done = Removed { dir: self.dir.clone(), first, snapshots: self.account.needless_from(first) };
+        let segments = deletable.into_iter().map(|(base, _)| base).collect();
+        let done = Removed {
+            dir: self.dir.clone(),
+            first,
+            snapshots: self.producer_state.obsolete_snapshots(first),
+        };
         Some(Removal { disk: self.disk.clone(), segments, done })
     }
 
@@ -121,21 +127,21 @@ impl<D: Disk> Log<D> {
         let left = self.sealed.partition_point(|segment| segment.base < removed.first);
         self.sealed = Arc::new(self.sealed[left..].to_vec());
         for at in removed.snapshots {
-            self.account.snapshots.remove(&at);
+            self.producer_state.snapshots.remove(&at);
         }
         self.move_start(removed.first);
     }
 
     /// Advances the log start offset, and durably deletes the sealed segments that are entirely below it. An
     /// error marks the log as failed. The future must be polled to completion.
-    pub async fn trim_to(&mut self, to: Offset) -> Result<(), DiskError> {
-        if let Some(failure) = self.durability.fence() {
+    pub async fn advance_start(&mut self, to: Offset) -> Result<(), DiskError> {
+        if let Some(failure) = self.durability.failure() {
             return Err(failure.clone());
         }
         self.move_start(to);
         while let Some(removal) = self.begin_removal(self.start) {
             let removed = removal.run().await;
-            let removed = removed.inspect_err(|error| self.durability.set_fence(error))?;
+            let removed = removed.inspect_err(|error| self.durability.set_failed(error))?;
             self.finish_removal(removed);
         }
         Ok(())

@@ -25,7 +25,7 @@ fn with_start(log_start: i64, recovery_point: i64) -> Recovery {
 fn whole_segments_below_the_start_go_and_the_rest_stays() {
     let (disk, mut log) = written();
     for (to, first, epochs) in [(2, 0, 3), (3, 3, 3), (5, 3, 2), (9, 9, 1), (7, 9, 1)] {
-        finish(log.trim_to(Offset(to))).expect("trims");
+        finish(log.advance_start(Offset(to))).expect("trims");
         let paths = disk.paths();
         let logs: Vec<&String> = paths.iter().filter(|path| path.ends_with(".log")).collect();
         assert_eq!(*logs[0], format!("t-0/{first:020}.log"), "trimmed to {to}");
@@ -53,17 +53,17 @@ fn a_crash_at_any_operation_of_a_trim_loses_no_record_above_it() {
             for seed in 0..20 {
                 let (disk, mut log) = written();
                 disk.stop_after(Some(operations));
-                finished = run(log.trim_to(Offset(to))).is_some();
+                finished = run(log.advance_start(Offset(to))).is_some();
                 drop(log);
                 disk.power_loss(seed);
-                let how = with_start(log_start, recovery_point);
-                let mut log = open(&disk, how);
-                check_trimmed(&log, to, log_start, 9);
+                let recovery = with_start(log_start, recovery_point);
+                let mut log = open(&disk, recovery);
+                check_log_start(&log, to, log_start, 9);
                 if log_start == 0 {
                     continue;
                 }
                 // The next call deletes the segments that the crash left.
-                finish(log.trim_to(Offset(to))).expect("trims");
+                finish(log.advance_start(Offset(to))).expect("trims");
                 let second = log.sealed.get(1).map(|second| second.base);
                 assert!(second.is_none_or(|second| second > log.start()), "a segment below the start");
                 append(&mut log, 1);
@@ -71,7 +71,7 @@ fn a_crash_at_any_operation_of_a_trim_loses_no_record_above_it() {
                 let end = log.end().0.0;
                 drop(log);
                 disk.power_loss(seed + 1);
-                check_trimmed(&open(&disk, how), to, log_start, end);
+                check_log_start(&open(&disk, recovery), to, log_start, end);
             }
             if finished {
                 break;
@@ -85,17 +85,17 @@ fn a_power_cut_in_a_recovery_after_a_killed_trim_loses_no_record_above_it() {
     for log_start in [0, 8] {
         for killed in 0.. {
             let mut finished = false;
-            for cut in 0.. {
+            for power_loss_at in 0.. {
                 let (disk, mut log) = written();
                 disk.stop_after(Some(killed));
-                finished = run(log.trim_to(Offset(8))).is_some();
+                finished = run(log.advance_start(Offset(8))).is_some();
                 drop(log);
-                disk.stop_after(Some(cut));
-                let how = with_start(log_start, 5);
-                let all = run(Log::open(disk.clone(), PathBuf::from("t-0"), config(), how)).is_some();
+                disk.stop_after(Some(power_loss_at));
+                let recovery = with_start(log_start, 5);
+                let all = run(Log::open(disk.clone(), PathBuf::from("t-0"), config(), recovery)).is_some();
                 disk.stop_after(None);
-                disk.power_loss(killed * 100 + cut);
-                check_trimmed(&open(&disk, how), 8, log_start, 9);
+                disk.power_loss(killed * 100 + power_loss_at);
+                check_log_start(&open(&disk, recovery), 8, log_start, 9);
                 if all {
                     break;
                 }
@@ -121,10 +121,10 @@ fn segments_begun_since_the_last_sync_are_not_orphaned_by_a_crash() {
                 finish(log.roll()).expect("rolls");
             }
             disk.stop_after(Some(operations));
-            finished = run(log.trim_to(Offset(3))).is_some();
+            finished = run(log.advance_start(Offset(3))).is_some();
             drop(log);
             disk.power_loss(seed);
-            check_trimmed(&open(&disk, with_start(3, 0)), 3, 3, 3);
+            check_log_start(&open(&disk, with_start(3, 0)), 3, 3, 3);
         }
         if finished {
             break;
@@ -134,7 +134,7 @@ fn segments_begun_since_the_last_sync_are_not_orphaned_by_a_crash() {
 
 /// Checks that the log starts at the checkpointed offset or, without a checkpoint, at a segment base no
 /// higher than `to`.
-fn check_trimmed(log: &TestLog, to: i64, log_start: i64, durable: i64) {
+fn check_log_start(log: &TestLog, to: i64, log_start: i64, durable: i64) {
     assert!(log.end().0 >= Offset(durable), "durable up to {durable}, found {}", log.end());
     match log_start {
         0 => assert!(log.start() <= Offset(to) && log.start().0 % 3 == 0, "begins at {}", log.start()),
@@ -148,7 +148,7 @@ fn a_slice_of_a_removed_segment_is_told_so_and_others_read_on() {
     let (_, mut log) = written();
     let slice = |log: &TestLog, from| log.slice(Offset(from), Offset(11), 1, true);
     let (removed, kept, active) = (slice(&log, 2), slice(&log, 5), slice(&log, 10));
-    finish(log.trim_to(Offset(5))).expect("trims");
+    finish(log.advance_start(Offset(5))).expect("trims");
     assert_eq!(finish(removed.read()), Err(ReadError::Gone));
     assert_eq!(finish(kept.read()), Ok(batch(5).head));
     assert_eq!(finish(active.read()), Ok(batch(10).head));
@@ -163,7 +163,7 @@ fn a_slice_that_is_being_read_gives_what_was_there_or_an_error() {
         disk.stop_after(Some(operations));
         let early = run(slice.as_mut());
         disk.stop_after(None);
-        finish(log.trim_to(Offset(8))).expect("trims");
+        finish(log.advance_start(Offset(8))).expect("trims");
         let read: Result<Bytes, ReadError> = early.unwrap_or_else(|| finish(slice));
         assert!(read == Ok(batch(2).head) || read == Err(ReadError::Gone), "read {read:?}");
     }
@@ -173,7 +173,7 @@ fn a_slice_that_is_being_read_gives_what_was_there_or_an_error() {
 fn a_ticket_drawn_before_a_trim_keeps_its_word() {
     let (disk, mut log) = written();
     let ticket = log.begin_sync().expect("dirty");
-    finish(log.trim_to(Offset(8))).expect("trims");
+    finish(log.advance_start(Offset(8))).expect("trims");
     let done = finish(ticket.run(&disk)).expect("syncs");
     assert_eq!(log.finish_sync(done).0, Offset(11));
     sync(&disk, &mut log);
@@ -188,14 +188,14 @@ fn a_ticket_drawn_before_a_trim_keeps_its_word() {
 fn a_trim_that_fails_fences_the_log() {
     let (disk, mut log) = written();
     disk.fail_removals(1);
-    let error = finish(log.trim_to(Offset(8))).expect_err("fails");
-    assert!(log.is_fenced());
-    assert_eq!(finish(log.trim_to(Offset(9))), Err(error));
+    let error = finish(log.advance_start(Offset(8))).expect_err("fails");
+    assert!(log.is_failed());
+    assert_eq!(finish(log.advance_start(Offset(9))), Err(error));
 }
 
 #[test]
 #[should_panic(expected = "trimmed to 10, durable up to 9")]
 fn what_is_not_durable_is_not_trimmed() {
     let (_, mut log) = written();
-    let _ = finish(log.trim_to(Offset(10)));
+    let _ = finish(log.advance_start(Offset(10)));
 }

@@ -9,12 +9,16 @@ use std::path::PathBuf;
 
 type TestLog = Log<MemoryDisk>;
 
-fn try_open(disk: &MemoryDisk, config: &LogConfig, how: Recovery) -> Result<(TestLog, Recovered), OpenError> {
-    finish(Log::open(disk.clone(), PathBuf::from("t-0"), config.clone(), how))
+fn try_open(
+    disk: &MemoryDisk,
+    config: &LogConfig,
+    recovery: Recovery,
+) -> Result<(TestLog, Recovered), OpenError> {
+    finish(Log::open(disk.clone(), PathBuf::from("t-0"), config.clone(), recovery))
 }
 
-fn open(disk: &MemoryDisk, config: &LogConfig, how: Recovery) -> TestLog {
-    try_open(disk, config, how).expect("opens").0
+fn open(disk: &MemoryDisk, config: &LogConfig, recovery: Recovery) -> TestLog {
+    try_open(disk, config, recovery).expect("opens").0
 }
 
 fn fresh(disk: &MemoryDisk) -> TestLog {
@@ -108,10 +112,10 @@ fn a_round_syncs_many_logs_at_once() {
         })
         .collect();
     logs.iter_mut().for_each(|log| append(log, -1, 0, b"x"));
-    let rounds = disk.sync_rounds();
+    let rounds = disk.sync_calls();
     let tickets = logs.iter_mut().map(|log| log.begin_sync().unwrap()).collect();
-    let round = finish(sync_round(&disk, tickets)).unwrap();
-    assert_eq!(disk.sync_rounds() - rounds, 1);
+    let round = finish(group_commit(&disk, tickets)).unwrap();
+    assert_eq!(disk.sync_calls() - rounds, 1);
     for (log, done) in logs.iter_mut().zip(round) {
         assert_eq!(log.finish_sync(done), DurableEnd(Offset(1)));
     }
@@ -165,7 +169,7 @@ fn a_failed_write_fences_and_a_full_disk_does_not() {
     append(&mut log, 0, 0, b"x");
     disk.fail_writes(1);
     assert!(matches!(finish(log.append(&[batch(3, 0, 0, b"y")])), Err(AppendError::Io(_))));
-    assert!(log.is_fenced());
+    assert!(log.is_failed());
     assert_eq!(log.end(), LogEnd(Offset(3)));
     assert!(log.begin_sync().is_none(), "what was written last is for recovery to judge");
     assert!(matches!(finish(log.append(&[batch(3, 0, 0, b"y")])), Err(AppendError::Fenced(_))));
@@ -225,8 +229,8 @@ fn an_epoch_without_records_claims_none_that_come_after_a_restart() {
     log.begin_epoch(LeaderEpoch(5));
     for expected in 2..4 {
         let recovery_point = finish(log.close()).unwrap();
-        let how = Recovery { clean: true, recovery_point, ..Recovery::default() };
-        log = open(&disk, &LogConfig::default(), how);
+        let recovery = Recovery { clean: true, recovery_point, ..Recovery::default() };
+        log = open(&disk, &LogConfig::default(), recovery);
         // A record of epoch 1, replicated from the earlier leader, which alone had it and is the leader
         // again.
         append(&mut log, 1, 0, b"y");
@@ -263,9 +267,9 @@ fn damage_below_the_recovery_point_is_refused_and_above_it_cut() {
     content[batch_len + 16] = 9;
     disk.put(path, &content);
     let known = Recovery { recovery_point: Offset(3), ..Recovery::default() };
-    let refused = try_open(&disk, &LogConfig::default(), known);
+    let result = try_open(&disk, &LogConfig::default(), known);
     assert!(
-        matches!(refused.err(), Some(OpenError::Damaged { position, .. }) if position == batch_len as u64)
+        matches!(result.err(), Some(OpenError::Damaged { position, .. }) if position == batch_len as u64)
     );
     let (log, found) = try_open(&disk, &LogConfig::default(), Recovery::default()).unwrap();
     assert_eq!((log.end(), found.truncated_bytes), (LogEnd(Offset(1)), 2 * batch_len as u64));
@@ -301,14 +305,14 @@ fn recovery_copies_only_what_lies_above_the_recovery_point() {
     sync(&disk, &mut log);
     let one = log.size_bytes() / 4;
     drop(log);
-    let how = Recovery { recovery_point: Offset(3), ..Recovery::default() };
-    let (log, found) = try_open(&disk, &LogConfig::default(), how).unwrap();
+    let recovery = Recovery { recovery_point: Offset(3), ..Recovery::default() };
+    let (log, found) = try_open(&disk, &LogConfig::default(), recovery).unwrap();
     assert_eq!((found.rewritten_bytes, found.truncated_bytes), (one, 0));
     assert_eq!(logs(&disk), ["", "3"]);
     assert_eq!((read(&log, 0, 1000, false).len() as u64, log.end()), (3 * one, LogEnd(Offset(4))));
     drop(log);
-    let how = Recovery { recovery_point: Offset(4), ..Recovery::default() };
-    let (_, found) = try_open(&disk, &LogConfig::default(), how).unwrap();
+    let recovery = Recovery { recovery_point: Offset(4), ..Recovery::default() };
+    let (_, found) = try_open(&disk, &LogConfig::default(), recovery).unwrap();
     assert_eq!(found.rewritten_bytes, 0, "all of it had been synced");
 }
 
@@ -354,8 +358,8 @@ fn records_deleted_beyond_the_end_start_the_log_over() {
     let mut log = fresh(&disk);
     (0..2).for_each(|_| append(&mut log, 0, 0, b"x"));
     drop(log);
-    let how = Recovery { log_start: Offset(10), ..Recovery::default() };
-    let mut log = open(&disk, &LogConfig::default(), how);
+    let recovery = Recovery { log_start: Offset(10), ..Recovery::default() };
+    let mut log = open(&disk, &LogConfig::default(), recovery);
     assert_eq!((log.start(), log.end()), (Offset(10), LogEnd(Offset(10))));
     append(&mut log, 5, 0, b"y");
     assert_eq!(logs(&disk), ["10"]);
@@ -377,8 +381,8 @@ fn a_misleading_index_costs_time_and_nothing_else() {
     // Every entry but the last points 5 bytes further.
     bad.chunks_exact_mut(8).take(18).for_each(|entry| entry[7] = entry[7].wrapping_add(5));
     disk.put(index, &bad);
-    let how = Recovery { clean: true, recovery_point: end, ..Recovery::default() };
-    let log = open(&disk, &config, how);
+    let recovery = Recovery { clean: true, recovery_point: end, ..Recovery::default() };
+    let log = open(&disk, &config, recovery);
     for offset in 0..20 {
         let bytes = read(&log, offset, 1, true);
         assert_eq!(BatchHeader::parse(&bytes).unwrap().base_offset, Offset(offset));
@@ -424,7 +428,7 @@ fn a_sync_that_fails_while_rolling_fences() {
     append(&mut log, 0, 0, b"x");
     disk.fail_syncs(1);
     assert!(matches!(finish(log.roll()), Err(AppendError::Io(_))));
-    assert!(log.is_fenced());
+    assert!(log.is_failed());
 }
 
 #[test]
@@ -447,28 +451,28 @@ fn records_that_nobody_can_read_do_not_fail_a_search() {
 
 /// The operation on a reopened log before it is appended to again.
 #[derive(Clone, Copy, Debug)]
-enum GoesOn {
-    AsItWas,
-    CutAt(i64),
+enum AfterReopen {
+    Unchanged,
+    TruncatedTo(i64),
     Closed,
 }
 
-impl GoesOn {
-    fn again(self, disk: &MemoryDisk, log: TestLog) -> TestLog {
+impl AfterReopen {
+    fn reopen(self, disk: &MemoryDisk, log: TestLog) -> TestLog {
         let recovery_point = log.recovery_point();
         drop(log);
-        let how = Recovery { recovery_point, ..Recovery::default() };
-        let mut log = open(disk, &LogConfig::default(), how);
+        let recovery = Recovery { recovery_point, ..Recovery::default() };
+        let mut log = open(disk, &LogConfig::default(), recovery);
         match self {
-            GoesOn::AsItWas => log,
-            GoesOn::CutAt(to) => {
+            AfterReopen::Unchanged => log,
+            AfterReopen::TruncatedTo(to) => {
                 finish(log.truncate(Offset(to))).unwrap();
                 log
             }
-            GoesOn::Closed => {
+            AfterReopen::Closed => {
                 let recovery_point = finish(log.close()).unwrap();
-                let how = Recovery { clean: true, recovery_point, ..Recovery::default() };
-                open(disk, &LogConfig::default(), how)
+                let recovery = Recovery { clean: true, recovery_point, ..Recovery::default() };
+                open(disk, &LogConfig::default(), recovery)
             }
         }
     }
@@ -476,7 +480,12 @@ impl GoesOn {
 
 #[test]
 fn nothing_is_appended_to_a_file_that_may_have_failed_to_sync() {
-    for goes_on in [GoesOn::AsItWas, GoesOn::CutAt(2), GoesOn::CutAt(0), GoesOn::Closed] {
+    for goes_on in [
+        AfterReopen::Unchanged,
+        AfterReopen::TruncatedTo(2),
+        AfterReopen::TruncatedTo(0),
+        AfterReopen::Closed,
+    ] {
         let disk = MemoryDisk::default();
         let mut log = fresh(&disk);
         (0..3).for_each(|_| append(&mut log, 0, 1, b"x"));
@@ -485,7 +494,7 @@ fn nothing_is_appended_to_a_file_that_may_have_failed_to_sync() {
         log.begin_epoch(LeaderEpoch(1));
         disk.fail_syncs(1);
         finish(log.begin_sync().expect("an epoch has begun").run(&disk)).expect_err("the sync fails");
-        let mut log = goes_on.again(&disk, log);
+        let mut log = goes_on.reopen(&disk, log);
         append(&mut log, 2, 1, b"y");
         let end = sync(&disk, &mut log);
         drop(log);

@@ -47,9 +47,9 @@ pub(crate) fn finish<T>(future: impl Future<Output = T>) -> T {
 }
 
 /// A deterministic random number generator for faults.
-pub(crate) struct Draws(pub(crate) u64);
+pub(crate) struct FaultRng(pub(crate) u64);
 
-impl Draws {
+impl FaultRng {
     pub(crate) fn below(&mut self, bound: u64) -> u64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut z = self.0;
@@ -73,7 +73,7 @@ struct Inode {
     dirty: Vec<Change>,
     modified_ms: i64,
     /// Whether an fsync has failed since the last power loss. Later fsyncs succeed but persist nothing.
-    worn: bool,
+    sync_failed: bool,
     unreadable: bool,
 }
 
@@ -104,7 +104,7 @@ struct State {
     fail_writes: u64,
     fail_removals: u64,
     operations: u64,
-    sync_rounds: u64,
+    sync_calls: u64,
     bytes_read: u64,
     /// The modification time for files that are written.
     now_ms: i64,
@@ -150,8 +150,8 @@ fn apply(data: &mut Vec<u8>, change: &Change) {
 }
 
 /// Applies one unsynced change as a power loss would: fully, partly or not at all.
-fn survive(data: &mut Vec<u8>, change: &Change, draws: &mut Draws) {
-    match (change, draws.below(5)) {
+fn apply_on_power_loss(data: &mut Vec<u8>, change: &Change, rng: &mut FaultRng) {
+    match (change, rng.below(5)) {
         (_, 0) => {}
         (Change::Write(at, bytes), 1) => {
             // The new length survives without the data.
@@ -164,7 +164,7 @@ fn survive(data: &mut Vec<u8>, change: &Change, draws: &mut Draws) {
             while within < bytes.len() {
                 let sector_end = ((at + within) / SECTOR + 1) * SECTOR - at;
                 let end = sector_end.min(bytes.len());
-                if draws.below(2) == 0 {
+                if rng.below(2) == 0 {
                     apply(data, &Change::Write(at + within, bytes.slice(within..end)));
                 }
                 within = end;
@@ -196,8 +196,8 @@ impl State {
         self.fail_syncs = self.fail_syncs.saturating_sub(1);
         let inode = self.inodes.get_mut(&inode).expect("an inode");
         let dirty = std::mem::take(&mut inode.dirty);
-        inode.worn |= fails;
-        if !inode.worn {
+        inode.sync_failed |= fails;
+        if !inode.sync_failed {
             dirty.iter().for_each(|change| apply(&mut inode.durable, change));
         }
         // A failed fsync clears the dirty data. It stays readable but never becomes durable, and neither do
@@ -210,12 +210,12 @@ impl State {
             self.fail_writes -= 1;
             return Err(DiskErrorKind::Io);
         }
-        let room = self.space.map_or(bytes.len(), |space| bytes.len().min(space as usize));
+        let writable = self.space.map_or(bytes.len(), |space| bytes.len().min(space as usize));
         if let Some(space) = &mut self.space {
-            *space -= room as u64;
+            *space -= writable as u64;
         }
-        let full = room < bytes.len();
-        let change = Change::Write(at as usize, bytes.slice(..room));
+        let full = writable < bytes.len();
+        let change = Change::Write(at as usize, bytes.slice(..writable));
         self.change(inode, change);
         if full { Err(DiskErrorKind::NoSpace) } else { Ok(()) }
     }
@@ -271,21 +271,21 @@ impl MemoryDisk {
     pub(crate) fn power_loss(&self, seed: u64) {
         let mut state = self.state();
         let state = &mut *state;
-        let mut draws = Draws(seed);
+        let mut rng = FaultRng(seed);
         for inode in state.inodes.values_mut() {
             let dirty = std::mem::take(&mut inode.dirty);
             for change in &dirty {
                 match seed {
                     0 => {}
                     1 => apply(&mut inode.durable, change),
-                    _ => survive(&mut inode.durable, change, &mut draws),
+                    _ => apply_on_power_loss(&mut inode.durable, change, &mut rng),
                 }
             }
             inode.visible = inode.durable.clone();
-            inode.worn = false;
+            inode.sync_failed = false;
         }
         for change in std::mem::take(&mut state.dirty_names) {
-            if seed == 1 || (seed > 1 && draws.below(2) == 0) {
+            if seed == 1 || (seed > 1 && rng.below(2) == 0) {
                 apply_names(&mut state.durable, &change);
             }
         }
@@ -316,7 +316,7 @@ impl MemoryDisk {
     }
 
     /// Limits the number of files that may be created. `None` removes the limit.
-    pub(crate) fn set_names_left(&self, left: Option<u64>) {
+    pub(crate) fn set_files_left(&self, left: Option<u64>) {
         self.state().names = left;
     }
 
@@ -341,8 +341,8 @@ impl MemoryDisk {
     }
 
     /// The number of `sync` and `sync_many` calls so far.
-    pub(crate) fn sync_rounds(&self) -> u64 {
-        self.state().sync_rounds
+    pub(crate) fn sync_calls(&self) -> u64 {
+        self.state().sync_calls
     }
 
     /// Bytes read so far.
@@ -373,7 +373,7 @@ impl MemoryDisk {
     }
 
     /// Durably removes a file.
-    pub(crate) fn forget(&self, path: impl AsRef<Path>) {
+    pub(crate) fn delete(&self, path: impl AsRef<Path>) {
         let mut state = self.state();
         state.visible.remove(path.as_ref());
         state.durable.remove(path.as_ref());
@@ -381,7 +381,7 @@ impl MemoryDisk {
     }
 
     /// Makes every read of a file fail, until another file replaces it.
-    pub(crate) fn spoil(&self, path: impl AsRef<Path>) {
+    pub(crate) fn make_unreadable(&self, path: impl AsRef<Path>) {
         let mut state = self.state();
         let inode = state.file(path.as_ref()).expect("a file");
         state.inodes.get_mut(&inode).expect("an inode").unreadable = true;
@@ -510,7 +510,7 @@ impl Disk for MemoryDisk {
     async fn sync_many(&self, files: Vec<MemoryFile>) -> Result<(), DiskError> {
         self.step().await;
         let mut state = self.state();
-        state.sync_rounds += 1;
+        state.sync_calls += 1;
         let failed = files.iter().filter(|file| !state.sync(file.inode)).count();
         if failed == 0 { Ok(()) } else { Err(error(DiskErrorKind::Io, "sync_many", Path::new(""))) }
     }
@@ -572,7 +572,7 @@ impl File for MemoryFile {
     async fn sync(&self) -> Result<(), DiskError> {
         self.disk.step().await;
         let mut state = self.disk.state();
-        state.sync_rounds += 1;
+        state.sync_calls += 1;
         match state.sync(self.inode) {
             true => Ok(()),
             false => Err(error(DiskErrorKind::Io, "sync", Path::new(""))),

@@ -6,7 +6,7 @@
 //! producer state matches the batches, and is correct for deleted batches too.
 
 #[path = "model_steps_prop.rs"]
-mod drawn;
+mod generated;
 #[path = "model_retention_prop.rs"]
 mod retention;
 
@@ -14,7 +14,7 @@ use crate::memory_disk::{MemoryDisk, finish, run};
 use crate::producers::Producers;
 use crate::{AppendBatch, AppendError, Log, LogConfig, Recovery, Retention};
 use bytes::Bytes;
-use drawn::{Step, configs, steps};
+use generated::{Step, configs, steps};
 use model::{LeaderEpoch, Offset, ProducerId, Timestamp};
 use proptest::prelude::*;
 use records::batch::{BatchBuilder, BatchHeader, records, split};
@@ -28,7 +28,7 @@ struct Stored {
 }
 
 /// The log, its disk, and the expected content.
-struct World {
+struct Model {
     disk: MemoryDisk,
     config: LogConfig,
     /// `None` during a restart.
@@ -36,25 +36,25 @@ struct World {
     /// The appended batches, from the one that contains the log start offset.
     stored: Vec<Stored>,
     /// The batches below the log start offset.
-    gone: Vec<Stored>,
+    deleted: Vec<Stored>,
     /// All batches written since the log was opened. Above the durable end, a crash may leave any of them,
     /// including a batch whose append failed, in place of a later one.
     written: Vec<Bytes>,
     /// The highest durable end that the log reported, lowered by truncations.
     durable: Offset,
     /// The checkpointed recovery point.
-    point: Offset,
+    recovery_point: Offset,
     /// The log start offset.
     start: Offset,
     /// The checkpointed log start offset, which is written before the start advances.
     log_start: Offset,
     /// The offset of an interrupted `reset_to`. The reopened log either starts there or is unchanged.
-    anew: Option<Offset>,
+    pending_reset: Option<Offset>,
     epoch: LeaderEpoch,
     /// Whether everything is made durable before the log is opened.
     settles: bool,
     /// Whether there was a power loss since the log was last opened.
-    torn: bool,
+    lost_power: bool,
 }
 
 /// The modification time of all files.
@@ -64,27 +64,27 @@ fn dir() -> PathBuf {
     PathBuf::from("t-0")
 }
 
-impl World {
-    fn new(config: LogConfig) -> World {
-        let mut world = World {
+impl Model {
+    fn new(config: LogConfig) -> Model {
+        let mut model = Model {
             disk: MemoryDisk::default(),
             config,
             log: None,
             stored: Vec::new(),
-            gone: Vec::new(),
+            deleted: Vec::new(),
             written: Vec::new(),
             durable: Offset::ZERO,
-            point: Offset::ZERO,
+            recovery_point: Offset::ZERO,
             start: Offset::ZERO,
             log_start: Offset::ZERO,
-            anew: None,
+            pending_reset: None,
             epoch: LeaderEpoch(0),
             settles: false,
-            torn: false,
+            lost_power: false,
         };
-        world.disk.set_now_ms(MODIFIED);
-        world.open(false);
-        world
+        model.disk.set_now_ms(MODIFIED);
+        model.open(false);
+        model
     }
 
     fn log(&mut self) -> &mut Log<MemoryDisk> {
@@ -95,32 +95,33 @@ impl World {
         self.stored.last().map_or(self.start, |stored| stored.header.next_offset())
     }
 
-    fn how(&self, clean: bool) -> Recovery {
-        let (recovery_point, log_start, killed) = (self.point, self.log_start, !clean && !self.torn);
+    fn recovery(&self, clean: bool) -> Recovery {
+        let (recovery_point, log_start, killed) =
+            (self.recovery_point, self.log_start, !clean && !self.lost_power);
         Recovery { clean, killed, recovery_point, log_start, ..Recovery::default() }
     }
 
     /// Opens the log and checks that its content is one of the allowed outcomes.
     fn open(&mut self, clean: bool) {
         let settled = self.settles && finish(self.disk.sync_all());
-        let how = Recovery { settled, ..self.how(clean) };
-        let open = Log::open(self.disk.clone(), dir(), self.config.clone(), how);
+        let recovery = Recovery { settled, ..self.recovery(clean) };
+        let open = Log::open(self.disk.clone(), dir(), self.config.clone(), recovery);
         let (log, found) = finish(open).expect("the log opens");
-        self.torn = false;
+        self.lost_power = false;
         assert_eq!(found.durable_end.0, found.end.0, "recovery syncs what it keeps");
-        if let Some(at) = self.anew.take()
+        if let Some(at) = self.pending_reset.take()
             && (found.start, found.end.0) == (at, at)
             // A reset is undetectable if the log was already empty at that offset, or lost all of its
             // unsynced records.
             && (self.start, self.durable) != (at, at)
         {
-            self.begins_anew(at);
+            self.apply_reset(at);
         }
         assert!(found.end.0 >= self.durable, "durable up to {}, found {found:?}", self.durable);
         if self.log_start < self.start {
             // A reset below the log start did not happen, so the old segments that were not yet deleted are
             // visible again.
-            self.comes_back(found.start);
+            self.restore_deleted(found.start);
         }
         assert_eq!(found.start, self.start);
         self.log = Some(log);
@@ -140,37 +141,37 @@ impl World {
         self.check_producers();
     }
 
-    fn begins_anew(&mut self, at: Offset) {
+    fn apply_reset(&mut self, at: Offset) {
         self.stored.clear();
-        self.gone.clear();
+        self.deleted.clear();
         self.written.clear();
         (self.start, self.log_start, self.durable) = (at, at, at);
     }
 
     /// A valid new log start offset, selected by `share`.
     fn durable_offset(&self, share: u8) -> Offset {
-        let room = self.durable.0 - self.start.0;
-        self.start.plus(i64::from(share) % (room + 1))
+        let span = self.durable.0 - self.start.0;
+        self.start.plus(i64::from(share) % (span + 1))
     }
 
     /// Checkpoints a new log start offset.
-    fn trims_to(&mut self, to: Offset) -> Offset {
+    fn checkpoint_log_start(&mut self, to: Offset) -> Offset {
         (self.start, self.log_start) = (to, to);
-        let gone = self.stored.partition_point(|stored| stored.header.next_offset() <= to);
-        self.gone.extend(self.stored.drain(..gone));
+        let deleted = self.stored.partition_point(|stored| stored.header.next_offset() <= to);
+        self.deleted.extend(self.stored.drain(..deleted));
         to
     }
 
-    fn comes_back(&mut self, start: Offset) {
-        let back = self.gone.partition_point(|stored| stored.header.next_offset() <= start);
-        self.stored.splice(..0, self.gone.drain(back..));
+    fn restore_deleted(&mut self, start: Offset) {
+        let back = self.deleted.partition_point(|stored| stored.header.next_offset() <= start);
+        self.stored.splice(..0, self.deleted.drain(back..));
         (self.start, self.log_start) = (start, start);
     }
 
     /// Lowers the checkpoints before a reset.
-    fn starts_over(&mut self, at: i16) -> Offset {
+    fn checkpoint_before_reset(&mut self, at: i16) -> Offset {
         let at = Offset((self.end().0 + i64::from(at)).max(0));
-        self.point = self.point.min(at);
+        self.recovery_point = self.recovery_point.min(at);
         self.log_start = self.log_start.min(at);
         at
     }
@@ -211,14 +212,14 @@ impl World {
 
     fn check_producers(&mut self) {
         let all: Vec<BatchHeader> =
-            self.gone.iter().chain(&self.stored).map(|stored| stored.header).collect();
+            self.deleted.iter().chain(&self.stored).map(|stored| stored.header).collect();
         let first = self.stored.first().map_or(self.end(), |first| first.header.base_offset);
-        let mut told = Producers::default();
-        all.iter().for_each(|header| told.apply(header, None));
+        let mut replayed = Producers::default();
+        all.iter().for_each(|header| replayed.apply(header, None));
         let found = self.log.as_ref().expect("open").producers();
-        for (id, told) in told.iter() {
-            let within = |kept: &&crate::producers::Kept| kept.last_offset >= first;
-            let expected: Vec<_> = told.batches().iter().filter(within).collect();
+        for (id, replayed) in replayed.iter() {
+            let within = |kept: &&crate::producers::BatchMetadata| kept.last_offset >= first;
+            let expected: Vec<_> = replayed.batches().iter().filter(within).collect();
             let found = found.get(id).map_or(&[][..], |found| found.batches());
             assert_eq!(found.iter().filter(within).collect::<Vec<_>>(), expected, "{id:?}");
         }
@@ -234,7 +235,7 @@ impl World {
                 );
             }
         }
-        if self.gone.is_empty() {
+        if self.deleted.is_empty() {
             // Ignore the length of the known sequence run, because a snapshot stores only the last batches.
             let list = |table: &Producers| {
                 let known = table.iter().map(|(id, known)| {
@@ -242,7 +243,7 @@ impl World {
                 });
                 known.collect::<Vec<_>>()
             };
-            assert_eq!(list(found), list(&told));
+            assert_eq!(list(found), list(&replayed));
         }
     }
 
@@ -297,7 +298,7 @@ impl World {
                 let batches = self.build(&batches);
                 self.append(batches).expect("room enough");
             }
-            Step::Sync { room } => {
+            Step::Sync { free_bytes: room } => {
                 let disk = self.disk.clone();
                 if let Some(ticket) = self.log().begin_sync() {
                     self.disk.set_space(room.map(u64::from));
@@ -336,9 +337,9 @@ impl World {
                 // fsync.
                 self.restart(Some(0));
             }
-            Step::Full { room, names } => {
+            Step::Full { free_bytes: room, names } => {
                 self.disk.set_space(Some(room.into()));
-                self.disk.set_names_left(names.map(u64::from));
+                self.disk.set_files_left(names.map(u64::from));
                 let batches = self.build(&[(1, 300, 3, 0), (3, 300, 2, -1), (1, 100, 5, 3)]);
                 match self.append(batches) {
                     Ok(()) => {}
@@ -346,9 +347,9 @@ impl World {
                     Err(other) => panic!("a full disk fences nothing: {other}"),
                 }
                 self.disk.set_space(None);
-                self.disk.set_names_left(None);
+                self.disk.set_files_left(None);
             }
-            Step::CrashInAppend { room, after, cut } => {
+            Step::CrashInAppend { free_bytes: room, after, power_loss: cut } => {
                 let batches = self.build(&[(2, 300, 7, 1), (1, 2000, 9, 2)]);
                 self.written.extend(batches.iter().map(|stored| stored.bytes.clone()));
                 let whole = |stored: Stored| AppendBatch::whole(stored.header, stored.bytes);
@@ -361,16 +362,16 @@ impl World {
                 self.restart(cut);
             }
             Step::Roll => finish(self.log().roll()).expect("rolls"),
-            Step::Checkpoint => self.point = self.log().recovery_point(),
-            Step::Truncate { back, room } => {
+            Step::Checkpoint => self.recovery_point = self.log().recovery_point(),
+            Step::Truncate { back, free_bytes: room } => {
                 let to = Offset((self.end().0 - i64::from(back)).max(self.start.0));
                 let first = self.stored.first().map_or(self.start, |first| first.header.base_offset);
-                let foretold = finish(self.log().end_if_cut(to));
-                self.point = self.point.min(foretold);
+                let predicted = finish(self.log().end_after_truncation(to));
+                self.recovery_point = self.recovery_point.min(predicted);
                 self.disk.set_space(room.map(u64::from));
                 let end = finish(self.log().truncate(to)).expect("truncates").0;
                 self.disk.set_space(None);
-                assert_eq!(end, foretold);
+                assert_eq!(end, predicted);
                 if to < self.end() {
                     self.written
                         .retain(|bytes| BatchHeader::parse(bytes).expect("a batch").next_offset() <= to);
@@ -387,21 +388,21 @@ impl World {
                 self.check_epochs();
                 self.check_producers();
             }
-            Step::Trim { share } => {
-                let to = self.trims_to(self.durable_offset(share));
-                finish(self.log().trim_to(to)).expect("trims");
+            Step::AdvanceStart { share } => {
+                let to = self.checkpoint_log_start(self.durable_offset(share));
+                finish(self.log().advance_start(to)).expect("trims");
                 assert_eq!(self.log().start(), to);
-                assert!(!self.log().has_garbage(), "a segment below the start");
+                assert!(!self.log().has_deletable_segments(), "a segment below the start");
                 self.check_epochs();
                 self.check_producers();
             }
             Step::MoveStart { share } => {
-                let to = self.trims_to(self.durable_offset(share));
+                let to = self.checkpoint_log_start(self.durable_offset(share));
                 self.log().move_start(to);
                 self.check_epochs();
             }
             Step::Remove { busy } => self.remove(busy),
-            Step::CrashInRemoval { after, cut } => {
+            Step::CrashInRemoval { after, power_loss: cut } => {
                 let start = self.start;
                 if let Some(removal) = self.log().begin_removal(start) {
                     self.disk.stop_after(Some(after.into()));
@@ -414,40 +415,40 @@ impl World {
                 let retention = Retention { bytes: bytes.map(u64::from), ms: ms.map(i64::from) };
                 self.retain(retention, Timestamp(now.into()), self.durable_offset(share));
             }
-            Step::CrashInTrim { share, after, cut } => {
-                let to = self.trims_to(self.durable_offset(share));
+            Step::CrashInAdvanceStart { share, after, power_loss: cut } => {
+                let to = self.checkpoint_log_start(self.durable_offset(share));
                 self.disk.stop_after(Some(after.into()));
-                drop(run(self.log().trim_to(to)));
+                drop(run(self.log().advance_start(to)));
                 self.disk.stop_after(None);
                 self.restart(cut);
             }
-            Step::StartOver { at, room } => {
-                let at = self.starts_over(at);
+            Step::Reset { at, free_bytes: room } => {
+                let at = self.checkpoint_before_reset(at);
                 self.disk.set_space(room.map(u64::from));
-                let begun = finish(self.log().start_over(at));
+                let begun = finish(self.log().reset_to(at));
                 self.disk.set_space(None);
                 if room == Some(0) {
                     assert_eq!(begun.map_err(|error| error.kind), Err(DiskErrorKind::NoSpace));
-                    finish(self.log().start_over(at)).expect("as if nothing had happened");
+                    finish(self.log().reset_to(at)).expect("as if nothing had happened");
                 } else {
                     begun.expect("starts over");
                 }
-                self.begins_anew(at);
+                self.apply_reset(at);
                 assert_eq!((self.log().start(), self.log().end().0, self.log().segments()), (at, at, 1));
                 assert_eq!(self.log().durable_end().0, at);
                 self.check_epochs();
             }
-            Step::CrashInStartOver { at, after, again, cut } => {
-                let at = self.starts_over(at);
-                self.anew = Some(at);
+            Step::CrashInReset { at, after, again, power_loss: cut } => {
+                let at = self.checkpoint_before_reset(at);
+                self.pending_reset = Some(at);
                 self.disk.stop_after(Some(after.into()));
-                drop(run(self.log().start_over(at)));
+                drop(run(self.log().reset_to(at)));
                 self.disk.stop_after(None);
                 if let Some(again) = again {
                     self.log = None;
                     self.disk.stop_after(Some(again.into()));
-                    let how = self.how(false);
-                    drop(run(Log::open(self.disk.clone(), dir(), self.config.clone(), how)));
+                    let recovery = self.recovery(false);
+                    drop(run(Log::open(self.disk.clone(), dir(), self.config.clone(), recovery)));
                     self.disk.stop_after(None);
                 }
                 self.restart(cut);
@@ -456,13 +457,14 @@ impl World {
             Step::PowerLoss { seed } => self.restart(Some(seed)),
             Step::CleanRestart => {
                 let log = self.log.take().expect("open");
-                self.point = finish(log.close()).expect("closes");
+                self.recovery_point = finish(log.close()).expect("closes");
                 self.durable = self.end();
                 self.written.clear();
                 self.disk.power_loss(0);
                 let read = self.disk.bytes_read();
                 let (log, found) =
-                    finish(Log::open(self.disk.clone(), dir(), self.config.clone(), self.how(true))).unwrap();
+                    finish(Log::open(self.disk.clone(), dir(), self.config.clone(), self.recovery(true)))
+                        .unwrap();
                 assert!(found.clean, "a clean log was not believed");
                 // A clean start reads only the epochs, two index entries and the end of one segment.
                 assert!(self.disk.bytes_read() - read < 12_000);
@@ -471,10 +473,10 @@ impl World {
                 self.check_epochs();
                 self.check_producers();
             }
-            Step::CrashInRecovery { after, cut } => {
+            Step::CrashInRecovery { after, power_loss: cut } => {
                 self.log = None;
                 self.disk.stop_after(Some(u64::from(after) % 60));
-                let open = Log::open(self.disk.clone(), dir(), self.config.clone(), self.how(false));
+                let open = Log::open(self.disk.clone(), dir(), self.config.clone(), self.recovery(false));
                 drop(run(open));
                 self.disk.stop_after(None);
                 self.restart(cut);
@@ -490,7 +492,7 @@ impl World {
 
     fn remove(&mut self, busy: bool) {
         let start = self.start;
-        let garbage = self.log().has_garbage();
+        let garbage = self.log().has_deletable_segments();
         let Some(removal) = self.log().begin_removal(start) else {
             return assert!(!garbage, "garbage that is not removed");
         };
@@ -499,7 +501,7 @@ impl World {
             let batches = self.build(&[(2, 300, 7, 1), (1, 2000, 9, 2)]);
             self.append(batches).expect("room enough");
             finish(self.log().roll()).expect("rolls");
-            self.step(Step::Sync { room: None });
+            self.step(Step::Sync { free_bytes: None });
         }
         let removed = finish(removal.run()).expect("removes");
         self.log().finish_removal(removed);
@@ -513,7 +515,7 @@ impl World {
         self.log = None;
         if let Some(seed) = power_loss {
             self.disk.power_loss(seed);
-            self.torn = true;
+            self.lost_power = true;
         }
         self.open(false);
         if power_loss.is_none() {
@@ -523,7 +525,7 @@ impl World {
         // Open again: nothing needs repair, and no removed data reappears.
         self.log = None;
         self.disk.power_loss(0);
-        self.torn = true;
+        self.lost_power = true;
         let end = self.end();
         self.open(false);
         assert_eq!(end, self.end(), "opened twice, found two logs");
@@ -571,15 +573,15 @@ proptest! {
 
     #[test]
     fn the_log_is_its_batches(config in configs(), settles in any::<bool>(), steps in steps()) {
-        let mut world = World::new(config);
-        world.settles = settles;
+        let mut model = Model::new(config);
+        model.settles = settles;
         for step in steps {
-            world.step(step);
+            model.step(step);
         }
-        world.restart(Some(0));
-        let end = world.end();
-        for from in world.start.0..=end.0 {
-            world.check_read(Offset(from), end, 1, true);
+        model.restart(Some(0));
+        let end = model.end();
+        for from in model.start.0..=end.0 {
+            model.check_read(Offset(from), end, 1, true);
         }
     }
 }
@@ -589,12 +591,12 @@ proptest! {
 #[test]
 fn a_log_that_has_lost_all_is_no_other_log() {
     let config = LogConfig { segment_bytes: 400, producers: true, ..LogConfig::default() };
-    let mut world = World::new(config);
+    let mut model = Model::new(config);
     let append = |batches| Step::Append { batches, epoch_up: false };
-    world.step(append(vec![(3, 377, 0, 0), (3, 0, 0, 0), (3, 220, 0, 0)]));
-    world.step(Step::Sync { room: None });
-    world.step(Step::CrashInTrim { share: 9, after: 0, cut: None });
-    assert_eq!((world.start, world.end()), (Offset(9), Offset(9)));
-    world.step(append(vec![(1, 0, 0, 0)]));
-    world.step(Step::CrashInStartOver { at: -1, after: 0, again: None, cut: Some(2) });
+    model.step(append(vec![(3, 377, 0, 0), (3, 0, 0, 0), (3, 220, 0, 0)]));
+    model.step(Step::Sync { free_bytes: None });
+    model.step(Step::CrashInAdvanceStart { share: 9, after: 0, power_loss: None });
+    assert_eq!((model.start, model.end()), (Offset(9), Offset(9)));
+    model.step(append(vec![(1, 0, 0, 0)]));
+    model.step(Step::CrashInReset { at: -1, after: 0, again: None, power_loss: Some(2) });
 }

@@ -1,12 +1,12 @@
 //! A naive retention model for the log's property test.
 
-use super::{MODIFIED, Stored, World};
+use super::{MODIFIED, Model, Stored};
 use crate::Retention;
 use crate::memory_disk::finish;
 use model::{Offset, Timestamp};
 use std::collections::VecDeque;
 
-impl World {
+impl Model {
     /// Applies retention in two passes, as Kafka does: first by size, then by time.
     pub(super) fn retain(&mut self, retention: Retention, now: Timestamp, committed: Offset) {
         let log = self.log.as_mut().expect("open");
@@ -16,7 +16,7 @@ impl World {
         let mut kept = VecDeque::new();
         for (base, end) in bases.iter().copied().zip(ends).filter(|(_, end)| *end > self.start) {
             let within = |stored: &&Stored| (base..end).contains(&stored.header.base_offset);
-            let batches = || self.gone.iter().chain(&self.stored).filter(within);
+            let batches = || self.deleted.iter().chain(&self.stored).filter(within);
             let latest =
                 batches().map(|stored| stored.header.max_timestamp.0).max().filter(|latest| *latest >= 0);
             kept.push_back((
@@ -42,15 +42,15 @@ impl World {
             expected = end;
             kept.pop_front();
         }
-        let to = match log.look(retention, now, committed) {
-            Some(look) => log.looked(finish(look.read()).expect("readable")),
+        let to = match log.plan_retention(retention, now, committed) {
+            Some(look) => log.finish_retention(finish(look.read()).expect("readable")),
             None => self.start,
         };
         assert_eq!(to, expected, "{retention:?} at {now}, committed {committed}, start {}", self.start);
         if to > log.active_base() {
             finish(log.roll()).expect("rolls");
         }
-        self.trims_to(to);
+        self.checkpoint_log_start(to);
         self.log().move_start(to);
         self.check_epochs();
         self.check_producers();

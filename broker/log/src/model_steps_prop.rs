@@ -12,34 +12,34 @@ pub(super) enum Step {
     },
     /// A sync with limited space for the epoch checkpoint.
     Sync {
-        room: Option<u16>,
+        free_bytes: Option<u16>,
     },
     SyncDuringAppend,
     FailedSync,
     /// An append with limits on free bytes and on new files.
     Full {
-        room: u16,
+        free_bytes: u16,
         names: Option<u8>,
     },
     /// A crash during an append with limited space.
     CrashInAppend {
-        room: u16,
+        free_bytes: u16,
         after: u8,
-        cut: Option<u64>,
+        power_loss: Option<u64>,
     },
     Roll,
     Checkpoint,
     Truncate {
         back: u16,
-        room: Option<u16>,
+        free_bytes: Option<u16>,
     },
-    Trim {
+    AdvanceStart {
         share: u8,
     },
-    CrashInTrim {
+    CrashInAdvanceStart {
         share: u8,
         after: u8,
-        cut: Option<u64>,
+        power_loss: Option<u64>,
     },
     /// Advances the log start offset without deleting files.
     MoveStart {
@@ -51,7 +51,7 @@ pub(super) enum Step {
     },
     CrashInRemoval {
         after: u8,
-        cut: Option<u64>,
+        power_loss: Option<u64>,
     },
     /// Applies retention below a high watermark that `share` selects.
     Retain {
@@ -60,15 +60,15 @@ pub(super) enum Step {
         now: i16,
         share: u8,
     },
-    StartOver {
+    Reset {
         at: i16,
-        room: Option<u16>,
+        free_bytes: Option<u16>,
     },
-    CrashInStartOver {
+    CrashInReset {
         at: i16,
         after: u8,
         again: Option<u8>,
-        cut: Option<u64>,
+        power_loss: Option<u64>,
     },
     Kill,
     PowerLoss {
@@ -77,7 +77,7 @@ pub(super) enum Step {
     CleanRestart,
     CrashInRecovery {
         after: u8,
-        cut: Option<u64>,
+        power_loss: Option<u64>,
     },
     Read {
         from: u16,
@@ -90,9 +90,9 @@ pub(super) enum Step {
 }
 
 pub(super) fn steps() -> impl Strategy<Value = Vec<Step>> {
-    let cut = || prop::option::of(0u64..1000);
+    let power_loss = || prop::option::of(0u64..1000);
     // Free bytes on a nearly full disk.
-    let room = || prop::option::weighted(0.3, prop_oneof![Just(0u16), 0u16..200]);
+    let free_bytes = || prop::option::weighted(0.3, prop_oneof![Just(0u16), 0u16..200]);
     // Record count, bytes per record, timestamp and producer.
     let batch = (1u8..4, 0u16..900, -1i16..500, -1i8..4);
     let append = || {
@@ -101,28 +101,28 @@ pub(super) fn steps() -> impl Strategy<Value = Vec<Step>> {
     };
     let step = prop_oneof![
         6 => append(),
-        3 => room().prop_map(|room| Step::Sync { room }),
+        3 => free_bytes().prop_map(|free_bytes| Step::Sync { free_bytes }),
         1 => Just(Step::SyncDuringAppend),
         1 => Just(Step::FailedSync),
-        1 => (any::<u16>(), prop::option::of(0u8..4)).prop_map(|(room, names)| Step::Full { room: room % 2000, names }),
-        1 => (0u16..3000, 0u8..12, cut()).prop_map(|(room, after, cut)| Step::CrashInAppend { room, after, cut }),
+        1 => (any::<u16>(), prop::option::of(0u8..4)).prop_map(|(free_bytes, names)| Step::Full { free_bytes: free_bytes % 2000, names }),
+        1 => (0u16..3000, 0u8..12, power_loss()).prop_map(|(free_bytes, after, power_loss)| Step::CrashInAppend { free_bytes, after, power_loss }),
         1 => Just(Step::Roll),
         2 => Just(Step::Checkpoint),
-        1 => (any::<u16>(), room()).prop_map(|(back, room)| Step::Truncate { back: back % 12, room }),
-        1 => any::<u8>().prop_map(|share| Step::Trim { share }),
-        1 => (any::<u8>(), 0u8..12, cut()).prop_map(|(share, after, cut)| Step::CrashInTrim { share, after, cut }),
+        1 => (any::<u16>(), free_bytes()).prop_map(|(back, free_bytes)| Step::Truncate { back: back % 12, free_bytes }),
+        1 => any::<u8>().prop_map(|share| Step::AdvanceStart { share }),
+        1 => (any::<u8>(), 0u8..12, power_loss()).prop_map(|(share, after, power_loss)| Step::CrashInAdvanceStart { share, after, power_loss }),
         1 => any::<u8>().prop_map(|share| Step::MoveStart { share }),
         1 => any::<bool>().prop_map(|busy| Step::Remove { busy }),
-        1 => (0u8..12, cut()).prop_map(|(after, cut)| Step::CrashInRemoval { after, cut }),
+        1 => (0u8..12, power_loss()).prop_map(|(after, power_loss)| Step::CrashInRemoval { after, power_loss }),
         3 => (prop::option::of(0u16..8000), prop::option::of(0u16..500), 0i16..1000, any::<u8>())
             .prop_map(|(bytes, ms, now, share)| Step::Retain { bytes, ms, now, share }),
-        1 => (-20i16..40, room()).prop_map(|(at, room)| Step::StartOver { at, room }),
-        1 => (-20i16..40, 0u8..30, prop::option::of(0u8..20), cut())
-            .prop_map(|(at, after, again, cut)| Step::CrashInStartOver { at, after, again, cut }),
+        1 => (-20i16..40, free_bytes()).prop_map(|(at, free_bytes)| Step::Reset { at, free_bytes }),
+        1 => (-20i16..40, 0u8..30, prop::option::of(0u8..20), power_loss())
+            .prop_map(|(at, after, again, power_loss)| Step::CrashInReset { at, after, again, power_loss }),
         1 => Just(Step::Kill),
         2 => any::<u64>().prop_map(|seed| Step::PowerLoss { seed: seed % 1000 }),
         1 => Just(Step::CleanRestart),
-        2 => (any::<u8>(), cut()).prop_map(|(after, cut)| Step::CrashInRecovery { after, cut }),
+        2 => (any::<u8>(), power_loss()).prop_map(|(after, power_loss)| Step::CrashInRecovery { after, power_loss }),
         2 => (any::<u16>(), 0u16..4000, any::<bool>())
             .prop_map(|(from, max_bytes, at_least_one)| Step::Read { from, max_bytes, at_least_one }),
         1 => (-1i16..520).prop_map(|timestamp| Step::Search { timestamp }),

@@ -15,11 +15,11 @@ pub(crate) const TRANSACTION_INDEX: &str = ".txnindex";
 /// A snapshot of the producer state below an offset.
 pub(crate) const PRODUCERS: &str = ".snapshot";
 /// A segment that recovery or the cleaner is writing. Kafka also deletes such files at startup.
-pub(crate) const UNFINISHED: &str = ".cleaned";
+pub(crate) const CLEANED: &str = ".cleaned";
 /// A checkpoint being written.
 pub(crate) const TEMPORARY: &str = ".tmp";
 /// The marker of a pending reset to an empty log at this offset. See `reset`.
-pub(crate) const START_OVER: &str = ".start-over";
+pub(crate) const RESET_MARKER: &str = ".start-over";
 /// A file that Kafka was about to delete.
 pub(crate) const DELETED: &str = ".deleted";
 /// A file of a compacted segment that is about to replace other segments.
@@ -48,7 +48,7 @@ pub(crate) enum FileName {
     /// The producer snapshot at this offset.
     Producers(Offset),
     /// The marker of a pending reset to this offset.
-    StartOver(Offset),
+    ResetMarker(Offset),
     /// An unreferenced file left by an interrupted operation.
     Leftover,
     /// Any other file.
@@ -58,7 +58,7 @@ pub(crate) enum FileName {
 impl FileName {
     /// Classifies a name.
     pub(crate) fn parse(name: &str) -> FileName {
-        if name.ends_with(UNFINISHED) || name.ends_with(TEMPORARY) || name.ends_with(DELETED) {
+        if name.ends_with(CLEANED) || name.ends_with(TEMPORARY) || name.ends_with(DELETED) {
             return FileName::Leftover;
         }
         let base = |suffix| name.strip_suffix(suffix).and_then(base_offset);
@@ -74,8 +74,8 @@ impl FileName {
         if let Some(end) = base(PRODUCERS) {
             return FileName::Producers(end);
         }
-        if let Some(base) = base(START_OVER) {
-            return FileName::StartOver(base);
+        if let Some(base) = base(RESET_MARKER) {
+            return FileName::ResetMarker(base);
         }
         FileName::Other
     }
@@ -108,7 +108,7 @@ pub(crate) fn snapshot_id(name: &str) -> Option<SnapshotId> {
 
 /// The reason why a partition's directory is renamed and taken out of use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Aside {
+pub enum RenameReason {
     /// Its topic or this replica was deleted. The directory will be removed.
     Deleted,
     /// It belongs to no known topic. The directory is kept for the operator.
@@ -123,7 +123,7 @@ pub fn is_deleted_dir(name: &str) -> bool {
 }
 
 /// The original name of a stray or quarantined partition directory. A long topic name may be shortened.
-pub fn kept_of(name: &str) -> Option<&str> {
+pub fn stray_dir_partition(name: &str) -> Option<&str> {
     let (partition, _) = name.strip_suffix(STRAY_DIR)?.rsplit_once('.')?;
     Some(partition)
 }
@@ -151,10 +151,10 @@ impl PartitionName {
     /// The directory's name after it is taken out of use: `topic-0.<32 hexadecimal digits>-delete`, or
     /// `-stray`. `unique` distinguishes directories of the same partition. A long topic name is shortened to
     /// fit the file name limit.
-    pub fn aside_dir(&self, unique: Uuid, why: Aside) -> PathBuf {
-        let suffix = match why {
-            Aside::Deleted => DELETED_DIR,
-            Aside::Stray | Aside::Damaged => STRAY_DIR,
+    pub fn renamed_dir(&self, unique: Uuid, reason: RenameReason) -> PathBuf {
+        let suffix = match reason {
+            RenameReason::Deleted => DELETED_DIR,
+            RenameReason::Stray | RenameReason::Damaged => STRAY_DIR,
         };
         let rest = format!("-{}.{:032x}{suffix}", self.index, u128::from_be_bytes(unique.0));
         // A topic's name is ASCII.

@@ -53,16 +53,17 @@ fn snapshots_have_kafkas_names() {
     {
         assert_eq!(FileName::parse(name), FileName::Other, "a log leaves {name} alone");
     }
-    assert_eq!(FileName::parse("00000000000000000042.start-over"), FileName::StartOver(Offset(42)));
+    assert_eq!(FileName::parse("00000000000000000042.start-over"), FileName::ResetMarker(Offset(42)));
 }
 
 #[test]
 fn a_directory_set_aside_has_kafkas_name_and_is_no_partitions() {
     let unique = Uuid([0xab; 16]);
     let name = PartitionName::new("topic", PartitionIndex(7));
-    let deleted = name.aside_dir(unique, Aside::Deleted);
+    let deleted = name.renamed_dir(unique, RenameReason::Deleted);
     assert_eq!(deleted.to_str(), Some("topic-7.abababababababababababababababab-delete"));
-    let stray = PartitionName::new("x".repeat(249), PartitionIndex(12_345)).aside_dir(unique, Aside::Stray);
+    let stray =
+        PartitionName::new("x".repeat(249), PartitionIndex(12_345)).renamed_dir(unique, RenameReason::Stray);
     let stray = stray.to_str().expect("ASCII");
     assert!(
         stray.len() == 255 && stray.ends_with("xx-12345.abababababababababababababababab-stray"),
@@ -71,7 +72,7 @@ fn a_directory_set_aside_has_kafkas_name_and_is_no_partitions() {
     for dir in [deleted.to_str().expect("ASCII"), stray] {
         assert_eq!(PartitionName::from_dir(dir), None);
     }
-    assert_eq!(kept_of("a.topic-7.abababababababababababababababab-stray"), Some("a.topic-7"));
-    assert_eq!(kept_of(deleted.to_str().expect("ASCII")), None);
+    assert_eq!(stray_dir_partition("a.topic-7.abababababababababababababababab-stray"), Some("a.topic-7"));
+    assert_eq!(stray_dir_partition(deleted.to_str().expect("ASCII")), None);
     assert!(is_deleted_dir(deleted.to_str().expect("ASCII")) && !is_deleted_dir(stray));
 }

@@ -32,23 +32,23 @@ impl IndexEntry for OffsetEntry {
 
 /// The starting point of a search for an offset within a segment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Start {
+pub(crate) enum SearchStart {
     /// Start at this batch.
     At(OffsetEntry),
     /// Search the index file, which has this many entries.
-    AskFile(u32),
+    InFile(u32),
     /// Start at the beginning of the segment.
     Beginning,
 }
 
 impl Index<OffsetEntry> {
     /// The starting point of a search for `offset`, according to the in-memory entries.
-    pub(crate) fn start_for(&self, offset: Offset) -> Start {
+    pub(crate) fn start_for(&self, offset: Offset) -> SearchStart {
         let within = self.tail().partition_point(|entry| entry.offset <= offset);
         match within.checked_sub(1) {
-            Some(index) => Start::At(self.tail()[index]),
-            None if self.persisted() > 0 => Start::AskFile(self.persisted()),
-            None => Start::Beginning,
+            Some(index) => SearchStart::At(self.tail()[index]),
+            None if self.persisted() > 0 => SearchStart::InFile(self.persisted()),
+            None => SearchStart::Beginning,
         }
     }
 }

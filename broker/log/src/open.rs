@@ -6,22 +6,18 @@
 //! otherwise                         -> recovery, from the recovery point on
 //! ```
 
-use crate::batch_scanner::Flaw;
+use crate::batch_scanner::InvalidBatch;
 use crate::cleaner::Compaction;
-use crate::corruption;
-use crate::epochs::{self, Epochs};
+use crate::epochs::{self, LeaderEpochCache};
 use crate::index::IndexEntry;
 use crate::names::{self, FileName, segment_file};
 use crate::offset_index::OffsetEntry;
-use crate::producers::files::{self, Account};
-use crate::recovery;
-use crate::reset;
-use crate::reset::Old;
-use crate::segment::{Active, Sealed};
-use crate::swap;
+use crate::producers::files::{self, ProducerState};
+use crate::reset::OldFiles;
+use crate::segment::{ActiveSegment, SealedSegment};
 use crate::sync::Durability;
 use crate::time_index::TimeEntry;
-use crate::{Log, LogConfig, Recovery};
+use crate::{Log, LogConfig, Recovery, corruption, recovery, reset, swap};
 use model::{DurableEnd, LogEnd, Offset};
 use runtime::{Disk, DiskError, DiskErrorKind, Entry, EntryKind};
 use std::collections::{BTreeMap, BTreeSet};
@@ -42,7 +38,7 @@ pub enum OpenError {
         /// The byte position in the file.
         position: u64,
         /// The defect.
-        flaw: Flaw,
+        flaw: InvalidBatch,
     },
     /// A segment is corrupt above the recovery point, although the previous process was only killed and lost
     /// no writes.
@@ -52,7 +48,7 @@ pub enum OpenError {
         /// The byte position in the file.
         position: u64,
         /// The defect.
-        flaw: Flaw,
+        flaw: InvalidBatch,
     },
     /// The log ends below the recovery point, or below data that a killed process wrote. Acknowledged records
     /// are lost.
@@ -105,7 +101,7 @@ pub struct Recovered {
 
 /// A segment as the directory lists it.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Listed {
+pub(crate) struct ListedSegment {
     pub(crate) base: Offset,
     pub(crate) size: u64,
     /// The sizes of its index files, if they exist.
@@ -113,14 +109,14 @@ pub(crate) struct Listed {
     pub(crate) time_index: Option<u64>,
 }
 
-impl Listed {
+impl ListedSegment {
     /// The segment without validation. `None` if an index is missing or has a partial entry.
-    pub(crate) fn believed(&self) -> Option<Sealed> {
+    pub(crate) fn as_sealed(&self) -> Option<SealedSegment> {
         let entries = |len: Option<u64>, entry_len: usize| {
             let (len, entry_len) = (len?, entry_len as u64);
             (len % entry_len == 0).then(|| (len / entry_len) as u32)
         };
-        Some(Sealed {
+        Some(SealedSegment {
             base: self.base,
             size: self.size,
             offset_entries: entries(self.offset_index, OffsetEntry::LEN)?,
@@ -136,7 +132,7 @@ impl<D: Disk> Log<D> {
         disk: D,
         dir: PathBuf,
         config: LogConfig,
-        how: Recovery,
+        recovery: Recovery,
     ) -> Result<(Log<D>, Recovered), OpenError> {
         let (entries, created) = match disk.list(&dir).await {
             Ok(entries) => (entries, false),
@@ -146,21 +142,28 @@ impl<D: Disk> Log<D> {
             }
             Err(error) => return Err(error.into()),
         };
-        if created || !(how.clean || how.settled) {
+        if created || !(recovery.clean || recovery.settled) {
             // Also if the directory existed: after a kill, its entry may be only in the page cache.
             disk.sync_dir(dir.parent().unwrap_or(Path::new(""))).await?;
         }
-        let Survey { mut segments, mut snapshots, transaction_indexes, marks, has_epochs, is_damaged } =
-            survey(&disk, &dir, entries).await?;
+        let DirListing {
+            mut segments,
+            mut snapshots,
+            transaction_indexes,
+            reset_markers,
+            has_epochs,
+            is_corrupt,
+        } = list_files(&disk, &dir, entries).await?;
         let dir: Arc<Path> = dir.into();
         // If an earlier start found corruption, never truncate, however the previous process stopped.
-        let how = if is_damaged { Recovery { clean: false, killed: true, ..how } } else { how };
-        for at in marks {
+        let recovery =
+            if is_corrupt { Recovery { clean: false, killed: true, ..recovery } } else { recovery };
+        for at in reset_markers {
             let bases: Vec<Offset> = segments.iter().map(|segment| segment.base).collect();
-            let old = Old { segments: &bases, snapshots: &snapshots };
+            let old = OldFiles { segments: &bases, snapshots: &snapshots };
             reset::finish(&disk, &dir, old, at).await?;
             snapshots.clear();
-            segments = vec![Listed { base: at, size: 0, offset_index: None, time_index: None }];
+            segments = vec![ListedSegment { base: at, size: 0, offset_index: None, time_index: None }];
         }
         if segments.is_empty() {
             for snapshot in snapshots {
@@ -169,42 +172,48 @@ impl<D: Disk> Log<D> {
             for base in transaction_indexes {
                 disk.remove_file(&segment_file(&dir, base, names::TRANSACTION_INDEX)).await?;
             }
-            if is_damaged {
-                corruption::forget(&disk, &dir).await?;
+            if is_corrupt {
+                corruption::remove_marker(&disk, &dir).await?;
             }
-            return fresh(disk, dir, config, how).await;
+            return open_without_segments(disk, dir, config, recovery).await;
         }
         // Opening a missing file takes longer than reading an existing one.
         let mut epochs = if has_epochs { epochs::load(&disk, &dir).await? } else { None };
         if segments.iter().all(|segment| segment.size == 0) {
             // An empty log has at most one epoch, at its base offset. A checkpoint with other entries
             // describes deleted records or the log before a reset (see `reset`), and must be replaced.
-            let others = |known: &Epochs| known.entries().iter().any(|epoch| epoch.start != segments[0].base);
+            let others = |known: &LeaderEpochCache| {
+                known.entries().iter().any(|epoch| epoch.start != segments[0].base)
+            };
             let others = epochs.as_ref().is_some_and(others);
-            epochs = (!others).then(Epochs::default);
+            epochs = (!others).then(LeaderEpochCache::default);
         } else {
             // Batches at or above the log start have epochs, so an empty checkpoint is corrupt.
-            let has_any = segments.iter().any(|segment| segment.size > 0 && segment.base >= how.log_start);
+            let has_any =
+                segments.iter().any(|segment| segment.size > 0 && segment.base >= recovery.log_start);
             epochs = epochs.filter(|known| !known.entries().is_empty() || !has_any);
         }
-        if how.clean
+        if recovery.clean
             && let Some(epochs) = epochs.clone()
-            && let Some(mut log) = believe(&disk, &dir, &config, &how, &segments, epochs).await?
+            && let Some(mut log) = open_clean(&disk, &dir, &config, &recovery, &segments, epochs).await?
         {
             log.load_producers(snapshots, &transaction_indexes).await?;
-            let found = log.found(true, 0, 0);
+            let found = log.open_result(true, 0, 0);
             return Ok((log, found));
         }
-        let (place, at) = (disk.clone(), dir.clone());
-        let recovered = recovery::recover(disk, dir, config, how, segments, epochs, &mut snapshots).await;
+        let (disk_handle, at) = (disk.clone(), dir.clone());
+        let recovered =
+            recovery::recover(disk, dir, config, recovery, segments, epochs, &mut snapshots).await;
         let failed = recovered.as_ref().err();
         if failed.is_some() {
-            discard_unfinished(&place, &at).await;
+            remove_temp_files(&disk_handle, &at).await;
         }
         match failed {
             Some(OpenError::Disk(_)) => {}
-            Some(error) if how.killed && !is_damaged => corruption::note(&place, &at, error).await?,
-            None if is_damaged => corruption::forget(&place, &at).await?,
+            Some(error) if recovery.killed && !is_corrupt => {
+                corruption::write_marker(&disk_handle, &at, error).await?
+            }
+            None if is_corrupt => corruption::remove_marker(&disk_handle, &at).await?,
             _ => {}
         }
         let (mut log, found) = recovered?;
@@ -212,7 +221,7 @@ impl<D: Disk> Log<D> {
         Ok((log, found))
     }
 
-    pub(crate) fn found(&self, clean: bool, truncated_bytes: u64, rewritten_bytes: u64) -> Recovered {
+    pub(crate) fn open_result(&self, clean: bool, truncated_bytes: u64, rewritten_bytes: u64) -> Recovered {
         self.assert_invariants();
         Recovered {
             start: self.start,
@@ -226,24 +235,24 @@ impl<D: Disk> Log<D> {
 }
 
 /// The files in a partition's directory.
-struct Survey {
+struct DirListing {
     /// The segments, in offset order.
-    segments: Vec<Listed>,
+    segments: Vec<ListedSegment>,
     /// The offsets of the producer snapshots.
     snapshots: BTreeSet<Offset>,
     /// Base offsets of the transaction index files.
     transaction_indexes: Vec<Offset>,
     /// The offset of a pending reset, which must be completed first. There is at most one.
-    marks: Vec<Offset>,
+    reset_markers: Vec<Offset>,
     /// Whether the leader epoch checkpoint exists.
     has_epochs: bool,
     /// Whether an earlier start left a corruption marker.
-    is_damaged: bool,
+    is_corrupt: bool,
 }
 
 /// Classifies the directory's entries, and removes files left by interrupted operations.
-async fn survey<D: Disk>(disk: &D, dir: &Path, mut entries: Vec<Entry>) -> Result<Survey, OpenError> {
-    let (mut marks, mut has_epochs, mut is_damaged) = (Vec::new(), false, false);
+async fn list_files<D: Disk>(disk: &D, dir: &Path, mut entries: Vec<Entry>) -> Result<DirListing, OpenError> {
+    let (mut reset_markers, mut has_epochs, mut is_corrupt) = (Vec::new(), false, false);
     let mut logs = BTreeMap::new();
     let (mut offset_indexes, mut time_indexes) = (BTreeMap::new(), BTreeMap::new());
     let (mut snapshots, mut transaction_indexes) = (BTreeSet::new(), Vec::new());
@@ -257,14 +266,14 @@ async fn survey<D: Disk>(disk: &D, dir: &Path, mut entries: Vec<Entry>) -> Resul
             FileName::OffsetIndex(base) => drop(offset_indexes.insert(base, len)),
             FileName::TimeIndex(base) => drop(time_indexes.insert(base, len)),
             FileName::Producers(end) => drop(snapshots.insert(end)),
-            FileName::StartOver(at) => marks.push(at),
+            FileName::ResetMarker(at) => reset_markers.push(at),
             FileName::Leftover => disk.remove_file(&dir.join(entry.name)).await?,
             FileName::Other => {
                 if entry.name.ends_with(names::TRANSACTION_INDEX) {
                     transaction_indexes.extend(names::first_offset(&entry.name));
                 }
                 has_epochs |= entry.name == epochs::FILE;
-                is_damaged |= entry.name == corruption::FILE;
+                is_corrupt |= entry.name == corruption::FILE;
             }
         }
     }
@@ -273,38 +282,45 @@ async fn survey<D: Disk>(disk: &D, dir: &Path, mut entries: Vec<Entry>) -> Resul
             disk.remove_file(&segment_file(dir, *base, suffix)).await?;
         }
     }
-    let listed = logs.into_iter().map(|(base, size)| Listed {
+    let listed = logs.into_iter().map(|(base, size)| ListedSegment {
         base,
         size,
         offset_index: offset_indexes.remove(&base),
         time_index: time_indexes.remove(&base),
     });
-    Ok(Survey { segments: listed.collect(), snapshots, transaction_indexes, marks, has_epochs, is_damaged })
+    Ok(DirListing {
+        segments: listed.collect(),
+        snapshots,
+        transaction_indexes,
+        reset_markers,
+        has_epochs,
+        is_corrupt,
+    })
 }
 
 /// Removes the temporary files of a failed recovery. On a full disk they could block the recovery of every
 /// log, and a corrupt log may stay on disk for a long time.
-async fn discard_unfinished<D: Disk>(disk: &D, dir: &Path) {
+async fn remove_temp_files<D: Disk>(disk: &D, dir: &Path) {
     let Ok(entries) = disk.list(dir).await else { return };
-    for entry in entries.iter().filter(|entry| entry.name.ends_with(names::UNFINISHED)) {
+    for entry in entries.iter().filter(|entry| entry.name.ends_with(names::CLEANED)) {
         // The next attempt removes any file that remains.
         let _ = disk.remove_file(&dir.join(&entry.name)).await;
     }
 }
 
 /// Opens a log that has no segments.
-async fn fresh<D: Disk>(
+async fn open_without_segments<D: Disk>(
     disk: D,
     dir: Arc<Path>,
     config: LogConfig,
-    how: Recovery,
+    recovery: Recovery,
 ) -> Result<(Log<D>, Recovered), OpenError> {
-    let base = how.log_start;
-    if base < how.recovery_point {
-        return Err(OpenError::Lost { end: base, reached: how.recovery_point });
+    let base = recovery.log_start;
+    if base < recovery.recovery_point {
+        return Err(OpenError::Lost { end: base, reached: recovery.recovery_point });
     }
     let log = empty(disk, dir, config, base).await?;
-    let found = log.found(true, 0, 0);
+    let found = log.open_result(true, 0, 0);
     Ok((log, found))
 }
 
@@ -316,7 +332,7 @@ async fn empty<D: Disk>(
     config: LogConfig,
     base: Offset,
 ) -> Result<Log<D>, DiskError> {
-    let active = Active::create(&disk, &dir, base).await?;
+    let active = ActiveSegment::create(&disk, &dir, base).await?;
     disk.sync_dir(&dir).await?;
     Ok(without_records(disk, dir, config, active))
 }
@@ -326,11 +342,11 @@ pub(crate) fn without_records<D: Disk>(
     disk: D,
     dir: Arc<Path>,
     config: LogConfig,
-    active: Active<D>,
+    active: ActiveSegment<D>,
 ) -> Log<D> {
     let start = active.base;
     let durability = Durability::new(DurableEnd(start));
-    let (epochs, sealed, account) = (Epochs::default(), Arc::default(), Account::default());
+    let (epochs, sealed, account) = (LeaderEpochCache::default(), Arc::default(), ProducerState::default());
     let (end, oldest, removing, compaction) = (LogEnd(start), None, false, Compaction::new(start));
     Log {
         disk,
@@ -345,28 +361,28 @@ pub(crate) fn without_records<D: Disk>(
         opened_end: start,
         removing,
         compaction,
-        account,
+        producer_state: account,
         durability,
     }
 }
 
 /// Opens a log after a clean shutdown, without recovery. Returns `None` if the files are inconsistent.
-async fn believe<D: Disk>(
+async fn open_clean<D: Disk>(
     disk: &D,
     dir: &Arc<Path>,
     config: &LogConfig,
-    how: &Recovery,
-    segments: &[Listed],
-    epochs: Epochs,
+    recovery: &Recovery,
+    segments: &[ListedSegment],
+    epochs: LeaderEpochCache,
 ) -> Result<Option<Log<D>>, OpenError> {
-    let sealed: Option<Vec<Sealed>> = segments.iter().map(Listed::believed).collect();
+    let sealed: Option<Vec<SealedSegment>> = segments.iter().map(ListedSegment::as_sealed).collect();
     let Some(mut sealed) = sealed else { return Ok(None) };
     let last = sealed.pop().expect("a segment at least");
-    let Some((active, end)) = Active::load(disk, dir, last, config).await? else { return Ok(None) };
-    if end < how.recovery_point || end < how.log_start {
+    let Some((active, end)) = ActiveSegment::load(disk, dir, last, config).await? else { return Ok(None) };
+    if end < recovery.recovery_point || end < recovery.log_start {
         return Ok(None);
     }
-    let start = how.log_start.max(segments[0].base);
+    let start = recovery.log_start.max(segments[0].base);
     let mut durability = Durability::new(DurableEnd(end));
     let within = epochs.within(start, end);
     if within != epochs {
@@ -386,8 +402,8 @@ async fn believe<D: Disk>(
         oldest: None,
         opened_end: end,
         removing: false,
-        compaction: Compaction::new(how.clean_to(start, end)),
-        account: Account::default(),
+        compaction: Compaction::new(recovery.clean_to(start, end)),
+        producer_state: ProducerState::default(),
         durability,
     }))
 }

@@ -18,8 +18,10 @@ mod marker;
 mod producer;
 
 pub(crate) use marker::Marker;
-pub use producer::{BATCHES_MAX, Kept, Producer, Refusal, Verdict};
+pub use producer::{Admission, BATCHES_MAX, BatchMetadata, Producer, ProducerStateError};
 
+#[doc(hidden)]
+pub use crate::deprecated::producers::*;
 use model::{Offset, ProducerId, Timestamp};
 use records::batch::BatchHeader;
 use std::collections::BTreeMap;
@@ -32,16 +34,16 @@ pub const PRODUCERS_MAX: usize = 100_000;
 /// The producers of one partition.
 #[derive(Clone, Debug, Default)]
 pub struct Producers {
-    known: BTreeMap<ProducerId, Known>,
+    known: BTreeMap<ProducerId, ProducerEntry>,
     /// The offset after the last batch that may have changed the table.
     changed: Offset,
 }
 
 #[derive(Clone, Debug)]
-struct Known {
+struct ProducerEntry {
     producer: Producer,
     /// Whether the producer appended or was loaded since the last [`Producers::expire`].
-    heard: bool,
+    recently_active: bool,
 }
 
 impl Producers {
@@ -75,15 +77,15 @@ impl Producers {
         if !header.has_producer_id() || (header.is_control() && marker.is_none()) {
             return;
         }
-        let unknown = || Known { producer: Producer::default(), heard: true };
+        let unknown = || ProducerEntry { producer: Producer::default(), recently_active: true };
         let known = self.known.entry(header.producer_id).or_insert_with(unknown);
-        known.heard = true;
+        known.recently_active = true;
         match marker {
             None => known.producer.append(header),
-            Some(marker) => known.producer.end(header.producer_epoch, marker),
+            Some(marker) => known.producer.end_transaction(header.producer_epoch, marker),
         }
         self.changed = header.next_offset();
-        self.make_room(PRODUCERS_MAX);
+        self.evict_if_over(PRODUCERS_MAX);
     }
 
     /// Expires producers without an open transaction whose last batch has a timestamp at least `after_ms` old
@@ -91,37 +93,41 @@ impl Producers {
     ///
     /// A producer that was active since the last call is kept, so that a clock jump or old timestamps cannot
     /// disable the deduplication of a current retry. (Kafka uses only the clock.)
-    pub(crate) fn forget(&mut self, now: Timestamp, after_ms: i64) -> usize {
+    pub(crate) fn expire(&mut self, now: Timestamp, after_ms: i64) -> usize {
         let before = self.known.len();
         self.known.retain(|_, known| {
-            let heard = std::mem::take(&mut known.heard);
-            heard || !known.producer.is_expired(now, after_ms)
+            let recently_active = std::mem::take(&mut known.recently_active);
+            recently_active || !known.producer.is_expired(now, after_ms)
         });
         before - self.known.len()
     }
 
     /// Whether no batch at or above `end` changed the table, so that it stays valid after a truncation to
     /// `end`.
-    pub(crate) fn is_of_log_to(&self, end: Offset) -> bool {
+    pub(crate) fn is_valid_at(&self, end: Offset) -> bool {
         self.changed <= end
     }
 
     /// Builds the table from a snapshot at offset `end`.
-    fn of(producers: BTreeMap<ProducerId, Producer>, end: Offset) -> Producers {
-        let known = producers.into_iter().map(|(id, producer)| (id, Known { producer, heard: true }));
+    fn from_snapshot(producers: BTreeMap<ProducerId, Producer>, end: Offset) -> Producers {
+        let known = producers
+            .into_iter()
+            .map(|(id, producer)| (id, ProducerEntry { producer, recently_active: true }));
         let mut table = Producers { known: known.collect(), changed: end };
-        table.make_room(PRODUCERS_MAX);
+        table.evict_if_over(PRODUCERS_MAX);
         table
     }
 
-    fn make_room(&mut self, max: usize) {
+    fn evict_if_over(&mut self, max: usize) {
         if self.known.len() <= max {
             return;
         }
         let mut oldest: Vec<_> = self
             .known
             .iter()
-            .map(|(id, Known { producer, .. })| (producer.transaction.is_some(), producer.last_offset(), *id))
+            .map(|(id, ProducerEntry { producer, .. })| {
+                (producer.transaction.is_some(), producer.last_offset(), *id)
+            })
             .collect();
         oldest.sort_unstable();
         for (_, _, id) in oldest.into_iter().take(max.div_ceil(10)) {
@@ -144,22 +150,22 @@ impl Draft<'_> {
 
     /// Validates a client's batch, whose offset is already assigned. Adds it to the draft if it is to be
     /// appended.
-    pub fn admit(&mut self, header: &BatchHeader) -> Result<Verdict, Refusal> {
+    pub fn admit(&mut self, header: &BatchHeader) -> Result<Admission, ProducerStateError> {
         if !header.has_producer_id() {
-            return Ok(Verdict::Append);
+            return Ok(Admission::Append);
         }
         let id = header.producer_id;
         let known = self.get(id);
-        let verdict = match known {
-            Some(producer) => producer.judge(header)?,
-            None => Producer::default().judge(header)?,
+        let admission = match known {
+            Some(producer) => producer.validate(header)?,
+            None => Producer::default().validate(header)?,
         };
-        if verdict == Verdict::Append {
+        if admission == Admission::Append {
             let mut producer = known.cloned().unwrap_or_default();
             producer.append(header);
             self.changed.insert(id, producer);
         }
-        Ok(verdict)
+        Ok(admission)
     }
 }
 

@@ -1,6 +1,6 @@
 //! Compares the producer table with a naive model that keeps every batch and validates by scanning them.
 
-use super::files::Account;
+use super::files::ProducerState;
 use super::*;
 use proptest::prelude::*;
 use records::batch::BatchBuilder;
@@ -38,7 +38,7 @@ fn sent() -> impl Strategy<Value = Sent> {
 
 /// The outcome for an accepted batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Judged {
+enum Outcome {
     New,
     Known(Offset),
     Written,
@@ -49,13 +49,13 @@ enum Judged {
 struct History(Vec<BatchHeader>);
 
 impl History {
-    fn of(&self, id: i64) -> Vec<BatchHeader> {
+    fn batches_of(&self, id: i64) -> Vec<BatchHeader> {
         self.0.iter().filter(|header| header.producer_id.0 == id).copied().collect()
     }
 
     /// The producer's batches in its latest epoch.
     fn current(&self, id: i64) -> Vec<BatchHeader> {
-        let all = self.of(id);
+        let all = self.batches_of(id);
         let Some(last) = all.last() else { return Vec::new() };
         let epoch = last.producer_epoch;
         let mut current: Vec<_> =
@@ -65,7 +65,7 @@ impl History {
     }
 
     /// The sequence numbers before the last five batches, back to the latest gap.
-    fn long_since(current: &[BatchHeader]) -> Vec<i32> {
+    fn older_sequences(current: &[BatchHeader]) -> Vec<i32> {
         let gap = |pair: &[BatchHeader]| {
             pair[0].last_sequence().wrapping_add(1) & i32::MAX != pair[1].base_sequence
         };
@@ -78,33 +78,35 @@ impl History {
         current[from..till].iter().flat_map(of).collect()
     }
 
-    fn judge(&self, header: &BatchHeader) -> Result<Judged, Refusal> {
+    fn validate(&self, header: &BatchHeader) -> Result<Outcome, ProducerStateError> {
         let current = self.current(header.producer_id.0);
-        let Some(last) = current.last() else { return Ok(Judged::New) };
+        let Some(last) = current.last() else { return Ok(Outcome::New) };
         let known = last.producer_epoch;
         for old in current.iter().rev().take(5).rev() {
             let sequences =
                 (old.base_sequence, old.record_count) == (header.base_sequence, header.record_count);
             if old.producer_epoch == header.producer_epoch && sequences {
-                return Ok(Judged::Known(old.base_offset));
+                return Ok(Outcome::Known(old.base_offset));
             }
         }
-        let written = Self::long_since(&current);
+        let written = Self::older_sequences(&current);
         let within = written.iter().position(|sequence| *sequence == header.base_sequence);
         let fits = within.is_some_and(|at| at + header.record_count as usize <= written.len());
         if header.producer_epoch == last.producer_epoch && fits {
-            return Ok(Judged::Written);
+            return Ok(Outcome::Written);
         }
         let (found, first) = (header.producer_epoch, header.base_sequence);
         let last = i64::from(last.base_sequence) + i64::from(last.record_count) - 1;
         let last = (last % (1 << 31)) as i32;
         match found.cmp(&known) {
-            std::cmp::Ordering::Less => Err(Refusal::StaleEpoch { found, known }),
-            std::cmp::Ordering::Greater if first != 0 => Err(Refusal::OutOfOrder { found: first, last: -1 }),
-            std::cmp::Ordering::Equal if i64::from(first) != (i64::from(last) + 1) % (1 << 31) => {
-                Err(Refusal::OutOfOrder { found: first, last })
+            std::cmp::Ordering::Less => Err(ProducerStateError::StaleEpoch { found, known }),
+            std::cmp::Ordering::Greater if first != 0 => {
+                Err(ProducerStateError::OutOfOrder { found: first, last: -1 })
             }
-            _ => Ok(Judged::New),
+            std::cmp::Ordering::Equal if i64::from(first) != (i64::from(last) + 1) % (1 << 31) => {
+                Err(ProducerStateError::OutOfOrder { found: first, last })
+            }
+            _ => Ok(Outcome::New),
         }
     }
 
@@ -135,39 +137,39 @@ proptest! {
     #[test]
     fn verdicts_are_those_of_the_whole_history(sends in prop::collection::vec(sent(), 1..120), writes in 1usize..7) {
         let mut history = History::default();
-        let mut account = Account::default();
+        let mut state = ProducerState::default();
         for write in sends.chunks(writes) {
             // Validate the batches as one write, and apply them afterwards.
             let mut appended = Vec::new();
-            let mut draft = account.table.draft();
+            let mut draft = state.table.draft();
             for sent in write {
                 let header = history.build(sent);
                 if sent.copied && appended.is_empty() {
                     continue;
                 }
-                let expected = history.judge(&header);
-                let found = draft.admit(&header).map(|verdict| match verdict {
-                    Verdict::Append => Judged::New,
-                    Verdict::Duplicate(kept) => Judged::Known(kept.first_offset()),
-                    Verdict::Written { .. } => Judged::Written,
+                let expected = history.validate(&header);
+                let found = draft.admit(&header).map(|admission| match admission {
+                    Admission::Append => Outcome::New,
+                    Admission::Duplicate(kept) => Outcome::Known(kept.first_offset()),
+                    Admission::Written { .. } => Outcome::Written,
                 });
                 prop_assert_eq!(found, expected, "{:?}", header);
-                if found == Ok(Judged::New) {
+                if found == Ok(Outcome::New) {
                     history.0.push(header);
                     appended.push(header);
                 }
             }
             drop(draft);
             for header in &appended {
-                account.apply(header, || unreachable!("no marker"));
+                state.apply(header, || unreachable!("no marker"));
             }
             // Also apply a batch that another leader accepted.
             if let Some(sent) = write.first().filter(|sent| sent.copied) {
                 let header = history.build(sent);
                 history.0.push(header);
-                account.apply(&header, || unreachable!("no marker"));
+                state.apply(&header, || unreachable!("no marker"));
             }
-            for (id, producer) in account.table.iter() {
+            for (id, producer) in state.table.iter() {
                 let current = history.current(id.0);
                 let last: Vec<_> = current.iter().rev().take(5).rev().map(|header| header.last_offset()).collect();
                 let kept: Vec<_> = producer.batches().iter().map(|kept| kept.last_offset).collect();

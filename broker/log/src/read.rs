@@ -4,12 +4,12 @@
 //! a snapshot of the segment list and validates each header. It returns whole batches in order, or an error.
 
 use crate::Log;
-use crate::batch_scanner::Flaw;
+use crate::batch_scanner::InvalidBatch;
 use crate::index::{self, IndexEntry};
 use crate::names::{self, segment_file};
-use crate::offset_index::{OffsetEntry, Start};
-use crate::segment::Sealed;
-use crate::swap::Renewed;
+use crate::offset_index::{OffsetEntry, SearchStart};
+use crate::segment::SealedSegment;
+use crate::swap::NewSegment;
 use bytes::Bytes;
 use model::Offset;
 use records::batch::{BatchError, BatchHeader};
@@ -24,7 +24,7 @@ const SEARCH_LEN: usize = 8 << 10;
 
 /// Largest request that is read together with the scan. A larger one is read afterwards, because the indexed
 /// batch usually precedes the requested data and may be equally large.
-const ALONG_MAX: usize = 64 << 10;
+const COMBINED_READ_MAX: usize = 64 << 10;
 
 /// Batches could not be read.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -42,7 +42,7 @@ pub enum ReadError {
         /// The byte position in the file.
         position: u64,
         /// The defect.
-        flaw: Flaw,
+        flaw: InvalidBatch,
     },
 }
 
@@ -71,17 +71,17 @@ impl fmt::Display for ReadError {
 impl std::error::Error for ReadError {}
 
 /// A snapshot of a log's segment list, for readers outside its task.
-pub(crate) struct View<D: Disk> {
+pub(crate) struct LogView<D: Disk> {
     pub(crate) disk: D,
     pub(crate) dir: Arc<Path>,
-    pub(crate) sealed: Arc<Vec<Sealed>>,
+    pub(crate) sealed: Arc<Vec<SealedSegment>>,
     pub(crate) active_base: Offset,
     pub(crate) active_size: u64,
     pub(crate) active_file: D::File,
     /// New segments whose files are still being renamed.
-    moving: Option<Arc<Vec<Renewed<D::File>>>>,
+    swapping: Option<Arc<Vec<NewSegment<D::File>>>>,
     /// A token that expires when a swap gives a segment's name to another file.
-    intact: Weak<()>,
+    names_token: Weak<()>,
 }
 
 impl<D: Disk> Log<D> {
@@ -101,25 +101,25 @@ impl<D: Disk> Log<D> {
         }
     }
 
-    pub(crate) fn view(&self) -> View<D> {
-        View {
+    pub(crate) fn view(&self) -> LogView<D> {
+        LogView {
             disk: self.disk.clone(),
             dir: self.dir.clone(),
             sealed: self.sealed.clone(),
             active_base: self.active.base,
             active_size: self.active.size,
             active_file: self.active.file.clone(),
-            moving: self.compaction.moving.clone(),
-            intact: Arc::downgrade(&self.compaction.intact),
+            swapping: self.compaction.swapping.clone(),
+            names_token: Arc::downgrade(&self.compaction.names_token),
         }
     }
 }
 
 /// A planned read. Holds no data.
 pub struct Slice<D: Disk> {
-    view: View<D>,
+    view: LogView<D>,
     /// The starting point if `from` is in the active segment.
-    start: Start,
+    start: SearchStart,
     from: Offset,
     below: Offset,
     max_bytes: usize,
@@ -128,7 +128,7 @@ pub struct Slice<D: Disk> {
 
 /// The part of a file that belongs to a segment.
 #[derive(Clone, Copy)]
-struct Range {
+struct SegmentBounds {
     /// The segment's base offset.
     base: Offset,
     /// The next segment's base offset. Batches from there on are ignored.
@@ -138,7 +138,7 @@ struct Range {
 }
 
 /// The result of reading one segment.
-enum Found {
+enum SegmentRead {
     /// The batches. Empty if the first is too large or beyond the upper bound.
     Batches(Bytes),
     /// All batches are below the requested offset, so the read continues in the next segment.
@@ -156,22 +156,27 @@ impl<D: Disk> Slice<D> {
                 return Ok(Bytes::new());
             }
             let file = self.view.open(segment.base).await?;
-            let start = Start::AskFile(segment.offset_entries);
-            let range = Range { base: segment.base, next_base, size: segment.size };
-            if let Found::Batches(bytes) = self.read_segment(&file, range, start).await? {
+            let start = SearchStart::InFile(segment.offset_entries);
+            let range = SegmentBounds { base: segment.base, next_base, size: segment.size };
+            if let SegmentRead::Batches(bytes) = self.read_segment(&file, range, start).await? {
                 return Ok(bytes);
             }
         }
-        let View { active_base, active_size, ref active_file, .. } = self.view;
-        let range = Range { base: active_base, next_base: Offset(i64::MAX), size: active_size };
+        let LogView { active_base, active_size, ref active_file, .. } = self.view;
+        let range = SegmentBounds { base: active_base, next_base: Offset(i64::MAX), size: active_size };
         match self.read_segment(active_file, range, self.start).await? {
-            Found::Batches(bytes) => Ok(bytes),
-            Found::Below => Ok(Bytes::new()),
+            SegmentRead::Batches(bytes) => Ok(bytes),
+            SegmentRead::Below => Ok(Bytes::new()),
         }
     }
 
-    async fn read_segment(&self, file: &D::File, range: Range, start: Start) -> Result<Found, ReadError> {
-        let Range { base, size, .. } = range;
+    async fn read_segment(
+        &self,
+        file: &D::File,
+        range: SegmentBounds,
+        start: SearchStart,
+    ) -> Result<SegmentRead, ReadError> {
+        let SegmentBounds { base, size, .. } = range;
         let start = self.view.find(base, start, self.from).await?;
         if let Some(entry) = start
             && u64::from(entry.position) < size
@@ -190,11 +195,15 @@ impl<D: Disk> Slice<D> {
 
     /// The size of the read that searches for the first batch.
     fn search_len(&self) -> usize {
-        if self.max_bytes <= ALONG_MAX { self.max_bytes + SEARCH_LEN } else { SEARCH_LEN }
+        if self.max_bytes <= COMBINED_READ_MAX { self.max_bytes + SEARCH_LEN } else { SEARCH_LEN }
     }
 
     /// Skips the batches below `from`, then takes as many as the bounds allow.
-    async fn read_from(&self, mut window: Window<'_, D::File>, range: Range) -> Result<Found, ReadError> {
+    async fn read_from(
+        &self,
+        mut window: Window<'_, D::File>,
+        range: SegmentBounds,
+    ) -> Result<SegmentRead, ReadError> {
         let corrupt = |window: &Window<'_, D::File>, flaw| ReadError::Corrupt {
             path: segment_file(&self.view.dir, range.base, names::LOG),
             position: window.position(),
@@ -203,7 +212,7 @@ impl<D: Disk> Slice<D> {
         let mut expected = range.base;
         let first = loop {
             if window.at_end() || expected >= range.next_base {
-                return Ok(Found::Below);
+                return Ok(SegmentRead::Below);
             }
             let header = match window.header() {
                 Ok(header) => header,
@@ -214,20 +223,20 @@ impl<D: Disk> Slice<D> {
                     if window.advance(all).await? {
                         continue;
                     }
-                    return Ok(Found::Batches(Bytes::new()));
+                    return Ok(SegmentRead::Batches(Bytes::new()));
                 }
-                Err(error) => return Err(corrupt(&window, Flaw::Batch(error))),
+                Err(error) => return Err(corrupt(&window, InvalidBatch::Batch(error))),
             };
             if header.base_offset < expected {
-                return Err(corrupt(&window, Flaw::Offset { found: header.base_offset, expected }));
+                return Err(corrupt(&window, InvalidBatch::Offset { found: header.base_offset, expected }));
             }
             if header.base_offset >= range.next_base {
-                return Ok(Found::Below);
+                return Ok(SegmentRead::Below);
             }
             // The segment's size counts only whole batches, so a partial batch is corruption.
             let (needed, have) = (header.total_len(), (window.size - window.position()) as usize);
             if needed > have {
-                return Err(corrupt(&window, Flaw::Batch(BatchError::Truncated { needed, have })));
+                return Err(corrupt(&window, InvalidBatch::Batch(BatchError::Truncated { needed, have })));
             }
             if header.last_offset() >= self.from {
                 break header;
@@ -237,14 +246,14 @@ impl<D: Disk> Slice<D> {
         };
         let wanted = first.total_len() <= self.max_bytes || self.at_least_one;
         if !wanted || first.next_offset() > self.below {
-            return Ok(Found::Batches(Bytes::new()));
+            return Ok(SegmentRead::Batches(Bytes::new()));
         }
         let left = (window.size - window.position()) as usize;
         let len = first.total_len().max(self.max_bytes).min(left);
         if window.rest().len() < len {
             window.advance(len).await?;
         }
-        Ok(Found::Batches(self.take(window.rest(), range.next_base)))
+        Ok(SegmentRead::Batches(self.take(window.rest(), range.next_base)))
     }
 
     /// The whole batches at the start of `bytes` that are within the bounds.
@@ -266,11 +275,11 @@ impl<D: Disk> Slice<D> {
     }
 }
 
-impl<D: Disk> View<D> {
+impl<D: Disk> LogView<D> {
     /// The sealed segments, starting with the one that may contain `from`, each with the next segment's base
     /// offset. A segment ends at that offset. Its file may still hold later batches that recovery moved, if a
     /// crash undid the truncation (see `rewrite`).
-    pub(crate) fn sealed_from(&self, from: Offset) -> impl Iterator<Item = (Sealed, Offset)> + '_ {
+    pub(crate) fn sealed_from(&self, from: Offset) -> impl Iterator<Item = (SealedSegment, Offset)> + '_ {
         let after = match from >= self.active_base {
             true => self.sealed.len(),
             false => self.sealed.partition_point(|segment| segment.base <= from).saturating_sub(1),
@@ -283,13 +292,13 @@ impl<D: Disk> View<D> {
     /// Returns `opened`, unless a swap has reused segment names since the view was created. A swap does not
     /// affect a file that is already open.
     fn unless_replaced<T>(&self, opened: Result<T, DiskError>) -> Result<T, ReadError> {
-        if self.intact.strong_count() == 0 { Err(ReadError::Replaced) } else { Ok(opened?) }
+        if self.names_token.strong_count() == 0 { Err(ReadError::Replaced) } else { Ok(opened?) }
     }
 
     /// Opens the file of a sealed segment.
     pub(crate) async fn open(&self, base: Offset) -> Result<D::File, ReadError> {
-        match self.moving(base) {
-            Some(moving) => Ok(moving.log.clone()),
+        match self.swapping(base) {
+            Some(swapping) => Ok(swapping.log.clone()),
             None => self.unless_replaced(self.open_by_name(base).await),
         }
     }
@@ -301,8 +310,8 @@ impl<D: Disk> View<D> {
 
     /// Opens an index of a segment; `None` when it is missing.
     pub(crate) async fn index<E: IndexEntry>(&self, base: Offset) -> Result<Option<D::File>, ReadError> {
-        match self.moving(base) {
-            Some(moving) => Ok(Some(moving.index::<E>().clone())),
+        match self.swapping(base) {
+            Some(swapping) => Ok(Some(swapping.index::<E>().clone())),
             None => self.unless_replaced(index::open::<D, E>(&self.disk, &self.dir, base).await),
         }
     }
@@ -319,21 +328,24 @@ impl<D: Disk> View<D> {
         }
     }
 
-    fn moving(&self, base: Offset) -> Option<&Renewed<D::File>> {
-        self.moving.iter().flat_map(|moving| moving.iter()).find(|moving| moving.segment.base == base)
+    fn swapping(&self, base: Offset) -> Option<&NewSegment<D::File>> {
+        self.swapping
+            .iter()
+            .flat_map(|swapping| swapping.iter())
+            .find(|swapping| swapping.segment.base == base)
     }
 
     /// The index entry from which to scan for an offset. `None` means the start of the segment.
     pub(crate) async fn find(
         &self,
         base: Offset,
-        start: Start,
+        start: SearchStart,
         offset: Offset,
     ) -> Result<Option<OffsetEntry>, ReadError> {
         match start {
-            Start::At(entry) => Ok(Some(entry)),
-            Start::Beginning => Ok(None),
-            Start::AskFile(entries) => {
+            SearchStart::At(entry) => Ok(Some(entry)),
+            SearchStart::Beginning => Ok(None),
+            SearchStart::InFile(entries) => {
                 let below = |entry: &OffsetEntry| entry.offset <= offset;
                 let file = if entries > 0 { self.index::<OffsetEntry>(base).await? } else { None };
                 Ok(index::partition_of(file, base, entries, below).await?.1)
@@ -351,18 +363,18 @@ struct Window<'a, F> {
     start: u64,
     bytes: Bytes,
     /// The cursor, relative to `bytes`. It may be past their end.
-    at: usize,
+    cursor: usize,
 }
 
 impl<'a, F: File> Window<'a, F> {
     async fn open(file: &'a F, start: u64, size: u64, len: usize) -> Result<Window<'a, F>, DiskError> {
-        let mut window = Window { file, size, start, bytes: Bytes::new(), at: 0 };
+        let mut window = Window { file, size, start, bytes: Bytes::new(), cursor: 0 };
         window.advance(len).await?;
         Ok(window)
     }
 
     fn position(&self) -> u64 {
-        self.start + self.at as u64
+        self.start + self.cursor as u64
     }
 
     fn at_end(&self) -> bool {
@@ -370,25 +382,25 @@ impl<'a, F: File> Window<'a, F> {
     }
 
     fn rest(&self) -> Bytes {
-        self.bytes.slice(self.at.min(self.bytes.len())..)
+        self.bytes.slice(self.cursor.min(self.bytes.len())..)
     }
 
     fn header(&self) -> Result<BatchHeader, BatchError> {
-        BatchHeader::parse(self.bytes.get(self.at..).unwrap_or_default())
+        BatchHeader::parse(self.bytes.get(self.cursor..).unwrap_or_default())
     }
 
     /// Moves the cursor past a batch.
     fn skip(&mut self, len: usize) {
-        self.at += len;
+        self.cursor += len;
     }
 
     /// Reads up to `len` bytes from the cursor. Returns false if that yields no new bytes.
     async fn advance(&mut self, len: usize) -> Result<bool, DiskError> {
         let had = self.rest().len();
         self.start = self.position();
-        self.at = 0;
-        let room = self.size.saturating_sub(self.start);
-        self.bytes = self.file.read_at(self.start, room.min(len as u64) as usize).await?;
+        self.cursor = 0;
+        let remaining = self.size.saturating_sub(self.start);
+        self.bytes = self.file.read_at(self.start, remaining.min(len as u64) as usize).await?;
         Ok(self.bytes.len() > had)
     }
 }

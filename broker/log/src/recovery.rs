@@ -17,24 +17,22 @@
 //! everything was made durable at startup ([`Recovery::settled`]), recovery neither writes nor fsyncs them.
 
 use crate::append::GAP_MIN;
-use crate::batch_scanner::{Flaw, Order, Step, Walk};
-use crate::checkpoint::past_retrying;
+use crate::batch_scanner::{BatchScanner, InvalidBatch, OrderValidator, ScanStep};
+use crate::checkpoint::non_retriable;
 use crate::cleaner::Compaction;
-use crate::corruption;
-use crate::epochs::{self, Epochs};
+use crate::epochs::{self, LeaderEpochCache};
 use crate::index::{encode_all, last_on_file};
 use crate::names::{self, segment_file};
 use crate::offset_index::OffsetEntry;
-use crate::open::{Listed, without_records};
-use crate::producers::files::Account;
-use crate::reset;
-use crate::reset::Old;
-use crate::rewrite::{self, Kept};
-use crate::segment::{Active, Indexes, Sealed, remove_files, remove_segment};
-use crate::staged_files::Round;
+use crate::open::{ListedSegment, without_records};
+use crate::producers::files::ProducerState;
+use crate::reset::OldFiles;
+use crate::rewrite::{self, RecoveredSegment};
+use crate::segment::{ActiveSegment, Indexes, SealedSegment, remove_files, remove_segment};
+use crate::staged_files::StagedFiles;
 use crate::sync::Durability;
 use crate::time_index::TimeEntry;
-use crate::{Log, LogConfig, OpenError, Recovered, Recovery};
+use crate::{Log, LogConfig, OpenError, Recovered, Recovery, corruption, reset};
 use model::{DurableEnd, LogEnd, Offset};
 use runtime::{Disk, DiskError, File, OpenMode};
 use std::collections::BTreeSet;
@@ -42,7 +40,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 /// The result of validating one segment.
-pub(crate) struct Checked {
+pub(crate) struct ValidatedSegment {
     /// The segment's base offset.
     pub(crate) base: Offset,
     /// The file's size in bytes.
@@ -58,7 +56,7 @@ pub(crate) struct Checked {
     /// The offset after the last valid batch.
     pub(crate) end: Offset,
     /// The defect that stopped the validation before the end of the file.
-    flaw: Option<Flaw>,
+    defect: Option<InvalidBatch>,
     /// Indexes of the trusted batches.
     pub(crate) indexes: Indexes,
 }
@@ -68,32 +66,32 @@ pub(crate) async fn recover<D: Disk>(
     disk: D,
     dir: Arc<Path>,
     config: LogConfig,
-    how: Recovery,
-    segments: Vec<Listed>,
-    epochs: Option<Epochs>,
+    recovery: Recovery,
+    segments: Vec<ListedSegment>,
+    epochs: Option<LeaderEpochCache>,
     snapshots: &mut BTreeSet<Offset>,
 ) -> Result<(Log<D>, Recovered), OpenError> {
-    let point = how.recovery_point;
+    let recovery_point = recovery.recovery_point;
     // A killed recovery may have left a directory entry only in the page cache. Make it durable before
     // truncating batches that were moved to that segment.
-    if !how.settled {
+    if !recovery.settled {
         disk.sync_dir(&dir).await?;
     }
     // Without a usable epoch checkpoint, read all batch headers to rebuild it.
     let first = match epochs {
-        Some(_) => segments.partition_point(|segment| segment.base <= point).saturating_sub(1),
+        Some(_) => segments.partition_point(|segment| segment.base <= recovery_point).saturating_sub(1),
         None => 0,
     };
     let mut repair = Repair::new(&disk, &dir, &config);
     let mut sealed = Vec::new();
     for (segment, next) in segments[..first].iter().zip(&segments[1..]) {
-        let again = match segment.believed() {
-            Some(sealed) => cut_again(&disk, &dir, sealed, next.base).await?,
+        let again = match segment.as_sealed() {
+            Some(sealed) => truncate_moved_batches(&disk, &dir, sealed, next.base).await?,
             None => None,
         };
         sealed.push(match again {
             Some(sealed) => sealed,
-            None => index_again(&disk, &dir, &config, segment, next.base, &mut repair.round).await?,
+            None => rebuild_indexes(&disk, &dir, &config, segment, next.base, &mut repair.staged).await?,
         });
     }
     let stored = epochs.clone();
@@ -102,70 +100,74 @@ pub(crate) async fn recover<D: Disk>(
     epochs.truncate_from_end(segments[first].base);
     if first == 0 {
         // Any earlier epoch belongs to the log before a reset. See `reset`.
-        epochs = Epochs::default();
+        epochs = LeaderEpochCache::default();
     }
 
     let mut end = segments[first].base;
     let mut dropped = segments.len();
     for (index, segment) in segments.iter().enumerate().skip(first) {
         // Apache Kafka's cleaner leaves gaps between segments.
-        if index > first && is_hole(end, segment.base) && segment.base > point.max(how.clean_to) {
-            if how.killed {
+        if index > first
+            && is_unexpected_gap(end, segment.base)
+            && segment.base > recovery_point.max(recovery.clean_to)
+        {
+            if recovery.killed {
                 return Err(OpenError::Lost { end, reached: segment.base });
             }
             dropped = index;
             break;
         }
         let next = segments.get(index + 1).map(|next| next.base);
-        let checked = check(&disk, &dir, &config, segment, point, next, &mut epochs).await?;
-        end = checked.end;
+        let validated =
+            validate_segment(&disk, &dir, &config, segment, recovery_point, next, &mut epochs).await?;
+        end = validated.end;
         // No record is missing if the next segment starts where the valid batches end.
-        if let Some(flaw) = checked.flaw
+        if let Some(defect) = validated.defect
             && next.is_none_or(|next| end < next)
         {
-            let (path, position) = (segment_file(&dir, segment.base, names::LOG), checked.valid);
-            if end < point {
-                return Err(OpenError::Damaged { path, position, flaw });
+            let (path, position) = (segment_file(&dir, segment.base, names::LOG), validated.valid);
+            if end < recovery_point {
+                return Err(OpenError::Damaged { path, position, flaw: defect });
             }
-            if how.killed
-                && (next.is_some() || !corruption::is_cut_short(&disk, &path, position, flaw).await?)
+            if recovery.killed
+                && (next.is_some() || !corruption::is_partial_write(&disk, &path, position, defect).await?)
             {
-                return Err(OpenError::Changed { path, position, flaw });
+                return Err(OpenError::Changed { path, position, flaw: defect });
             }
         }
-        repair.settle(checked).await?;
+        repair.repair_segment(validated).await?;
     }
-    if end < point {
-        return Err(OpenError::Lost { end, reached: point });
+    if end < recovery_point {
+        return Err(OpenError::Lost { end, reached: recovery_point });
     }
-    let Repair { mut round, mut truncated, rewritten, mut kept, .. } = repair;
-    round.finish().await?;
+    let Repair { mut staged, mut truncated, rewritten, mut kept, .. } = repair;
+    staged.finish().await?;
     for segment in segments[dropped..].iter().rev() {
         remove_segment(&disk, &dir, segment.base).await?;
         truncated += segment.size;
     }
 
-    if how.log_start > end {
+    if recovery.log_start > end {
         let bases: Vec<Offset> = sealed.iter().map(|s| s.base).chain(kept.iter().map(|k| k.base)).collect();
         // All stored records are below the log start offset, so they have been deleted.
-        let old = Old { segments: &bases, snapshots };
-        let active = reset::replace(&disk, &dir, old, how.log_start).await.map_err(DiskError::from)?;
+        let old = OldFiles { segments: &bases, snapshots };
+        let active = reset::replace(&disk, &dir, old, recovery.log_start).await.map_err(DiskError::from)?;
         snapshots.clear();
         let log = without_records(disk, dir, config, active);
-        let found = log.found(false, truncated, rewritten);
+        let found = log.open_result(false, truncated, rewritten);
         return Ok((log, found));
     }
     let last = kept.pop().expect("a segment at least");
-    let believed = segments[..first].iter().filter_map(Listed::believed);
-    let at_rest = how.settled
+    let unvalidated = segments[..first].iter().filter_map(ListedSegment::as_sealed);
+    let is_unchanged = recovery.settled
         && (truncated, rewritten, dropped) == (0, 0, segments.len())
         && kept.is_empty()
-        && sealed.iter().copied().eq(believed);
-    for Kept { base, size, indexes, .. } in kept {
-        sealed.push(store_indexes(&disk, &dir, base, size, indexes, &mut round).await?);
+        && sealed.iter().copied().eq(unvalidated);
+    for RecoveredSegment { base, size, indexes, .. } in kept {
+        sealed.push(store_indexes(&disk, &dir, base, size, indexes, &mut staged).await?);
     }
-    round.finish().await?;
-    let start = how.log_start.max(segments[0].base);
+    staged.finish().await?;
+    let start = recovery.log_start.max(segments[0].base);
     epochs.truncate_from_start(start);
     let mut durability = Durability::new(DurableEnd(end));
     if stored.as_ref().is_some_and(|stored| stored.within(start, end) == epochs) {
@@ -180,15 +182,16 @@ pub(crate) async fn recover<D: Disk>(
     let file = disk.open(&segment_file(&dir, last.base, names::LOG), OpenMode::Write).await?;
     // The active segment's indexes are in memory. Stale index files with its name are removed before they
     // could be trusted. See `roll_at`.
-    if !at_rest {
+    if !is_unchanged {
         // Truncated bytes and removed segments must not reappear, and directory entries may be only in the
         // page cache.
-        file.sync().await.map_err(past_retrying)?;
+        file.sync().await.map_err(non_retriable)?;
         remove_files(&disk, &dir, last.base, &[names::OFFSET_INDEX, names::TIME_INDEX]).await?;
         disk.sync_dir(&dir).await?;
     }
-    let Kept { base, size, indexes, found: worn } = last;
-    let active = Active { base, size, torn: false, cut: false, worn, file, indexes };
+    let RecoveredSegment { base, size, indexes, is_original_file: worn } = last;
+    let active =
+        ActiveSegment { base, size, torn: false, truncated: false, sync_unreliable: worn, file, indexes };
     let log = Log {
         disk,
         dir,
@@ -201,17 +204,17 @@ pub(crate) async fn recover<D: Disk>(
         oldest: None,
         opened_end: end,
         removing: false,
-        compaction: Compaction::new(how.clean_to(start, end)),
-        account: Account::default(),
+        compaction: Compaction::new(recovery.clean_to(start, end)),
+        producer_state: ProducerState::default(),
         durability,
     };
-    let found = log.found(false, truncated, rewritten);
+    let found = log.open_result(false, truncated, rewritten);
     Ok((log, found))
 }
 
 /// Whether records are missing between the end of a segment and the base of the next. A new segment starts at
 /// the log end, unless the gap is too wide for an index. See `Log::append`.
-fn is_hole(end: Offset, next_base: Offset) -> bool {
+fn is_unexpected_gap(end: Offset, next_base: Offset) -> bool {
     next_base != end && next_base.0 - end.0 < GAP_MIN
 }
 
@@ -221,8 +224,8 @@ struct Repair<'a, D: Disk> {
     dir: &'a Path,
     config: &'a LogConfig,
     /// Copies that replace their originals. A crash may safely leave either version.
-    round: Round<'a, D>,
-    kept: Vec<Kept>,
+    staged: StagedFiles<'a, D>,
+    kept: Vec<RecoveredSegment>,
     truncated: u64,
     rewritten: u64,
 }
@@ -233,7 +236,7 @@ impl<'a, D: Disk> Repair<'a, D> {
             disk,
             dir,
             config,
-            round: Round::new(disk, dir),
+            staged: StagedFiles::new(disk, dir),
             kept: Vec::new(),
             truncated: 0,
             rewritten: 0,
@@ -241,34 +244,34 @@ impl<'a, D: Disk> Repair<'a, D> {
     }
 
     /// Keeps the valid part of a segment and makes it durable.
-    async fn settle(&mut self, checked: Checked) -> Result<(), OpenError> {
-        self.truncated += checked.size - checked.valid;
-        let suffix = checked.suffix_base;
+    async fn repair_segment(&mut self, validated: ValidatedSegment) -> Result<(), OpenError> {
+        self.truncated += validated.size - validated.valid;
+        let suffix = validated.suffix_base;
         if let Some(suffix_base) = suffix {
-            let round = &mut self.round;
-            let new =
-                rewrite::copy_suffix(self.disk, self.dir, self.config, &checked, suffix_base, round).await?;
+            let staged = &mut self.staged;
+            let new = rewrite::copy_suffix(self.disk, self.dir, self.config, &validated, suffix_base, staged)
+                .await?;
             self.rewritten += new.size;
-            if checked.trusted > 0 {
-                rewrite::trim(self.disk, self.dir, &checked).await?;
-                self.kept.push(Kept {
-                    base: checked.base,
-                    size: checked.trusted,
-                    indexes: checked.indexes,
-                    found: true,
+            if validated.trusted > 0 {
+                rewrite::truncate_to_trusted(self.disk, self.dir, &validated).await?;
+                self.kept.push(RecoveredSegment {
+                    base: validated.base,
+                    size: validated.trusted,
+                    indexes: validated.indexes,
+                    is_original_file: true,
                 });
             }
             self.kept.push(new);
             return Ok(());
         }
-        if checked.size > checked.trusted {
-            rewrite::trim(self.disk, self.dir, &checked).await?;
+        if validated.size > validated.trusted {
+            rewrite::truncate_to_trusted(self.disk, self.dir, &validated).await?;
         }
-        self.kept.push(Kept {
-            base: checked.base,
-            size: checked.trusted,
-            indexes: checked.indexes,
-            found: true,
+        self.kept.push(RecoveredSegment {
+            base: validated.base,
+            size: validated.trusted,
+            indexes: validated.indexes,
+            is_original_file: true,
         });
         Ok(())
     }
@@ -276,58 +279,58 @@ impl<'a, D: Disk> Repair<'a, D> {
 
 /// Validates a segment: only the headers below the recovery point, and whole batches from there on. Adds the
 /// epochs that it finds to `epochs`.
-async fn check<D: Disk>(
+async fn validate_segment<D: Disk>(
     disk: &D,
     dir: &Path,
     config: &LogConfig,
-    segment: &Listed,
-    point: Offset,
+    segment: &ListedSegment,
+    recovery_point: Offset,
     next_base: Option<Offset>,
-    epochs: &mut Epochs,
-) -> Result<Checked, OpenError> {
+    epochs: &mut LeaderEpochCache,
+) -> Result<ValidatedSegment, OpenError> {
     let file = disk.open(&segment_file(dir, segment.base, names::LOG), OpenMode::Read).await?;
-    let mut walk = Walk::new(file, 0, segment.size);
-    let mut order = Order::new(segment.base);
-    let mut checked = Checked {
+    let mut scanner = BatchScanner::new(file, 0, segment.size);
+    let mut order = OrderValidator::new(segment.base);
+    let mut validated = ValidatedSegment {
         base: segment.base,
         size: segment.size,
         valid: 0,
         trusted: 0,
         suffix_base: None,
         end: segment.base,
-        flaw: None,
+        defect: None,
         indexes: Indexes::new(segment.base),
     };
     loop {
-        let at = match walk.next().await? {
-            Step::Batch(at) => at,
-            Step::End => return Ok(checked),
-            Step::Flaw(flaw) => {
-                checked.flaw = Some(flaw);
-                return Ok(checked);
+        let at = match scanner.next().await? {
+            ScanStep::Batch(at) => at,
+            ScanStep::End => return Ok(validated),
+            ScanStep::InvalidBatch(defect) => {
+                validated.defect = Some(defect);
+                return Ok(validated);
             }
         };
         // These batches belong to the next segment. A crash undid their truncation or interrupted a rewrite.
         if next_base.is_some_and(|next| at.header.base_offset >= next) {
-            return Ok(checked);
+            return Ok(validated);
         }
-        let trusted = at.header.next_offset() <= point;
-        if let Err(flaw) = order.admit(&at.header, at.position) {
-            checked.flaw = Some(flaw);
-            return Ok(checked);
+        let trusted = at.header.next_offset() <= recovery_point;
+        if let Err(defect) = order.admit(&at.header, at.position) {
+            validated.defect = Some(defect);
+            return Ok(validated);
         }
-        if !trusted && let Err(error) = walk.checked(&at).await? {
-            checked.flaw = Some(Flaw::Batch(error));
-            return Ok(checked);
+        if !trusted && let Err(error) = scanner.read_verified(&at).await? {
+            validated.defect = Some(InvalidBatch::Batch(error));
+            return Ok(validated);
         }
-        checked.valid = walk.position();
+        validated.valid = scanner.position();
         if trusted {
-            checked.trusted = checked.valid;
-            checked.indexes.note(&at.header, at.position, config);
+            validated.trusted = validated.valid;
+            validated.indexes.add_batch(&at.header, at.position, config);
         } else {
-            checked.suffix_base.get_or_insert(checked.end);
+            validated.suffix_base.get_or_insert(validated.end);
         }
-        checked.end = at.header.next_offset();
+        validated.end = at.header.next_offset();
         let epoch = at.header.leader_epoch;
         if epoch.0 >= 0 && epochs.latest().is_none_or(|latest| epoch > latest) {
             epochs.assign(epoch, at.header.base_offset);
@@ -338,13 +341,13 @@ async fn check<D: Disk>(
 /// Truncates a segment that extends beyond the next segment's base offset. An earlier recovery moved those
 /// batches, and the fsync of its truncation may have been ineffective after a failed fsync of that file (see
 /// `rewrite`). Returns `None` if the indexes also extend too far, because their truncation is never fsynced.
-async fn cut_again<D: Disk>(
+async fn truncate_moved_batches<D: Disk>(
     disk: &D,
     dir: &Path,
-    sealed: Sealed,
+    sealed: SealedSegment,
     next_base: Offset,
-) -> Result<Option<Sealed>, OpenError> {
-    let Sealed { base, size, offset_entries, time_entries } = sealed;
+) -> Result<Option<SealedSegment>, OpenError> {
+    let SealedSegment { base, size, offset_entries, time_entries } = sealed;
     let last = last_on_file::<D, OffsetEntry>(disk, dir, base, offset_entries).await?;
     let last_time = last_on_file::<D, TimeEntry>(disk, dir, base, time_entries).await?;
     if last.is_some_and(|last| last.offset >= next_base)
@@ -354,46 +357,47 @@ async fn cut_again<D: Disk>(
     }
     let from = last.map_or(0, |entry| u64::from(entry.position));
     let file = disk.open(&segment_file(dir, base, names::LOG), OpenMode::Write).await?;
-    let mut walk = Walk::new(file.clone(), from, size);
+    let mut scanner = BatchScanner::new(file.clone(), from, size);
     let end = loop {
-        match walk.next().await? {
-            Step::Batch(at) if at.header.base_offset >= next_base => break at.position,
-            Step::Batch(at) if at.header.next_offset() >= next_base => break walk.position(),
-            Step::Batch(_) => {}
+        match scanner.next().await? {
+            ScanStep::Batch(at) if at.header.base_offset >= next_base => break at.position,
+            ScanStep::Batch(at) if at.header.next_offset() >= next_base => break scanner.position(),
+            ScanStep::Batch(_) => {}
             // Corruption here is reported when a reader reaches it.
-            Step::End | Step::Flaw(_) => return Ok(Some(sealed)),
+            ScanStep::End | ScanStep::InvalidBatch(_) => return Ok(Some(sealed)),
         }
     };
     if end < size {
         file.set_len(end).await?;
-        file.sync().await.map_err(past_retrying)?;
+        file.sync().await.map_err(non_retriable)?;
     }
-    Ok(Some(Sealed { size: end, ..sealed }))
+    Ok(Some(SealedSegment { size: end, ..sealed }))
 }
 
 /// Rebuilds the missing indexes of a segment below the recovery point. Truncates batches that an interrupted
 /// rewrite has already moved to the next segment.
-async fn index_again<D: Disk>(
+async fn rebuild_indexes<D: Disk>(
     disk: &D,
     dir: &Path,
     config: &LogConfig,
-    segment: &Listed,
+    segment: &ListedSegment,
     next_base: Offset,
-    round: &mut Round<'_, D>,
-) -> Result<Sealed, OpenError> {
-    let mut nowhere = Epochs::default();
+    staged: &mut StagedFiles<'_, D>,
+) -> Result<SealedSegment, OpenError> {
+    let mut ignored_epochs = LeaderEpochCache::default();
     let all = Offset(i64::MAX);
-    let checked = check(disk, dir, config, segment, all, Some(next_base), &mut nowhere).await?;
-    if let Some(flaw) = checked.flaw
-        && checked.end < next_base
+    let validated =
+        validate_segment(disk, dir, config, segment, all, Some(next_base), &mut ignored_epochs).await?;
+    if let Some(defect) = validated.defect
+        && validated.end < next_base
     {
         let path = segment_file(dir, segment.base, names::LOG);
-        return Err(OpenError::Damaged { path, position: checked.valid, flaw });
+        return Err(OpenError::Damaged { path, position: validated.valid, flaw: defect });
     }
-    if checked.size > checked.valid {
-        rewrite::trim(disk, dir, &checked).await?;
+    if validated.size > validated.valid {
+        rewrite::truncate_to_trusted(disk, dir, &validated).await?;
     }
-    Ok(store_indexes(disk, dir, segment.base, checked.valid, checked.indexes, round).await?)
+    Ok(store_indexes(disk, dir, segment.base, validated.valid, validated.indexes, staged).await?)
 }
 
 /// Completes the indexes of a sealed segment and stages their files in `staged`.
@@ -403,11 +407,11 @@ async fn store_indexes<D: Disk>(
     base: Offset,
     size: u64,
     mut indexes: Indexes,
-    round: &mut Round<'_, D>,
-) -> Result<Sealed, DiskError> {
+    staged: &mut StagedFiles<'_, D>,
+) -> Result<SealedSegment, DiskError> {
     indexes.complete();
     let (offsets, times) = (indexes.offsets.tail(), indexes.times.tail());
-    rewrite::replace_index(disk, dir, base, encode_all(base, offsets), names::OFFSET_INDEX, round).await?;
-    rewrite::replace_index(disk, dir, base, encode_all(base, times), names::TIME_INDEX, round).await?;
-    Ok(Sealed { base, size, offset_entries: offsets.len() as u32, time_entries: times.len() as u32 })
+    rewrite::replace_index(disk, dir, base, encode_all(base, offsets), names::OFFSET_INDEX, staged).await?;
+    rewrite::replace_index(disk, dir, base, encode_all(base, times), names::TIME_INDEX, staged).await?;
+    Ok(SealedSegment { base, size, offset_entries: offsets.len() as u32, time_entries: times.len() as u32 })
 }

@@ -1,7 +1,7 @@
 //! Tests that interrupt recovery at each disk operation, with many power loss outcomes.
 
 use crate::memory_disk::{MemoryDisk, finish, run};
-use crate::producers::Kept;
+use crate::producers::BatchMetadata;
 use crate::{AppendBatch, Log, LogConfig, OpenError, Recovery};
 use model::{LeaderEpoch, Offset, ProducerId, Timestamp};
 use records::batch::{BatchBuilder, BatchHeader, split};
@@ -18,8 +18,8 @@ pub(crate) fn point(recovery_point: i64) -> Recovery {
     Recovery { recovery_point: Offset(recovery_point), ..Recovery::default() }
 }
 
-pub(crate) fn open(disk: &MemoryDisk, how: Recovery) -> TestLog {
-    finish(Log::open(disk.clone(), PathBuf::from("t-0"), config(), how)).expect("opens").0
+pub(crate) fn open(disk: &MemoryDisk, recovery: Recovery) -> TestLog {
+    finish(Log::open(disk.clone(), PathBuf::from("t-0"), config(), recovery)).expect("opens").0
 }
 
 /// Number of producers, which alternate.
@@ -57,17 +57,18 @@ fn check(log: &TestLog, durable: i64) {
 /// are correct.
 pub(crate) fn check_producers(log: &TestLog) {
     for id in 0..PRODUCERS {
-        let kept = |base| Kept {
+        let kept = |base| BatchMetadata {
             last_sequence: (base / PRODUCERS) as i32,
             last_offset: Offset(base),
             offset_delta: 0,
             timestamp: Timestamp(base),
         };
-        let all: Vec<Kept> = (0..log.end().0.0).filter(|base| base % PRODUCERS == id).map(kept).collect();
+        let all: Vec<BatchMetadata> =
+            (0..log.end().0.0).filter(|base| base % PRODUCERS == id).map(kept).collect();
         let found = log.producers().get(ProducerId(id)).map_or(&[][..], |producer| producer.batches());
         assert!(found.iter().all(|found| all.contains(found)), "{id}: {found:?}");
-        let within = |kept: &&Kept| kept.last_offset >= log.start();
-        let last: Vec<&Kept> = all.iter().rev().take(5).rev().filter(within).collect();
+        let within = |kept: &&BatchMetadata| kept.last_offset >= log.start();
+        let last: Vec<&BatchMetadata> = all.iter().rev().take(5).rev().filter(within).collect();
         assert_eq!(
             found.iter().filter(within).collect::<Vec<_>>(),
             last,
@@ -94,7 +95,7 @@ pub(crate) fn check_records(log: &TestLog) {
 }
 
 /// A disk with five batches from before a clean shutdown, three more that are synced, and two that are not.
-fn left_behind() -> MemoryDisk {
+fn disk_after_kill() -> MemoryDisk {
     let disk = MemoryDisk::default();
     let mut log = open(&disk, point(0));
     append(&mut log, 5);
@@ -112,7 +113,7 @@ fn a_crash_at_any_operation_of_recovery_loses_nothing_durable() {
         for operations in 0.. {
             let mut finished = false;
             for seed in 0..10 {
-                let disk = left_behind();
+                let disk = disk_after_kill();
                 disk.stop_after(Some(operations));
                 let interrupted =
                     Log::open(disk.clone(), PathBuf::from("t-0"), config(), point(recovery_point));
@@ -147,11 +148,11 @@ fn a_power_cut_in_a_recovery_after_a_killed_recovery_loses_nothing_durable() {
     for recovery_point in [0, 5, 7] {
         for killed in 0.. {
             let mut finished = false;
-            for cut in 0.. {
-                let disk = left_behind();
+            for power_loss_at in 0.. {
+                let disk = disk_after_kill();
                 finished = recover(&disk, recovery_point, killed);
-                let all = recover(&disk, recovery_point, cut);
-                disk.power_loss(killed * 100 + cut);
+                let all = recover(&disk, recovery_point, power_loss_at);
+                disk.power_loss(killed * 100 + power_loss_at);
                 check(&open(&disk, point(recovery_point)), 8);
                 if all {
                     break;
@@ -169,14 +170,14 @@ fn a_power_cut_in_a_recovery_after_a_killed_recovery_loses_nothing_durable() {
 fn a_killed_recovery_leaves_nothing_that_the_next_one_takes_for_damage() {
     const LAST: &str = "t-0/00000000000000000009.log";
     for recovery_point in [0, 5, 7] {
-        let how = Recovery { killed: true, ..point(recovery_point) };
+        let recovery = Recovery { killed: true, ..point(recovery_point) };
         for operations in 0.. {
-            let disk = left_behind();
+            let disk = disk_after_kill();
             disk.put(LAST, &disk.content(LAST).expect("the last batch")[..300]);
             disk.stop_after(Some(operations));
-            let finished = run(Log::open(disk.clone(), PathBuf::from("t-0"), config(), how)).is_some();
+            let finished = run(Log::open(disk.clone(), PathBuf::from("t-0"), config(), recovery)).is_some();
             disk.stop_after(None);
-            let log = open(&disk, how);
+            let log = open(&disk, recovery);
             assert_eq!(log.end().0, Offset(9));
             check(&log, 9);
             if finished {
@@ -188,7 +189,7 @@ fn a_killed_recovery_leaves_nothing_that_the_next_one_takes_for_damage() {
 
 #[test]
 fn a_recovery_that_finds_no_space_holds_none() {
-    let disk = left_behind();
+    let disk = disk_after_kill();
     disk.set_space(Some(100));
     let opened = finish(Log::open(disk.clone(), PathBuf::from("t-0"), config(), point(5)));
     assert!(matches!(opened.err(), Some(OpenError::Disk(error)) if error.kind == DiskErrorKind::NoSpace));
@@ -208,9 +209,9 @@ fn a_log_at_rest_takes_no_sync_where_everything_is_settled() {
         // Started again, and killed.
         drop(open(&disk, Recovery { clean: true, ..point(5) }));
         assert!(finish(disk.sync_all()));
-        let before = (disk.paths(), disk.sync_rounds());
+        let before = (disk.paths(), disk.sync_calls());
         let mut log = open(&disk, Recovery { settled: true, ..point(5) });
-        assert_eq!((disk.paths(), disk.sync_rounds()), before, "touched");
+        assert_eq!((disk.paths(), disk.sync_calls()), before, "touched");
         check(&log, 5);
         append(&mut log, 1);
         finish(log.roll()).expect("rolls");

@@ -15,11 +15,11 @@
 //! opening ignores epochs outside the log.
 
 use crate::Log;
-use crate::checkpoint::past_retrying;
-use crate::epochs::Epochs;
+use crate::checkpoint::non_retriable;
+use crate::epochs::LeaderEpochCache;
 use crate::names::{self, segment_file};
-use crate::producers::files::{self, Account};
-use crate::segment::{Active, remove_segment};
+use crate::producers::files::{self, ProducerState};
+use crate::segment::{ActiveSegment, remove_segment};
 use model::{LogEnd, Offset};
 use runtime::{Disk, DiskError, DiskErrorKind, OpenMode};
 use std::collections::BTreeSet;
@@ -36,34 +36,34 @@ impl<D: Disk> Log<D> {
     /// data or an error. If there is no space for the marker, this returns [`DiskErrorKind::NoSpace`],
     /// nothing has changed, and the caller may retry. Any other error marks the log as failed. The future
     /// must be polled to completion.
-    pub async fn start_over(&mut self, at: Offset) -> Result<(), DiskError> {
-        if let Some(failure) = self.durability.fence() {
+    pub async fn reset_to(&mut self, at: Offset) -> Result<(), DiskError> {
+        if let Some(failure) = self.durability.failure() {
             return Err(failure.clone());
         }
         assert!(!self.removing, "started over while a removal is under way");
-        self.compaction.cut(at);
+        self.compaction.truncated(at);
         let bases: Vec<Offset> =
             self.sealed.iter().map(|segment| segment.base).chain([self.active.base]).collect();
-        let old = Old { segments: &bases, snapshots: &self.account.snapshots };
+        let old = OldFiles { segments: &bases, snapshots: &self.producer_state.snapshots };
         match replace(&self.disk, &self.dir, old, at).await {
             Ok(active) => self.active = active,
-            Err(Unreplaced::AsItWas(error)) => return Err(error),
-            Err(Unreplaced::HalfWay(error)) => {
-                let error = past_retrying(error);
-                self.durability.set_fence(&error);
+            Err(ResetError::Unchanged(error)) => return Err(error),
+            Err(ResetError::Incomplete(error)) => {
+                let error = non_retriable(error);
+                self.durability.set_failed(&error);
                 return Err(error);
             }
         }
         self.sealed = Arc::default();
-        let transactions = std::mem::take(&mut self.account.transactions);
-        self.account = Account { transactions, ..Account::default() };
+        let transactions = std::mem::take(&mut self.producer_state.transactions);
+        self.producer_state = ProducerState { transactions, ..ProducerState::default() };
         self.oldest = None;
         self.start = at;
         self.end = LogEnd(at);
-        self.epochs = Epochs::default();
-        self.durability.started_over(self.end);
-        let removed = self.save_aborted().await.map_err(past_retrying);
-        removed.inspect_err(|error| self.durability.set_fence(error))?;
+        self.epochs = LeaderEpochCache::default();
+        self.durability.reset(self.end);
+        let removed = self.save_aborted().await.map_err(non_retriable);
+        removed.inspect_err(|error| self.durability.set_failed(error))?;
         self.assert_invariants();
         Ok(())
     }
@@ -71,24 +71,24 @@ impl<D: Disk> Log<D> {
 
 /// The files that a reset removes, identified by their offsets.
 #[derive(Clone, Copy)]
-pub(crate) struct Old<'a> {
+pub(crate) struct OldFiles<'a> {
     pub(crate) segments: &'a [Offset],
     /// The offsets of the producer snapshots.
     pub(crate) snapshots: &'a BTreeSet<Offset>,
 }
 
 /// The state of a log after a failed reset.
-pub(crate) enum Unreplaced {
+pub(crate) enum ResetError {
     /// The disk is full, and nothing has changed.
-    AsItWas(DiskError),
+    Unchanged(DiskError),
     /// The reset may be partly done.
-    HalfWay(DiskError),
+    Incomplete(DiskError),
 }
 
-impl From<Unreplaced> for DiskError {
-    fn from(error: Unreplaced) -> DiskError {
+impl From<ResetError> for DiskError {
+    fn from(error: ResetError) -> DiskError {
         match error {
-            Unreplaced::AsItWas(error) | Unreplaced::HalfWay(error) => error,
+            ResetError::Unchanged(error) | ResetError::Incomplete(error) => error,
         }
     }
 }
@@ -97,24 +97,24 @@ impl From<Unreplaced> for DiskError {
 pub(crate) async fn replace<D: Disk>(
     disk: &D,
     dir: &Path,
-    old: Old<'_>,
+    old: OldFiles<'_>,
     at: Offset,
-) -> Result<Active<D>, Unreplaced> {
-    let marked = disk.open(&segment_file(dir, at, names::START_OVER), OpenMode::Truncate).await;
+) -> Result<ActiveSegment<D>, ResetError> {
+    let marked = disk.open(&segment_file(dir, at, names::RESET_MARKER), OpenMode::Truncate).await;
     marked.map_err(|error| match error.kind {
-        DiskErrorKind::NoSpace => Unreplaced::AsItWas(error),
-        _ => Unreplaced::HalfWay(error),
+        DiskErrorKind::NoSpace => ResetError::Unchanged(error),
+        _ => ResetError::Incomplete(error),
     })?;
-    finish(disk, dir, old, at).await.map_err(Unreplaced::HalfWay)
+    finish(disk, dir, old, at).await.map_err(ResetError::Incomplete)
 }
 
 /// Completes a reset whose marker exists.
 pub(crate) async fn finish<D: Disk>(
     disk: &D,
     dir: &Path,
-    old: Old<'_>,
+    old: OldFiles<'_>,
     at: Offset,
-) -> Result<Active<D>, DiskError> {
+) -> Result<ActiveSegment<D>, DiskError> {
     // Also for a marker found at startup: after a kill, its entry may be only in the page cache.
     disk.sync_dir(dir).await?;
     for base in old.segments {
@@ -124,10 +124,10 @@ pub(crate) async fn finish<D: Disk>(
         files::remove(disk, dir, *snapshot).await?;
     }
     disk.sync_dir(dir).await?;
-    let (mark, segment) = (segment_file(dir, at, names::START_OVER), segment_file(dir, at, names::LOG));
-    disk.rename(&mark, &segment).await?;
+    let (marker, segment) = (segment_file(dir, at, names::RESET_MARKER), segment_file(dir, at, names::LOG));
+    disk.rename(&marker, &segment).await?;
     disk.sync_dir(dir).await?;
-    Active::create(disk, dir, at).await
+    ActiveSegment::create(disk, dir, at).await
 }
 
 #[cfg(test)]

@@ -22,8 +22,8 @@ const CASES: [(i64, i64); 6] = [(14, 0), (14, 8), (10, 10), (9, 5), (6, 6), (0, 
 
 /// Checks that the log is either the complete old one or the empty one. Returns true for the empty one.
 fn check_either(log: &TestLog, at: i64) -> bool {
-    let anew = log.start() == Offset(at) && log.end().0 == Offset(at);
-    if !anew {
+    let is_reset = log.start() == Offset(at) && log.end().0 == Offset(at);
+    if !is_reset {
         assert_eq!(
             (log.start(), log.end().0),
             (Offset(0), Offset(10)),
@@ -47,7 +47,7 @@ fn check_appended(log: &TestLog, at: i64) {
 fn an_empty_log_takes_the_place_of_another() {
     for (at, _) in CASES {
         let (disk, mut log) = written();
-        finish(log.start_over(Offset(at))).expect("starts over");
+        finish(log.reset_to(Offset(at))).expect("starts over");
         assert!(check_either(&log, at), "started over at {at}");
         assert_eq!(log.durable_end().0, Offset(at));
         let files: Vec<String> = disk.paths().into_iter().filter(|path| path.starts_with("t-0/")).collect();
@@ -69,14 +69,14 @@ fn a_crash_at_any_operation_leaves_the_old_log_or_the_empty_one() {
             for seed in 0..20 {
                 let (disk, mut log) = written();
                 disk.stop_after(Some(operations));
-                finished = run(log.start_over(Offset(at))).is_some();
+                finished = run(log.reset_to(Offset(at))).is_some();
                 drop(log);
                 disk.power_loss(seed);
                 let mut log = open(&disk, point(recovery_point));
-                let anew = check_either(&log, at);
-                assert!(anew || !finished, "the old log is back");
-                seen[usize::from(anew)] += 1;
-                if !anew {
+                let is_reset = check_either(&log, at);
+                assert!(is_reset || !finished, "the old log is back");
+                seen[usize::from(is_reset)] += 1;
+                if !is_reset {
                     continue;
                 }
                 let epochs = disk.content("t-0/leader-epoch-checkpoint").expect("the epochs");
@@ -101,25 +101,25 @@ fn a_crash_at_any_operation_leaves_the_old_log_or_the_empty_one() {
 #[test]
 fn a_power_cut_in_a_recovery_after_a_killed_fresh_start_leaves_one_or_the_other() {
     for (at, recovery_point) in CASES {
-        let how = point(recovery_point);
+        let recovery = point(recovery_point);
         for killed in 0.. {
             let mut finished = false;
-            for cut in 0.. {
+            for power_loss_at in 0.. {
                 let (disk, mut log) = written();
                 disk.stop_after(Some(killed));
-                finished = run(log.start_over(Offset(at))).is_some();
+                finished = run(log.reset_to(Offset(at))).is_some();
                 drop(log);
-                disk.stop_after(Some(cut));
-                let all = run(Log::open(disk.clone(), PathBuf::from("t-0"), config(), how)).is_some();
+                disk.stop_after(Some(power_loss_at));
+                let all = run(Log::open(disk.clone(), PathBuf::from("t-0"), config(), recovery)).is_some();
                 disk.stop_after(None);
-                disk.power_loss(killed * 100 + cut);
-                let mut log = open(&disk, how);
+                disk.power_loss(killed * 100 + power_loss_at);
+                let mut log = open(&disk, recovery);
                 if check_either(&log, at) {
                     append(&mut log, 2);
                     sync(&disk, &mut log);
                     drop(log);
-                    disk.power_loss(cut);
-                    check_appended(&open(&disk, how), at);
+                    disk.power_loss(power_loss_at);
+                    check_appended(&open(&disk, recovery), at);
                 }
                 if all {
                     break;
@@ -137,7 +137,7 @@ fn appends_after_a_kill_survive_although_the_mark_may_have_stayed() {
     for operations in 0..40 {
         let (disk, mut log) = written();
         disk.stop_after(Some(operations));
-        drop(run(log.start_over(Offset(14))));
+        drop(run(log.reset_to(Offset(14))));
         drop(log);
         disk.stop_after(None);
         let mut log = open(&disk, point(0));
@@ -154,16 +154,16 @@ fn appends_after_a_kill_survive_although_the_mark_may_have_stayed() {
 
 #[test]
 fn a_log_whose_records_were_all_deleted_starts_over_whatever_interrupts_it() {
-    let how = Recovery { log_start: Offset(14), ..point(10) };
+    let recovery = Recovery { log_start: Offset(14), ..point(10) };
     for operations in 0.. {
         let mut finished = false;
         for seed in 0..10 {
             let (disk, log) = written();
             drop(log);
             disk.stop_after(Some(operations));
-            finished = run(Log::open(disk.clone(), PathBuf::from("t-0"), config(), how)).is_some();
+            finished = run(Log::open(disk.clone(), PathBuf::from("t-0"), config(), recovery)).is_some();
             disk.power_loss(seed);
-            let log = open(&disk, how);
+            let log = open(&disk, recovery);
             assert_eq!((log.start(), log.end().0, log.segments()), (Offset(14), Offset(14), 1));
         }
         if finished {
@@ -177,7 +177,7 @@ fn a_ticket_drawn_before_proves_nothing() {
     let (disk, mut log) = written();
     append(&mut log, 1);
     let ticket = log.begin_sync().expect("dirty");
-    finish(log.start_over(Offset(14))).expect("starts over");
+    finish(log.reset_to(Offset(14))).expect("starts over");
     append(&mut log, 1);
     let done = finish(ticket.run(&disk)).expect("syncs");
     assert_eq!(log.finish_sync(done).0, Offset(14));
@@ -196,7 +196,7 @@ fn slices_of_the_old_log_read_what_was_there_or_nothing() {
     let (_, mut log) = written();
     let slice = |log: &TestLog, from| log.slice(Offset(from), Offset(10), 1, true);
     let (sealed, active) = (slice(&log, 2), slice(&log, 9));
-    finish(log.start_over(Offset(14))).expect("starts over");
+    finish(log.reset_to(Offset(14))).expect("starts over");
     assert_eq!(finish(sealed.read()), Err(ReadError::Gone));
     let read = finish(active.read());
     assert!(read == Ok(batch(9).head) || read == Err(ReadError::Gone), "read {read:?}");
@@ -206,12 +206,12 @@ fn slices_of_the_old_log_read_what_was_there_or_nothing() {
 fn only_the_mark_needs_space() {
     for (at, _) in CASES {
         let (disk, mut log) = written();
-        disk.set_names_left(Some(0));
-        let refused = finish(log.start_over(Offset(at))).expect_err("no space");
-        assert_eq!(refused.kind, DiskErrorKind::NoSpace);
+        disk.set_files_left(Some(0));
+        let error = finish(log.reset_to(Offset(at))).expect_err("no space");
+        assert_eq!(error.kind, DiskErrorKind::NoSpace);
         assert!(!check_either(&log, at), "begun without the mark");
-        disk.set_names_left(Some(1));
-        finish(log.start_over(Offset(at))).expect("as if nothing had happened");
+        disk.set_files_left(Some(1));
+        finish(log.reset_to(Offset(at))).expect("as if nothing had happened");
         assert!(check_either(&log, at), "started over at {at}");
     }
 }
@@ -220,7 +220,7 @@ fn only_the_mark_needs_space() {
 fn a_failure_fences_the_log() {
     let (disk, mut log) = written();
     disk.fail_removals(1);
-    let error = finish(log.start_over(Offset(14))).expect_err("fails");
-    assert!(log.is_fenced());
-    assert_eq!(finish(log.start_over(Offset(15))), Err(error));
+    let error = finish(log.reset_to(Offset(14))).expect_err("fails");
+    assert!(log.is_failed());
+    assert_eq!(finish(log.reset_to(Offset(15))), Err(error));
 }

@@ -8,11 +8,11 @@
 
 use crate::Log;
 use crate::age::{latest_record, validated_from};
-use crate::batch_scanner::{Step, Walk};
+use crate::batch_scanner::{BatchScanner, ScanStep};
 use crate::names::{self, segment_file};
-use crate::offset_index::Start;
-use crate::read::{ReadError, View};
-use crate::segment::Sealed;
+use crate::offset_index::SearchStart;
+use crate::read::{LogView, ReadError};
+use crate::segment::SealedSegment;
 use crate::time_index::TimeEntry;
 use model::{Offset, Timestamp};
 use runtime::{Disk, File};
@@ -31,21 +31,21 @@ impl Retention {
         self.ms.is_some_and(|ms| now.0.saturating_sub(latest.0) > ms)
     }
 
-    fn is_too_much(&self, without: u64) -> bool {
-        self.bytes.is_some_and(|bytes| without >= bytes)
+    fn exceeds_size(&self, remaining_bytes: u64) -> bool {
+        self.bytes.is_some_and(|bytes| remaining_bytes >= bytes)
     }
 }
 
 /// A log's first segment and a lower bound of its latest timestamp, cached to avoid reading it again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Oldest {
+pub(crate) struct OldestSegment {
     base: Offset,
     latest: Timestamp,
 }
 
 /// A planned search for expired segments. Holds no record data.
-pub struct Look<D: Disk> {
-    view: View<D>,
+pub struct RetentionCheck<D: Disk> {
+    view: LogView<D>,
     retention: Retention,
     now: Timestamp,
     /// The high watermark. No record at or above it expires.
@@ -59,15 +59,20 @@ pub struct Look<D: Disk> {
 
 /// The result of a retention check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Looked {
+pub struct RetentionResult {
     from: Offset,
-    oldest: Option<Oldest>,
+    oldest: Option<OldestSegment>,
 }
 
 impl<D: Disk> Log<D> {
     /// Plans a search for expired segments below `committed`, without I/O. Returns `None` if the in-memory
     /// state shows that there are none.
-    pub fn look(&self, retention: Retention, now: Timestamp, committed: Offset) -> Option<Look<D>> {
+    pub fn plan_retention(
+        &self,
+        retention: Retention,
+        now: Timestamp,
+        committed: Offset,
+    ) -> Option<RetentionCheck<D>> {
         let latest = self.active.indexes.highest.map(|highest| highest.timestamp);
         let first = self.sealed.partition_point(|segment| segment.base <= self.start).saturating_sub(1);
         let kept = if self.start < self.active.base { &self.sealed[first..] } else { &[] };
@@ -79,11 +84,11 @@ impl<D: Disk> Log<D> {
         };
         let all = kept.iter().map(|segment| segment.size).sum::<u64>() + self.active.size;
         let too_old = retention.ms.is_some() && known.is_none_or(|latest| retention.is_too_old(latest, now));
-        if size == 0 || ends > committed || !(too_old || retention.is_too_much(all - size)) {
+        if size == 0 || ends > committed || !(too_old || retention.exceeds_size(all - size)) {
             return None;
         }
         let (start, end) = (self.start, self.end.0);
-        Some(Look {
+        Some(RetentionCheck {
             view: self.view(),
             retention,
             now,
@@ -98,29 +103,29 @@ impl<D: Disk> Log<D> {
     /// Applies the result of a retention check. Do not call it if the log was truncated after the check was
     /// planned. Returns the new log start offset: the current one if nothing expired, and the log end if
     /// everything did.
-    pub fn looked(&mut self, looked: Looked) -> Offset {
+    pub fn finish_retention(&mut self, looked: RetentionResult) -> Offset {
         self.oldest = looked.oldest;
         looked.from
     }
 }
 
-impl<D: Disk> Look<D> {
+impl<D: Disk> RetentionCheck<D> {
     /// Runs the check. After a read error the caller must delete nothing.
-    pub async fn read(self) -> Result<Looked, ReadError> {
-        let Look { ref view, retention, now, committed, start, end, latest, opened_end } = self;
-        let kept: Vec<(Sealed, Offset)> = view.sealed_from(start).collect();
+    pub async fn read(self) -> Result<RetentionResult, ReadError> {
+        let RetentionCheck { ref view, retention, now, committed, start, end, latest, opened_end } = self;
+        let kept: Vec<(SealedSegment, Offset)> = view.sealed_from(start).collect();
         let mut size = kept.iter().map(|(segment, _)| segment.size).sum::<u64>() + view.active_size;
         let validated =
             if retention.ms.is_some() { validated_from(view, opened_end, size).await } else { opened_end };
         let mut from = start;
         for (segment, next_base) in kept {
             if next_base > committed {
-                return Ok(Looked { from, oldest: None });
+                return Ok(RetentionResult { from, oldest: None });
             }
             size -= segment.size;
-            if !retention.is_too_much(size) {
+            if !retention.exceeds_size(size) {
                 if retention.ms.is_none() {
-                    return Ok(Looked { from, oldest: None });
+                    return Ok(RetentionResult { from, oldest: None });
                 }
                 let mut latest = view.latest_of(segment).await?;
                 if retention.is_too_old(latest, now) {
@@ -128,7 +133,10 @@ impl<D: Disk> Look<D> {
                     latest = latest.max(self.verify(file, segment.size, segment.base >= validated).await?);
                 }
                 if !retention.is_too_old(latest, now) {
-                    return Ok(Looked { from, oldest: Some(Oldest { base: segment.base, latest }) });
+                    return Ok(RetentionResult {
+                        from,
+                        oldest: Some(OldestSegment { base: segment.base, latest }),
+                    });
                 }
             }
             from = next_base;
@@ -138,18 +146,21 @@ impl<D: Disk> Look<D> {
                 Some(latest) => latest,
                 None => Timestamp(view.active_file.modified().await?),
             };
-            if !retention.is_too_much(0) && retention.is_too_old(latest, now) {
+            if !retention.exceeds_size(0) && retention.is_too_old(latest, now) {
                 let (file, is_validated) = (view.active_file.clone(), view.active_base >= validated);
                 latest = latest.max(self.verify(file, view.active_size, is_validated).await?);
                 if !retention.is_too_old(latest, now) {
-                    return Ok(Looked { from, oldest: Some(Oldest { base: view.active_base, latest }) });
+                    return Ok(RetentionResult {
+                        from,
+                        oldest: Some(OldestSegment { base: view.active_base, latest }),
+                    });
                 }
             }
-            if retention.is_too_much(0) || retention.is_too_old(latest, now) {
+            if retention.exceeds_size(0) || retention.is_too_old(latest, now) {
                 from = end;
             }
         }
-        Ok(Looked { from, oldest: None })
+        Ok(RetentionResult { from, oldest: None })
     }
 
     /// Checks a segment that has expired according to its headers. Returns the latest timestamp that they may hide.
@@ -162,19 +173,20 @@ impl<D: Disk> Look<D> {
     }
 }
 
-impl<D: Disk> View<D> {
+impl<D: Disk> LogView<D> {
     /// The latest timestamp of a sealed segment.
-    pub(crate) async fn latest_of(&self, segment: Sealed) -> Result<Timestamp, ReadError> {
-        let Sealed { base, size, offset_entries, time_entries } = segment;
+    pub(crate) async fn latest_of(&self, segment: SealedSegment) -> Result<Timestamp, ReadError> {
+        let SealedSegment { base, size, offset_entries, time_entries } = segment;
         let last = self.last::<TimeEntry>(base, time_entries).await?;
         let file = self.open(base).await?;
         let Some(last) = last else { return Ok(Timestamp(file.modified().await?)) };
-        let start = self.find(base, Start::AskFile(offset_entries), last.offset).await?;
-        let mut walk = Walk::new(file.clone(), start.map_or(0, |entry| entry.position.into()), size);
+        let start = self.find(base, SearchStart::InFile(offset_entries), last.offset).await?;
+        let mut scanner =
+            BatchScanner::new(file.clone(), start.map_or(0, |entry| entry.position.into()), size);
         loop {
-            match walk.next().await? {
-                Step::Batch(at) if at.header.last_offset() < last.offset => {}
-                Step::Batch(at)
+            match scanner.next().await? {
+                ScanStep::Batch(at) if at.header.last_offset() < last.offset => {}
+                ScanStep::Batch(at)
                     if (at.header.last_offset(), at.header.max_timestamp)
                         == (last.offset, last.timestamp) =>
                 {
@@ -183,16 +195,16 @@ impl<D: Disk> View<D> {
                 _ => break,
             }
         }
-        walk.restart();
+        scanner.restart();
         let mut latest = Timestamp::NONE;
         loop {
-            match walk.next().await? {
-                Step::Batch(at) => latest = latest.max(at.header.max_timestamp),
-                Step::End if latest > Timestamp::NONE => return Ok(latest),
-                Step::End => return Ok(Timestamp(file.modified().await?)),
-                Step::Flaw(flaw) => {
+            match scanner.next().await? {
+                ScanStep::Batch(at) => latest = latest.max(at.header.max_timestamp),
+                ScanStep::End if latest > Timestamp::NONE => return Ok(latest),
+                ScanStep::End => return Ok(Timestamp(file.modified().await?)),
+                ScanStep::InvalidBatch(flaw) => {
                     let path = segment_file(&self.dir, base, names::LOG);
-                    return Err(ReadError::Corrupt { path, position: walk.position(), flaw });
+                    return Err(ReadError::Corrupt { path, position: scanner.position(), flaw });
                 }
             }
         }

@@ -25,11 +25,11 @@ fn by_time(ms: i64) -> Retention {
 
 /// The log start offset after retention, and whether the check needed I/O.
 fn kept_from(log: &mut TestLog, retention: Retention, now: i64, committed: i64) -> (i64, bool) {
-    match log.look(retention, Timestamp(now), Offset(committed)) {
+    match log.plan_retention(retention, Timestamp(now), Offset(committed)) {
         None => (log.start().0, false),
-        Some(look) => {
-            let looked = finish(look.read()).expect("readable");
-            (log.looked(looked).0, true)
+        Some(check) => {
+            let result = finish(check.read()).expect("readable");
+            (log.finish_retention(result).0, true)
         }
     }
 }
@@ -76,19 +76,19 @@ fn an_idle_log_is_judged_in_memory() {
 fn no_record_goes_on_the_word_of_a_damaged_index() {
     let (disk, mut log) = written();
     let index = "t-0/00000000000000000000.timeindex";
-    let mut damaged = disk.content(index).expect("an index");
-    let last = damaged.len() - TimeEntry::LEN;
-    damaged[last..last + 8].copy_from_slice(&(-90i64).to_be_bytes());
-    disk.put(index, &damaged);
+    let mut corrupted = disk.content(index).expect("an index");
+    let last = corrupted.len() - TimeEntry::LEN;
+    corrupted[last..last + 8].copy_from_slice(&(-90i64).to_be_bytes());
+    disk.put(index, &corrupted);
     assert_eq!(kept_from(&mut log, by_time(100), 100, 11).0, 0);
     assert_eq!(kept_from(&mut log, by_time(100), 103, 11).0, 3, "the batches know");
     // An unreadable segment does not expire either.
     disk.put("t-0/00000000000000000000.log", &[7; 1713]);
-    let look = log.look(by_time(100), Timestamp(103), Offset(11)).expect("something is over");
-    assert!(matches!(finish(look.read()), Err(ReadError::Corrupt { .. })));
+    let check = log.plan_retention(by_time(100), Timestamp(103), Offset(11)).expect("something is over");
+    assert!(matches!(finish(check.read()), Err(ReadError::Corrupt { .. })));
 }
 
-fn stamped(log: &mut TestLog, timestamp: i64) {
+fn append_with_timestamp(log: &mut TestLog, timestamp: i64) {
     let mut builder = BatchBuilder::new(log.end().0, LeaderEpoch(0));
     builder.push(Timestamp(timestamp), None, Some(&[1; 500]));
     let bytes = builder.build();
@@ -101,9 +101,9 @@ fn without_timestamps_the_last_write_counts() {
     let disk = MemoryDisk::default();
     let mut log = open(&disk, point(0));
     disk.set_now_ms(1000);
-    (0..3).for_each(|_| stamped(&mut log, -1));
+    (0..3).for_each(|_| append_with_timestamp(&mut log, -1));
     disk.set_now_ms(2000);
-    (0..4).for_each(|_| stamped(&mut log, -1));
+    (0..4).for_each(|_| append_with_timestamp(&mut log, -1));
     sync(&disk, &mut log);
     assert_eq!(log.segments(), 3);
     for (now, from) in [(1100, 0), (1101, 3), (2100, 3), (2101, 7)] {
@@ -116,7 +116,7 @@ fn a_record_of_the_future_keeps_its_segment_and_those_behind_it() {
     let disk = MemoryDisk::default();
     let mut log = open(&disk, point(0));
     for timestamp in [1, 2, 3, 4, 1_000_000, 5, 6, 7, 8, 9] {
-        stamped(&mut log, timestamp);
+        append_with_timestamp(&mut log, timestamp);
     }
     assert_eq!(kept_from(&mut log, by_time(100), 5000, 10).0, 3);
     assert_eq!(kept_from(&mut log, by_time(100), 1_000_101, 10).0, 10);
@@ -129,7 +129,7 @@ fn segments_are_closed_by_up_to_their_jitter_earlier() {
         let opened = Log::open(MemoryDisk::default(), PathBuf::from(name), config.clone(), point(0));
         let mut log = finish(opened).expect("opens").0;
         let waited = (0..).step_by(20).find(|waited| {
-            stamped(&mut log, 5000 + waited);
+            append_with_timestamp(&mut log, 5000 + waited);
             log.segments() > 1
         });
         waited.expect("in the end")

@@ -11,13 +11,13 @@
 //! The old segment's indexes are durably removed before the rename, so a segment that has both indexes needs
 //! no truncation.
 
-use crate::batch_scanner::{Flaw, Step, Walk};
-use crate::checkpoint::past_retrying;
+use crate::batch_scanner::{BatchScanner, InvalidBatch, ScanStep};
+use crate::checkpoint::non_retriable;
 use crate::names::{self, segment_file};
-use crate::recovery::Checked;
+use crate::recovery::ValidatedSegment;
 use crate::segment::{Indexes, remove_files};
-use crate::staged_files::Round;
-use crate::temp_segment::{Unfinished, unfinished};
+use crate::staged_files::StagedFiles;
+use crate::temp_segment::{TempSegment, temp_path};
 use crate::{LogConfig, OpenError};
 use bytes::Bytes;
 use model::Offset;
@@ -25,13 +25,13 @@ use runtime::{Disk, DiskError, File, OpenMode};
 use std::path::Path;
 
 /// A segment that recovery keeps.
-pub(crate) struct Kept {
+pub(crate) struct RecoveredSegment {
     pub(crate) base: Offset,
     pub(crate) size: u64,
     /// Its indexes, all in memory.
     pub(crate) indexes: Indexes,
     /// Whether it still uses the original file and not a copy.
-    pub(crate) found: bool,
+    pub(crate) is_original_file: bool,
 }
 
 /// Copies the valid batches above the recovery point to a new segment file. If the copy replaces the whole
@@ -41,39 +41,39 @@ pub(crate) async fn copy_suffix<D: Disk>(
     disk: &D,
     dir: &Path,
     config: &LogConfig,
-    checked: &Checked,
+    validated: &ValidatedSegment,
     suffix_base: Offset,
-    round: &mut Round<'_, D>,
-) -> Result<Kept, OpenError> {
+    staged: &mut StagedFiles<'_, D>,
+) -> Result<RecoveredSegment, OpenError> {
     // Without trusted batches, the new file replaces the segment under the same name.
-    let base = if checked.trusted == 0 { checked.base } else { suffix_base };
-    let source_path = segment_file(dir, checked.base, names::LOG);
+    let base = if validated.trusted == 0 { validated.base } else { suffix_base };
+    let source_path = segment_file(dir, validated.base, names::LOG);
     let source = disk.open(&source_path, OpenMode::Read).await?;
-    let mut target = Unfinished::create(disk, dir, base).await?;
+    let mut target = TempSegment::create(disk, dir, base).await?;
 
-    let mut walk = Walk::new(source, checked.trusted, checked.valid);
+    let mut scanner = BatchScanner::new(source, validated.trusted, validated.valid);
     loop {
-        let position = walk.position();
-        let damaged = |flaw| OpenError::Damaged { path: source_path.clone(), position, flaw };
-        let at = match walk.next().await? {
-            Step::Batch(at) => at,
-            Step::End => break,
-            Step::Flaw(flaw) => return Err(damaged(flaw)),
+        let position = scanner.position();
+        let corrupt = |flaw| OpenError::Damaged { path: source_path.clone(), position, flaw };
+        let at = match scanner.next().await? {
+            ScanStep::Batch(at) => at,
+            ScanStep::End => break,
+            ScanStep::InvalidBatch(flaw) => return Err(corrupt(flaw)),
         };
-        let batch = walk.checked(&at).await?.map_err(|error| damaged(Flaw::Batch(error)))?;
+        let batch = scanner.read_verified(&at).await?.map_err(|error| corrupt(InvalidBatch::Batch(error)))?;
         target.push(&at.header, &batch, config).await?;
     }
     target.flush().await?;
     let size = target.size();
-    assert_eq!(size, checked.valid - checked.trusted, "a copy of another length");
-    if checked.trusted > 0 {
-        remove_indexes(disk, dir, checked.base).await?;
+    assert_eq!(size, validated.valid - validated.trusted, "a copy of another length");
+    if validated.trusted > 0 {
+        remove_indexes(disk, dir, validated.base).await?;
     }
-    round.add(target.file, target.path, segment_file(dir, base, names::LOG)).await?;
-    if checked.trusted > 0 {
-        round.finish().await?;
+    staged.add(target.file, target.path, segment_file(dir, base, names::LOG)).await?;
+    if validated.trusted > 0 {
+        staged.finish().await?;
     }
-    Ok(Kept { base, size, indexes: target.indexes, found: false })
+    Ok(RecoveredSegment { base, size, indexes: target.indexes, is_original_file: false })
 }
 
 async fn remove_indexes<D: Disk>(disk: &D, dir: &Path, base: Offset) -> Result<(), DiskError> {
@@ -83,10 +83,14 @@ async fn remove_indexes<D: Disk>(disk: &D, dir: &Path, base: Offset) -> Result<(
 
 /// Durably truncates a segment after its trusted batches, so that neither invalid bytes nor a moved suffix
 /// can reappear.
-pub(crate) async fn trim<D: Disk>(disk: &D, dir: &Path, checked: &Checked) -> Result<(), DiskError> {
-    let file = disk.open(&segment_file(dir, checked.base, names::LOG), OpenMode::Write).await?;
-    file.set_len(checked.trusted).await?;
-    file.sync().await.map_err(past_retrying)
+pub(crate) async fn truncate_to_trusted<D: Disk>(
+    disk: &D,
+    dir: &Path,
+    validated: &ValidatedSegment,
+) -> Result<(), DiskError> {
+    let file = disk.open(&segment_file(dir, validated.base, names::LOG), OpenMode::Write).await?;
+    file.set_len(validated.trusted).await?;
+    file.sync().await.map_err(non_retriable)
 }
 
 /// Replaces the file of an empty segment with a new one. Until the directory is fsynced, a crash may safely
@@ -96,10 +100,10 @@ pub(crate) async fn replace_by_empty<D: Disk>(
     dir: &Path,
     base: Offset,
 ) -> Result<D::File, DiskError> {
-    let unfinished = unfinished(dir, base, names::LOG);
-    let file = disk.open(&unfinished, OpenMode::Truncate).await?;
-    file.sync().await.map_err(past_retrying)?;
-    disk.rename(&unfinished, &segment_file(dir, base, names::LOG)).await?;
+    let temp = temp_path(dir, base, names::LOG);
+    let file = disk.open(&temp, OpenMode::Truncate).await?;
+    file.sync().await.map_err(non_retriable)?;
+    disk.rename(&temp, &segment_file(dir, base, names::LOG)).await?;
     Ok(file)
 }
 
@@ -110,12 +114,12 @@ pub(crate) async fn replace_index<D: Disk>(
     base: Offset,
     content: Bytes,
     suffix: &str,
-    round: &mut Round<'_, D>,
+    staged: &mut StagedFiles<'_, D>,
 ) -> Result<(), DiskError> {
-    let unfinished = unfinished(dir, base, suffix);
-    let file = disk.open(&unfinished, OpenMode::Truncate).await?;
+    let temp = temp_path(dir, base, suffix);
+    let file = disk.open(&temp, OpenMode::Truncate).await?;
     if !content.is_empty() {
         file.write_at(0, vec![content]).await?;
     }
-    round.add(file, unfinished, segment_file(dir, base, suffix)).await
+    staged.add(file, temp, segment_file(dir, base, suffix)).await
 }

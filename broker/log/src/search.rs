@@ -5,14 +5,13 @@
 //! result: a consumer that starts there misses nothing, whereas an error would fail every search for an
 //! earlier time too.
 
-use crate::Log;
-use crate::batch_scanner::{Flaw, Step, Walk};
-use crate::index;
+use crate::batch_scanner::{BatchScanner, InvalidBatch, ScanStep};
 use crate::names::{self, segment_file};
-use crate::offset_index::Start;
-use crate::read::{ReadError, View};
+use crate::offset_index::SearchStart;
+use crate::read::{LogView, ReadError};
 use crate::scan::{self, STORED_LIMITS};
 use crate::time_index::TimeEntry;
+use crate::{Log, index};
 use model::{LeaderEpoch, Offset, Timestamp};
 use records::batch::{BatchError, BatchHeader, Compression};
 use records::compression::{CompressionError, DecodeLimits};
@@ -32,7 +31,7 @@ pub struct TimedOffset {
 
 /// A planned search. Holds no data.
 pub struct TimestampSearch<D: Disk> {
-    view: View<D>,
+    view: LogView<D>,
     /// The timestamp to find. `None` means the max timestamp of the log.
     target: Option<Timestamp>,
     from: Offset,
@@ -46,9 +45,9 @@ pub struct TimestampSearch<D: Disk> {
 #[derive(Clone, Copy)]
 enum ActiveStart {
     /// Start at the batch with this offset, from this offset index position.
-    At(Offset, Start),
+    At(Offset, SearchStart),
     /// Search the index files, given the entry counts of the time index and the offset index.
-    AskFiles(u32, u32),
+    InFiles(u32, u32),
 }
 
 /// The remaining decompression budget of a search.
@@ -79,7 +78,7 @@ impl<D: Disk> Log<D> {
         let within = indexes.times.tail().partition_point(|entry| entry.timestamp <= wanted);
         let active_start = match within.checked_sub(1).map(|index| indexes.times.tail()[index]) {
             Some(entry) => ActiveStart::At(entry.offset, indexes.offsets.start_for(entry.offset)),
-            None => ActiveStart::AskFiles(indexes.times.persisted(), indexes.offsets.persisted()),
+            None => ActiveStart::InFiles(indexes.times.persisted(), indexes.offsets.persisted()),
         };
         TimestampSearch { view: self.view(), target, from: self.start, active_highest: highest, active_start }
     }
@@ -119,8 +118,8 @@ impl<D: Disk> TimestampSearch<D> {
             }
             let file = self.view.open(base).await?;
             let start = self.start_on_files(base, target, entries, segment.offset_entries).await?;
-            let walk = Walk::new(file, start, segment.size);
-            if let Some(found) = self.scan(walk, base, next_base, target, budget).await? {
+            let scanner = BatchScanner::new(file, start, segment.size);
+            if let Some(found) = self.scan(scanner, base, next_base, target, budget).await? {
                 return Ok(Some(found));
             }
         }
@@ -132,12 +131,10 @@ impl<D: Disk> TimestampSearch<D> {
             ActiveStart::At(offset, start) => {
                 self.view.find(base, start, offset).await?.map_or(0, |entry| entry.position.into())
             }
-            ActiveStart::AskFiles(times, offsets) => {
-                self.start_on_files(base, target, times, offsets).await?
-            }
+            ActiveStart::InFiles(times, offsets) => self.start_on_files(base, target, times, offsets).await?,
         };
-        let walk = Walk::new(self.view.active_file.clone(), start, self.view.active_size);
-        self.scan(walk, base, Offset(i64::MAX), target, budget).await
+        let scanner = BatchScanner::new(self.view.active_file.clone(), start, self.view.active_size);
+        self.scan(scanner, base, Offset(i64::MAX), target, budget).await
     }
 
     async fn highest(&self) -> Result<Option<Timestamp>, ReadError> {
@@ -162,13 +159,13 @@ impl<D: Disk> TimestampSearch<D> {
         let file = if times > 0 { self.view.index::<TimeEntry>(base).await? } else { None };
         let entry = index::partition_of(file, base, times, below).await?.1;
         let Some(entry) = entry else { return Ok(0) };
-        let start = self.view.find(base, Start::AskFile(offsets), entry.offset).await?;
+        let start = self.view.find(base, SearchStart::InFile(offsets), entry.offset).await?;
         Ok(start.map_or(0, |entry| entry.position.into()))
     }
 
     async fn scan(
         &self,
-        mut walk: Walk<D::File>,
+        mut scanner: BatchScanner<D::File>,
         base: Offset,
         next_base: Offset,
         target: Timestamp,
@@ -181,22 +178,25 @@ impl<D: Disk> TimestampSearch<D> {
             flaw,
         };
         while expected < next_base {
-            let at = match walk.next().await? {
-                Step::Batch(at) if at.header.base_offset >= next_base => break,
-                Step::Batch(at) => at,
-                Step::End => break,
-                Step::Flaw(_) if walk.misled() => {
-                    walk.restart();
+            let at = match scanner.next().await? {
+                ScanStep::Batch(at) if at.header.base_offset >= next_base => break,
+                ScanStep::Batch(at) => at,
+                ScanStep::End => break,
+                ScanStep::InvalidBatch(_) if scanner.started_at_bad_position() => {
+                    scanner.restart();
                     continue;
                 }
-                Step::Flaw(flaw) => return Err(corrupt(walk.position(), flaw)),
+                ScanStep::InvalidBatch(flaw) => return Err(corrupt(scanner.position(), flaw)),
             };
             expected = at.header.next_offset();
             if at.header.max_timestamp < target || at.header.last_offset() < self.from {
                 continue;
             }
-            let batch = walk.checked(&at).await?.map_err(|error| corrupt(at.position, Flaw::Batch(error)))?;
-            if let Some(found) = self.late(&at.header, &batch, target, budget).await {
+            let batch = scanner
+                .read_verified(&at)
+                .await?
+                .map_err(|error| corrupt(at.position, InvalidBatch::Batch(error)))?;
+            if let Some(found) = self.find_in_batch(&at.header, &batch, target, budget).await {
                 return Ok(Some(found));
             }
         }
@@ -204,7 +204,7 @@ impl<D: Disk> TimestampSearch<D> {
     }
 
     /// The first record of a batch with a timestamp of `target` or later.
-    async fn late(
+    async fn find_in_batch(
         &self,
         header: &BatchHeader,
         batch: &[u8],

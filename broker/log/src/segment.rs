@@ -2,7 +2,7 @@
 //! their size and entry counts.
 
 use crate::LogConfig;
-use crate::batch_scanner::{Order, Step, Walk};
+use crate::batch_scanner::{BatchScanner, OrderValidator, ScanStep};
 use crate::index::{Index, last_on_file};
 use crate::names::{self, segment_file};
 use crate::offset_index::OffsetEntry;
@@ -14,7 +14,7 @@ use std::path::Path;
 
 /// A segment that is no longer appended to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Sealed {
+pub(crate) struct SealedSegment {
     /// Its base offset.
     pub(crate) base: Offset,
     /// Its size in bytes.
@@ -56,13 +56,13 @@ impl Indexes {
 
     /// Indexes the batch at `position`. As in Kafka, it gets an entry if more than the index interval was
     /// written since the last entry.
-    pub(crate) fn note(&mut self, header: &BatchHeader, position: u64, config: &LogConfig) {
+    pub(crate) fn add_batch(&mut self, header: &BatchHeader, position: u64, config: &LogConfig) {
         self.first_timestamp.get_or_insert(header.max_timestamp);
-        self.raise(header);
-        if self.since_entry > u64::from(config.index_interval_bytes) && !self.full(config) {
+        self.update_max_timestamp(header);
+        if self.since_entry > u64::from(config.index_interval_bytes) && !self.is_full(config) {
             let position = u32::try_from(position).expect("a segment is less than 2 GiB");
             self.offsets.push(OffsetEntry { offset: header.last_offset(), position });
-            self.note_time();
+            self.add_time_entry();
             self.since_entry = 0;
         }
         self.since_entry += header.total_len() as u64;
@@ -70,18 +70,18 @@ impl Indexes {
 
     /// Adds the max timestamp as the last time index entry. Retention uses it to expire the sealed segment.
     pub(crate) fn complete(&mut self) {
-        self.note_time();
+        self.add_time_entry();
     }
 
     /// Adds the max timestamp to the time index, unless it is already there.
-    fn note_time(&mut self) {
+    fn add_time_entry(&mut self) {
         let Some(highest) = self.highest else { return };
         if self.times.last().is_none_or(|last| highest.timestamp > last.timestamp) {
             self.times.push(highest);
         }
     }
 
-    fn raise(&mut self, header: &BatchHeader) {
+    fn update_max_timestamp(&mut self, header: &BatchHeader) {
         let timestamp = header.max_timestamp;
         let higher = self.highest.is_none_or(|highest| timestamp > highest.timestamp);
         if timestamp > Timestamp::NONE && higher {
@@ -90,9 +90,9 @@ impl Indexes {
     }
 
     /// Whether an index is full. One time index slot is reserved for the final entry.
-    pub(crate) fn full(&self, config: &LogConfig) -> bool {
-        let room = config.segment_index_bytes;
-        self.offsets.entries() >= room / 8 || self.times.entries() + 1 >= room / 12
+    pub(crate) fn is_full(&self, config: &LogConfig) -> bool {
+        let max_bytes = config.segment_index_bytes;
+        self.offsets.entries() >= max_bytes / 8 || self.times.entries() + 1 >= max_bytes / 12
     }
 
     /// Completes the indexes and writes them out. Returns their files, for an fsync.
@@ -105,7 +105,7 @@ impl Indexes {
 }
 
 /// The segment that is appended to.
-pub(crate) struct Active<D: Disk> {
+pub(crate) struct ActiveSegment<D: Disk> {
     /// Its base offset.
     pub(crate) base: Offset,
     /// Bytes of whole, valid batches. Any further bytes in the file are from a failed write.
@@ -113,32 +113,40 @@ pub(crate) struct Active<D: Disk> {
     /// Whether a failed write may have left bytes beyond `size`.
     pub(crate) torn: bool,
     /// Whether such bytes were truncated. A crash can restore them until the file is fsynced.
-    pub(crate) cut: bool,
+    pub(crate) truncated: bool,
     /// Whether an earlier process may have failed to fsync the file. By the disk's crash contract, later
     /// fsyncs of it then guarantee nothing, so appends go to a new file.
-    pub(crate) worn: bool,
+    pub(crate) sync_unreliable: bool,
     /// Its file.
     pub(crate) file: D::File,
     pub(crate) indexes: Indexes,
 }
 
-impl<D: Disk> Active<D> {
+impl<D: Disk> ActiveSegment<D> {
     /// Creates the file of a new segment, which is not durable before the file and the directory are synced.
-    pub(crate) async fn create(disk: &D, dir: &Path, base: Offset) -> Result<Active<D>, DiskError> {
+    pub(crate) async fn create(disk: &D, dir: &Path, base: Offset) -> Result<ActiveSegment<D>, DiskError> {
         // Truncate, because an earlier attempt may have left a partial file.
         let file = disk.open(&segment_file(dir, base, names::LOG), OpenMode::Truncate).await?;
-        Ok(Active { base, size: 0, torn: false, cut: false, worn: false, file, indexes: Indexes::new(base) })
+        Ok(ActiveSegment {
+            base,
+            size: 0,
+            torn: false,
+            truncated: false,
+            sync_unreliable: false,
+            file,
+            indexes: Indexes::new(base),
+        })
     }
 
     /// Describes the segment as sealed. Its indexes must already be sealed.
-    pub(crate) fn sealed(&self) -> Sealed {
+    pub(crate) fn sealed(&self) -> SealedSegment {
         assert!(self.indexes.offsets.tail().is_empty(), "sealed with entries in memory");
         self.on_file()
     }
 
     /// Describes the segment, counting only the index entries that are in the files.
-    pub(crate) fn on_file(&self) -> Sealed {
-        Sealed {
+    pub(crate) fn on_file(&self) -> SealedSegment {
+        SealedSegment {
             base: self.base,
             size: self.size,
             offset_entries: self.indexes.offsets.persisted(),
@@ -151,10 +159,10 @@ impl<D: Disk> Active<D> {
     pub(crate) async fn load(
         disk: &D,
         dir: &Path,
-        sealed: Sealed,
+        sealed: SealedSegment,
         config: &LogConfig,
-    ) -> Result<Option<(Active<D>, Offset)>, DiskError> {
-        let Sealed { base, size, offset_entries, time_entries } = sealed;
+    ) -> Result<Option<(ActiveSegment<D>, Offset)>, DiskError> {
+        let SealedSegment { base, size, offset_entries, time_entries } = sealed;
         let file = disk.open(&segment_file(dir, base, names::LOG), OpenMode::Write).await?;
         let last_offset = last_on_file::<D, OffsetEntry>(disk, dir, base, offset_entries).await?;
         let last_time = last_on_file::<D, TimeEntry>(disk, dir, base, time_entries).await?;
@@ -175,34 +183,42 @@ impl<D: Disk> Active<D> {
             indexes.first_timestamp = Some(first.max_timestamp);
         }
         let from = last_offset.map_or(0, |entry| u64::from(entry.position));
-        let mut walk = Walk::new(file.clone(), from, size);
-        let mut order = Order::new(base);
+        let mut scanner = BatchScanner::new(file.clone(), from, size);
+        let mut order = OrderValidator::new(base);
         loop {
-            let at = match walk.next().await? {
-                Step::Batch(at) => at,
-                Step::End => break,
-                Step::Flaw(_) => return Ok(None),
+            let at = match scanner.next().await? {
+                ScanStep::Batch(at) => at,
+                ScanStep::End => break,
+                ScanStep::InvalidBatch(_) => return Ok(None),
             };
-            if order.admit(&at.header, at.position).is_err() || walk.checked(&at).await?.is_err() {
+            if order.admit(&at.header, at.position).is_err() || scanner.read_verified(&at).await?.is_err() {
                 return Ok(None);
             }
             match last_offset {
                 // The indexed batch, or one of several that were appended together. See
                 // `Slice::read_segment`.
                 Some(entry) if at.header.last_offset() <= entry.offset => {
-                    indexes.raise(&at.header);
+                    indexes.update_max_timestamp(&at.header);
                     indexes.since_entry += at.header.total_len() as u64;
                 }
                 Some(_) if at.position == from => return Ok(None),
-                _ => indexes.note(&at.header, at.position, config),
+                _ => indexes.add_batch(&at.header, at.position, config),
             }
         }
         // An entry may hold the offset of a later batch than the one it points to, but that batch must exist.
         let beyond = last_offset.is_some_and(|entry| entry.offset >= order.expected);
-        if walk.position() != size || beyond {
+        if scanner.position() != size || beyond {
             return Ok(None);
         }
-        let active = Active { base, size, torn: false, cut: false, worn: false, file, indexes };
+        let active = ActiveSegment {
+            base,
+            size,
+            torn: false,
+            truncated: false,
+            sync_unreliable: false,
+            file,
+            indexes,
+        };
         Ok(Some((active, order.expected)))
     }
 }

@@ -10,7 +10,7 @@
 //! corrupted it later. After [`Writer::finish`] returns, the snapshot may replace a prefix of the log: call
 //! `Log::advance_start` or `Log::reset_to`, then [`Snapshots::remove_before`].
 
-use crate::batch_scanner::{Flaw, Step, Walk};
+use crate::batch_scanner::{BatchScanner, InvalidBatch, ScanStep};
 use crate::names::{DELETED, snapshot_id};
 use bytes::Bytes;
 use model::SnapshotId;
@@ -21,9 +21,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 /// The suffix of a complete snapshot.
-const WHOLE: &str = ".checkpoint";
+const COMPLETE_SUFFIX: &str = ".checkpoint";
 /// The suffix of a snapshot that is being written.
-const PART: &str = ".checkpoint.part";
+const PARTIAL_SUFFIX: &str = ".checkpoint.part";
 /// Maximum number of bytes that one read returns.
 pub const PIECE_BYTES_MAX: usize = BATCH_BYTES_MAX;
 
@@ -84,7 +84,9 @@ impl<D: Disk> Snapshots<D> {
     /// are durable and sorted oldest first.
     pub async fn open(disk: D, dir: PathBuf) -> Result<(Snapshots<D>, Vec<SnapshotId>), DiskError> {
         for entry in disk.list(&dir).await? {
-            if entry.name.ends_with(PART) || entry.name.ends_with(&format!("{WHOLE}{DELETED}")) {
+            if entry.name.ends_with(PARTIAL_SUFFIX)
+                || entry.name.ends_with(&format!("{COMPLETE_SUFFIX}{DELETED}"))
+            {
                 disk.remove_file(&dir.join(entry.name)).await?;
             }
         }
@@ -104,15 +106,17 @@ impl<D: Disk> Snapshots<D> {
     /// The complete snapshots, oldest first.
     pub async fn list(&self) -> Result<Vec<SnapshotId>, DiskError> {
         let entries = self.disk.list(&self.dir).await?;
-        let mut ids: Vec<SnapshotId> =
-            entries.iter().filter_map(|entry| snapshot_id(entry.name.strip_suffix(WHOLE)?)).collect();
+        let mut ids: Vec<SnapshotId> = entries
+            .iter()
+            .filter_map(|entry| snapshot_id(entry.name.strip_suffix(COMPLETE_SUFFIX)?))
+            .collect();
         ids.sort();
         Ok(ids)
     }
 
     /// Opens a snapshot for reading. Returns `None` if it does not exist.
     pub async fn read(&self, id: SnapshotId) -> Result<Option<Snapshot<D>>, DiskError> {
-        let file = match self.disk.open(&self.path(id, WHOLE), OpenMode::Read).await {
+        let file = match self.disk.open(&self.path(id, COMPLETE_SUFFIX), OpenMode::Read).await {
             Ok(file) => file,
             Err(error) if error.kind == DiskErrorKind::NotFound => return Ok(None),
             Err(error) => return Err(error),
@@ -126,7 +130,7 @@ impl<D: Disk> Snapshots<D> {
     pub async fn begin(&self, id: SnapshotId) -> Result<Writer<D>, DiskError> {
         // Use a new file, because an fsync of the old one may have failed.
         self.discard(id).await?;
-        let file = self.disk.open(&self.path(id, PART), OpenMode::CreateNew).await?;
+        let file = self.disk.open(&self.path(id, PARTIAL_SUFFIX), OpenMode::CreateNew).await?;
         Ok(Writer { snapshots: self.clone(), id, file, position: 0 })
     }
 
@@ -151,21 +155,21 @@ impl<D: Disk> Snapshots<D> {
         let ids = self.list().await?;
         assert!(ids.contains(&id), "snapshots removed before {id}, which is not there");
         for older in ids.into_iter().filter(|older| *older < id) {
-            self.disk.remove_file(&self.path(older, WHOLE)).await?;
+            self.disk.remove_file(&self.path(older, COMPLETE_SUFFIX)).await?;
         }
         self.disk.sync_dir(&self.dir).await
     }
 
     /// Durably removes a snapshot that is corrupt, or was superseded before it was used.
     pub async fn remove(&self, id: SnapshotId) -> Result<(), DiskError> {
-        self.remove_file(id, WHOLE).await?;
+        self.remove_file(id, COMPLETE_SUFFIX).await?;
         self.disk.sync_dir(&self.dir).await
     }
 
     /// Removes the partial file of an abandoned snapshot, if there is one. The next start would also remove
     /// it.
     pub async fn discard(&self, id: SnapshotId) -> Result<(), DiskError> {
-        self.remove_file(id, PART).await
+        self.remove_file(id, PARTIAL_SUFFIX).await
     }
 
     async fn remove_file(&self, id: SnapshotId, suffix: &str) -> Result<(), DiskError> {
@@ -217,11 +221,11 @@ impl<D: Disk> Writer<D> {
     /// Validates the snapshot, fsyncs it, and durably gives it its final name.
     pub async fn finish(self) -> Result<(), SnapshotError> {
         let Writer { snapshots: Snapshots { disk, dir }, id, file, position } = self;
-        let mut parts = Parts::of(file.clone(), position);
+        let mut parts = Parts::new(file.clone(), position);
         while parts.next().await?.is_some() {}
         file.sync().await?;
         let path = |suffix| crate::names::snapshot_file(&dir, id, suffix);
-        disk.rename(&path(PART), &path(WHOLE)).await?;
+        disk.rename(&path(PARTIAL_SUFFIX), &path(COMPLETE_SUFFIX)).await?;
         disk.sync_dir(&dir).await?;
         Ok(())
     }
@@ -243,8 +247,8 @@ impl<D: Disk> Snapshot<D> {
 
     /// Reads up to `max_bytes` bytes from `position`, limited by [`PIECE_BYTES_MAX`] and the end of the file.
     pub async fn piece(&self, position: u64, max_bytes: usize) -> Result<Bytes, DiskError> {
-        let room = self.len.saturating_sub(position).min(PIECE_BYTES_MAX as u64) as usize;
-        match max_bytes.min(room) {
+        let available = self.len.saturating_sub(position).min(PIECE_BYTES_MAX as u64) as usize;
+        match max_bytes.min(available) {
             0 => Ok(Bytes::new()),
             len => self.file.read_at(position, len).await,
         }
@@ -252,40 +256,43 @@ impl<D: Disk> Snapshot<D> {
 
     /// Reads it batch by batch.
     pub fn parts(&self) -> Parts<D::File> {
-        Parts::of(self.file.clone(), self.len)
+        Parts::new(self.file.clone(), self.len)
     }
 }
 
 /// Reads the batches of a snapshot in order. The caller must not rely on them before it has reached the end.
 pub struct Parts<F> {
-    walk: Walk<F>,
+    scanner: BatchScanner<F>,
     /// `None` after the end was reached.
     reader: Option<Reader>,
 }
 
 impl<F: File> Parts<F> {
-    fn of(file: F, len: u64) -> Parts<F> {
-        Parts { walk: Walk::new(file, 0, len), reader: Some(Reader::new()) }
+    fn new(file: F, len: u64) -> Parts<F> {
+        Parts { scanner: BatchScanner::new(file, 0, len), reader: Some(Reader::new()) }
     }
 
     /// The next batch. Returns `None` at the end of a complete snapshot.
     pub async fn next(&mut self) -> Result<Option<Part>, SnapshotError> {
         let Some(reader) = &mut self.reader else { return Ok(None) };
-        let position = self.walk.position();
+        let position = self.scanner.position();
         let corrupt = |why| SnapshotError::Corrupt { position, why };
-        let at = match self.walk.next().await? {
-            Step::Batch(at) if at.header.total_len() > BATCH_BYTES_MAX => {
+        let at = match self.scanner.next().await? {
+            ScanStep::Batch(at) if at.header.total_len() > BATCH_BYTES_MAX => {
                 return Err(corrupt(ReadError::TooLarge(at.header.total_len())));
             }
-            Step::Batch(at) => at,
-            Step::Flaw(Flaw::Batch(error)) => return Err(corrupt(ReadError::Batch(error))),
-            Step::Flaw(flaw) => unreachable!("a walk alone finds no {flaw}"),
-            Step::End => {
+            ScanStep::Batch(at) => at,
+            ScanStep::InvalidBatch(InvalidBatch::Batch(error)) => {
+                return Err(corrupt(ReadError::Batch(error)));
+            }
+            ScanStep::InvalidBatch(flaw) => unreachable!("a walk alone finds no {flaw}"),
+            ScanStep::End => {
                 let reader = self.reader.take().expect("not at the end before");
                 return reader.finish().map(|()| None).map_err(corrupt);
             }
         };
-        let batch = self.walk.checked(&at).await?.map_err(|error| corrupt(ReadError::Batch(error)))?;
+        let batch =
+            self.scanner.read_verified(&at).await?.map_err(|error| corrupt(ReadError::Batch(error)))?;
         reader.read(&batch).map(Some).map_err(corrupt)
     }
 }

@@ -114,8 +114,8 @@ fn a_snapshot_is_written_piece_by_piece_in_order() {
     for start in (0..whole.len()).step_by(700) {
         let piece = whole.slice(start..whole.len().min(start + 700));
         for wrong in [start as u64 + 1, 1 << 40] {
-            let refused = finish(writer.write(wrong, piece.clone()));
-            assert_eq!(refused, Err(SnapshotError::Position { found: wrong, expected: start as u64 }));
+            let result = finish(writer.write(wrong, piece.clone()));
+            assert_eq!(result, Err(SnapshotError::Position { found: wrong, expected: start as u64 }));
         }
         finish(writer.write(start as u64, piece)).expect("writes");
     }
@@ -139,10 +139,10 @@ fn what_is_not_whole_gets_no_name() {
             other => panic!("{other:?} of the first {len} bytes"),
         }
     }
-    let mut spoilt = whole.to_vec();
-    spoilt[footer / 2] ^= 1;
+    let mut corrupted = whole.to_vec();
+    corrupted[footer / 2] ^= 1;
     let mut writer = finish(snapshots.begin(id(40))).expect("begins");
-    finish(writer.write(0, spoilt.into())).expect("writes");
+    finish(writer.write(0, corrupted.into())).expect("writes");
     assert!(matches!(finish(writer.finish()), Err(SnapshotError::Corrupt { .. })));
     assert_eq!(open(&disk).1, []);
     assert_eq!(disk.paths(), ["m-0", "m-0/partition.metadata"], "what was not finished is removed");
@@ -251,10 +251,10 @@ fn older_snapshots_are_removed_and_open_ones_read_on() {
 #[test]
 fn damage_is_told_where_it_is() {
     let disk = disk();
-    let mut spoilt = bytes(40).to_vec();
+    let mut corrupted = bytes(40).to_vec();
     let header = batches(40)[0].as_ref().expect("written").len();
-    spoilt[header + 100] ^= 4;
-    disk.put(path(40), &spoilt);
+    corrupted[header + 100] ^= 4;
+    disk.put(path(40), &corrupted);
     let (snapshots, _) = open(&disk);
     let mut parts = finish(snapshots.read(id(40))).expect("opens").expect("is there").parts();
     assert!(matches!(finish(parts.next()), Ok(Some(Part::Control(_)))));

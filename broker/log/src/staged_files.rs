@@ -1,7 +1,7 @@
 //! Stages new files: they are written under temporary names, fsynced together, and then renamed over the old
 //! ones.
 
-use crate::checkpoint::past_retrying;
+use crate::checkpoint::non_retriable;
 use runtime::{Disk, DiskError};
 use std::path::{Path, PathBuf};
 
@@ -13,27 +13,27 @@ const FILES_MAX: usize = 8;
 ///
 /// Until `finish` returns, a crash may leave the old or the new version of each file, in any combination.
 /// Stage files together only if every combination is safe.
-pub(crate) struct Round<'a, D: Disk> {
+pub(crate) struct StagedFiles<'a, D: Disk> {
     disk: &'a D,
     dir: &'a Path,
-    written: Vec<Written<D::File>>,
+    written: Vec<StagedFile<D::File>>,
 }
 
-struct Written<F> {
+struct StagedFile<F> {
     file: F,
     from: PathBuf,
     to: PathBuf,
 }
 
-impl<'a, D: Disk> Round<'a, D> {
+impl<'a, D: Disk> StagedFiles<'a, D> {
     /// An empty set for files in `dir`.
-    pub(crate) fn new(disk: &'a D, dir: &'a Path) -> Round<'a, D> {
-        Round { disk, dir, written: Vec::new() }
+    pub(crate) fn new(disk: &'a D, dir: &'a Path) -> StagedFiles<'a, D> {
+        StagedFiles { disk, dir, written: Vec::new() }
     }
 
     /// Stages a fully written file at `from`, to be renamed to `to`.
     pub(crate) async fn add(&mut self, file: D::File, from: PathBuf, to: PathBuf) -> Result<(), DiskError> {
-        self.written.push(Written { file, from, to });
+        self.written.push(StagedFile { file, from, to });
         if self.written.len() == FILES_MAX { self.finish().await } else { Ok(()) }
     }
 
@@ -46,8 +46,8 @@ impl<'a, D: Disk> Round<'a, D> {
         self.disk
             .sync_many(written.iter().map(|written| written.file.clone()).collect())
             .await
-            .map_err(past_retrying)?;
-        for Written { from, to, .. } in &written {
+            .map_err(non_retriable)?;
+        for StagedFile { from, to, .. } in &written {
             self.disk.rename(from, to).await?;
         }
         self.disk.sync_dir(self.dir).await

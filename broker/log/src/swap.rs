@@ -13,13 +13,13 @@
 //! and the caller plans it again.
 
 use crate::Log;
-use crate::batch_scanner::{Step, Walk};
+use crate::batch_scanner::{BatchScanner, ScanStep};
 use crate::index::IndexEntry;
 use crate::names::{self, segment_file};
 use crate::open::OpenError;
 use crate::producers::files;
-use crate::segment::{Sealed, remove_files, remove_segment};
-use crate::temp_segment::unfinished;
+use crate::segment::{SealedSegment, remove_files, remove_segment};
+use crate::temp_segment::temp_path;
 use model::Offset;
 use runtime::{Disk, DiskError, DiskErrorKind, Entry, EntryKind, File, OpenMode};
 use std::path::Path;
@@ -28,24 +28,24 @@ use std::sync::{Arc, Weak};
 /// Old segments and the new segments that replace them.
 pub struct Replacement<D: Disk> {
     /// The old segments, which are adjacent.
-    pub(crate) old: Vec<Sealed>,
+    pub(crate) old: Vec<SealedSegment>,
     /// The new segments, which cover the same offset range. Their content is fsynced, but their directory
     /// entries are not.
-    pub(crate) new: Vec<Renewed<D::File>>,
+    pub(crate) new: Vec<NewSegment<D::File>>,
     /// The token of the cleaning that wrote them.
     pub(crate) alive: Weak<()>,
 }
 
 /// A new segment, and its files.
 #[derive(Clone)]
-pub(crate) struct Renewed<F> {
-    pub(crate) segment: Sealed,
+pub(crate) struct NewSegment<F> {
+    pub(crate) segment: SealedSegment,
     pub(crate) log: F,
     pub(crate) offsets: F,
     pub(crate) times: F,
 }
 
-impl<F: File> Renewed<F> {
+impl<F: File> NewSegment<F> {
     /// The file of the index with entry type `E`.
     pub(crate) fn index<E: IndexEntry>(&self) -> &F {
         if E::SUFFIX == names::OFFSET_INDEX { &self.offsets } else { &self.times }
@@ -81,7 +81,7 @@ impl<D: Disk> Swap<D> {
         for base in new.iter().rev() {
             // Rename the `.log` last, because recovery ignores indexes without it.
             for suffix in [names::OFFSET_INDEX, names::TIME_INDEX, names::LOG] {
-                disk.rename(&unfinished(&done.dir, *base, suffix), &swap(&done.dir, *base, suffix)).await?;
+                disk.rename(&temp_path(&done.dir, *base, suffix), &swap(&done.dir, *base, suffix)).await?;
             }
             disk.sync_dir(&done.dir).await?;
         }
@@ -99,8 +99,8 @@ impl<D: Disk> Log<D> {
     /// log.
     pub fn begin_swap(&mut self, replacement: Replacement<D>) -> Option<Swap<D>> {
         let Replacement { old, new, alive } = replacement;
-        assert!(self.compaction.moving.is_none(), "two swaps at once");
-        if self.is_fenced() || !self.is_cleaned_by(&alive) {
+        assert!(self.compaction.swapping.is_none(), "two swaps at once");
+        if self.is_failed() || !self.is_cleaned_by(&alive) {
             return None;
         }
         let at = self.sealed.partition_point(|segment| segment.base < old[0].base);
@@ -110,9 +110,9 @@ impl<D: Disk> Log<D> {
         sealed.splice(at..at + old.len(), new.iter().map(|new| new.segment));
         self.sealed = Arc::new(sealed);
         let bases: Vec<Offset> = new.iter().map(|new| new.segment.base).collect();
-        (self.compaction.moving, self.compaction.intact) = (Some(Arc::new(new)), Arc::new(()));
-        let beside = |at: &&Offset| old.contains(at) && !bases.contains(at);
-        let snapshots = self.account.snapshots.iter().filter(beside).copied().collect();
+        (self.compaction.swapping, self.compaction.names_token) = (Some(Arc::new(new)), Arc::new(()));
+        let is_obsolete = |at: &&Offset| old.contains(at) && !bases.contains(at);
+        let snapshots = self.producer_state.snapshots.iter().filter(is_obsolete).copied().collect();
         let done = Swapped { dir: self.dir.clone(), snapshots };
         self.oldest = None;
         self.assert_invariants();
@@ -122,9 +122,9 @@ impl<D: Disk> Log<D> {
     /// Completes a swap that has run.
     pub fn finish_swap(&mut self, swapped: Swapped) {
         assert_eq!(swapped.dir, self.dir, "the swap of another log");
-        assert!(self.compaction.moving.take().is_some(), "a swap ended that was not begun");
+        assert!(self.compaction.swapping.take().is_some(), "a swap ended that was not begun");
         for at in swapped.snapshots {
-            self.account.snapshots.remove(&at);
+            self.producer_state.snapshots.remove(&at);
         }
     }
 }
@@ -144,19 +144,19 @@ pub(crate) async fn recover<D: Disk>(disk: &D, dir: &Path, entries: &[Entry]) ->
     disk.sync_dir(dir).await?;
     // The first new segment is renamed last. While it is still `.cleaned`, the later `.swap` files are
     // uncommitted.
-    let unfinished = named(names::UNFINISHED).map(|(base, ..)| base).min();
-    let counts = |base: Offset| unfinished.is_none_or(|unfinished| base < unfinished);
+    let unfinished = named(names::CLEANED).map(|(base, ..)| base).min();
+    let is_committed = |base: Offset| unfinished.is_none_or(|unfinished| base < unfinished);
     let mut new = Vec::new();
     for (base, stem, entry) in named(names::SWAP) {
         if let EntryKind::File { len } = entry.kind
             && stem.ends_with(names::LOG)
-            && counts(base)
+            && is_committed(base)
         {
             new.push((base, end_of(disk, dir, base, len).await?));
         }
     }
     for (base, _, entry) in named(names::SWAP) {
-        if !new.iter().any(|(counting, _)| *counting == base) {
+        if !new.iter().any(|(committed, _)| *committed == base) {
             disk.remove_file(&dir.join(&entry.name)).await?;
         }
     }
@@ -173,14 +173,14 @@ pub(crate) async fn recover<D: Disk>(disk: &D, dir: &Path, entries: &[Entry]) ->
 /// The end offset of a `.swap` segment. Its content was fsynced before it got that name.
 async fn end_of<D: Disk>(disk: &D, dir: &Path, base: Offset, size: u64) -> Result<Offset, OpenError> {
     let path = swap(dir, base, names::LOG);
-    let mut walk = Walk::new(disk.open(&path, OpenMode::Read).await?, 0, size);
+    let mut scanner = BatchScanner::new(disk.open(&path, OpenMode::Read).await?, 0, size);
     let mut end = base;
     loop {
-        let position = walk.position();
-        match walk.next().await? {
-            Step::Batch(at) => end = at.header.next_offset(),
-            Step::End => return Ok(end),
-            Step::Flaw(flaw) => return Err(OpenError::Damaged { path, position, flaw }),
+        let position = scanner.position();
+        match scanner.next().await? {
+            ScanStep::Batch(at) => end = at.header.next_offset(),
+            ScanStep::End => return Ok(end),
+            ScanStep::InvalidBatch(flaw) => return Err(OpenError::Damaged { path, position, flaw }),
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Tests of recovery from a segment swap that Tidemark or Kafka did not finish.
 
-use crate::cleaner::scene::clean;
+use crate::cleaner::fixture::clean;
 use crate::memory_disk::{MemoryDisk, finish};
 use crate::{AppendBatch, Log, LogConfig, Recovery};
 use model::{LeaderEpoch, Offset, Timestamp};
@@ -48,7 +48,7 @@ fn offsets(log: &Log<MemoryDisk>) -> Vec<i64> {
 }
 
 /// A disk with three old segments and the committed `.swap` files of the one segment that replaces them.
-fn half_way() -> MemoryDisk {
+fn interrupted_swap() -> MemoryDisk {
     let disk = MemoryDisk::default();
     let mut log = open(&disk);
     segment(&mut log, "aab", Some(b"1"));
@@ -70,7 +70,7 @@ fn half_way() -> MemoryDisk {
 
 #[test]
 fn a_swap_that_counts_is_completed() {
-    let disk = half_way();
+    let disk = interrupted_swap();
     assert_eq!(offsets(&open(&disk)), [3, 4, 5, 6]);
     assert!(disk.content(format!("t-0/{:020}.log", 3)).is_none(), "the old segments are gone");
     assert!(disk.paths().iter().all(|path| !path.ends_with(".swap")));
@@ -78,8 +78,8 @@ fn a_swap_that_counts_is_completed() {
 
 #[test]
 fn a_swap_without_indexes_is_completed() {
-    let disk = half_way();
-    disk.forget(format!("t-0/{:020}.index.swap", 0));
+    let disk = interrupted_swap();
+    disk.delete(format!("t-0/{:020}.index.swap", 0));
     let log = open(&disk);
     assert_eq!(offsets(&log), [3, 4, 5, 6]);
     assert!(log.sealed[0].offset_entries > 0, "they are made again");
@@ -87,10 +87,10 @@ fn a_swap_without_indexes_is_completed() {
 
 #[test]
 fn a_swap_whose_first_segment_has_not_its_name_yet_is_undone() {
-    let disk = half_way();
+    let disk = interrupted_swap();
     let log = format!("t-0/{:020}.log", 0);
     disk.put(format!("{log}.cleaned"), &disk.content(format!("{log}.swap")).unwrap());
-    disk.forget(format!("{log}.swap"));
+    disk.delete(format!("{log}.swap"));
     disk.put(format!("t-0/{:020}.log.swap", 5), &disk.content(format!("{log}.cleaned")).unwrap());
     assert_eq!(offsets(&open(&disk)), [0, 1, 2, 3, 4, 5, 6]);
     assert!(disk.paths().iter().all(|path| !path.ends_with(".swap") && !path.ends_with(".cleaned")));
@@ -98,7 +98,7 @@ fn a_swap_whose_first_segment_has_not_its_name_yet_is_undone() {
 
 #[test]
 fn the_segment_behind_a_swap_stays() {
-    let disk = half_way();
+    let disk = interrupted_swap();
     let mut log = open(&disk);
     assert_eq!(log.active_base(), Offset(7));
     segment(&mut log, "e", Some(b"4"));

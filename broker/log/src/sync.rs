@@ -12,9 +12,9 @@
 //! one ticket is outstanding at a time, because the success of a second could hide the failure of the first.
 
 use crate::Log;
-use crate::checkpoint::past_retrying;
-use crate::epochs::{self, Epochs};
-use crate::join_all::together;
+use crate::checkpoint::non_retriable;
+use crate::epochs::{self, LeaderEpochCache};
+use crate::join_all::join_all;
 use bytes::Bytes;
 use model::{DurableEnd, LogEnd};
 use runtime::{Disk, DiskError, File};
@@ -23,7 +23,7 @@ use std::sync::Arc;
 
 /// Maximum number of logs whose directories and epoch checkpoints are synced concurrently. Each waits for the
 /// device several times.
-const AT_ONCE_MAX: usize = 16;
+const CONCURRENT_LOGS_MAX: usize = 16;
 
 /// Tracks which parts of a log are durable.
 pub(crate) struct Durability<D: Disk> {
@@ -44,9 +44,9 @@ pub(crate) struct Durability<D: Disk> {
     /// Bytes appended since the last ticket was issued.
     bytes: u64,
     /// Whether a ticket is outstanding.
-    out: bool,
+    ticket_outstanding: bool,
     /// The error that failed the log. No write is allowed after it.
-    fence: Option<DiskError>,
+    failure: Option<DiskError>,
 }
 
 impl<D: Disk> Durability<D> {
@@ -62,8 +62,8 @@ impl<D: Disk> Durability<D> {
             epochs_missing: false,
             truncations: 0,
             bytes: 0,
-            out: false,
-            fence: None,
+            ticket_outstanding: false,
+            failure: None,
         }
     }
 
@@ -71,21 +71,21 @@ impl<D: Disk> Durability<D> {
         self.end
     }
 
-    pub(crate) fn fence(&self) -> Option<&DiskError> {
-        self.fence.as_ref()
+    pub(crate) fn failure(&self) -> Option<&DiskError> {
+        self.failure.as_ref()
     }
 
-    pub(crate) fn is_fenced(&self) -> bool {
-        self.fence.is_some()
+    pub(crate) fn is_failed(&self) -> bool {
+        self.failure.is_some()
     }
 
     pub(crate) fn assert_idle(&self) {
-        assert!(!self.out, "a sync is under way");
+        assert!(!self.ticket_outstanding, "a sync is under way");
     }
 
     /// Marks the log as failed. The first error is kept.
-    pub(crate) fn set_fence(&mut self, why: &DiskError) {
-        self.fence.get_or_insert_with(|| why.clone());
+    pub(crate) fn set_failed(&mut self, error: &DiskError) {
+        self.failure.get_or_insert_with(|| error.clone());
     }
 
     /// Records an append of `bytes` bytes.
@@ -120,7 +120,7 @@ impl<D: Disk> Durability<D> {
     }
 
     /// Records a reset to `end`, which is durable except for the epoch checkpoint.
-    pub(crate) fn started_over(&mut self, end: LogEnd) {
+    pub(crate) fn reset(&mut self, end: LogEnd) {
         self.truncations += 1;
         self.end = DurableEnd(end.0);
         self.sealed.clear();
@@ -141,12 +141,12 @@ impl<D: Disk> Durability<D> {
         dir: &Arc<Path>,
         end: LogEnd,
         active: &D::File,
-        epochs: &Epochs,
+        epochs: &LeaderEpochCache,
     ) -> Option<SyncTicket<D>> {
-        if self.out || self.is_fenced() || !self.is_dirty(end) {
+        if self.ticket_outstanding || self.is_failed() || !self.is_dirty(end) {
             return None;
         }
-        self.out = true;
+        self.ticket_outstanding = true;
         let mut files = self.sealed.clone();
         files.push(active.clone());
         Some(SyncTicket {
@@ -167,10 +167,10 @@ impl<D: Disk> Durability<D> {
     }
 
     fn finish(&mut self, done: SyncDone) -> DurableEnd {
-        assert!(self.out, "a sync ended that was not begun");
-        self.out = false;
+        assert!(self.ticket_outstanding, "a sync ended that was not begun");
+        self.ticket_outstanding = false;
         // After a truncation the ticket covers removed bytes. The next ticket covers everything again.
-        if done.truncations == self.truncations && !self.is_fenced() {
+        if done.truncations == self.truncations && !self.is_failed() {
             self.end = DurableEnd(done.end.0);
             self.sealed.drain(..done.sealed);
             self.names_synced = done.names;
@@ -235,9 +235,9 @@ impl<D: Disk> SyncTicket<D> {
     }
 
     /// Fsyncs the directory and writes the epoch checkpoint, after the files are fsynced.
-    async fn write_names(mut self, disk: &D) -> Result<SyncDone, DiskError> {
+    async fn sync_metadata(mut self, disk: &D) -> Result<SyncDone, DiskError> {
         if self.names {
-            disk.sync_dir(&self.done.dir).await.map_err(past_retrying)?;
+            disk.sync_dir(&self.done.dir).await.map_err(non_retriable)?;
         }
         if let Some(content) = self.epochs {
             let stored = epochs::store(disk, &self.done.dir, content).await?;
@@ -249,34 +249,37 @@ impl<D: Disk> SyncTicket<D> {
     /// Runs the sync. After an error the caller must call [`Log::fail_sync`] and take the log directory
     /// offline.
     pub async fn run(self, disk: &D) -> Result<SyncDone, DiskError> {
-        let mut done = sync_round(disk, vec![self]).await?;
+        let mut done = group_commit(disk, vec![self]).await?;
         Ok(done.pop().expect("as many as tickets"))
     }
 }
 
 /// Runs the tickets of many logs as one group commit. An error means that all of them failed.
-pub async fn sync_round<D: Disk>(disk: &D, tickets: Vec<SyncTicket<D>>) -> Result<Vec<SyncDone>, DiskError> {
+pub async fn group_commit<D: Disk>(
+    disk: &D,
+    tickets: Vec<SyncTicket<D>>,
+) -> Result<Vec<SyncDone>, DiskError> {
     let files: Vec<D::File> = tickets.iter().flat_map(|ticket| ticket.files.iter().cloned()).collect();
     match &files[..] {
         [] => {}
-        [file] => file.sync().await.map_err(past_retrying)?,
-        _ => disk.sync_many(files).await.map_err(past_retrying)?,
+        [file] => file.sync().await.map_err(non_retriable)?,
+        _ => disk.sync_many(files).await.map_err(non_retriable)?,
     }
-    let mut round = Vec::with_capacity(tickets.len());
+    let mut results = Vec::with_capacity(tickets.len());
     let mut tickets = tickets.into_iter().peekable();
     while tickets.peek().is_some() {
         // Few tickets need more work, except after a broker failure, when every partition with a new leader
         // starts an epoch.
-        let some: Vec<_> = tickets.by_ref().take(AT_ONCE_MAX).collect();
-        if some.iter().all(SyncTicket::is_done) {
-            round.extend(some.into_iter().map(|ticket| ticket.done));
+        let chunk: Vec<_> = tickets.by_ref().take(CONCURRENT_LOGS_MAX).collect();
+        if chunk.iter().all(SyncTicket::is_done) {
+            results.extend(chunk.into_iter().map(|ticket| ticket.done));
             continue;
         }
-        for done in together(some.into_iter().map(|ticket| ticket.write_names(disk))).await {
-            round.push(done?);
+        for done in join_all(chunk.into_iter().map(|ticket| ticket.sync_metadata(disk))).await {
+            results.push(done?);
         }
     }
-    Ok(round)
+    Ok(results)
 }
 
 impl<D: Disk> Log<D> {
@@ -291,6 +294,6 @@ impl<D: Disk> Log<D> {
     /// Marks the log as failed after a failed ticket. Data written since the last successful sync may be
     /// lost, even if it is still readable. The caller must take the log directory offline.
     pub fn fail_sync(&mut self, error: &DiskError) {
-        self.durability.set_fence(error);
+        self.durability.set_failed(error);
     }
 }

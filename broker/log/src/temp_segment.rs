@@ -1,8 +1,8 @@
 //! Writes a segment under Kafka's temporary suffix `.cleaned`. Startup removes such files.
 
 use crate::LogConfig;
-use crate::checkpoint::past_retrying;
-use crate::names::{self, UNFINISHED, segment_file};
+use crate::checkpoint::non_retriable;
+use crate::names::{self, CLEANED, segment_file};
 use crate::segment::Indexes;
 use bytes::Bytes;
 use model::Offset;
@@ -16,7 +16,7 @@ const WRITE_LEN: usize = 1 << 20;
 const UNSYNCED_MAX: u64 = 32 << 20;
 
 /// A new segment's batches, and its indexes in memory.
-pub(crate) struct Unfinished<D: Disk> {
+pub(crate) struct TempSegment<D: Disk> {
     pub(crate) base: Offset,
     pub(crate) path: PathBuf,
     pub(crate) file: D::File,
@@ -25,21 +25,21 @@ pub(crate) struct Unfinished<D: Disk> {
     written: u64,
     synced: u64,
     /// Buffered batches that are not in the file yet.
-    waiting: Vec<u8>,
+    buffer: Vec<u8>,
 }
 
-impl<D: Disk> Unfinished<D> {
+impl<D: Disk> TempSegment<D> {
     /// Creates the file, and overwrites any leftover with the same name.
-    pub(crate) async fn create(disk: &D, dir: &Path, base: Offset) -> Result<Unfinished<D>, DiskError> {
-        let path = unfinished(dir, base, names::LOG);
+    pub(crate) async fn create(disk: &D, dir: &Path, base: Offset) -> Result<TempSegment<D>, DiskError> {
+        let path = temp_path(dir, base, names::LOG);
         let file = disk.open(&path, OpenMode::Truncate).await?;
         let indexes = Indexes::new(base);
-        Ok(Unfinished { base, path, file, indexes, written: 0, synced: 0, waiting: Vec::new() })
+        Ok(TempSegment { base, path, file, indexes, written: 0, synced: 0, buffer: Vec::new() })
     }
 
     /// The size in bytes, including buffered batches.
     pub(crate) fn size(&self) -> u64 {
-        self.written + self.waiting.len() as u64
+        self.written + self.buffer.len() as u64
     }
 
     /// Adds the next batch.
@@ -49,13 +49,13 @@ impl<D: Disk> Unfinished<D> {
         batch: &Bytes,
         config: &LogConfig,
     ) -> Result<(), DiskError> {
-        self.indexes.note(header, self.size(), config);
-        self.waiting.extend_from_slice(batch);
-        if self.waiting.len() >= WRITE_LEN {
+        self.indexes.add_batch(header, self.size(), config);
+        self.buffer.extend_from_slice(batch);
+        if self.buffer.len() >= WRITE_LEN {
             self.flush().await?;
         }
         if self.written - self.synced >= UNSYNCED_MAX {
-            self.file.sync().await.map_err(past_retrying)?;
+            self.file.sync().await.map_err(non_retriable)?;
             self.synced = self.written;
         }
         Ok(())
@@ -63,8 +63,8 @@ impl<D: Disk> Unfinished<D> {
 
     /// Writes the buffered batches, without an fsync.
     pub(crate) async fn flush(&mut self) -> Result<(), DiskError> {
-        if !self.waiting.is_empty() {
-            let bytes = Bytes::from(std::mem::take(&mut self.waiting));
+        if !self.buffer.is_empty() {
+            let bytes = Bytes::from(std::mem::take(&mut self.buffer));
             let len = bytes.len() as u64;
             self.file.write_at(self.written, vec![bytes]).await?;
             self.written += len;
@@ -74,6 +74,6 @@ impl<D: Disk> Unfinished<D> {
 }
 
 /// The temporary path of a segment file while it is written.
-pub(crate) fn unfinished(dir: &Path, base: Offset, suffix: &str) -> PathBuf {
-    segment_file(dir, base, &format!("{suffix}{UNFINISHED}"))
+pub(crate) fn temp_path(dir: &Path, base: Offset, suffix: &str) -> PathBuf {
+    segment_file(dir, base, &format!("{suffix}{CLEANED}"))
 }

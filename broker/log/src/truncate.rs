@@ -5,11 +5,11 @@
 //! validation, or would fail because the log ends below its recovery point.
 
 use crate::Log;
-use crate::batch_scanner::{Flaw, Step, Walk};
+use crate::batch_scanner::{BatchScanner, InvalidBatch, ScanStep};
 use crate::index::{self};
 use crate::names::{self, segment_file};
-use crate::offset_index::{OffsetEntry, Start};
-use crate::segment::{Active, Sealed, remove_files, remove_segment};
+use crate::offset_index::{OffsetEntry, SearchStart};
+use crate::segment::{ActiveSegment, SealedSegment, remove_files, remove_segment};
 use crate::time_index::TimeEntry;
 use model::{LogEnd, Offset};
 use runtime::{Disk, DiskError, DiskErrorKind, File, OpenMode};
@@ -29,7 +29,7 @@ pub enum TruncateError {
         /// The byte position in the file.
         position: u64,
         /// The defect. `None` if the indexes do not match the segment.
-        flaw: Option<Flaw>,
+        flaw: Option<InvalidBatch>,
     },
 }
 
@@ -59,17 +59,18 @@ impl<D: Disk> Log<D> {
     /// The log end offset after a truncation to `to`. It is below `to` if a batch contains `to` or compaction
     /// left a gap before it. The result is never too high: on a read error it falls back to a lower offset,
     /// such as the segment's base.
-    pub async fn end_if_cut(&self, to: Offset) -> Offset {
+    pub async fn end_after_truncation(&self, to: Offset) -> Offset {
         let (view, below) = (self.view(), Offset(to.0 - 1));
         let (segment, start) = match view.sealed_from(to).next() {
-            Some((segment, _)) => (segment, Start::AskFile(segment.offset_entries)),
+            Some((segment, _)) => (segment, SearchStart::InFile(segment.offset_entries)),
             None => (self.active.on_file(), self.active.indexes.offsets.start_for(below)),
         };
         let mut end = segment.base;
         let Ok(start) = view.find(segment.base, start, below).await else { return end };
         let Ok(file) = view.open_by_name(segment.base).await else { return end };
-        let mut walk = Walk::new(file, start.map_or(0, |entry| entry.position.into()), segment.size);
-        while let Ok(Step::Batch(at)) = walk.next().await
+        let mut scanner =
+            BatchScanner::new(file, start.map_or(0, |entry| entry.position.into()), segment.size);
+        while let Ok(ScanStep::Batch(at)) = scanner.next().await
             && at.header.last_offset() < to
         {
             end = at.header.next_offset();
@@ -84,26 +85,26 @@ impl<D: Disk> Log<D> {
     /// above `to` (KAFKA-10706). If the log start offset is inside a removed batch, it moves back to the end
     /// of the now empty log.
     pub async fn truncate(&mut self, to: Offset) -> Result<LogEnd, TruncateError> {
-        if let Some(failure) = self.durability.fence() {
+        if let Some(failure) = self.durability.failure() {
             return Err(TruncateError::Disk(failure.clone()));
         }
         assert!(to >= self.start, "truncated to {to}, below the start {}", self.start);
         assert!(!self.removing, "truncated while a removal is under way");
-        self.compaction.cut(to);
+        self.compaction.truncated(to);
         if to < self.end.0 {
-            match self.cut(to).await {
+            match self.truncate_files(to).await {
                 Ok(end) => self.end = LogEnd(end),
                 Err(error) => {
-                    self.durability.set_fence(&as_disk_error(&error));
+                    self.durability.set_failed(&as_disk_error(&error));
                     return Err(error);
                 }
             }
             self.start = self.start.min(self.end.0);
             self.oldest = None;
-            self.compaction.cut(self.end.0);
+            self.compaction.truncated(self.end.0);
             self.durability.truncated(self.end);
             let reloaded = self.reload_producers().await;
-            reloaded.inspect_err(|error| self.durability.set_fence(error))?;
+            reloaded.inspect_err(|error| self.durability.set_failed(error))?;
         }
         if self.epochs.truncate_from_end(self.end.0.min(to)) {
             self.durability.epochs_changed();
@@ -112,7 +113,7 @@ impl<D: Disk> Log<D> {
         Ok(self.end)
     }
 
-    async fn cut(&mut self, to: Offset) -> Result<Offset, TruncateError> {
+    async fn truncate_files(&mut self, to: Offset) -> Result<Offset, TruncateError> {
         let keep = self.sealed.partition_point(|segment| segment.base <= to);
         if to < self.active.base {
             // Remove the last segment first, so that a crash leaves no gap.
@@ -122,22 +123,22 @@ impl<D: Disk> Log<D> {
             }
             self.disk.sync_dir(&self.dir).await?;
         } else {
-            let Active { ref mut indexes, .. } = self.active;
+            let ActiveSegment { ref mut indexes, .. } = self.active;
             // The code below searches the index files, so write the entries out. On a full disk they are
             // rebuilt from the batches.
             for outcome in [
                 indexes.offsets.write_out(&self.disk, &self.dir, false).await,
                 indexes.times.write_out(&self.disk, &self.dir, false).await,
             ] {
-                outcome.map(drop).or_else(unless_full)?;
+                outcome.map(drop).or_else(ignore_no_space)?;
             }
             self.durability.file_created();
         }
         // A sealed segment may have been written by an earlier process.
-        let worn = self.active.worn || to < self.active.base;
+        let sync_unreliable = self.active.sync_unreliable || to < self.active.base;
         let segment = if to < self.active.base { self.sealed[keep - 1] } else { self.active.on_file() };
         let sealed = self.sealed[..self.sealed.len().min(keep)].iter().copied();
-        let sealed: Vec<Sealed> = sealed.filter(|other| other.base < segment.base).collect();
+        let sealed: Vec<SealedSegment> = sealed.filter(|other| other.base < segment.base).collect();
 
         let base = segment.base;
         let below = |entry: &OffsetEntry| entry.offset < to;
@@ -157,29 +158,31 @@ impl<D: Disk> Log<D> {
         let path = segment_file(&self.dir, base, names::LOG);
         let file = self.disk.open(&path, OpenMode::Write).await?;
         let start = start.map_or(0, |entry| entry.position.into());
-        let mut walk = Walk::new(file.clone(), start, segment.size);
+        let mut scanner = BatchScanner::new(file.clone(), start, segment.size);
         let size = loop {
-            let position = walk.position();
-            match walk.next().await? {
-                Step::Batch(at) if at.header.last_offset() < to => {}
-                Step::Batch(_) | Step::End => break position,
-                Step::Flaw(flaw) => return Err(TruncateError::Corrupt { path, position, flaw: Some(flaw) }),
+            let position = scanner.position();
+            match scanner.next().await? {
+                ScanStep::Batch(at) if at.header.last_offset() < to => {}
+                ScanStep::Batch(_) | ScanStep::End => break position,
+                ScanStep::InvalidBatch(flaw) => {
+                    return Err(TruncateError::Corrupt { path, position, flaw: Some(flaw) });
+                }
             }
         };
         file.set_len(size).await?;
         file.sync().await?;
-        let cut = Sealed { base, size, offset_entries, time_entries };
-        let loaded = Active::load(&self.disk, &self.dir, cut, &self.config).await?;
+        let cut = SealedSegment { base, size, offset_entries, time_entries };
+        let loaded = ActiveSegment::load(&self.disk, &self.dir, cut, &self.config).await?;
         let Some((active, end)) = loaded else {
             return Err(TruncateError::Corrupt { path, position: size, flaw: None });
         };
-        self.active = Active { worn, ..active };
+        self.active = ActiveSegment { sync_unreliable, ..active };
         self.sealed = Arc::new(sealed);
         Ok(end)
     }
 }
 
-fn unless_full(error: DiskError) -> Result<(), DiskError> {
+fn ignore_no_space(error: DiskError) -> Result<(), DiskError> {
     if error.kind == DiskErrorKind::NoSpace { Ok(()) } else { Err(error) }
 }
 

@@ -31,7 +31,7 @@ fn where_a_cut_ends_the_log_is_known_before() {
             for base in [0, 3, 10, 13] {
                 finish(log.append(&[batch(base)])).expect("appends");
             }
-            let known = finish(log.end_if_cut(Offset(to)));
+            let known = finish(log.end_after_truncation(Offset(to)));
             assert_eq!(finish(log.truncate(Offset(to))).expect("cuts").0, known, "cut at {to}");
             drop(log);
             assert_eq!(open(&disk, &config, known).end().0, known, "cut at {to}");

@@ -69,7 +69,7 @@ impl Uuid {
 
     /// A version 4 UUID from 128 random bits. As in Kafka, the caller retries if the text form starts with
     /// `-`, which command lines would parse as an option.
-    pub fn from_draws(high: u64, low: u64) -> Uuid {
+    pub fn from_random_bits(high: u64, low: u64) -> Uuid {
         let mut bytes = [0; 16];
         bytes[..8].copy_from_slice(&high.to_be_bytes());
         bytes[8..].copy_from_slice(&low.to_be_bytes());

@@ -32,7 +32,7 @@ proptest! {
 
     #[test]
     fn a_drawn_uuid_is_version_four(high: u64, low: u64) {
-        let Uuid(bytes) = Uuid::from_draws(high, low);
+        let Uuid(bytes) = Uuid::from_random_bits(high, low);
         prop_assert_eq!(bytes[6] >> 4, 4);
         prop_assert_eq!(bytes[8] >> 6, 2);
     }

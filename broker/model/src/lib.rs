@@ -3,20 +3,24 @@
 //! Every type is `Copy` or cheap to clone and is independent of wire formats, disks and tasks. Each concept
 //! has its own type, so a leader epoch cannot be passed where a broker epoch is expected.
 
-mod calendar;
 pub mod config;
+mod deprecated;
 mod epochs;
 mod ids;
 mod offsets;
+mod retention_clock;
 mod snapshot_id;
 pub mod text;
 pub mod time;
 
-pub use calendar::Calendar;
 pub use epochs::{BrokerEpoch, EpochEnd, EpochStart, LeaderEpoch, PartitionEpoch};
 pub use ids::{
     BrokerId, ClusterId, DirectoryId, PartitionIndex, PartitionKey, ProducerId, TopicId, Uuid, UuidError,
 };
 pub use offsets::{DurableEnd, LogEnd, Offset};
+pub use retention_clock::RetentionClock;
 pub use snapshot_id::SnapshotId;
 pub use time::{Instant, Timestamp};
+
+#[doc(hidden)]
+pub use deprecated::*;

@@ -16,7 +16,7 @@ pub const REQUEST_BYTES_MAX_DEFAULT: usize = 104_857_600;
 pub const REQUEST_BYTES_MIN: usize = 8;
 
 /// Initial capacity of the buffer for the parts of a frame that are copied.
-const GATHERED_BYTES: usize = 256;
+const INITIAL_BUFFER_BYTES: usize = 256;
 
 /// A request message.
 pub trait Request: Message {
@@ -109,7 +109,7 @@ impl Frame {
         version: i16,
         response: &R,
     ) -> Result<Vec<Bytes>, EncodeError> {
-        let mut writer = Writer::frame(GATHERED_BYTES);
+        let mut writer = Writer::frame(INITIAL_BUFFER_BYTES);
         writer.i32(correlation_id);
         if response_header_version(R::KEY, version) >= 1 {
             writer.uvarint(0);
@@ -131,7 +131,7 @@ impl Frame {
             correlation_id,
             client_id: client_id.map(str::to_owned),
         };
-        let mut writer = Writer::frame(GATHERED_BYTES);
+        let mut writer = Writer::frame(INITIAL_BUFFER_BYTES);
         header.encode(&mut writer)?;
         request.encode(&mut writer, version)?;
         writer.finish_frame()

@@ -23,9 +23,9 @@ fn a_length_is_bounded_below_by_a_header_and_above_by_configuration() {
 /// Without the hint, an operator would have to recognize a length of 369,295,617 bytes as TLS.
 #[test]
 fn tls_is_told_from_other_lengths_that_no_frame_has() {
-    let told = |prefix| Frame::length(prefix, REQUEST_BYTES_MAX_DEFAULT).unwrap_err().to_string();
-    assert!(told([0x16, 3, 1, 1]).ends_with("it begins as TLS does"));
-    assert!(told(*b"POST").ends_with("are allowed"));
+    let message = |prefix| Frame::length(prefix, REQUEST_BYTES_MAX_DEFAULT).unwrap_err().to_string();
+    assert!(message([0x16, 3, 1, 1]).ends_with("it begins as TLS does"));
+    assert!(message(*b"POST").ends_with("are allowed"));
 }
 
 /// Produce is advertised from version 0 (KAFKA-18659), although versions below 3 are rejected.

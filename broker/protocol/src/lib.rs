@@ -30,6 +30,7 @@
 //! ```
 
 mod api_key;
+mod deprecated;
 mod error_code;
 mod frame;
 mod header;

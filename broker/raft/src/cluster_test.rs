@@ -6,7 +6,7 @@
 
 use crate::effect::Failure;
 use crate::log_view::{EpochStart, SnapshotId};
-use crate::message::{Answer, Batches, Records, Rejection, Request, Response, SnapshotPiece, Vote};
+use crate::message::{Batches, Records, Rejection, Request, Response, ResponseBody, SnapshotPiece, Vote};
 use crate::voters::{ReplicaKey, Voters};
 use crate::{Config, Effect, ElectionState, Input, LogView, Quorum, RequestId, RoleName, Timeouts, Token};
 use bytes::Bytes;
@@ -17,8 +17,8 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 /// A message in flight.
 #[derive(Clone, Debug)]
 pub(crate) enum Message {
-    Request { from: usize, to: usize, life: u32, id: RequestId, request: Request },
-    Response { from: usize, to: usize, life: u32, id: RequestId, response: Response },
+    Request { from: usize, to: usize, incarnation: u32, id: RequestId, request: Request },
+    Response { from: usize, to: usize, incarnation: u32, id: RequestId, response: Response },
 }
 
 /// A replica and its disk. The log is modelled as the epoch of each record: epoch and offset determine a
@@ -26,7 +26,7 @@ pub(crate) enum Message {
 pub(crate) struct Replica {
     pub(crate) quorum: Option<Quorum>,
     /// Number of the current process, incremented by each crash.
-    life: u32,
+    incarnation: u32,
     /// Number of the current disk, incremented by each replacement.
     disk: u32,
     file: Option<ElectionState>,
@@ -35,7 +35,7 @@ pub(crate) struct Replica {
     base: SnapshotId,
     snapshot: Option<SnapshotId>,
     /// Epochs of the records that `base` replaces, kept for comparison.
-    before: Vec<LeaderEpoch>,
+    snapshot_epochs: Vec<LeaderEpoch>,
     /// End of the records that survive a crash.
     durable: usize,
     /// End of the records that the current process has fsynced.
@@ -47,23 +47,23 @@ pub(crate) struct Replica {
     next_token: u64,
     /// Whether the disk has the voter's complete election state. False from a replacement until the next
     /// persist.
-    whole: bool,
+    intact: bool,
 }
 
 impl Replica {
     fn all(&self) -> Vec<LeaderEpoch> {
-        self.before.iter().chain(&self.log).copied().collect()
+        self.snapshot_epochs.iter().chain(&self.log).copied().collect()
     }
 
     fn end(&self) -> usize {
-        self.before.len() + self.log.len()
+        self.snapshot_epochs.len() + self.log.len()
     }
 
     fn view(&self) -> LogView {
         let mut epochs: Vec<EpochStart> = Vec::new();
         for (at, epoch) in self.log.iter().enumerate() {
             if epochs.last().is_none_or(|last| last.epoch != *epoch) {
-                epochs.push(EpochStart { epoch: *epoch, start: offset(self.before.len() + at) });
+                epochs.push(EpochStart { epoch: *epoch, start: offset(self.snapshot_epochs.len() + at) });
             }
         }
         LogView::recovered(self.base, self.snapshot, epochs, LogEnd(offset(self.end()))).expect("fits")
@@ -75,13 +75,13 @@ pub(crate) struct Cluster {
     voters: usize,
     pub(crate) network: VecDeque<Message>,
     /// Directed links that are partitioned.
-    pub(crate) cut: BTreeSet<(usize, usize)>,
+    pub(crate) partitioned: BTreeSet<(usize, usize)>,
     /// Paused processes, with the messages that have arrived for them.
     paused: BTreeMap<usize, VecDeque<Message>>,
     pub(crate) now: Instant,
-    pub(crate) draws: u64,
+    pub(crate) rng_state: u64,
     /// The leader of each epoch.
-    led: BTreeMap<LeaderEpoch, usize>,
+    leaders: BTreeMap<LeaderEpoch, usize>,
     /// The vote of each voter, disk and epoch.
     votes: BTreeMap<(usize, u32, LeaderEpoch), BrokerId>,
     committed: Vec<LeaderEpoch>,
@@ -108,30 +108,30 @@ impl Cluster {
         let zero = SnapshotId { end: Offset(0), epoch: LeaderEpoch(0) };
         let replica = |at: usize| Replica {
             quorum: None,
-            life: 0,
+            incarnation: 0,
             disk: 0,
             file: (formatted && at < voters).then_some(ElectionState::NONE),
             log: Vec::new(),
             base: zero,
             snapshot: None,
-            before: Vec::new(),
+            snapshot_epochs: Vec::new(),
             durable: 0,
             synced: 0,
             written: 0,
             fail_append: false,
             tokens: BTreeMap::new(),
             next_token: 0,
-            whole: formatted,
+            intact: formatted,
         };
         let mut cluster = Cluster {
             replicas: (0..=voters).map(replica).collect(),
             voters,
             network: VecDeque::new(),
-            cut: BTreeSet::new(),
+            partitioned: BTreeSet::new(),
             paused: BTreeMap::new(),
             now: Instant(1_000_000_000),
-            draws: 0,
-            led: BTreeMap::new(),
+            rng_state: 0,
+            leaders: BTreeMap::new(),
             votes: BTreeMap::new(),
             committed: Vec::new(),
         };
@@ -141,9 +141,9 @@ impl Cluster {
         cluster
     }
 
-    fn draw(&mut self) -> u64 {
-        self.draws = self.draws.wrapping_add(0x9E37_79B9_7F4A_7C15);
-        let mixed = (self.draws ^ (self.draws >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
+    fn next_random(&mut self) -> u64 {
+        self.rng_state = self.rng_state.wrapping_add(0x9E37_79B9_7F4A_7C15);
+        let mixed = (self.rng_state ^ (self.rng_state >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
         mixed ^ (mixed >> 27)
     }
 
@@ -160,7 +160,7 @@ impl Cluster {
         let (from, to) = match &message {
             Message::Request { from, to, .. } | Message::Response { from, to, .. } => (*from, *to),
         };
-        if self.cut.contains(&(from, to)) {
+        if self.partitioned.contains(&(from, to)) {
             return self.lost(message, Failure::TimedOut);
         }
         if let Some(inbox) = self.paused.get_mut(&to) {
@@ -170,14 +170,14 @@ impl Cluster {
             Message::Request { to, .. } if self.replicas[to].quorum.is_none() => {
                 self.lost(message, Failure::Refused);
             }
-            Message::Request { from, to, life, id, request } => {
+            Message::Request { from, to, incarnation, id, request } => {
                 let token = Token(self.replicas[to].next_token);
                 self.replicas[to].next_token += 1;
-                self.replicas[to].tokens.insert(token, (from, life, id));
+                self.replicas[to].tokens.insert(token, (from, incarnation, id));
                 self.input(to, Input::Request(token, request));
             }
-            Message::Response { to, life, id, response, .. } => {
-                if self.replicas[to].life == life {
+            Message::Response { to, incarnation, id, response, .. } => {
+                if self.replicas[to].incarnation == incarnation {
                     self.input(to, Input::Response(id, response));
                 }
             }
@@ -186,12 +186,12 @@ impl Cluster {
 
     /// Drops a message and reports the failure to the requester.
     pub(crate) fn lost(&mut self, message: Message, failure: Failure) {
-        let (who, life, id) = match message {
-            Message::Request { from, life, id, .. } => (from, life, id),
-            Message::Response { to, life, id, .. } => (to, life, id),
+        let (requester, incarnation, id) = match message {
+            Message::Request { from, incarnation, id, .. } => (from, incarnation, id),
+            Message::Response { to, incarnation, id, .. } => (to, incarnation, id),
         };
-        if self.replicas[who].life == life {
-            self.input(who, Input::Failed(id, failure));
+        if self.replicas[requester].incarnation == incarnation {
+            self.input(requester, Input::Failed(id, failure));
         }
     }
 
@@ -253,15 +253,15 @@ impl Cluster {
         }
         let unsynced = replica.end() - replica.durable;
         let end = replica.durable + unsynced * (kept % 101) / 100;
-        replica.log.truncate(end - replica.before.len());
+        replica.log.truncate(end - replica.snapshot_epochs.len());
         replica.fail_append = false;
         let tokens = std::mem::take(&mut replica.tokens);
-        replica.life += 1;
+        replica.incarnation += 1;
         for message in self.paused.remove(&at).unwrap_or_default() {
             self.lost(message, Failure::Lost);
         }
-        for (from, life, id) in tokens.into_values() {
-            if self.replicas[from].life == life && self.replicas[from].quorum.is_some() {
+        for (from, incarnation, id) in tokens.into_values() {
+            if self.replicas[from].incarnation == incarnation && self.replicas[from].quorum.is_some() {
                 self.input(from, Input::Failed(id, Failure::Lost));
             }
         }
@@ -273,28 +273,28 @@ impl Cluster {
         if replica.quorum.is_some() {
             return;
         }
-        replica.synced = replica.before.len();
+        replica.synced = replica.snapshot_epochs.len();
         replica.quorum = Some(Quorum::new(config, replica.file, replica.view()));
         self.input(at, Input::Start);
     }
 
-    pub(crate) fn snapshot(&mut self, at: usize, trim: bool) {
+    pub(crate) fn snapshot(&mut self, at: usize, advance_start: bool) {
         let replica = &mut self.replicas[at];
         let Some(to) = replica.quorum.as_ref().and_then(Quorum::high_watermark) else { return };
         let end = to.0 as usize;
-        if end <= replica.before.len() {
+        if end <= replica.snapshot_epochs.len() {
             return;
         }
-        let id = SnapshotId { end: to, epoch: replica.log[end - replica.before.len() - 1] };
+        let id = SnapshotId { end: to, epoch: replica.log[end - replica.snapshot_epochs.len() - 1] };
         replica.snapshot = Some(id);
         self.input(at, Input::SnapshotTaken(id));
-        if trim {
+        if advance_start {
             let replica = &mut self.replicas[at];
             if replica.quorum.is_none() {
                 return;
             }
-            let kept = replica.log.split_off(end - replica.before.len());
-            replica.before.append(&mut replica.log);
+            let kept = replica.log.split_off(end - replica.snapshot_epochs.len());
+            replica.snapshot_epochs.append(&mut replica.log);
             (replica.log, replica.base) = (kept, id);
             self.input(at, Input::Trimmed(id));
         }
@@ -303,8 +303,9 @@ impl Cluster {
     /// Replaces a stopped replica's disk, provided that a majority of voters besides it have intact disks.
     /// The quorum tolerates no more.
     pub(crate) fn wipe(&mut self, at: usize) {
-        let whole = |(other, replica): (usize, &Replica)| other != at && other < self.voters && replica.whole;
-        let others = self.replicas.iter().enumerate().filter(|entry| whole(*entry)).count();
+        let is_intact =
+            |(other, replica): (usize, &Replica)| other != at && other < self.voters && replica.intact;
+        let others = self.replicas.iter().enumerate().filter(|entry| is_intact(*entry)).count();
         if self.replicas[at].quorum.is_some() || others < self.voters / 2 + 1 {
             return;
         }
@@ -313,10 +314,10 @@ impl Cluster {
         let replica = &mut self.replicas[at];
         replica.file = None;
         replica.log.clear();
-        replica.before.clear();
+        replica.snapshot_epochs.clear();
         replica.base = SnapshotId { end: Offset(0), epoch: LeaderEpoch(0) };
         (replica.snapshot, replica.durable) = (None, 0);
-        replica.whole = false;
+        replica.intact = false;
         replica.disk += 1;
         assert!(self.replicas.iter().any(holds), "nobody has what is committed");
     }
@@ -324,10 +325,10 @@ impl Cluster {
     pub(crate) fn input(&mut self, at: usize, input: Input) {
         let mut inputs = VecDeque::from([input]);
         while let Some(input) = inputs.pop_front() {
-            let (now, draw) = (self.now, self.draw());
+            let (now, random) = (self.now, self.next_random());
             let Some(quorum) = &mut self.replicas[at].quorum else { return };
             let before = (quorum.epoch(), quorum.high_watermark());
-            let effects = quorum.step(now, draw, input);
+            let effects = quorum.step(now, random, input);
             assert!(quorum.epoch() >= before.0, "the epoch went back");
             assert!(quorum.high_watermark() >= before.1, "the high watermark went back");
             for effect in effects {
@@ -355,7 +356,7 @@ impl Cluster {
                         state.epoch
                     );
                 }
-                replica.whole = true;
+                replica.intact = true;
             }
             Effect::Send(to, id, request) => {
                 let to = to.0 as usize;
@@ -371,23 +372,24 @@ impl Cluster {
                     assert_eq!(fetch.from, offset(replica.synced), "told as durable");
                     assert_eq!(fetch.from, offset(replica.end()));
                 }
-                let life = replica.life;
-                self.network.push_back(Message::Request { from: at, to, life, id, request });
+                let incarnation = replica.incarnation;
+                self.network.push_back(Message::Request { from: at, to, incarnation, id, request });
             }
             Effect::Reply(token, mut response) => {
-                let (to, life, id) = replica.tokens.remove(&token).expect("answered twice, or not asked");
-                if let Ok(Answer::Records(Records { from, batches, .. })) = &mut response.body {
+                let (to, incarnation, id) =
+                    replica.tokens.remove(&token).expect("answered twice, or not asked");
+                if let Ok(ResponseBody::Records(Records { from, batches, .. })) = &mut response.body {
                     *batches = read(replica, from.0 as usize);
                 }
-                if let Ok(Answer::SnapshotPiece(piece)) = &mut response.body {
+                if let Ok(ResponseBody::SnapshotPiece(chunk)) = &mut response.body {
                     // A snapshot has two chunks of one byte each.
-                    piece.size = 2;
-                    piece.bytes = Bytes::from_static(&[0]);
-                    if replica.snapshot != Some(piece.id) {
+                    chunk.size = 2;
+                    chunk.bytes = Bytes::from_static(&[0]);
+                    if replica.snapshot != Some(chunk.id) {
                         response.body = Err(Rejection::SnapshotNotFound);
                     }
                 }
-                self.network.push_back(Message::Response { from: at, to, life, id, response });
+                self.network.push_back(Message::Response { from: at, to, incarnation, id, response });
             }
             Effect::AppendLeaderChange { base, epoch, .. } => {
                 assert_eq!(base, offset(replica.end()));
@@ -408,8 +410,8 @@ impl Cluster {
                 return Some(Input::Appended { end: LogEnd(batches.end) });
             }
             Effect::Truncate(to) => {
-                assert!(to.0 as usize >= replica.before.len());
-                replica.log.truncate(to.0 as usize - replica.before.len());
+                assert!(to.0 as usize >= replica.snapshot_epochs.len());
+                replica.log.truncate(to.0 as usize - replica.snapshot_epochs.len());
                 replica.durable = replica.durable.min(replica.end());
                 replica.synced = replica.synced.min(replica.end());
             }
@@ -424,14 +426,14 @@ impl Cluster {
                 }
                 let end = id.end.0 as usize;
                 assert_eq!(committed.get(end - 1), Some(&id.epoch), "a snapshot of what is not committed");
-                replica.before = committed[..end].to_vec();
+                replica.snapshot_epochs = committed[..end].to_vec();
                 replica.log.clear();
                 (replica.base, replica.snapshot) = (id, Some(id));
                 (replica.durable, replica.synced) = (end, end);
                 return Some(Input::SnapshotInstalled(id));
             }
             Effect::BecameLeader { epoch, start } => {
-                let other = self.led.insert(epoch, at);
+                let other = self.leaders.insert(epoch, at);
                 assert_eq!(other, None, "epoch {epoch} is led by {at} too");
                 assert_eq!(start, offset(replica.end()));
                 assert!(replica.all().starts_with(&committed), "a leader without all that is committed");
@@ -457,7 +459,7 @@ impl Cluster {
 
     /// Removes all faults, and checks that all replicas converge within 30 seconds.
     pub(crate) fn heal(&mut self) {
-        self.cut.clear();
+        self.partitioned.clear();
         for at in 0..self.replicas.len() {
             self.replicas[at].fail_append = false;
             self.resume(at);
@@ -525,7 +527,7 @@ impl Cluster {
     }
 
     /// The durable end of `voter`'s log, as far as `leader` knows.
-    pub(crate) fn knows(&self, leader: usize, voter: usize) -> usize {
+    pub(crate) fn known_end(&self, leader: usize, voter: usize) -> usize {
         let voters = self.replicas[leader].quorum.as_ref().and_then(Quorum::voters);
         let progress = voters.and_then(|voters| voters.get(&BrokerId(voter as i32)));
         progress.map_or(0, |progress| progress.end.0.0 as usize)
@@ -538,7 +540,7 @@ impl Cluster {
 
 /// Reads up to three records starting at `from`, as the leader's log would.
 fn read(replica: &Replica, from: usize) -> Option<Batches> {
-    let at = from.checked_sub(replica.before.len()).expect("read below the log's start");
+    let at = from.checked_sub(replica.snapshot_epochs.len()).expect("read below the log's start");
     let records = &replica.log[at..replica.log.len().min(at + 3)];
     let mut epochs: Vec<EpochStart> = Vec::new();
     for (next, epoch) in records.iter().enumerate() {

@@ -55,7 +55,7 @@ impl Timeouts {
 
     /// Time after which no candidate still counts a vote that it has received. An election lasts less than
     /// twice `election` on the candidate's clock, which may run up to a third slower.
-    pub fn candidacies_over(&self) -> Duration {
+    pub fn election_duration_max(&self) -> Duration {
         self.election * 3
     }
 

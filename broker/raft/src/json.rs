@@ -35,9 +35,9 @@ const DEPTH_MAX: usize = 8;
 pub(crate) fn object(text: &str) -> Result<Vec<(String, Value)>, JsonError> {
     let mut parser = Parser { text: text.as_bytes(), at: 0 };
     let mut fields = Vec::new();
-    parser.space();
+    parser.skip_whitespace();
     parser.members(DEPTH_MAX, &mut |name, value| fields.push((name, value)))?;
-    parser.space();
+    parser.skip_whitespace();
     if parser.at < parser.text.len() { Err(parser.error()) } else { Ok(fields) }
 }
 
@@ -55,13 +55,13 @@ impl Parser<'_> {
         self.text.get(self.at).copied()
     }
 
-    fn space(&mut self) {
+    fn skip_whitespace(&mut self) {
         while matches!(self.peek(), Some(b' ' | b'\t' | b'\n' | b'\r')) {
             self.at += 1;
         }
     }
 
-    fn take(&mut self, byte: u8) -> Result<(), JsonError> {
+    fn expect_byte(&mut self, byte: u8) -> Result<(), JsonError> {
         if self.peek() != Some(byte) {
             return Err(self.error());
         }
@@ -70,15 +70,15 @@ impl Parser<'_> {
     }
 
     /// Parses an object, including its braces.
-    fn members(&mut self, depth: usize, found: &mut dyn FnMut(String, Value)) -> Result<(), JsonError> {
-        self.take(b'{')?;
+    fn members(&mut self, depth: usize, on_field: &mut dyn FnMut(String, Value)) -> Result<(), JsonError> {
+        self.expect_byte(b'{')?;
         self.list(b'}', &mut |parser| {
             let name = parser.string()?;
-            parser.space();
-            parser.take(b':')?;
-            parser.space();
+            parser.skip_whitespace();
+            parser.expect_byte(b':')?;
+            parser.skip_whitespace();
             let value = parser.value(depth)?;
-            found(name, value);
+            on_field(name, value);
             Ok(())
         })
     }
@@ -89,17 +89,17 @@ impl Parser<'_> {
         close: u8,
         element: &mut dyn FnMut(&mut Self) -> Result<(), JsonError>,
     ) -> Result<(), JsonError> {
-        self.space();
+        self.skip_whitespace();
         if self.peek() == Some(close) {
             self.at += 1;
             return Ok(());
         }
         loop {
-            self.space();
+            self.skip_whitespace();
             element(self)?;
-            self.space();
+            self.skip_whitespace();
             if self.peek() != Some(b',') {
-                return self.take(close);
+                return self.expect_byte(close);
             }
             self.at += 1;
         }
@@ -115,11 +115,11 @@ impl Parser<'_> {
                 self.at += 1;
                 self.list(b']', &mut |parser| parser.value(depth).map(|_| ())).map(|()| Value::Other)
             }
-            _ => self.word().map(|()| Value::Other),
+            _ => self.literal().map(|()| Value::Other),
         }
     }
 
-    fn word(&mut self) -> Result<(), JsonError> {
+    fn literal(&mut self) -> Result<(), JsonError> {
         for word in ["null", "true", "false"] {
             if self.text[self.at..].starts_with(word.as_bytes()) {
                 self.at += word.len();
@@ -140,7 +140,7 @@ impl Parser<'_> {
 
     /// Parses a string. Supports only the escapes that a name or an ID could need.
     fn string(&mut self) -> Result<String, JsonError> {
-        self.take(b'"')?;
+        self.expect_byte(b'"')?;
         let mut bytes = Vec::new();
         loop {
             let byte = self.peek().ok_or(self.error())?;

@@ -11,14 +11,15 @@
 //! - [`Voters`] and [`ReplicaKey`]: the voter set.
 //! - [`Config`] and [`Timeouts`]: a replica's configuration.
 
-mod canvass;
 mod config;
+mod deprecated;
 mod effect;
 mod election;
 mod json;
 mod log_view;
 mod message;
 mod quorum;
+mod request_tracker;
 mod role;
 mod voters;
 
@@ -26,20 +27,22 @@ pub use config::{Config, Timeouts};
 pub use effect::{Effect, Failure, Input, RequestId, Token};
 pub use election::{ELECTION_FILE_BYTES_MAX, ELECTION_FILE_NAME, ElectionError, ElectionState};
 pub use json::JsonError;
-pub use log_view::{EpochEnd, EpochStart, LogView, SnapshotId, UnfitLog};
+pub use log_view::{EpochEnd, EpochStart, InconsistentLog, LogView, SnapshotId};
 pub use message::{
-    Answer, Batches, Fetch, FetchSnapshot, Records, Rejection, Request, Response, SnapshotPiece, Vote,
+    Batches, Fetch, FetchSnapshot, Records, Rejection, Request, Response, ResponseBody, SnapshotPiece, Vote,
 };
-pub use quorum::{Placement, Quorum, Refusal};
+pub use quorum::{Placement, ProposeError, Quorum};
 pub use role::{Progress, RoleName};
 pub use voters::{ReplicaKey, Voters};
 
+#[doc(hidden)]
+pub use deprecated::*;
 #[cfg(test)]
 #[path = "cluster_test.rs"]
 mod cluster;
 #[cfg(test)]
-#[path = "succession_test.rs"]
-mod succession;
+#[path = "failover_test.rs"]
+mod failover;
 #[cfg(test)]
-#[path = "wiped_test.rs"]
-mod wiped;
+#[path = "replaced_disk_test.rs"]
+mod replaced_disk;

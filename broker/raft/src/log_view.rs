@@ -7,7 +7,7 @@ use std::fmt;
 
 /// The result of validating a fetch position against the leader's log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Fit {
+pub(crate) enum FetchValidation {
     /// The logs match up to the fetch offset.
     Valid,
     /// The logs diverge. Holds the end of the follower's last epoch, or of the closest earlier one, in this
@@ -19,7 +19,7 @@ pub(crate) enum Fit {
 
 /// A log's start, end, epochs and snapshot are inconsistent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct UnfitLog;
+pub struct InconsistentLog;
 
 /// The offsets and epochs of the metadata log, initialized by recovery and updated by inputs.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -52,9 +52,9 @@ impl LogView {
         snapshot: Option<SnapshotId>,
         epochs: Vec<EpochStart>,
         end: LogEnd,
-    ) -> Result<LogView, UnfitLog> {
+    ) -> Result<LogView, InconsistentLog> {
         let view = LogView { base, snapshot, end, durable: DurableEnd(base.end), epochs };
-        if view.fits_together() { Ok(view) } else { Err(UnfitLog) }
+        if view.is_consistent() { Ok(view) } else { Err(InconsistentLog) }
     }
 
     /// The log start offset.
@@ -106,23 +106,23 @@ impl LogView {
     }
 
     /// Validates the position of a follower whose log ends at `from` in `last_epoch` (KIP-595, KIP-630).
-    pub(crate) fn fit(&self, from: Offset, last_epoch: LeaderEpoch) -> Fit {
+    pub(crate) fn validate_fetch(&self, from: Offset, last_epoch: LeaderEpoch) -> FetchValidation {
         let below = from < self.base.end || last_epoch < self.base.epoch;
         let other_base = from == self.base.end && last_epoch != self.base.epoch;
         if let Some(snapshot) = self.snapshot
             && (below || (other_base && self.base.end > Offset::ZERO))
         {
-            return Fit::Snapshot(snapshot);
+            return FetchValidation::Snapshot(snapshot);
         }
         let ours = self.end_of(last_epoch);
         if ours.epoch != last_epoch || ours.end < from {
-            return Fit::Diverging(ours);
+            return FetchValidation::Diverging(ours);
         }
-        Fit::Valid
+        FetchValidation::Valid
     }
 
     /// The offset to truncate to, given the diverging epoch from the leader.
-    pub(crate) fn agreement(&self, theirs: EpochEnd) -> Offset {
+    pub(crate) fn truncation_offset(&self, theirs: EpochEnd) -> Offset {
         let ours = self.end_of(theirs.epoch);
         if ours.epoch == theirs.epoch { ours.end.min(theirs.end) } else { ours.end }
     }
@@ -163,14 +163,14 @@ impl LogView {
     }
 
     /// Records that the log start offset advanced to the end of the snapshot `base`.
-    pub(crate) fn trimmed(&mut self, base: SnapshotId) {
+    pub(crate) fn advance_start(&mut self, base: SnapshotId) {
         assert!(Some(base) <= self.snapshot, "trimmed up to {base:?}, which no snapshot replaces");
         assert!(self.base.end <= base.end && base.end <= self.durable.0, "trimmed to {base:?}: {self:?}");
         let kept = self.epochs.partition_point(|entry| entry.start <= base.end);
         // The epoch that spans the new log start now begins there.
-        let across = self.epochs[..kept].last().map(|entry| entry.epoch);
+        let spanning = self.epochs[..kept].last().map(|entry| entry.epoch);
         self.epochs.drain(..kept);
-        if let Some(epoch) = across
+        if let Some(epoch) = spanning
             && base.end < self.epochs.first().map_or(self.end.0, |next| next.start)
         {
             self.epochs.insert(0, EpochStart { epoch, start: base.end });
@@ -192,10 +192,10 @@ impl LogView {
     }
 
     pub(crate) fn assert_invariants(&self) {
-        assert!(self.fits_together(), "{self:?}");
+        assert!(self.is_consistent(), "{self:?}");
     }
 
-    fn fits_together(&self) -> bool {
+    fn is_consistent(&self) -> bool {
         let ends = self.base.end <= self.durable.0 && self.durable.0 <= self.end.0;
         let snapshot = self.snapshot >= Some(self.base).filter(|base| base.end > Offset::ZERO);
         let ascending = |pair: &[EpochStart]| pair[0].epoch < pair[1].epoch && pair[0].start < pair[1].start;
@@ -209,13 +209,13 @@ impl LogView {
     }
 }
 
-impl fmt::Display for UnfitLog {
+impl fmt::Display for InconsistentLog {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("the metadata log's epochs don't fit its records")
     }
 }
 
-impl std::error::Error for UnfitLog {}
+impl std::error::Error for InconsistentLog {}
 
 #[cfg(test)]
 #[path = "log_view_test.rs"]

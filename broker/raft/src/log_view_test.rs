@@ -49,15 +49,15 @@ proptest! {
         let mut rounds = 0;
         loop {
             let (from, last_epoch) = (Offset(follower.len() as i64), id(&follower, follower.len()).epoch);
-            match leader_view.fit(from, last_epoch) {
-                Fit::Valid => break,
-                Fit::Diverging(end) => {
-                    let to = view(&follower, 0).agreement(end);
+            match leader_view.validate_fetch(from, last_epoch) {
+                FetchValidation::Valid => break,
+                FetchValidation::Diverging(end) => {
+                    let to = view(&follower, 0).truncation_offset(end);
                     prop_assert!(to < from, "nothing was removed");
                     prop_assert!(to.0 as usize >= shared.len(), "what both have was removed");
                     follower.truncate(to.0 as usize);
                 }
-                Fit::Snapshot(_) => prop_assert!(false, "a whole log needs no snapshot"),
+                FetchValidation::Snapshot(_) => prop_assert!(false, "a whole log needs no snapshot"),
             }
             rounds += 1;
             prop_assert!(rounds <= 2 + theirs.len(), "no end of it");
@@ -66,18 +66,18 @@ proptest! {
     }
 
     #[test]
-    fn what_is_known_of_a_log_follows_it(all in records(), cut in any::<prop::sample::Index>(), trim in any::<prop::sample::Index>()) {
+    fn what_is_known_of_a_log_follows_it(all in records(), truncate_at in any::<prop::sample::Index>(), start_at in any::<prop::sample::Index>()) {
         let mut known = view(&all, 0);
         known.synced(DurableEnd(Offset(all.len() as i64)));
-        let to = cut.index(all.len() + 1);
+        let to = truncate_at.index(all.len() + 1);
         known.truncated(Offset(to as i64));
         let kept = &all[..to];
         let mut expected = view(kept, 0);
         expected.synced(DurableEnd(Offset(to as i64)));
         prop_assert_eq!(&known, &expected);
-        let start = trim.index(to + 1);
+        let start = start_at.index(to + 1);
         known.snapshot_taken(id(kept, start));
-        known.trimmed(id(kept, start));
+        known.advance_start(id(kept, start));
         let mut expected = view(kept, start);
         expected.synced(DurableEnd(Offset(to as i64)));
         if start == 0 {
@@ -96,15 +96,15 @@ proptest! {
 #[test]
 fn below_the_logs_start_there_is_the_snapshot() {
     let log = view(&[1, 1, 2, 2, 3], 3);
-    let snapshot = Fit::Snapshot(SnapshotId { end: Offset(3), epoch: LeaderEpoch(2) });
-    assert_eq!(log.fit(Offset(0), LeaderEpoch(0)), snapshot);
-    assert_eq!(log.fit(Offset(2), LeaderEpoch(1)), snapshot);
+    let snapshot = FetchValidation::Snapshot(SnapshotId { end: Offset(3), epoch: LeaderEpoch(2) });
+    assert_eq!(log.validate_fetch(Offset(0), LeaderEpoch(0)), snapshot);
+    assert_eq!(log.validate_fetch(Offset(2), LeaderEpoch(1)), snapshot);
     // The same end offset as the snapshot, but another epoch.
-    assert_eq!(log.fit(Offset(3), LeaderEpoch(1)), snapshot);
-    assert_eq!(log.fit(Offset(3), LeaderEpoch(2)), Fit::Valid);
-    assert_eq!(log.fit(Offset(4), LeaderEpoch(2)), Fit::Valid);
-    let diverging = Fit::Diverging(EpochEnd { epoch: LeaderEpoch(2), end: Offset(4) });
-    assert_eq!(log.fit(Offset(5), LeaderEpoch(2)), diverging);
+    assert_eq!(log.validate_fetch(Offset(3), LeaderEpoch(1)), snapshot);
+    assert_eq!(log.validate_fetch(Offset(3), LeaderEpoch(2)), FetchValidation::Valid);
+    assert_eq!(log.validate_fetch(Offset(4), LeaderEpoch(2)), FetchValidation::Valid);
+    let diverging = FetchValidation::Diverging(EpochEnd { epoch: LeaderEpoch(2), end: Offset(4) });
+    assert_eq!(log.validate_fetch(Offset(5), LeaderEpoch(2)), diverging);
 }
 
 #[test]
@@ -115,14 +115,14 @@ fn files_that_do_not_fit_each_other_are_refused() {
             |(epoch, start): &(i32, i64)| EpochStart { epoch: LeaderEpoch(*epoch), start: Offset(*start) };
         starts.iter().map(entry).collect()
     };
-    let refused = |starts: &[(i32, i64)], end| {
+    let is_rejected = |starts: &[(i32, i64)], end| {
         LogView::recovered(base, None, epochs(starts), LogEnd(Offset(end))).is_err()
     };
-    assert!(!refused(&[(1, 0), (3, 4)], 5));
-    assert!(refused(&[], 5), "records without an epoch");
-    assert!(refused(&[(1, 2)], 5), "records before the first epoch");
-    assert!(refused(&[(1, 0), (3, 5)], 5), "an epoch behind the end");
-    assert!(refused(&[(3, 0), (1, 4)], 5), "epochs that go back");
+    assert!(!is_rejected(&[(1, 0), (3, 4)], 5));
+    assert!(is_rejected(&[], 5), "records without an epoch");
+    assert!(is_rejected(&[(1, 2)], 5), "records before the first epoch");
+    assert!(is_rejected(&[(1, 0), (3, 5)], 5), "an epoch behind the end");
+    assert!(is_rejected(&[(3, 0), (1, 4)], 5), "epochs that go back");
     let snapshot = SnapshotId { end: Offset(7), epoch: LeaderEpoch(1) };
     assert!(
         LogView::recovered(snapshot, None, Vec::new(), LogEnd(Offset(7))).is_err(),

@@ -86,12 +86,12 @@ pub struct Response {
     /// The leader of that epoch, if known.
     pub leader: Option<BrokerId>,
     /// The result of the request.
-    pub body: Result<Answer, Rejection>,
+    pub body: Result<ResponseBody, Rejection>,
 }
 
 /// The body of a successful response.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Answer {
+pub enum ResponseBody {
     /// Response to Vote.
     Vote {
         /// Whether the vote is granted.
@@ -193,19 +193,21 @@ impl fmt::Display for Request {
 impl fmt::Display for Response {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.body {
-            Ok(Answer::Vote { granted: true }) => f.write_str("granted"),
-            Ok(Answer::Vote { granted: false }) => f.write_str("not granted"),
-            Ok(Answer::Noted) => f.write_str("noted"),
-            Ok(Answer::Records(Records { from, high_watermark, .. })) => {
+            Ok(ResponseBody::Vote { granted: true }) => f.write_str("granted"),
+            Ok(ResponseBody::Vote { granted: false }) => f.write_str("not granted"),
+            Ok(ResponseBody::Noted) => f.write_str("noted"),
+            Ok(ResponseBody::Records(Records { from, high_watermark, .. })) => {
                 write!(f, "records from {from}, committed ")?;
                 match high_watermark {
                     Some(offset) => write!(f, "{offset}"),
                     None => f.write_str("unknown"),
                 }
             }
-            Ok(Answer::Diverging(EpochEnd { epoch, end })) => write!(f, "diverging, {epoch} ends at {end}"),
-            Ok(Answer::Snapshot(id)) => write!(f, "snapshot {id}"),
-            Ok(Answer::SnapshotPiece(SnapshotPiece { id, position, .. })) => {
+            Ok(ResponseBody::Diverging(EpochEnd { epoch, end })) => {
+                write!(f, "diverging, {epoch} ends at {end}")
+            }
+            Ok(ResponseBody::Snapshot(id)) => write!(f, "snapshot {id}"),
+            Ok(ResponseBody::SnapshotPiece(SnapshotPiece { id, position, .. })) => {
                 write!(f, "snapshot {id} from {position}")
             }
             Err(rejection) => write!(f, "{rejection:?}"),

@@ -29,18 +29,18 @@
 
 mod epochs;
 mod follow;
-mod roles;
 mod serve;
 mod timers;
+mod transitions;
 mod votes;
 
-use crate::canvass::Canvass;
 use crate::config::Config;
 use crate::effect::{Effect, Input, RequestId, Token};
 use crate::election::ElectionState;
 use crate::log_view::{EpochStart, LogView, SnapshotId};
-use crate::message::{Answer, Rejection, Request, Response, Vote};
-use crate::role::{Fetching, Follower, Progress, Role, RoleName, Unattached};
+use crate::message::{Rejection, Request, Response, ResponseBody, Vote};
+use crate::request_tracker::RequestTracker;
+use crate::role::{FetchState, Follower, Progress, Role, RoleName, Unattached};
 use crate::voters::ReplicaKey;
 use model::time::Duration;
 use model::{BrokerId, DurableEnd, Instant, LeaderEpoch, LogEnd, Offset};
@@ -60,7 +60,7 @@ pub struct Placement {
 
 /// The reason why a proposal is rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Refusal {
+pub enum ProposeError {
     /// This replica is not the leader.
     NotLeader {
         /// The current epoch.
@@ -72,10 +72,10 @@ pub enum Refusal {
 
 /// Maximum accepted jump of the epoch in a response: about 200 days of one election per second. Epochs have
 /// 31 bits, never decrease and are persisted, so a bogus epoch permanently uses up part of the range.
-const EPOCHS_AHEAD_MAX: i32 = 1 << 24;
+const RESPONSE_EPOCH_JUMP_MAX: i32 = 1 << 24;
 /// Maximum accepted jump of the epoch in a request. A replica that is further behind learns the current epoch
 /// from responses.
-const ASKED_AHEAD_MAX: i32 = 64;
+const REQUEST_EPOCH_JUMP_MAX: i32 = 64;
 
 /// The state of a voter that started without a `quorum-state` file. It may be new, or its disk may have been
 /// replaced, in which case it has lost its votes and the records that it acknowledged. It grants no vote and
@@ -90,36 +90,42 @@ const ASKED_AHEAD_MAX: i32 = 64;
 /// election has a majority in its epoch, of which this voter is at most one member. After the wait, responses
 /// from enough voters to intersect the rest of every majority reveal that epoch.
 #[derive(Clone, Debug)]
-struct Doubt {
+struct VoterRecovery {
     /// The voters that have not been seen in epoch 0.
-    later: BTreeSet<BrokerId>,
+    not_seen_in_epoch_zero: BTreeSet<BrokerId>,
     /// The voters that have responded.
-    heard: BTreeSet<BrokerId>,
+    responded: BTreeSet<BrokerId>,
     /// The time from which no candidate can count a lost vote. `None` before the start.
-    settled: Option<Instant>,
+    votes_expire_at: Option<Instant>,
     /// The first request sent after that time. Responses to earlier requests may predate it.
-    first_since: Option<RequestId>,
+    first_request_after_expiry: Option<RequestId>,
     /// The voters that have responded to that request or a later one.
-    heard_since: BTreeSet<BrokerId>,
+    responded_after_expiry: BTreeSet<BrokerId>,
 }
 
-impl Doubt {
-    fn new(peers: BTreeSet<BrokerId>) -> Doubt {
-        let (heard, heard_since) = (BTreeSet::new(), BTreeSet::new());
-        Doubt { later: peers, heard, settled: None, first_since: None, heard_since }
+impl VoterRecovery {
+    fn new(peers: BTreeSet<BrokerId>) -> VoterRecovery {
+        let (responded, responded_after_expiry) = (BTreeSet::new(), BTreeSet::new());
+        VoterRecovery {
+            not_seen_in_epoch_zero: peers,
+            responded,
+            votes_expire_at: None,
+            first_request_after_expiry: None,
+            responded_after_expiry,
+        }
     }
 
     /// Records that `peer` responded to request `id`.
-    fn hear(&mut self, peer: BrokerId, id: RequestId) {
-        self.heard.insert(peer);
-        if self.first_since.is_some_and(|first| first <= id) {
-            self.heard_since.insert(peer);
+    fn on_response(&mut self, peer: BrokerId, id: RequestId) {
+        self.responded.insert(peer);
+        if self.first_request_after_expiry.is_some_and(|first| first <= id) {
+            self.responded_after_expiry.insert(peer);
         }
     }
 
     /// Whether the responses so far must have revealed every epoch that this voter may have entered.
-    fn has_heard_enough(&self, voters: usize, majority: usize) -> bool {
-        self.heard.len() == voters - 1 || self.heard_since.len() + majority > voters
+    fn has_enough_responses(&self, voters: usize, majority: usize) -> bool {
+        self.responded.len() == voters - 1 || self.responded_after_expiry.len() + majority > voters
     }
 }
 
@@ -143,13 +149,13 @@ pub struct Quorum {
     /// The ID of the next request.
     next_request: u64,
     /// Set while this voter may have lost votes or acknowledged records.
-    doubt: Option<Doubt>,
+    recovery: Option<VoterRecovery>,
     /// Whether the replica has started and is not shutting down.
     running: bool,
     /// The time of the last input. It never decreases.
     now: Instant,
     /// The random number of the last input.
-    draw: u64,
+    random: u64,
 }
 
 impl Quorum {
@@ -160,11 +166,11 @@ impl Quorum {
         let found = persisted.unwrap_or(ElectionState::NONE);
         let epoch = found.epoch.max(log.last().epoch);
         let voted = found.voted.filter(|_| epoch == found.epoch);
-        let role = Unattached { voted, deadline: None, discovery: Canvass::new([]) };
+        let role = Unattached { voted, deadline: None, discovery: RequestTracker::new([]) };
         let placed_end = log.end().0;
         let peers: BTreeSet<BrokerId> = config.peers().map(|peer| peer.id).collect();
-        let doubtful = persisted.is_none() && config.is_voter() && !peers.is_empty();
-        let doubt = doubtful.then(|| Doubt::new(peers));
+        let needs_recovery = persisted.is_none() && config.is_voter() && !peers.is_empty();
+        let recovery = needs_recovery.then(|| VoterRecovery::new(peers));
         Quorum {
             config,
             epoch,
@@ -174,31 +180,31 @@ impl Quorum {
             placed_end,
             high_watermark: None,
             next_request: 0,
-            doubt,
+            recovery,
             running: false,
             now: Instant::default(),
-            draw: 0,
+            random: 0,
         }
     }
 
     /// Handles an input at `now`, and returns the effects to perform, in order. Each call needs a fresh
     /// random number, which is used to jitter timeouts.
     #[must_use]
-    pub fn step(&mut self, now: Instant, draw: u64, input: Input) -> Vec<Effect> {
+    pub fn step(&mut self, now: Instant, random: u64, input: Input) -> Vec<Effect> {
         assert!(now >= self.now, "time went back from {:?} to {now:?}", self.now);
-        (self.now, self.draw) = (now, draw);
+        (self.now, self.random) = (now, random);
         let mut effects = Vec::new();
         match input {
             Input::Start => self.start(),
             Input::Tick => {}
-            Input::Request(token, request) => self.request(token, request, &mut effects),
-            Input::Response(id, response) => self.response(id, response, &mut effects),
-            Input::Failed(id, failure) => self.failed(id, failure),
+            Input::Request(token, request) => self.handle_request(token, request, &mut effects),
+            Input::Response(id, response) => self.handle_response(id, response, &mut effects),
+            Input::Failed(id, failure) => self.handle_failure(id, failure),
             Input::Appended { end } => self.appended(end, &mut effects),
             Input::AppendFailed => self.append_failed(&mut effects),
             Input::Synced { end } => self.synced(end, &mut effects),
             Input::SnapshotTaken(id) => self.log.snapshot_taken(id),
-            Input::Trimmed(id) => self.log.trimmed(id),
+            Input::Trimmed(id) => self.log.advance_start(id),
             Input::SnapshotInstalled(id) => self.installed(id, &mut effects),
             Input::SnapshotFailed(id) => self.install_failed(id),
             Input::Resign => self.stop(&mut effects),
@@ -211,10 +217,10 @@ impl Quorum {
     /// Assigns the next offsets to `records` records. The caller appends them there, in one or more batches
     /// and after all earlier proposals, and then reports [`Input::Appended`] or [`Input::AppendFailed`].
     /// After a retriable error, it [withdraws](Quorum::withdraw) the proposal instead.
-    pub fn propose(&mut self, records: usize) -> Result<Placement, Refusal> {
+    pub fn propose(&mut self, records: usize) -> Result<Placement, ProposeError> {
         assert!(records > 0, "a proposal of nothing");
         let Role::Leader(leader) = &self.role else {
-            return Err(Refusal::NotLeader { epoch: self.epoch, leader: self.leader() });
+            return Err(ProposeError::NotLeader { epoch: self.epoch, leader: self.leader() });
         };
         let (epoch, base) = (leader.epoch(), self.placed_end);
         let end = base.plus(i64::try_from(records).expect("records fit an offset"));
@@ -255,17 +261,18 @@ impl Quorum {
     /// Whether the quorum has a live leader as far as this replica knows: itself, or a leader that it has
     /// heard from and does not suspect. In contrast, [`Quorum::leader`] keeps naming a lost leader while no
     /// majority is reachable.
-    pub fn is_led(&self) -> bool {
+    pub fn has_live_leader(&self) -> bool {
         match &self.role {
             Role::Leader(_) => true,
-            Role::Follower(follower) => follower.content,
+            Role::Follower(follower) => follower.leader_alive,
             _ => false,
         }
     }
 
     /// Whether this replica has resigned and still has EndQuorumEpoch requests in flight.
-    pub fn is_telling(&self) -> bool {
-        matches!(self.role, Role::Resigned(_)) && self.role.asked().is_some_and(Canvass::is_waiting)
+    pub fn is_announcing_resignation(&self) -> bool {
+        matches!(self.role, Role::Resigned(_))
+            && self.role.requests().is_some_and(RequestTracker::has_in_flight)
     }
 
     /// One past the last committed record, once anything is known to be committed.
@@ -281,7 +288,7 @@ impl Quorum {
         match &self.role {
             Role::Leader(leader) if self.high_watermark.is_none_or(|end| end <= leader.start()) => None,
             Role::Leader(_) if self.config.voters.is_only(self.config.me) => Some(now),
-            Role::Leader(leader) => leader.majority_followed(&self.config),
+            Role::Leader(leader) => leader.majority_followed_at(&self.config),
             Role::Follower(follower) => follower.current_at,
             _ => None,
         }
@@ -295,8 +302,8 @@ impl Quorum {
     /// The snapshot that is being fetched. Chunks of any other snapshot are no longer written.
     pub fn fetching(&self) -> Option<SnapshotId> {
         match &self.role {
-            Role::Follower(Follower { fetching: Fetching::Snapshot(download), .. }) => Some(download.id),
-            Role::Follower(Follower { fetching: Fetching::Installing(id), .. }) => Some(*id),
+            Role::Follower(Follower { fetching: FetchState::Snapshot(download), .. }) => Some(download.id),
+            Role::Follower(Follower { fetching: FetchState::Installing(id), .. }) => Some(*id),
             _ => None,
         }
     }
@@ -327,17 +334,17 @@ impl Quorum {
             return;
         }
         self.running = true;
-        if let Some(doubt) = &mut self.doubt {
-            doubt.settled = Some(self.now + self.config.timeouts.candidacies_over());
+        if let Some(recovery) = &mut self.recovery {
+            recovery.votes_expire_at = Some(self.now + self.config.timeouts.election_duration_max());
         }
         if let Role::Unattached(unattached) = &mut self.role {
             // A short delay is safe because voters with a leader reject the pre-vote, and it lets a new
             // cluster elect a leader quickly.
-            let patience = self.config.timeouts.election / 10;
+            let delay = self.config.timeouts.election / 10;
             let alone = self.config.voters.is_only(self.config.me);
-            let patience = if alone { Duration::ZERO } else { share(patience, self.draw) };
-            unattached.deadline = self.config.is_voter().then(|| self.now + patience);
-            unattached.discovery = Canvass::new(self.config.peers().map(|peer| peer.id));
+            let delay = if alone { Duration::ZERO } else { jitter(delay, self.random) };
+            unattached.deadline = self.config.is_voter().then(|| self.now + delay);
+            unattached.discovery = RequestTracker::new(self.config.peers().map(|peer| peer.id));
         }
     }
 
@@ -349,7 +356,7 @@ impl Quorum {
             Role::Resigned(_) => {}
             _ => {
                 let voted = self.role.voted(self.config.me);
-                let discovery = Canvass::new([]);
+                let discovery = RequestTracker::new([]);
                 let unattached = Unattached { voted, deadline: None, discovery };
                 // The epoch's leader is already persisted, and the epoch does not change again.
                 self.role = Role::Unattached(unattached);
@@ -360,58 +367,59 @@ impl Quorum {
         }
     }
 
-    fn request(&mut self, token: Token, request: Request, effects: &mut Vec<Effect>) {
+    fn handle_request(&mut self, token: Token, request: Request, effects: &mut Vec<Effect>) {
         let body = match request {
             Request::Vote(Vote { epoch, .. })
             | Request::BeginEpoch { epoch, .. }
             | Request::EndEpoch { epoch, .. }
-                if epoch.0 > self.epoch.0.saturating_add(ASKED_AHEAD_MAX) =>
+                if epoch.0 > self.epoch.0.saturating_add(REQUEST_EPOCH_JUMP_MAX) =>
             {
                 Err(Rejection::Invalid)
             }
-            Request::Vote(vote) => self.vote_asked(vote, effects),
-            Request::BeginEpoch { epoch, leader } => self.epoch_begun(epoch, leader, effects),
+            Request::Vote(vote) => self.handle_vote(vote, effects),
+            Request::BeginEpoch { epoch, leader } => self.handle_begin_epoch(epoch, leader, effects),
             Request::EndEpoch { epoch, leader, successors } => {
-                self.epoch_ended(epoch, leader, &successors, effects)
+                self.handle_end_epoch(epoch, leader, &successors, effects)
             }
-            Request::Fetch(fetch) => match self.fetch_asked(token, fetch, effects) {
+            Request::Fetch(fetch) => match self.handle_fetch(token, fetch, effects) {
                 Some(body) => body,
                 None => return,
             },
-            Request::FetchSnapshot(fetch) => self.snapshot_asked(fetch),
+            Request::FetchSnapshot(fetch) => self.handle_fetch_snapshot(fetch),
         };
         effects.push(self.reply(token, body));
     }
 
     /// Whether real elections could have reached `epoch`. This bounds how much of the epoch range one message
     /// can use up.
-    fn is_credible(&self, epoch: LeaderEpoch) -> bool {
-        epoch.0 <= self.epoch.0.saturating_add(EPOCHS_AHEAD_MAX)
+    fn is_plausible_epoch(&self, epoch: LeaderEpoch) -> bool {
+        epoch.0 <= self.epoch.0.saturating_add(RESPONSE_EPOCH_JUMP_MAX)
     }
 
     /// Whether this replica may follow a leader of the current epoch or a later one.
     fn may_follow(&self) -> bool {
-        let Some(doubt) = &self.doubt else { return true };
-        doubt.has_heard_enough(self.config.voters.len(), self.config.voters.majority())
+        let Some(recovery) = &self.recovery else { return true };
+        recovery.has_enough_responses(self.config.voters.len(), self.config.voters.majority())
     }
 
-    fn reply(&self, token: Token, body: Result<Answer, Rejection>) -> Effect {
+    fn reply(&self, token: Token, body: Result<ResponseBody, Rejection>) -> Effect {
         Effect::Reply(token, Response { epoch: self.epoch, leader: self.leader(), body })
     }
 
-    fn response(&mut self, id: RequestId, response: Response, effects: &mut Vec<Effect>) {
+    fn handle_response(&mut self, id: RequestId, response: Response, effects: &mut Vec<Effect>) {
         if !self.running {
             return;
         }
-        if self.is_credible(response.epoch)
-            && let Some(peer) = self.role.asked().and_then(|canvass| canvass.whom(id))
-            && let Some(doubt) = &mut self.doubt
+        if self.is_plausible_epoch(response.epoch)
+            && let Some(peer) = self.role.requests().and_then(|tracker| tracker.peer_of(id))
+            && let Some(recovery) = &mut self.recovery
         {
-            doubt.hear(peer, id);
+            recovery.on_response(peer, id);
         }
         // Apply the response's epoch and leader in any case, but ignore a body from a stale epoch. Treat an
         // inconsistent response as a failed request.
-        if !self.is_credible(response.epoch) || self.learn(response.epoch, response.leader, effects).is_err()
+        if !self.is_plausible_epoch(response.epoch)
+            || self.observe_epoch(response.epoch, response.leader, effects).is_err()
         {
             return self.retry(id);
         }
@@ -420,15 +428,17 @@ impl Quorum {
             return;
         }
         match &self.role {
-            Role::Follower(_) => self.fetched(id, response.body, effects),
-            Role::Prospective(_) | Role::Candidate(_) => self.voted(id, response.body, effects),
+            Role::Follower(_) => self.handle_fetch_response(id, response.body, effects),
+            Role::Prospective(_) | Role::Candidate(_) => {
+                self.handle_vote_response(id, response.body, effects)
+            }
             Role::Unattached(_) | Role::Leader(_) | Role::Resigned(_) => {
-                self.told(id, response.epoch, response.body, effects);
+                self.handle_peer_response(id, response.epoch, response.body, effects);
             }
         }
     }
 
-    fn failed(&mut self, id: RequestId, failure: crate::effect::Failure) {
+    fn handle_failure(&mut self, id: RequestId, failure: crate::effect::Failure) {
         match &self.role {
             Role::Follower(_) => self.fetch_failed(id, failure),
             _ => self.retry(id),
@@ -438,12 +448,12 @@ impl Quorum {
     /// Retries request `id` after the backoff.
     fn retry(&mut self, id: RequestId) {
         let at = self.now + self.config.timeouts.backoff;
-        if let Some(canvass) = self.role.canvass()
-            && let Some(peer) = canvass.whom(id)
+        if let Some(tracker) = self.role.requests_mut()
+            && let Some(peer) = tracker.peer_of(id)
         {
-            canvass.again(peer, at);
+            tracker.schedule(peer, at);
         }
-        self.fetch_again(id, at);
+        self.retry_fetch(id, at);
     }
 
     fn appended(&mut self, end: LogEnd, effects: &mut Vec<Effect>) {
@@ -453,11 +463,13 @@ impl Quorum {
                 let epoch = EpochStart { epoch: leader.epoch(), start: leader.start() };
                 self.log.appended(&[epoch], end);
                 // Followers may fetch the records while the leader's own fsync is in progress.
-                self.answer_parked(effects);
+                self.complete_delayed_fetches(effects);
             }
-            Role::Follower(Follower { fetching: fetching @ Fetching::Appending(_), .. }) => {
-                let next = Fetching::NotBefore(self.now);
-                let Fetching::Appending(batches) = std::mem::replace(fetching, next) else { unreachable!() };
+            Role::Follower(Follower { fetching: fetching @ FetchState::Appending(_), .. }) => {
+                let next = FetchState::NotBefore(self.now);
+                let FetchState::Appending(batches) = std::mem::replace(fetching, next) else {
+                    unreachable!()
+                };
                 assert_eq!(end.0, batches.end, "the leader's batches end elsewhere");
                 self.log.appended(&batches.epochs, end);
                 self.placed_end = end.0;
@@ -473,7 +485,7 @@ impl Quorum {
         match &mut self.role {
             Role::Leader(_) => self.resign(effects),
             Role::Follower(follower) => {
-                follower.fetching = Fetching::NotBefore(self.now + self.config.timeouts.backoff);
+                follower.fetching = FetchState::NotBefore(self.now + self.config.timeouts.backoff);
             }
             _ => {}
         }
@@ -499,7 +511,7 @@ impl Quorum {
         if to > start && self.advance_high_watermark(to, effects) && first {
             effects.push(Effect::LeaderAccepted { epoch });
         }
-        self.answer_parked(effects);
+        self.complete_delayed_fetches(effects);
     }
 
     /// The only writer of the high watermark, which never decreases.
@@ -515,10 +527,10 @@ impl Quorum {
     fn send(&mut self, to: BrokerId, request: Request, effects: &mut Vec<Effect>) -> RequestId {
         let id = RequestId(self.next_request);
         self.next_request += 1;
-        if let Some(doubt) = &mut self.doubt
-            && doubt.settled.is_some_and(|settled| settled <= self.now)
+        if let Some(recovery) = &mut self.recovery
+            && recovery.votes_expire_at.is_some_and(|votes_expire_at| votes_expire_at <= self.now)
         {
-            doubt.first_since.get_or_insert(id);
+            recovery.first_request_after_expiry.get_or_insert(id);
         }
         effects.push(Effect::Send(to, id, request));
         id
@@ -549,23 +561,23 @@ impl Quorum {
 }
 
 /// A random duration below `span`.
-fn share(span: Duration, draw: u64) -> Duration {
+fn jitter(span: Duration, random: u64) -> Duration {
     let nanos = u64::try_from(span.as_nanos()).unwrap_or(u64::MAX);
-    Duration::from_nanos(draw % nanos.max(1))
+    Duration::from_nanos(random % nanos.max(1))
 }
 
-impl fmt::Display for Refusal {
+impl fmt::Display for ProposeError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Refusal::NotLeader { epoch, leader: Some(leader) } => {
+            ProposeError::NotLeader { epoch, leader: Some(leader) } => {
                 write!(f, "not the leader: node {leader} leads epoch {epoch}")
             }
-            Refusal::NotLeader { epoch, leader: None } => write!(f, "not the leader of epoch {epoch}"),
+            ProposeError::NotLeader { epoch, leader: None } => write!(f, "not the leader of epoch {epoch}"),
         }
     }
 }
 
-impl std::error::Error for Refusal {}
+impl std::error::Error for ProposeError {}
 
 #[cfg(test)]
 #[path = "quorum_prop.rs"]

@@ -29,7 +29,7 @@ enum Step {
     /// A replica is partitioned from all others. Even numbers select the leader, if there is one.
     Isolate(u8),
     /// All links are restored.
-    Mend,
+    Heal,
     /// A replica takes a snapshot at its high watermark, and may advance its log start offset.
     Snapshot(u8, bool),
     /// A stopped replica's disk is replaced, if the quorum can tolerate that.
@@ -46,15 +46,15 @@ fn step() -> impl Strategy<Value = Step> {
     prop_oneof![
         30 => (any::<u8>(), 1..12u8).prop_map(|(which, count)| Step::Deliver(which, count)),
         2 => any::<u8>().prop_map(Step::Lose),
-        12 => (any::<u8>(), 0..600u16).prop_map(|(who, ms)| Step::Wait(who, ms)),
-        8 => (any::<u8>(), 1..8u8).prop_map(|(who, records)| Step::Propose(who, records)),
+        12 => (any::<u8>(), 0..600u16).prop_map(|(replica, ms)| Step::Wait(replica, ms)),
+        8 => (any::<u8>(), 1..8u8).prop_map(|(replica, records)| Step::Propose(replica, records)),
         16 => any::<u8>().prop_map(Step::Sync),
-        3 => (any::<u8>(), any::<u8>()).prop_map(|(who, kept)| Step::Crash(who, kept)),
+        3 => (any::<u8>(), any::<u8>()).prop_map(|(replica, kept)| Step::Crash(replica, kept)),
         4 => any::<u8>().prop_map(Step::Restart),
         1 => (any::<u8>(), any::<u8>()).prop_map(|(from, to)| Step::Link(from, to)),
         2 => any::<u8>().prop_map(Step::Isolate),
-        2 => Just(Step::Mend),
-        1 => (any::<u8>(), any::<bool>()).prop_map(|(who, trim)| Step::Snapshot(who, trim)),
+        2 => Just(Step::Heal),
+        1 => (any::<u8>(), any::<bool>()).prop_map(|(replica, advance_start)| Step::Snapshot(replica, advance_start)),
         1 => any::<u8>().prop_map(Step::Wipe),
         1 => any::<u8>().prop_map(Step::Resign),
         1 => any::<u8>().prop_map(Step::FailAppend),
@@ -62,8 +62,8 @@ fn step() -> impl Strategy<Value = Step> {
     ]
 }
 
-fn pick(cluster: &Cluster, who: u8) -> usize {
-    who as usize % cluster.replicas.len()
+fn pick(cluster: &Cluster, replica: u8) -> usize {
+    replica as usize % cluster.replicas.len()
 }
 
 fn apply(cluster: &mut Cluster, step: Step) {
@@ -76,48 +76,48 @@ fn apply(cluster: &mut Cluster, step: Step) {
                 cluster.lost(message, Failure::TimedOut);
             }
         }
-        Step::Wait(who, ms) => {
+        Step::Wait(replica, ms) => {
             let deadline =
-                cluster.replicas[pick(cluster, who)].quorum.as_ref().and_then(Quorum::next_deadline);
+                cluster.replicas[pick(cluster, replica)].quorum.as_ref().and_then(Quorum::next_deadline);
             let by = Duration::from_millis(ms.into());
             cluster.wait_until(deadline.unwrap_or(cluster.now + by).min(cluster.now + by));
         }
-        Step::Propose(who, records) => {
+        Step::Propose(replica, records) => {
             // Several replicas may consider themselves the leader.
             let leaders: Vec<usize> = (0..cluster.replicas.len()).filter(|at| cluster.leads(*at)).collect();
             if !leaders.is_empty() {
-                cluster.propose(leaders[who as usize % leaders.len()], records.into());
+                cluster.propose(leaders[replica as usize % leaders.len()], records.into());
             }
         }
-        Step::Sync(who) => cluster.sync(pick(cluster, who)),
-        Step::Crash(who, kept) => cluster.crash(pick(cluster, who), kept.into()),
-        Step::Restart(who) => cluster.restart(pick(cluster, who)),
+        Step::Sync(replica) => cluster.sync(pick(cluster, replica)),
+        Step::Crash(replica, kept) => cluster.crash(pick(cluster, replica), kept.into()),
+        Step::Restart(replica) => cluster.restart(pick(cluster, replica)),
         Step::Link(from, to) => {
             let link = (pick(cluster, from), pick(cluster, to));
-            if !cluster.cut.remove(&link) {
-                cluster.cut.insert(link);
+            if !cluster.partitioned.remove(&link) {
+                cluster.partitioned.insert(link);
             }
         }
-        Step::Isolate(who) => {
-            let at = cluster.leader().filter(|_| who % 2 == 0).unwrap_or(pick(cluster, who));
+        Step::Isolate(replica) => {
+            let at = cluster.leader().filter(|_| replica % 2 == 0).unwrap_or(pick(cluster, replica));
             for other in 0..cluster.replicas.len() {
-                cluster.cut.extend([(at, other), (other, at)]);
+                cluster.partitioned.extend([(at, other), (other, at)]);
             }
         }
-        Step::Mend => cluster.cut.clear(),
-        Step::Snapshot(who, trim) => cluster.snapshot(pick(cluster, who), trim),
-        Step::Wipe(who) => cluster.wipe(pick(cluster, who)),
-        Step::Resign(who) => {
-            let at = pick(cluster, who);
+        Step::Heal => cluster.partitioned.clear(),
+        Step::Snapshot(replica, advance_start) => cluster.snapshot(pick(cluster, replica), advance_start),
+        Step::Wipe(replica) => cluster.wipe(pick(cluster, replica)),
+        Step::Resign(replica) => {
+            let at = pick(cluster, replica);
             cluster.input(at, Input::Resign);
             cluster.crash(at, 100);
         }
-        Step::FailAppend(who) => {
-            let at = pick(cluster, who);
+        Step::FailAppend(replica) => {
+            let at = pick(cluster, replica);
             cluster.replicas[at].fail_append = true;
         }
-        Step::Pause(who) => {
-            let at = pick(cluster, who);
+        Step::Pause(replica) => {
+            let at = pick(cluster, replica);
             if cluster.is_paused(at) { cluster.resume(at) } else { cluster.pause(at) }
         }
     }
@@ -134,7 +134,7 @@ proptest! {
         steps in prop::collection::vec(step(), 0..800),
     ) {
         let mut cluster = Cluster::new(voters, formatted);
-        cluster.draws = seed;
+        cluster.rng_state = seed;
         for step in steps {
             apply(&mut cluster, step);
         }

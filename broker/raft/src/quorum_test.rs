@@ -77,7 +77,7 @@ fn nobody_takes_the_room_for_elections_away() {
     let last = LeaderEpoch(i32::MAX);
     let vote =
         |epoch| Vote { epoch, candidate: key(2), last: EpochEnd { end: Offset(9), epoch }, pre_vote: false };
-    let claims = [
+    let requests = [
         Request::Vote(vote(last)),
         Request::BeginEpoch { epoch: last, leader: BrokerId(2) },
         Request::EndEpoch { epoch: last, leader: BrokerId(2), successors: vec![BrokerId(1)] },
@@ -91,17 +91,17 @@ fn nobody_takes_the_room_for_elections_away() {
         player.play(command);
     }
     let quorum = player.quorum.as_mut().expect("opened");
-    for claim in claims {
-        let effects = quorum.step(Instant::default(), 0, Input::Request(Token(1), claim.clone()));
-        let told = |effect: &Effect| {
+    for request in requests {
+        let effects = quorum.step(Instant::default(), 0, Input::Request(Token(1), request.clone()));
+        let is_rejection = |effect: &Effect| {
             matches!(
                 effect,
                 Effect::Reply(_, Response { epoch: LeaderEpoch(5), body: Err(Rejection::Invalid), .. })
             )
         };
-        assert!(effects.iter().any(told), "{claim:?}: {effects:?}");
+        assert!(effects.iter().any(is_rejection), "{request:?}: {effects:?}");
     }
-    let ahead = LeaderEpoch(5 + ASKED_AHEAD_MAX);
+    let ahead = LeaderEpoch(5 + REQUEST_EPOCH_JUMP_MAX);
     let _ = quorum.step(Instant::default(), 0, Input::Request(Token(2), Request::Vote(vote(ahead))));
     assert_eq!(quorum.epoch(), ahead, "somebody who was away for long is believed");
 }
@@ -116,8 +116,8 @@ fn the_last_epoch_has_no_successor() {
         player.play(&format!("open 1 {voters}"));
         player.play("start");
         for _ in 0..5 {
-            let told = player.play("wait 2000");
-            let last_line = told.last().expect("what it is now");
+            let output = player.play("wait 2000");
+            let last_line = output.last().expect("what it is now");
             assert!(last_line.starts_with(&format!("unattached in epoch {last}, next in")), "{last_line}");
         }
     }
@@ -169,15 +169,15 @@ impl Player {
                     }
                 };
                 self.quorum = Some(Quorum::new(config, self.file, log));
-                return self.told(Vec::new());
+                return self.render(Vec::new());
             }
             "propose" => {
                 let quorum = self.quorum.as_mut().expect("opened");
-                let told = match quorum.propose(number(1) as usize) {
+                let output = match quorum.propose(number(1) as usize) {
                     Ok(Placement { epoch, base, end }) => format!("placed {base}..{end} in epoch {epoch}"),
-                    Err(refusal) => refusal.to_string(),
+                    Err(error) => error.to_string(),
                 };
-                return vec![told];
+                return vec![output];
             }
             "current" => {
                 let quorum = self.quorum.as_ref().expect("opened");
@@ -187,7 +187,7 @@ impl Player {
             "led" => {
                 let quorum = self.quorum.as_ref().expect("opened");
                 let named = quorum.leader().map_or("nobody".to_string(), |leader| leader.to_string());
-                return vec![format!("names {named}, led: {}", quorum.is_led())];
+                return vec![format!("names {named}, led: {}", quorum.has_live_leader())];
             }
             "start" => Input::Start,
             "wait" => {
@@ -234,9 +234,9 @@ impl Player {
             "answer" => {
                 let request = RequestId(number(1) as u64);
                 let body = match words[4] {
-                    "granted" => Ok(Answer::Vote { granted: true }),
-                    "refused" => Ok(Answer::Vote { granted: false }),
-                    "noted" => Ok(Answer::Noted),
+                    "granted" => Ok(ResponseBody::Vote { granted: true }),
+                    "refused" => Ok(ResponseBody::Vote { granted: false }),
+                    "noted" => Ok(ResponseBody::Noted),
                     "records" => {
                         let base = Offset(number(5));
                         let batches = (words.len() > 7).then(|| Batches {
@@ -245,19 +245,19 @@ impl Player {
                             end: Offset(number(7)),
                             epochs: vec![EpochStart { epoch: epoch(8), start: base }],
                         });
-                        Ok(Answer::Records(Records {
+                        Ok(ResponseBody::Records(Records {
                             from: base,
                             high_watermark: maybe(6).map(Offset),
                             batches,
                         }))
                     }
                     "diverging" => {
-                        Ok(Answer::Diverging(EpochEnd { epoch: epoch(5), end: Offset(number(6)) }))
+                        Ok(ResponseBody::Diverging(EpochEnd { epoch: epoch(5), end: Offset(number(6)) }))
                     }
                     "snapshot" => {
-                        Ok(Answer::Snapshot(SnapshotId { end: Offset(number(5)), epoch: epoch(6) }))
+                        Ok(ResponseBody::Snapshot(SnapshotId { end: Offset(number(5)), epoch: epoch(6) }))
                     }
-                    "piece" => Ok(Answer::SnapshotPiece(SnapshotPiece {
+                    "piece" => Ok(ResponseBody::SnapshotPiece(SnapshotPiece {
                         id: SnapshotId { end: Offset(number(5)), epoch: epoch(6) },
                         position: number(7) as u64,
                         bytes: Bytes::from(vec![0; number(8) as usize]),
@@ -289,15 +289,15 @@ impl Player {
             other => panic!("no command {other}"),
         };
         let effects = self.quorum.as_mut().expect("opened").step(self.now, 0, input);
-        self.told(effects)
+        self.render(effects)
     }
 
-    fn told(&self, effects: Vec<Effect>) -> Vec<String> {
+    fn render(&self, effects: Vec<Effect>) -> Vec<String> {
         let quorum = self.quorum.as_ref().expect("opened");
-        let mut told: Vec<String> = effects.iter().map(Effect::to_string).collect();
+        let mut output: Vec<String> = effects.iter().map(Effect::to_string).collect();
         let wait = quorum.next_deadline().map(|deadline| deadline.since(self.now).as_millis());
         let wait = wait.map_or("nothing due".to_string(), |ms| format!("next in {ms} ms"));
-        told.push(format!("{} in epoch {}, {wait}", quorum.role(), quorum.epoch()));
-        told
+        output.push(format!("{} in epoch {}, {wait}", quorum.role(), quorum.epoch()));
+        output
     }
 }

@@ -8,15 +8,15 @@ mod resigned;
 mod unattached;
 
 pub(crate) use candidate::Candidate;
-pub(crate) use follower::{Download, Fetching, Follower};
-pub(crate) use leader::{Leader, Parked};
+pub(crate) use follower::{FetchState, Follower, SnapshotDownload};
+pub(crate) use leader::{DelayedFetch, Leader};
 pub(crate) use prospective::Prospective;
 pub(crate) use resigned::Resigned;
 pub(crate) use unattached::Unattached;
 
 pub use leader::Progress;
 
-use crate::canvass::Canvass;
+use crate::request_tracker::RequestTracker;
 use crate::voters::ReplicaKey;
 use model::{BrokerId, Instant};
 use std::fmt;
@@ -94,25 +94,25 @@ impl Role {
     }
 
     /// The tracker for the request that this role sends to several peers.
-    pub(crate) fn asked(&self) -> Option<&Canvass> {
+    pub(crate) fn requests(&self) -> Option<&RequestTracker> {
         match self {
             Role::Unattached(role) => Some(&role.discovery),
-            Role::Prospective(role) => Some(&role.canvass),
-            Role::Candidate(role) => Some(&role.canvass),
-            Role::Leader(role) => Some(&role.begin),
-            Role::Resigned(role) => Some(&role.end),
+            Role::Prospective(role) => Some(&role.vote_requests),
+            Role::Candidate(role) => Some(&role.vote_requests),
+            Role::Leader(role) => Some(&role.begin_epoch_requests),
+            Role::Resigned(role) => Some(&role.end_epoch_requests),
             Role::Follower(_) => None,
         }
     }
 
     /// Mutable access to the role's request tracker.
-    pub(crate) fn canvass(&mut self) -> Option<&mut Canvass> {
+    pub(crate) fn requests_mut(&mut self) -> Option<&mut RequestTracker> {
         match self {
             Role::Unattached(role) => Some(&mut role.discovery),
-            Role::Prospective(role) => Some(&mut role.canvass),
-            Role::Candidate(role) => Some(&mut role.canvass),
-            Role::Leader(role) => Some(&mut role.begin),
-            Role::Resigned(role) => Some(&mut role.end),
+            Role::Prospective(role) => Some(&mut role.vote_requests),
+            Role::Candidate(role) => Some(&mut role.vote_requests),
+            Role::Leader(role) => Some(&mut role.begin_epoch_requests),
+            Role::Resigned(role) => Some(&mut role.end_epoch_requests),
             Role::Follower(_) => None,
         }
     }

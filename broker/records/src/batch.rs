@@ -13,9 +13,11 @@
 //! `length` counts the bytes after it. The CRC-32C covers everything from the attributes on, so a leader can
 //! set the base offset and leader epoch without reading the records again.
 
+#[doc(hidden)]
+pub use crate::deprecated::batch::*;
+
 mod attributes;
 mod builder;
-mod copied;
 mod crc;
 mod error;
 mod framing;
@@ -23,23 +25,24 @@ mod header;
 mod produced;
 mod recompression;
 mod record;
+mod replicated;
 mod scanner;
 mod timeline;
 mod validation;
 
 pub use attributes::{Attributes, Compression};
 pub use builder::{BatchBuilder, HeaderRef};
-pub use copied::{Place, Unfit, check_copied};
 pub use crc::{crc32c, crc32c_append};
 pub use error::{BatchError, RecordProblem};
 pub use framing::{Batches, frame, split};
 pub use header::{BatchHeader, check_crc};
 pub use model::config::TimestampType;
-pub use produced::{ProduceRefusal, ProduceRules, Produced, check_envelope};
+pub use produced::{ProduceRules, ProduceValidationError, Produced, check_envelope};
 pub use recompression::{Recompression, Rewrite};
 pub use record::{DECOMPRESSED_BYTES_MAX, Header, Record, Records, records, records_capped};
+pub use replicated::{ExpectedRange, ReplicatedBatchError, check_replicated};
 pub use scanner::{Progress, RecordSummary, Scanner};
-pub use timeline::{Glimpse, Timeline};
+pub use timeline::{RecordInfo, Timeline};
 pub use validation::{Rejection, Validated, Validation, check_produced, record_faults, validate};
 
 /// Size of the batch header in bytes.

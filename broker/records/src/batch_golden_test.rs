@@ -33,18 +33,18 @@ fn expected() -> Vec<Record> {
 
 #[test]
 fn kafkas_batches_are_read_with_every_compression() {
-    for (how, bytes) in BY_COMPRESSION {
+    for (codec, bytes) in BY_COMPRESSION {
         let batch = Bytes::from_static(bytes);
-        assert_eq!(check_crc(&batch), Ok(()), "{}", how.name());
+        assert_eq!(check_crc(&batch), Ok(()), "{}", codec.name());
         let header = BatchHeader::parse(&batch).unwrap();
-        assert_eq!(header.compression(), how);
+        assert_eq!(header.compression(), codec);
         assert_eq!((header.base_offset, header.last_offset()), (Offset(1000), Offset(1049)));
         assert_eq!((header.base_sequence, header.last_sequence()), (41, 90));
         assert_eq!((header.producer_id, header.producer_epoch), (ProducerId(77), 3));
         assert_eq!(header.max_timestamp, Timestamp(1_700_000_000_049));
         assert!(header.is_transactional() && !header.is_control());
         let read: Result<Vec<_>, _> = records(&batch).collect();
-        assert_eq!(read, Ok(expected()), "{}", how.name());
+        assert_eq!(read, Ok(expected()), "{}", codec.name());
     }
 }
 

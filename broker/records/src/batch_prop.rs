@@ -39,16 +39,16 @@ fn some_records(base: i64) -> impl Strategy<Value = Vec<Record>> {
     })
 }
 
-fn built(base: i64, how: Compression, from: &[Record]) -> Bytes {
-    let mut builder = BatchBuilder::new(Offset(base), LeaderEpoch(5)).compression(how);
+fn built(base: i64, codec: Compression, from: &[Record]) -> Bytes {
+    let mut builder = BatchBuilder::new(Offset(base), LeaderEpoch(5)).compression(codec);
     from.iter().for_each(|record| builder.push_record(record));
     builder.build()
 }
 
 proptest! {
     #[test]
-    fn any_batch_survives_its_bytes(how in compression(), from in some_records(1 << 33)) {
-        let batch = built(1 << 33, how, &from);
+    fn any_batch_survives_its_bytes(codec in compression(), from in some_records(1 << 33)) {
+        let batch = built(1 << 33, codec, &from);
         prop_assert_eq!(check_crc(&batch), Ok(()));
         let read: Result<Vec<Record>, _> = records(&batch).collect();
         prop_assert_eq!(read.as_ref(), Ok(&from));
@@ -61,10 +61,10 @@ proptest! {
 
     #[test]
     fn a_batch_that_loses_records_keeps_everything_else(
-        how in compression(), from in some_records(7), kept in prop::collection::vec(any::<bool>(), 20),
+        codec in compression(), from in some_records(7), kept in prop::collection::vec(any::<bool>(), 20),
         horizon in prop::option::of(0..i64::MAX), stamped: bool,
     ) {
-        let mut builder = BatchBuilder::new(Offset(7), LeaderEpoch(5)).compression(how).producer(ProducerId(9), 2, 30);
+        let mut builder = BatchBuilder::new(Offset(7), LeaderEpoch(5)).compression(codec).producer(ProducerId(9), 2, 30);
         if stamped {
             builder = builder.log_append_time(Timestamp(99));
         }
@@ -90,7 +90,7 @@ proptest! {
             (header.base_offset, header.last_offset(), LeaderEpoch(5), header.last_sequence(), ProducerId(9))
         );
         prop_assert_eq!(new.attributes.has_delete_horizon(), horizon.is_some());
-        prop_assert_eq!(new.compression(), how);
+        prop_assert_eq!(new.compression(), codec);
         // A second compaction keeps the delete horizon.
         let mut builder = BatchBuilder::in_place_of(&new);
         left.iter().for_each(|record| builder.push_record(record));
@@ -116,8 +116,8 @@ proptest! {
     }
 
     #[test]
-    fn a_flipped_bit_is_noticed(how in compression(), from in some_records(0), at: prop::sample::Index, bit in 0..8u8) {
-        let batch = built(0, how, &from);
+    fn a_flipped_bit_is_noticed(codec in compression(), from in some_records(0), at: prop::sample::Index, bit in 0..8u8) {
+        let batch = built(0, codec, &from);
         let at = at.index(batch.len());
         let mut bytes = batch.to_vec();
         bytes[at] ^= 1 << bit;
@@ -128,13 +128,13 @@ proptest! {
 
     #[test]
     fn arbitrary_records_under_a_valid_header_never_panic(
-        how in compression(), count in 0..100i32, body in prop::collection::vec(any::<u8>(), 0..400),
+        codec in compression(), count in 0..100i32, body in prop::collection::vec(any::<u8>(), 0..400),
     ) {
         let template = built(0, Compression::None, &[Record {
             offset: Offset(0), timestamp: Timestamp(1), key: None, value: None, headers: vec![],
         }]);
         let mut header = BatchHeader::parse(&template).unwrap();
-        header.attributes = header.attributes.with_compression(how);
+        header.attributes = header.attributes.with_compression(codec);
         (header.record_count, header.last_offset_delta) = (count, count.max(1) - 1);
         header.length = 49 + body.len() as i32;
         header.crc = header.computed_crc(&body);

@@ -46,7 +46,7 @@ fn crc_is_castagnoli() {
 fn placing_a_batch_leaves_its_crc_alone() {
     let batch = one_record();
     let mut header = BatchHeader::parse(&batch).unwrap();
-    header.place(Offset(1 << 40), LeaderEpoch(9));
+    header.assign_offset(Offset(1 << 40), LeaderEpoch(9));
     let (head, body) = header.pieces(&batch);
     let placed = [head, body].concat();
     assert_eq!(check_crc(&placed), Ok(()));
@@ -157,30 +157,30 @@ fn a_wrong_max_timestamp_is_corrected() {
 
 #[test]
 fn each_mistake_of_a_client_has_its_own_refusal() {
-    let refused = |bytes: Bytes| check_produced(&bytes, &rules()).unwrap_err();
-    assert_eq!(refused(Bytes::new()), ProduceRefusal::NoBatch);
+    let error_of = |bytes: Bytes| check_produced(&bytes, &rules()).unwrap_err();
+    assert_eq!(error_of(Bytes::new()), ProduceValidationError::NoBatch);
     let two = Bytes::from([produced(1), produced(1)].concat());
-    assert_eq!(refused(two), ProduceRefusal::MoreThanOneBatch);
+    assert_eq!(error_of(two), ProduceValidationError::MoreThanOneBatch);
     let trailing = Bytes::from([&produced(1)[..], &[0; 12]].concat());
-    assert_eq!(refused(trailing), ProduceRefusal::Corrupt(BatchError::TrailingBytes { extra: 12 }));
+    assert_eq!(error_of(trailing), ProduceValidationError::Corrupt(BatchError::TrailingBytes { extra: 12 }));
     let padded = Bytes::from([&produced(1)[..], &[0; 11]].concat());
     assert_eq!(check_produced(&padded, &rules()).unwrap().batch, produced(1));
 
-    let mismatch = ProduceRefusal::CountMismatch { count: 2, last_offset_delta: 7 };
-    assert_eq!(refused(changed(|h| h.last_offset_delta = 7)), mismatch);
-    let mismatch = ProduceRefusal::CountMismatch { count: 3, last_offset_delta: 1 };
-    assert_eq!(refused(changed(|h| h.record_count = 3)), mismatch);
-    assert_eq!(refused(changed(|h| h.record_count = 0)), ProduceRefusal::NoRecords);
+    let mismatch = ProduceValidationError::CountMismatch { count: 2, last_offset_delta: 7 };
+    assert_eq!(error_of(changed(|h| h.last_offset_delta = 7)), mismatch);
+    let mismatch = ProduceValidationError::CountMismatch { count: 3, last_offset_delta: 1 };
+    assert_eq!(error_of(changed(|h| h.record_count = 3)), mismatch);
+    assert_eq!(error_of(changed(|h| h.record_count = 0)), ProduceValidationError::NoRecords);
     let claim = changed(|h| (h.record_count, h.last_offset_delta) = (i32::MAX, i32::MAX - 1));
-    assert_eq!(refused(claim), ProduceRefusal::TooManyRecords { count: i32::MAX });
-    assert_eq!(refused(changed(|h| h.base_offset = Offset(4))), ProduceRefusal::BaseOffset(4));
+    assert_eq!(error_of(claim), ProduceValidationError::TooManyRecords { count: i32::MAX });
+    assert_eq!(error_of(changed(|h| h.base_offset = Offset(4))), ProduceValidationError::BaseOffset(4));
 
     let control = changed(|h| h.attributes = h.attributes.with_control(true));
-    assert_eq!(refused(control), ProduceRefusal::ControlBatch);
+    assert_eq!(error_of(control), ProduceValidationError::ControlBatch);
     let transaction = changed(|h| h.attributes = h.attributes.with_transactional(true));
-    assert_eq!(refused(transaction), ProduceRefusal::TransactionWithoutProducer);
+    assert_eq!(error_of(transaction), ProduceValidationError::TransactionWithoutProducer);
     let unsigned = changed(|h| h.producer_id = ProducerId(5));
-    assert_eq!(refused(unsigned), ProduceRefusal::Sequence { epoch: -1, base_sequence: -1 });
+    assert_eq!(error_of(unsigned), ProduceValidationError::Sequence { epoch: -1, base_sequence: -1 });
 }
 
 #[test]
@@ -190,15 +190,15 @@ fn a_record_whose_timestamp_is_out_of_range_is_pointed_at() {
         timestamps.into_iter().for_each(|at| builder.push(Timestamp(at), None, Some(b"value")));
         builder.build()
     };
-    let refusal = |timestamp, index| Err(ProduceRefusal::Timestamp { timestamp, index });
+    let timestamp_error = |timestamp, index| Err(ProduceValidationError::Timestamp { timestamp, index });
     let future = batch(Compression::None, [1000, 3_610_001]);
-    assert_eq!(check_produced(&future, &rules()), refusal(3_610_001, Some(1)));
+    assert_eq!(check_produced(&future, &rules()), timestamp_error(3_610_001, Some(1)));
     let hidden = batch(Compression::Lz4, [1000, 3_610_001]);
-    assert_eq!(check_produced(&hidden, &rules()), refusal(3_610_001, Some(1)));
+    assert_eq!(check_produced(&hidden, &rules()), timestamp_error(3_610_001, Some(1)));
     let negative = changed(|h| h.base_timestamp = Timestamp(-2));
     let old = ProduceRules { before_max_ms: 10, ..rules() };
-    assert_eq!(check_produced(&negative, &old), refusal(-2, Some(0)));
-    assert_eq!(check_produced(&produced(1), &old), refusal(1000, Some(0)));
+    assert_eq!(check_produced(&negative, &old), timestamp_error(-2, Some(0)));
+    assert_eq!(check_produced(&produced(1), &old), timestamp_error(1000, Some(0)));
     let broker_clock = ProduceRules { timestamp_type: TimestampType::LogAppendTime, ..rules() };
     for batch in [future, hidden, negative] {
         assert!(check_produced(&batch, &broker_clock).is_ok());
@@ -218,8 +218,8 @@ fn all_records_at_fault_are_found_as_far_as_asked() {
     };
     let plain = batch(Compression::None);
     let keys = ProduceRules { keys: true, ..rules() };
-    let no_key = |index| ProduceRefusal::NoKey { index };
-    let future = ProduceRefusal::Timestamp { timestamp: 9_000_000, index: Some(3) };
+    let no_key = |index| ProduceValidationError::NoKey { index };
+    let future = ProduceValidationError::Timestamp { timestamp: 9_000_000, index: Some(3) };
     let all = [no_key(0), no_key(2), future, no_key(4)];
     assert_eq!(record_faults(&plain, &keys, 10), all);
     assert_eq!(record_faults(&plain, &keys, 2), all[..2]);
@@ -232,38 +232,38 @@ fn all_records_at_fault_are_found_as_far_as_asked() {
 fn the_requests_version_and_the_topics_configuration_count() {
     let batch = produced(2);
     let small = ProduceRules { batch_bytes_max: batch.len() - 1, ..rules() };
-    let too_large = ProduceRefusal::TooLarge { bytes: batch.len(), max: batch.len() - 1 };
+    let too_large = ProduceValidationError::TooLarge { bytes: batch.len(), max: batch.len() - 1 };
     assert_eq!(check_produced(&batch, &small), Err(too_large));
     let keys = ProduceRules { keys: true, ..rules() };
-    assert_eq!(check_produced(&batch, &keys), Err(ProduceRefusal::NoKey { index: 0 }));
+    assert_eq!(check_produced(&batch, &keys), Err(ProduceValidationError::NoKey { index: 0 }));
 
     let mut builder = BatchBuilder::produced().compression(Compression::Zstd);
     builder.push(Timestamp(1), None, None);
     let zstd = builder.build();
     assert!(check_produced(&zstd, &rules()).is_ok());
     let early = ProduceRules { zstd: false, ..rules() };
-    assert_eq!(check_produced(&zstd, &early), Err(ProduceRefusal::ZstdTooEarly));
+    assert_eq!(check_produced(&zstd, &early), Err(ProduceValidationError::ZstdTooEarly));
 }
 
 #[test]
 fn uncompressed_records_are_walked() {
     let batch = produced(2);
     let header = BatchHeader::parse(&batch).unwrap();
-    let damaged = |at: usize, byte: u8| {
+    let corrupt = |at: usize, byte: u8| {
         let mut body = batch[HEADER_LEN..].to_vec();
         body[at] = byte;
         let mut header = header;
         header.crc = header.computed_crc(&body);
         let bytes = Bytes::from([&header.to_bytes()[..], &body].concat());
         match check_produced(&bytes, &rules()) {
-            Err(ProduceRefusal::Corrupt(BatchError::Record { index, problem })) => (index, problem),
+            Err(ProduceValidationError::Corrupt(BatchError::Record { index, problem })) => (index, problem),
             other => panic!("{other:?}"),
         }
     };
     // Byte 0 is the first record's length (11), byte 3 its offset delta, 10 its header count; 12 begins the second.
     assert_eq!(batch[HEADER_LEN], 22);
-    assert_eq!(damaged(0, 0x7f), (0, RecordProblem::Length));
-    assert_eq!(damaged(0, 0x7e), (0, RecordProblem::Length));
-    assert_eq!(damaged(11, 2), (0, RecordProblem::Headers));
-    assert_eq!(damaged(12, 20), (1, RecordProblem::Length));
+    assert_eq!(corrupt(0, 0x7f), (0, RecordProblem::Length));
+    assert_eq!(corrupt(0, 0x7e), (0, RecordProblem::Length));
+    assert_eq!(corrupt(11, 2), (0, RecordProblem::Headers));
+    assert_eq!(corrupt(12, 20), (1, RecordProblem::Length));
 }

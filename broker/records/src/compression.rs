@@ -71,20 +71,20 @@ impl fmt::Display for CompressionError {
 impl std::error::Error for CompressionError {}
 
 /// Decompresses `input`, to at most `cap_bytes` bytes. Without compression the input itself is returned, uncapped.
-pub fn decompress(how: Compression, input: &Bytes, cap_bytes: usize) -> Result<Bytes, CompressionError> {
-    decompress_framed(how, input, cap_bytes).map(|(output, _)| output)
+pub fn decompress(codec: Compression, input: &Bytes, cap_bytes: usize) -> Result<Bytes, CompressionError> {
+    decompress_framed(codec, input, cap_bytes).map(|(output, _)| output)
 }
 
 /// As [`decompress`], and also returns the framing.
 pub(crate) fn decompress_framed(
-    how: Compression,
+    codec: Compression,
     input: &Bytes,
     cap_bytes: usize,
 ) -> Result<(Bytes, Framing), CompressionError> {
-    if how == Compression::None {
+    if codec == Compression::None {
         return Ok((input.clone(), Framing::Standard));
     }
-    let mut decoder = Decoder::new(how, input, DecodeLimits::up_to(cap_bytes))?;
+    let mut decoder = Decoder::new(codec, input, DecodeLimits::up_to(cap_bytes))?;
     let mut output = Vec::new();
     loop {
         let chunk = decoder.fill()?;
@@ -98,8 +98,8 @@ pub(crate) fn decompress_framed(
 }
 
 /// Compresses `input` at the level that Kafka's producer uses by default.
-pub fn compress(how: Compression, input: &[u8]) -> Vec<u8> {
-    let mut encoder = Encoder::new(how, None, input.len(), Vec::new());
+pub fn compress(codec: Compression, input: &[u8]) -> Vec<u8> {
+    let mut encoder = Encoder::new(codec, None, input.len(), Vec::new());
     encoder.write(input);
     encoder.finish()
 }

@@ -13,17 +13,17 @@ proptest! {
     #[test]
     fn any_bytes_survive_any_compression(part in prop::collection::vec(any::<u8>(), 0..2000), times in 0..60usize) {
         let input = part.repeat(times);
-        for how in ALL {
-            let compressed = Bytes::from(compress(how, &input));
-            let output = decompress(how, &compressed, input.len());
-            prop_assert_eq!(output.as_deref(), Ok(&input[..]), "{}", how.name());
+        for codec in ALL {
+            let compressed = Bytes::from(compress(codec, &input));
+            let output = decompress(codec, &compressed, input.len());
+            prop_assert_eq!(output.as_deref(), Ok(&input[..]), "{}", codec.name());
         }
     }
 
     #[test]
     fn arbitrary_input_never_panics_and_keeps_to_its_cap(input in prop::collection::vec(any::<u8>(), 0..400)) {
-        for how in &ALL[1..] {
-            if let Ok(output) = decompress(*how, &Bytes::from(input.clone()), 1000) {
+        for codec in &ALL[1..] {
+            if let Ok(output) = decompress(*codec, &Bytes::from(input.clone()), 1000) {
                 prop_assert!(output.len() <= 1000);
             }
         }
@@ -31,11 +31,11 @@ proptest! {
 
     #[test]
     fn damaged_input_never_panics(at: prop::sample::Index, byte: u8) {
-        for how in &ALL[1..] {
-            let mut compressed = compress(*how, &b"tide and time ".repeat(100));
+        for codec in &ALL[1..] {
+            let mut compressed = compress(*codec, &b"tide and time ".repeat(100));
             let at = at.index(compressed.len());
             compressed[at] = byte;
-            let _ = decompress(*how, &Bytes::from(compressed), 10_000);
+            let _ = decompress(*codec, &Bytes::from(compressed), 10_000);
         }
     }
 }
@@ -43,20 +43,25 @@ proptest! {
 #[test]
 fn a_byte_beyond_the_cap_is_refused() {
     let input = vec![7; 50_000];
-    for how in &ALL[1..] {
-        let compressed = Bytes::from(compress(*how, &input));
-        assert_eq!(decompress(*how, &compressed, 50_000).as_deref(), Ok(&input[..]));
-        let refused = CompressionError::TooLarge { cap_bytes: 49_999 };
-        assert_eq!(decompress(*how, &compressed, 49_999), Err(refused), "{}", how.name());
+    for codec in &ALL[1..] {
+        let compressed = Bytes::from(compress(*codec, &input));
+        assert_eq!(decompress(*codec, &compressed, 50_000).as_deref(), Ok(&input[..]));
+        let too_large = CompressionError::TooLarge { cap_bytes: 49_999 };
+        assert_eq!(decompress(*codec, &compressed, 49_999), Err(too_large), "{}", codec.name());
     }
 }
 
 #[test]
 fn input_that_ends_early_is_refused() {
-    for how in &ALL[1..] {
-        let compressed = Bytes::from(compress(*how, &b"tide and time ".repeat(100)));
+    for codec in &ALL[1..] {
+        let compressed = Bytes::from(compress(*codec, &b"tide and time ".repeat(100)));
         let cut = compressed.slice(..compressed.len() - 5);
-        assert_eq!(decompress(*how, &cut, 10_000), Err(CompressionError::Malformed(*how)), "{}", how.name());
+        assert_eq!(
+            decompress(*codec, &cut, 10_000),
+            Err(CompressionError::Malformed(*codec)),
+            "{}",
+            codec.name()
+        );
     }
 }
 
@@ -72,9 +77,9 @@ fn snappy_is_read_with_and_without_framing() {
 #[test]
 fn a_snappy_block_can_not_claim_more_than_it_pays_for() {
     // The block declares four gigabytes, which must never be allocated.
-    let lie = Bytes::from_static(&[0xff, 0xff, 0xff, 0xff, 0x0f, 0x00]);
+    let oversized = Bytes::from_static(&[0xff, 0xff, 0xff, 0xff, 0x0f, 0x00]);
     let malformed = CompressionError::Malformed(Compression::Snappy);
-    assert_eq!(decompress(Compression::Snappy, &lie, usize::MAX), Err(malformed));
+    assert_eq!(decompress(Compression::Snappy, &oversized, usize::MAX), Err(malformed));
 }
 
 #[test]

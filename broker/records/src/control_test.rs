@@ -83,12 +83,12 @@ fn a_higher_version_is_read_as_the_highest_known() {
 
 #[test]
 fn what_is_no_control_record_is_refused() {
-    let refused = |key: &[u8], value| ControlRecord::decode(&decoded(key, value)).unwrap_err();
-    assert_eq!(refused(&[0, 0, 0], Some(b"")), ControlError::Key);
-    assert_eq!(refused(&[0xff, 0xff, 0, 1], Some(b"")), ControlError::Version(-1));
-    assert_eq!(refused(&[0, 0, 0, 1], None), ControlError::NoValue);
-    assert_eq!(refused(&[0, 0, 0, 1], Some(&[0xff, 0xfe])), ControlError::Version(-2));
-    assert_eq!(refused(&[0, 0, 0, 4], Some(&[0])), ControlError::Value(DecodeError::Truncated));
+    let error_of = |key: &[u8], value| ControlRecord::decode(&decoded(key, value)).unwrap_err();
+    assert_eq!(error_of(&[0, 0, 0], Some(b"")), ControlError::Key);
+    assert_eq!(error_of(&[0xff, 0xff, 0, 1], Some(b"")), ControlError::Version(-1));
+    assert_eq!(error_of(&[0, 0, 0, 1], None), ControlError::NoValue);
+    assert_eq!(error_of(&[0, 0, 0, 1], Some(&[0xff, 0xfe])), ControlError::Version(-2));
+    assert_eq!(error_of(&[0, 0, 0, 4], Some(&[0])), ControlError::Value(DecodeError::Truncated));
 }
 
 fn decoded(key: &[u8], value: Option<&[u8]>) -> Record {

@@ -17,6 +17,7 @@ pub mod codec;
 pub mod compression;
 pub mod consumer_protocol;
 pub mod control;
+mod deprecated;
 pub mod group;
 pub mod message;
 pub mod metadata;

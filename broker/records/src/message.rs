@@ -46,11 +46,13 @@ mod record_bytes;
 mod schema;
 mod value;
 
+#[doc(hidden)]
+pub use crate::deprecated::message::*;
 use std::fmt;
 
 pub use record_bytes::RecordBytes;
 pub use schema::{Fallback, Field, Schema, Type, Versions};
-pub use value::{List, Place, Typed, Value};
+pub use value::{FieldContext, List, Typed, Value};
 
 use crate::codec::{DecodeError, EncodeError, Reader, Writer};
 

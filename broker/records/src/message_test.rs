@@ -121,15 +121,15 @@ fn an_absent_field_decodes_as_its_default_and_is_dropped_only_when_ignorable() {
         decode(&encode(&Everything { removed: Some("r".into()), ..message.clone() }, 1), 1).unwrap();
     assert_eq!((decoded.number, decoded.hint), (5, 0), "version 1 has no hint, which may be dropped");
     message.late.push("late".into());
-    let refused = message.encode(&mut Writer::new(), 3);
-    assert_eq!(refused, Err(EncodeError::FieldNotInVersion { field: "late", version: 3 }));
+    let result = message.encode(&mut Writer::new(), 3);
+    assert_eq!(result, Err(EncodeError::FieldNotInVersion { field: "late", version: 3 }));
 }
 
 #[test]
 fn null_is_written_only_where_the_version_has_it() {
     let message = Everything { parts: None, removed: Some(String::new()), ..Everything::default() };
-    let refused = message.encode(&mut Writer::new(), 1);
-    assert_eq!(refused, Err(EncodeError::UnexpectedNull { field: "parts", version: 1 }));
+    let result = message.encode(&mut Writer::new(), 1);
+    assert_eq!(result, Err(EncodeError::UnexpectedNull { field: "parts", version: 1 }));
     assert_eq!(decode::<Everything>(&encode(&message, 2), 2).unwrap().parts, None);
 }
 
@@ -185,8 +185,8 @@ fn a_list_is_charged_before_it_is_allocated() {
 #[test]
 fn a_version_that_does_not_exist_is_refused_both_ways() {
     assert_eq!(decode::<Everything>(&[], 0), Err(DecodeError::UnsupportedVersion));
-    let refused = Everything::default().encode(&mut Writer::new(), 6);
-    assert_eq!(refused, Err(EncodeError::UnsupportedVersion { message: "Everything", version: 6 }));
+    let result = Everything::default().encode(&mut Writer::new(), 6);
+    assert_eq!(result, Err(EncodeError::UnsupportedVersion { message: "Everything", version: 6 }));
 }
 
 #[test]

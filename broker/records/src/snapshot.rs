@@ -107,10 +107,10 @@ impl<I: Iterator<Item = MetadataRecord>> Batches<I> {
     /// The next data batch, with as many records as fit. `None` if no record is left.
     fn data(&mut self) -> Result<Option<Bytes>, WriteError> {
         let mut batch = BatchBuilder::new(self.next, self.epoch);
-        while let Some(value) = self.draw()? {
+        while let Some(value) = self.next_value()? {
             // An upper bound for a record's lengths and deltas.
-            const AROUND_BYTES: usize = 32;
-            let len = batch.uncompressed_len() + value.len() + AROUND_BYTES;
+            const RECORD_OVERHEAD_BYTES: usize = 32;
+            let len = batch.uncompressed_len() + value.len() + RECORD_OVERHEAD_BYTES;
             if batch.is_empty() && len > BATCH_BYTES_MAX {
                 return Err(WriteError::TooLarge(value.len()));
             }
@@ -124,7 +124,7 @@ impl<I: Iterator<Item = MetadataRecord>> Batches<I> {
         Ok((!batch.is_empty()).then(|| batch.build()))
     }
 
-    fn draw(&mut self) -> Result<Option<Bytes>, WriteError> {
+    fn next_value(&mut self) -> Result<Option<Bytes>, WriteError> {
         if let Some(value) = self.value.take() {
             return Ok(Some(value));
         }
@@ -199,7 +199,7 @@ impl Reader {
             return Err(ReadError::Offset { found: header.base_offset, expected: self.next });
         }
         let part = match header.is_control() {
-            true => Part::Control(self.notes(batch)?),
+            true => Part::Control(self.control_records(batch)?),
             false if self.next == Offset::ZERO => return Err(ReadError::Header),
             false => Part::Data(batch.clone()),
         };
@@ -207,22 +207,26 @@ impl Reader {
         Ok(part)
     }
 
-    fn notes(&mut self, batch: &Bytes) -> Result<Vec<ControlRecord>, ReadError> {
-        let mut notes = Vec::new();
+    fn control_records(&mut self, batch: &Bytes) -> Result<Vec<ControlRecord>, ReadError> {
+        let mut control_records = Vec::new();
         for record in batch_records(batch) {
             let record = record.map_err(ReadError::Batch)?;
-            let note = ControlRecord::decode(&record).map_err(ReadError::Control)?;
-            let first = self.next == Offset::ZERO && notes.is_empty();
-            if matches!(note, ControlRecord::SnapshotHeader(_)) != first {
+            let control = ControlRecord::decode(&record).map_err(ReadError::Control)?;
+            let first = self.next == Offset::ZERO && control_records.is_empty();
+            if matches!(control, ControlRecord::SnapshotHeader(_)) != first {
                 return Err(ReadError::Header);
             }
             if self.footer {
                 return Err(ReadError::Footer);
             }
-            self.footer = matches!(note, ControlRecord::SnapshotFooter(_));
-            notes.push(note);
+            self.footer = matches!(control, ControlRecord::SnapshotFooter(_));
+            control_records.push(control);
         }
-        if notes.is_empty() && self.next == Offset::ZERO { Err(ReadError::Header) } else { Ok(notes) }
+        if control_records.is_empty() && self.next == Offset::ZERO {
+            Err(ReadError::Header)
+        } else {
+            Ok(control_records)
+        }
     }
 
     /// Checks that the snapshot has ended with a footer.

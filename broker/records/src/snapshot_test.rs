@@ -24,14 +24,14 @@ fn written(records: Vec<MetadataRecord>) -> Vec<Bytes> {
 }
 
 fn read(batches: &[Bytes]) -> Result<(Vec<ControlRecord>, Vec<MetadataRecord>), ReadError> {
-    let (mut notes, mut records, mut reader) = (Vec::new(), Vec::new(), Reader::new());
+    let (mut controls, mut records, mut reader) = (Vec::new(), Vec::new(), Reader::new());
     for batch in batches {
         match reader.read(batch)? {
-            Part::Control(more) => notes.extend(more),
+            Part::Control(more) => controls.extend(more),
             Part::Data(batch) => records.extend(metadata(&batch)?),
         }
     }
-    reader.finish().map(|()| (notes, records))
+    reader.finish().map(|()| (controls, records))
 }
 
 fn data(base: i64, records: usize) -> Bytes {
@@ -42,8 +42,8 @@ fn data(base: i64, records: usize) -> Bytes {
     batch.build()
 }
 
-fn control(base: i64, notes: &[ControlRecord]) -> Bytes {
-    ControlRecord::batch(notes, Offset(base), EPOCH, Timestamp(1)).expect("encodes")
+fn control(base: i64, controls: &[ControlRecord]) -> Bytes {
+    ControlRecord::batch(controls, Offset(base), EPOCH, Timestamp(1)).expect("encodes")
 }
 
 fn header() -> ControlRecord {
@@ -97,9 +97,9 @@ fn a_text_too_long_for_a_record_is_refused_and_ends_the_snapshot() {
 #[test]
 fn what_a_later_quorum_notes_is_read() {
     let version = ControlRecord::KRaftVersion(KRaftVersionRecord { version: 0, k_raft_version: 1 });
-    let notes = vec![header(), version, ControlRecord::Voters(VotersRecord::default())];
-    let read = read(&[control(0, &notes), data(3, 2), control(5, &[footer()])]);
-    assert_eq!(read, Ok(([notes, vec![footer()]].concat(), sample(1))));
+    let controls = vec![header(), version, ControlRecord::Voters(VotersRecord::default())];
+    let read = read(&[control(0, &controls), data(3, 2), control(5, &[footer()])]);
+    assert_eq!(read, Ok(([controls, vec![footer()]].concat(), sample(1))));
 }
 
 #[test]

@@ -10,7 +10,7 @@ pub(super) enum Event {
     Produce(usize, u8),
     Sync(usize),
     /// The replica advances its log start offset over part of its committed and fsynced records.
-    Trim(usize, u8),
+    AdvanceStart(usize, u8),
     /// A follower fetches from its current leader. The flag is whether the response is delivered.
     Fetch(usize, bool),
     /// A fetch request is delayed in the network until `Late`.
@@ -28,7 +28,7 @@ pub(super) enum Event {
     /// `min.insync.replicas` is changed.
     Min(usize),
     /// A broker receives the current metadata.
-    Tell(usize),
+    Publish(usize),
     /// The controller fences a live broker. `Unfence` reverses that.
     Fence(usize),
     Unfence(usize),
@@ -41,10 +41,11 @@ impl Event {
     /// Index of the replica that the event applies to.
     pub(super) fn at(self) -> Option<usize> {
         match self {
-            Event::Produce(at, _) | Event::Tick(at, _) | Event::Propose(at, _) | Event::Trim(at, _) => {
-                Some(at)
-            }
-            Event::Sync(at) | Event::Fetch(at, _) | Event::Hold(at) | Event::Tell(at) => Some(at),
+            Event::Produce(at, _)
+            | Event::Tick(at, _)
+            | Event::Propose(at, _)
+            | Event::AdvanceStart(at, _) => Some(at),
+            Event::Sync(at) | Event::Fetch(at, _) | Event::Hold(at) | Event::Publish(at) => Some(at),
             Event::HoldProposal(at) | Event::ProposeTwice(at, _) => Some(at),
             Event::Fence(at)
             | Event::Unfence(at)
@@ -62,17 +63,17 @@ pub(super) fn event() -> impl Strategy<Value = Event> {
     prop_oneof![
         4 => (at.clone(), 1..4u8).prop_map(|(at, records)| Event::Produce(at, records)),
         5 => at.clone().prop_map(Event::Sync),
-        2 => (at.clone(), any::<u8>()).prop_map(|(at, share)| Event::Trim(at, share)),
-        9 => (at.clone(), prop::bool::weighted(0.8)).prop_map(|(at, answered)| Event::Fetch(at, answered)),
+        2 => (at.clone(), any::<u8>()).prop_map(|(at, share)| Event::AdvanceStart(at, share)),
+        9 => (at.clone(), prop::bool::weighted(0.8)).prop_map(|(at, delivered)| Event::Fetch(at, delivered)),
         2 => at.clone().prop_map(Event::Hold),
         2 => Just(Event::Late),
         2 => (at.clone(), 1..200u8).prop_map(|(at, ms)| Event::Tick(at, ms)),
-        4 => (at.clone(), any::<bool>()).prop_map(|(at, answered)| Event::Propose(at, answered)),
+        4 => (at.clone(), any::<bool>()).prop_map(|(at, delivered)| Event::Propose(at, delivered)),
         2 => at.clone().prop_map(Event::HoldProposal),
         2 => Just(Event::LateProposal),
-        2 => (at.clone(), at.clone()).prop_map(|(at, of)| Event::ProposeTwice(at, of)),
+        2 => (at.clone(), at.clone()).prop_map(|(at, fenced)| Event::ProposeTwice(at, fenced)),
         1 => (1..4usize).prop_map(Event::Min),
-        6 => at.clone().prop_map(Event::Tell),
+        6 => at.clone().prop_map(Event::Publish),
         1 => at.clone().prop_map(Event::Fence),
         2 => at.clone().prop_map(Event::Unfence),
         1 => at.clone().prop_map(Event::Kill),

@@ -7,14 +7,15 @@ use super::*;
 #[test]
 fn a_copy_of_what_was_refused_lets_nobody_in() {
     let mut cluster = Cluster::new(Durability::Durable, 1, 2);
-    let before = [Event::Fence(1), Event::Unfence(1), Event::Tell(0), Event::Tell(1), Event::Fetch(1, true)];
+    let before =
+        [Event::Fence(1), Event::Unfence(1), Event::Publish(0), Event::Publish(1), Event::Fetch(1, true)];
     let alone = [Event::ProposeTwice(0, 1), Event::Produce(0, 1), Event::Sync(0)];
     // The leader briefly waits for the follower that is about to join.
     let events = before.into_iter().chain(alone).chain([Event::Tick(0, 200); 6]);
     events.for_each(|event| cluster.run(event));
-    assert_eq!((cluster.committed.len(), &*cluster.written.isr), (1, &[ALL[0]][..]));
+    assert_eq!((cluster.committed.len(), &*cluster.controller.isr), (1, &[ALL[0]][..]));
     [Event::LateProposal, Event::Kill(0)].into_iter().for_each(|event| cluster.run(event));
-    assert_eq!(cluster.written.isr, [ALL[0]]);
+    assert_eq!(cluster.controller.isr, [ALL[0]]);
 }
 
 /// A follower leaves the ISR just after `min.insync.replicas` was raised, so it enters the ELR. A leader that
@@ -27,10 +28,10 @@ fn whoever_leaves_is_waited_for_until_the_metadata_tell() {
             [Event::Produce(0, 1), Event::Sync(0), Event::Min(2)].into_iter().chain([Event::Tick(0, 200)]);
         lags.chain([Event::Propose(0, true), Event::Produce(0, 1), Event::Sync(0)])
             .for_each(|event| cluster.run(event));
-        assert_eq!((&*cluster.written.isr, &*cluster.written.elr), (&[ALL[0]][..], &[ALL[1]][..]));
+        assert_eq!((&*cluster.controller.isr, &*cluster.controller.elr), (&[ALL[0]][..], &[ALL[1]][..]));
         assert_eq!(cluster.committed, []);
-        [Event::Kill(0), Event::Tell(1)].into_iter().for_each(|event| cluster.run(event));
-        assert_eq!(cluster.written.leader, Some(ALL[1]));
+        [Event::Kill(0), Event::Publish(1)].into_iter().for_each(|event| cluster.run(event));
+        assert_eq!(cluster.controller.leader, Some(ALL[1]));
     }
 }
 
@@ -39,15 +40,15 @@ fn whoever_leaves_is_waited_for_until_the_metadata_tell() {
 #[test]
 fn whoever_is_eligible_has_what_is_committed_by_those_who_join() {
     let mut cluster = Cluster::new(Durability::Durable, 2, 3);
-    let alone = [Event::Fence(2), Event::Unfence(2), Event::Kill(1), Event::Tell(0), Event::Tell(2)];
+    let alone = [Event::Fence(2), Event::Unfence(2), Event::Kill(1), Event::Publish(0), Event::Publish(2)];
     let joins =
         [Event::Produce(0, 1), Event::Sync(0), Event::Fetch(2, true), Event::Sync(2), Event::Fetch(2, true)];
     alone.into_iter().chain(joins).for_each(|event| cluster.run(event));
-    assert_eq!((&*cluster.written.isr, &*cluster.written.elr), (&[ALL[0]][..], &[ALL[1]][..]));
+    assert_eq!((&*cluster.controller.isr, &*cluster.controller.elr), (&[ALL[0]][..], &[ALL[1]][..]));
     let raised =
         [Event::Min(3), Event::Propose(0, true), Event::Fetch(2, true), Event::Kill(2), Event::Kill(0)];
     raised.into_iter().chain([Event::Start(1)]).for_each(|event| cluster.run(event));
-    assert_eq!((cluster.written.leader, &*cluster.committed), (Some(ALL[1]), &[][..]));
+    assert_eq!((cluster.controller.leader, &*cluster.committed), (Some(ALL[1]), &[][..]));
 }
 
 /// A leader deletes its records at offsets where the previous leader holds uncommitted records. Consumers
@@ -56,12 +57,17 @@ fn whoever_is_eligible_has_what_is_committed_by_those_who_join() {
 fn nobody_leads_with_records_that_were_never_committed_where_others_are_deleted() {
     let mut cluster = Cluster::new(Durability::Durable, 1, 2);
     let written_over =
-        [Event::Produce(0, 2), Event::Kill(0), Event::Tell(1), Event::Produce(1, 2), Event::Sync(1)];
-    let back =
-        [Event::Trim(1, 2), Event::Start(0), Event::Tell(0), Event::Fetch(0, false), Event::Propose(1, true)];
+        [Event::Produce(0, 2), Event::Kill(0), Event::Publish(1), Event::Produce(1, 2), Event::Sync(1)];
+    let back = [
+        Event::AdvanceStart(1, 2),
+        Event::Start(0),
+        Event::Publish(0),
+        Event::Fetch(0, false),
+        Event::Propose(1, true),
+    ];
     written_over.into_iter().chain(back).for_each(|event| cluster.run(event));
-    assert_eq!((cluster.replicas[1].log.start(), &*cluster.written.isr), (2, &[ALL[1]][..]));
+    assert_eq!((cluster.replicas[1].log.start(), &*cluster.controller.isr), (2, &[ALL[1]][..]));
     let heard = [Event::Fetch(0, true), Event::Fetch(0, true), Event::Propose(1, true)];
     heard.into_iter().for_each(|event| cluster.run(event));
-    assert_eq!((cluster.replicas[0].log.start(), &*cluster.written.isr), (2, &ALL[..2]));
+    assert_eq!((cluster.replicas[0].log.start(), &*cluster.controller.isr), (2, &ALL[..2]));
 }

@@ -49,7 +49,7 @@ impl Log {
     }
 
     /// Whether the log reaches at least the end of `all` and matches it from the log start offset on.
-    pub(super) fn has(&self, all: &[(i32, u32)]) -> bool {
+    pub(super) fn contains_prefix(&self, all: &[(i32, u32)]) -> bool {
         self.end() >= all.len() as i64
             && (self.start..all.len() as i64).all(|at| self.at(at) == all[at as usize])
     }
@@ -79,7 +79,7 @@ impl Log {
     }
 
     /// Truncates the log to the start of the batch that holds `to`.
-    pub(super) fn cut(&mut self, to: i64) {
+    pub(super) fn truncate(&mut self, to: i64) {
         let Some(record) = self.records.get((to - self.base) as usize) else { return };
         self.records.truncate((record.batch - self.base) as usize);
         self.start = self.start.min(self.end());
@@ -92,7 +92,7 @@ impl Log {
     }
 
     /// Advances the log start offset to `to` and deletes the whole batches below it.
-    pub(super) fn trim(&mut self, to: i64) {
+    pub(super) fn advance_start(&mut self, to: i64) {
         assert!((self.start..=self.durable).contains(&to), "trimmed to {to}: {self:?}");
         let first = self.records.get((to - self.base) as usize).map_or(self.end(), |record| record.batch);
         self.records.drain(..(first - self.base) as usize);

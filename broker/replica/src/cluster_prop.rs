@@ -58,7 +58,7 @@ impl Replica {
 
 /// The partition's state at the controller.
 #[derive(Debug)]
-struct Written {
+struct ControllerState {
     leader: Option<BrokerId>,
     isr: Vec<BrokerId>,
     /// Eligible leader replicas, which may lead when no ISR member is alive. They have all committed records,
@@ -87,7 +87,7 @@ struct Cluster {
     /// Number of replicas: three, or two, which reaches edge cases sooner.
     count: usize,
     replicas: Vec<Replica>,
-    written: Written,
+    controller: ControllerState,
     committed: Vec<(i32, u32)>,
     held: Option<HeldFetch>,
     held_proposal: Option<(BrokerId, Proposal)>,
@@ -99,7 +99,7 @@ struct Cluster {
 impl Cluster {
     fn new(durability: Durability, min: usize, count: usize) -> Cluster {
         let replica = || Replica { log: Log::new(), up: None, checkpoint: Offset::ZERO };
-        let written = Written {
+        let controller = ControllerState {
             leader: None,
             isr: ALL[..count].to_vec(),
             elr: Vec::new(),
@@ -112,7 +112,7 @@ impl Cluster {
             min,
             count,
             replicas: (0..count).map(|_| replica()).collect(),
-            written,
+            controller,
             committed: Vec::new(),
             held: None,
             held_proposal: None,
@@ -121,12 +121,12 @@ impl Cluster {
             values: 0,
         };
         (0..count).for_each(|at| cluster.start(at));
-        (0..count).for_each(|at| cluster.tell(at));
+        (0..count).for_each(|at| cluster.publish_metadata(at));
         cluster
     }
 
     fn isr(&self) -> Isr {
-        Isr::new(&ALL[..self.count], &self.written.isr, self.min)
+        Isr::new(&ALL[..self.count], &self.controller.isr, self.min)
     }
 
     fn run(&mut self, event: Event) {
@@ -137,9 +137,9 @@ impl Cluster {
         match event {
             Event::Produce(at, records) => self.produce(at, records),
             Event::Sync(at) => self.sync(at),
-            Event::Trim(at, share) => self.trim(at, share),
-            Event::Fetch(at, answered) => self.fetch(at, answered),
-            Event::Hold(at) => self.held = self.ask(at),
+            Event::AdvanceStart(at, share) => self.advance_start(at, share),
+            Event::Fetch(at, delivered) => self.fetch(at, delivered),
+            Event::Hold(at) => self.held = self.build_fetch(at),
             Event::Late => {
                 if let Some(held) = self.held.take() {
                     let _nobody_listens = self.serve(&held);
@@ -149,20 +149,20 @@ impl Cluster {
                 self.now = self.now + Duration::from_millis(ms.into());
                 let now = self.now;
                 self.lead(at, |leader| {
-                    let (rests, step) = (leader.is_at_rest(), leader.tick(now));
-                    assert!(!rests || step == Step::default(), "at rest, and yet {step:?}: {leader:?}");
+                    let (idle, step) = (leader.is_idle(), leader.tick(now));
+                    assert!(!idle || step == Step::default(), "at rest, and yet {step:?}: {leader:?}");
                     step
                 });
             }
-            Event::Propose(at, answered) => self.propose(at, answered),
+            Event::Propose(at, delivered) => self.propose(at, delivered),
             Event::HoldProposal(at) => {
                 if let Some((_, Role::Leader(leader))) = &self.replicas[at].up {
                     self.held_proposal = leader.proposal().map(|proposal| (ALL[at], proposal.clone()));
                 }
             }
-            Event::ProposeTwice(at, of) => {
-                let wavers = [Event::HoldProposal(at), Event::Fence(of), Event::Propose(at, true)];
-                wavers.into_iter().chain([Event::Unfence(of)]).for_each(|event| self.run(event));
+            Event::ProposeTwice(at, fenced) => {
+                let sequence = [Event::HoldProposal(at), Event::Fence(fenced), Event::Propose(at, true)];
+                sequence.into_iter().chain([Event::Unfence(fenced)]).for_each(|event| self.run(event));
             }
             Event::LateProposal => {
                 if let Some((leader, proposal)) = self.held_proposal.take() {
@@ -172,18 +172,18 @@ impl Cluster {
             Event::Min(min) => {
                 self.min = min;
                 // The leader may now commit without the ELR members.
-                if self.written.isr.len() >= min.min(self.count) {
-                    self.written.elr.clear();
+                if self.controller.isr.len() >= min.min(self.count) {
+                    self.controller.elr.clear();
                 }
             }
-            Event::Tell(at) => self.tell(at),
+            Event::Publish(at) => self.publish_metadata(at),
             Event::Fence(at) => self.fence(at),
             Event::Unfence(at) => self.unfence(at),
             Event::Kill(at) => self.stop(at),
             Event::PowerCut(at) => {
                 self.stop(at);
                 let replica = &mut self.replicas[at];
-                replica.log.cut(replica.log.durable);
+                replica.log.truncate(replica.log.durable);
                 if self.durability == Durability::PageCache {
                     self.lost(at);
                 }
@@ -201,7 +201,7 @@ impl Cluster {
         if let Some(Advance { to, .. }) = step.advance {
             let log = &self.replicas[at].log;
             let both = to.0.min(self.committed.len() as i64);
-            assert!(log.has(&self.committed[..both as usize]), "two truths are committed");
+            assert!(log.contains_prefix(&self.committed[..both as usize]), "two truths are committed");
             self.committed.extend((both..to.0).map(|offset| log.at(offset)));
         }
     }
@@ -230,26 +230,26 @@ impl Cluster {
         self.lead(at, |leader| leader.local_synced(end, now));
     }
 
-    fn trim(&mut self, at: usize, share: u8) {
+    fn advance_start(&mut self, at: usize, share: u8) {
         let Replica { log, up: Some((_, role)), .. } = &mut self.replicas[at] else { return };
         let known = match role {
             Role::Leader(leader) => leader.high_watermark(),
             Role::Follower(follower) => follower.high_watermark(),
         };
-        let room = known.0.min(log.durable) - log.start();
-        if room <= 0 {
+        let deletable = known.0.min(log.durable) - log.start();
+        if deletable <= 0 {
             return;
         }
-        let to = log.start() + i64::from(share) % (room + 1);
+        let to = log.start() + i64::from(share) % (deletable + 1);
         assert!(to <= self.committed.len() as i64, "what is not committed is gone");
-        log.trim(to);
+        log.advance_start(to);
         match role {
             Role::Leader(leader) => leader.start_moved(Offset(to)),
             Role::Follower(follower) => follower.start_moved(Offset(to)),
         }
     }
 
-    fn ask(&self, at: usize) -> Option<HeldFetch> {
+    fn build_fetch(&self, at: usize) -> Option<HeldFetch> {
         let replica = &self.replicas[at];
         let Some((broker, Role::Follower(follower))) = &replica.up else { return None };
         let from = follower.position()?;
@@ -258,27 +258,27 @@ impl Cluster {
     }
 
     /// Handles a fetch on the leader. Returns the response and the records.
-    fn serve(&mut self, fetch: &HeldFetch) -> Option<(Answer, Vec<Record>)> {
+    fn serve(&mut self, fetch: &HeldFetch) -> Option<(LeaderResponse, Vec<Record>)> {
         let follower = fetch.follower.0 as usize;
         let leader = (0..self.count).find(|at| {
             let replica = &self.replicas[*at];
             matches!(&replica.up, Some((_, Role::Leader(leader))) if leader.epoch() == fetch.epoch)
         })?;
-        let eligible = self.written.alive[follower] == Some(fetch.broker);
+        let eligible = self.controller.alive[follower] == Some(fetch.broker);
         let replica = &self.replicas[leader];
         let ends = replica.log.ends();
         let known = replica.end_of(fetch.last);
         let records = replica.log.read(fetch.from.0.max(ends.start.0));
         let found = match fit(fetch.from, fetch.last, ends.start, known) {
             Fit::Diverges(theirs) => {
-                Found::Diverges { theirs, ours: self.replicas[follower].end_of(theirs.epoch) }
+                FetchOutcome::Diverges { theirs, ours: self.replicas[follower].end_of(theirs.epoch) }
             }
             Fit::Agrees if fetch.from <= ends.log.0 => {
-                Found::Records { first: records.first().map(|first| Offset(first.batch)) }
+                FetchOutcome::Records { first: records.first().map(|first| Offset(first.batch)) }
             }
-            _ => Found::OutOfRange,
+            _ => FetchOutcome::OutOfRange,
         };
-        if let Found::Records { .. } = found {
+        if let FetchOutcome::Records { .. } = found {
             let fetched =
                 Fetched { from: fetch.from, start: fetch.start, broker: Some(fetch.broker), eligible };
             let (id, now) = (fetch.follower, self.now);
@@ -286,77 +286,77 @@ impl Cluster {
         }
         let Some((_, Role::Leader(leading))) = &self.replicas[leader].up else { unreachable!("it leads") };
         let high_watermark = leading.high_watermark();
-        Some((Answer { from: fetch.from, high_watermark, start: ends.start, found }, records))
+        Some((LeaderResponse { from: fetch.from, high_watermark, start: ends.start, found }, records))
     }
 
-    fn fetch(&mut self, at: usize, answered: bool) {
-        let Some(fetch) = self.ask(at) else { return };
-        let Some((answer, records)) = self.serve(&fetch).filter(|_| answered) else { return };
+    fn fetch(&mut self, at: usize, delivered: bool) {
+        let Some(fetch) = self.build_fetch(at) else { return };
+        let Some((response, records)) = self.serve(&fetch).filter(|_| delivered) else { return };
         let Replica { log, up, .. } = &mut self.replicas[at];
         let Some((_, Role::Follower(follower))) = up else { unreachable!("it asked") };
-        let todo = follower.answered(&answer);
-        match todo {
-            Todo::Nothing | Todo::Append => {}
-            Todo::Cut(to) => {
-                log.cut(to.0);
-                let lost = follower.cut(log.ends());
+        let action = follower.handle_response(&response);
+        match action {
+            FollowerAction::Nothing | FollowerAction::Append => {}
+            FollowerAction::Cut(to) => {
+                log.truncate(to.0);
+                let lost = follower.truncated(log.ends());
                 assert_eq!(lost, None, "what was known to be committed is cut");
             }
-            Todo::StartOver(at) | Todo::AppendFrom(at) => {
+            FollowerAction::StartOver(at) | FollowerAction::AppendFrom(at) => {
                 // An empty log has nothing to lose, so it may move back to the start of the batch that
                 // contains its start offset.
                 let empty = log.start() == log.end();
                 assert!(
-                    empty || follower.high_watermark() <= at.max(answer.start),
+                    empty || follower.high_watermark() <= at.max(response.start),
                     "what was committed is gone"
                 );
                 log.start_over(at.0);
                 follower.started_over(log.ends());
             }
         }
-        if matches!(todo, Todo::Append | Todo::AppendFrom(_)) {
+        if matches!(action, FollowerAction::Append | FollowerAction::AppendFrom(_)) {
             log.copy(&records);
             follower.appended(log.ends().log);
         }
-        if matches!(answer.found, Found::Records { .. })
-            && let (_, Some(start)) = follower.learned(&answer)
+        if matches!(response.found, FetchOutcome::Records { .. })
+            && let (_, Some(start)) = follower.update_offsets(&response)
             && start.0 <= log.durable
         {
-            log.trim(start.0);
+            log.advance_start(start.0);
             follower.start_moved(start);
         }
     }
 
-    fn propose(&mut self, at: usize, answered: bool) {
+    fn propose(&mut self, at: usize, delivered: bool) {
         let Some((_, Role::Leader(leader))) = &self.replicas[at].up else { return };
         let Some(proposal) = leader.proposal().cloned() else { return };
-        let verdict = self.decide(ALL[at], &proposal);
-        if answered {
+        let result = self.decide(ALL[at], &proposal);
+        if delivered {
             let now = self.now;
-            self.lead(at, |leader| leader.proposal_answered(proposal.partition_epoch, &verdict, now));
+            self.lead(at, |leader| leader.proposal_completed(proposal.partition_epoch, &result, now));
         }
     }
 
-    fn decide(&mut self, leader: BrokerId, proposal: &Proposal) -> Verdict {
-        let written = &mut self.written;
-        if written.leader != Some(leader)
-            || proposal.leader_epoch != written.leader_epoch
-            || proposal.partition_epoch != written.partition_epoch
+    fn decide(&mut self, leader: BrokerId, proposal: &Proposal) -> ProposalResult {
+        let controller = &mut self.controller;
+        if controller.leader != Some(leader)
+            || proposal.leader_epoch != controller.leader_epoch
+            || proposal.partition_epoch != controller.partition_epoch
         {
-            return Verdict::Outdated;
+            return ProposalResult::Outdated;
         }
         let eligible = |(id, epoch): &(BrokerId, Option<BrokerEpoch>)| {
-            let alive = written.alive[id.0 as usize];
+            let alive = controller.alive[id.0 as usize];
             alive.is_some() && epoch.is_none_or(|epoch| alive == Some(epoch))
         };
         if !proposal.isr.iter().all(eligible) {
             // Bump the epoch, because an earlier copy of the proposal may still be in flight.
-            written.partition_epoch.0 += 1;
-            return Verdict::Refused;
+            controller.partition_epoch.0 += 1;
+            return ProposalResult::Refused;
         }
         let isr = proposal.isr.iter().map(|(id, _)| *id).collect();
         self.write_isr(isr);
-        Verdict::Written { partition_epoch: self.written.partition_epoch }
+        ProposalResult::Written { partition_epoch: self.controller.partition_epoch }
     }
 
     /// Stops the process and fences the broker.
@@ -373,11 +373,11 @@ impl Cluster {
 
     /// Fences the broker and removes it from the ISR, unless it is the last member.
     fn fence(&mut self, at: usize) {
-        if self.written.alive[at].take().is_none() {
+        if self.controller.alive[at].take().is_none() {
             return;
         }
-        let others: Vec<BrokerId> = self.written.isr.iter().copied().filter(|id| *id != ALL[at]).collect();
-        if !others.is_empty() && others.len() < self.written.isr.len() {
+        let others: Vec<BrokerId> = self.controller.isr.iter().copied().filter(|id| *id != ALL[at]).collect();
+        if !others.is_empty() && others.len() < self.controller.isr.len() {
             self.write_isr(others);
         }
         self.elect();
@@ -385,74 +385,74 @@ impl Cluster {
 
     fn unfence(&mut self, at: usize) {
         let Some((broker, _)) = &self.replicas[at].up else { return };
-        if self.written.alive[at].is_none() {
-            self.written.alive[at] = Some(*broker);
+        if self.controller.alive[at].is_none() {
+            self.controller.alive[at] = Some(*broker);
             self.elect();
         }
     }
 
     /// Sets the ISR. A replica that leaves while the ISR is below the minimum enters the ELR (KIP-966).
     fn write_isr(&mut self, isr: Vec<BrokerId>) {
-        let written = &mut self.written;
-        let before = std::mem::replace(&mut written.isr, isr);
-        if written.isr.len() >= self.min.min(self.count) {
-            written.elr.clear();
+        let controller = &mut self.controller;
+        let before = std::mem::replace(&mut controller.isr, isr);
+        if controller.isr.len() >= self.min.min(self.count) {
+            controller.elr.clear();
         } else {
-            written.elr.extend(before);
-            written.elr.retain(|id| !written.isr.contains(id));
+            controller.elr.extend(before);
+            controller.elr.retain(|id| !controller.isr.contains(id));
         }
-        written.partition_epoch.0 += 1;
+        controller.partition_epoch.0 += 1;
     }
 
     /// Removes a replica that may have lost acknowledged records from the ISR and the ELR. If no candidate
     /// remains, the faults exceed what the partition tolerates, and the test resets it to empty.
     fn lost(&mut self, at: usize) {
         // The ISR may have other members even though this replica was already down.
-        let others: Vec<BrokerId> = self.written.isr.iter().copied().filter(|id| *id != ALL[at]).collect();
+        let others: Vec<BrokerId> = self.controller.isr.iter().copied().filter(|id| *id != ALL[at]).collect();
         if !others.is_empty() {
             self.write_isr(others);
         }
-        self.written.elr.retain(|id| *id != ALL[at]);
-        if self.written.isr == [ALL[at]] && self.written.elr.is_empty() {
+        self.controller.elr.retain(|id| *id != ALL[at]);
+        if self.controller.isr == [ALL[at]] && self.controller.elr.is_empty() {
             (0..self.count).for_each(|other| self.stop(other));
             self.committed.clear();
             for replica in &mut self.replicas {
                 replica.log = Log::new();
                 replica.checkpoint = Offset::ZERO;
             }
-            self.written.isr = ALL[..self.count].to_vec();
-            self.written.partition_epoch.0 += 1;
-        } else if self.written.isr == [ALL[at]] {
-            self.written.isr = std::mem::take(&mut self.written.elr);
+            self.controller.isr = ALL[..self.count].to_vec();
+            self.controller.partition_epoch.0 += 1;
+        } else if self.controller.isr == [ALL[at]] {
+            self.controller.isr = std::mem::take(&mut self.controller.elr);
             self.elect();
         }
     }
 
     fn elect(&mut self) {
-        let Cluster { written, replicas, committed, .. } = self;
-        let lives = |id: &BrokerId| written.alive[id.0 as usize].is_some();
-        if !written.leader.is_some_and(|id| lives(&id) && written.isr.contains(&id)) {
-            let in_sync = written.isr.iter().copied().find(lives);
-            let eligible = written.elr.iter().copied().find(lives);
-            written.leader = in_sync.or(eligible);
-            written.leader_epoch.0 += 1;
-            if let Some(leader) = written.leader {
+        let Cluster { controller, replicas, committed, .. } = self;
+        let is_alive = |id: &BrokerId| controller.alive[id.0 as usize].is_some();
+        if !controller.leader.is_some_and(|id| is_alive(&id) && controller.isr.contains(&id)) {
+            let in_sync = controller.isr.iter().copied().find(is_alive);
+            let eligible = controller.elr.iter().copied().find(is_alive);
+            controller.leader = in_sync.or(eligible);
+            controller.leader_epoch.0 += 1;
+            if let Some(leader) = controller.leader {
                 if in_sync.is_none() {
                     // The ISR members are down, but they also have all committed records.
-                    written.elr.retain(|id| *id != leader);
-                    written.elr.extend(std::mem::replace(&mut written.isr, vec![leader]));
+                    controller.elr.retain(|id| *id != leader);
+                    controller.elr.extend(std::mem::replace(&mut controller.isr, vec![leader]));
                 }
                 let log = &replicas[leader.0 as usize].log;
-                assert!(log.has(committed), "{leader} leads without what is committed");
+                assert!(log.contains_prefix(committed), "{leader} leads without what is committed");
             }
-            written.partition_epoch.0 += 1;
+            controller.partition_epoch.0 += 1;
         }
     }
 
     fn start(&mut self, at: usize) {
         self.incarnations += 1;
         let broker = BrokerEpoch(self.incarnations);
-        self.written.alive[at] = Some(broker);
+        self.controller.alive[at] = Some(broker);
         let replica = &mut self.replicas[at];
         // Recovery fsyncs the log before the replica acknowledges anything.
         replica.log.durable = replica.log.end();
@@ -463,32 +463,33 @@ impl Cluster {
         self.elect();
     }
 
-    fn tell(&mut self, at: usize) {
-        let Written { leader, leader_epoch: epoch, partition_epoch, alive, .. } = self.written;
-        let (isr, rules, now) = (self.isr(), self.rules(), self.now);
+    fn publish_metadata(&mut self, at: usize) {
+        let ControllerState { leader, leader_epoch: epoch, partition_epoch, alive, .. } = self.controller;
+        let (isr, config, now) = (self.isr(), self.config(), self.now);
         let replica = &mut self.replicas[at];
         let ends = replica.log.ends();
         let known = replica.role_epoch();
         let Some((_, role)) = &mut replica.up else { return };
         let (mine, known) = (leader == Some(ALL[at]), known.expect("it has a role"));
-        let eligible =
-            |id: BrokerId, heard: Option<BrokerEpoch>| heard.is_some() && alive[id.0 as usize] == heard;
+        let eligible = |id: BrokerId, broker_epoch: Option<BrokerEpoch>| {
+            broker_epoch.is_some() && alive[id.0 as usize] == broker_epoch
+        };
         let leadership = Leadership { epoch, isr: isr.clone(), partition_epoch };
         match role {
             Role::Leader(_) if mine && epoch == known => {
-                self.lead(at, |leader| leader.isr_told(isr, partition_epoch, now));
+                self.lead(at, |leader| leader.isr_changed(isr, partition_epoch, now));
                 self.lead(at, |leader| leader.brokers_changed(eligible, now));
             }
-            Role::Leader(_) if mine => self.lead(at, |leader| leader.lead_on(leadership, now)),
+            Role::Leader(_) if mine => self.lead(at, |leader| leader.bump_epoch(leadership, now)),
             Role::Leader(leader) if epoch > known => {
                 let committed = leader.high_watermark();
-                let whom = self.written.leader;
-                *role = Role::Follower(Follower::new(epoch, whom, rules.durability, ends, committed));
+                let leader_id = self.controller.leader;
+                *role = Role::Follower(Follower::new(epoch, leader_id, config.durability, ends, committed));
             }
             Role::Follower(follower) if epoch > known => {
                 let committed = follower.high_watermark();
                 if mine {
-                    let leader = Leader::new(ALL[at], leadership, rules, ends, committed, now);
+                    let leader = Leader::new(ALL[at], leadership, config, ends, committed, now);
                     *role = Role::Leader(leader);
                     // Check a new leader's initial high watermark like any other advance.
                     self.lead(at, |leader| Step {
@@ -496,15 +497,15 @@ impl Cluster {
                         propose: None,
                     });
                 } else {
-                    *role = Role::Follower(Follower::new(epoch, leader, rules.durability, ends, committed));
+                    *role = Role::Follower(Follower::new(epoch, leader, config.durability, ends, committed));
                 }
             }
             Role::Leader(_) | Role::Follower(_) => {}
         }
     }
 
-    fn rules(&self) -> Rules {
-        Rules { durability: self.durability, lag_max: LAG_MAX }
+    fn config(&self) -> LeaderConfig {
+        LeaderConfig { durability: self.durability, lag_max: LAG_MAX }
     }
 
     /// Ends all faults: starts and unfences every broker, then replicates until the replicas converge.
@@ -512,13 +513,14 @@ impl Cluster {
         (0..self.count).for_each(|at| self.run(Event::Start(at)));
         (0..self.count).for_each(|at| self.run(Event::Unfence(at)));
         for _ in 0..ROUNDS_MAX {
-            let same = |log: &Log| log.end() == self.committed.len() as i64 && log.has(&self.committed);
+            let same =
+                |log: &Log| log.end() == self.committed.len() as i64 && log.contains_prefix(&self.committed);
             let agreed = self.replicas.iter().all(|replica| same(&replica.log));
-            if agreed && self.written.isr.len() == self.count {
+            if agreed && self.controller.isr.len() == self.count {
                 return;
             }
             for at in 0..self.count {
-                self.run(Event::Tell(at));
+                self.run(Event::Publish(at));
                 self.run(Event::Fetch(at, true));
                 self.run(Event::Sync(at));
                 self.run(Event::Propose(at, true));
@@ -544,10 +546,10 @@ proptest! {
             cluster.run(event);
         }
         cluster.settle();
-        let Cluster { replicas, committed, written, .. } = &cluster;
-        prop_assert_eq!(written.isr.len(), count, "everyone is in sync again: {:?}", cluster);
+        let Cluster { replicas, committed, controller, .. } = &cluster;
+        prop_assert_eq!(controller.isr.len(), count, "everyone is in sync again: {:?}", cluster);
         for Replica { log, .. } in replicas {
-            prop_assert!(log.has(committed), "{:?} is committed, and not in {:?}", committed, log);
+            prop_assert!(log.contains_prefix(committed), "{:?} is committed, and not in {:?}", committed, log);
             prop_assert_eq!(log.end(), committed.len() as i64, "all of it is committed");
         }
     }

@@ -40,7 +40,7 @@ pub fn fit(from: Offset, last: LeaderEpoch, start: Offset, known: Option<EpochEn
 /// Offset to which a follower truncates its log, which ends at `end`. `theirs` is the leader's diverging
 /// epoch, and `ours` is the follower's latest epoch up to that one. The next fetch may require a further
 /// truncation.
-pub fn cut(theirs: EpochEnd, ours: Option<EpochEnd>, end: Offset) -> Offset {
+pub fn truncation_offset(theirs: EpochEnd, ours: Option<EpochEnd>, end: Offset) -> Offset {
     let agreed = match ours {
         Some(ours) if ours.epoch == theirs.epoch => ours.end.min(theirs.end),
         // The follower lacks the leader's epoch, so the leader has none of the follower's records after

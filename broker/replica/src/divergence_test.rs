@@ -30,13 +30,13 @@ fn a_fetch_from_before_the_log_or_of_an_epoch_to_come_is_out_of_range() {
 
 #[test]
 fn a_log_is_cut_where_the_shorter_one_of_a_common_epoch_ends() {
-    assert_eq!(cut(end(2, 6), Some(end(2, 9)), Offset(12)), Offset(6));
-    assert_eq!(cut(end(2, 9), Some(end(2, 6)), Offset(12)), Offset(6));
+    assert_eq!(truncation_offset(end(2, 6), Some(end(2, 9)), Offset(12)), Offset(6));
+    assert_eq!(truncation_offset(end(2, 9), Some(end(2, 6)), Offset(12)), Offset(6));
 }
 
 #[test]
 fn a_log_without_the_leaders_epoch_is_cut_where_its_epoch_before_that_ends() {
-    assert_eq!(cut(end(2, 9), Some(end(1, 4)), Offset(12)), Offset(4));
-    assert_eq!(cut(end(2, 9), None, Offset(12)), Offset(9));
-    assert_eq!(cut(end(2, 9), None, Offset(7)), Offset(7));
+    assert_eq!(truncation_offset(end(2, 9), Some(end(1, 4)), Offset(12)), Offset(4));
+    assert_eq!(truncation_offset(end(2, 9), None, Offset(12)), Offset(9));
+    assert_eq!(truncation_offset(end(2, 9), None, Offset(7)), Offset(7));
 }

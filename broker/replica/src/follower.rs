@@ -19,7 +19,7 @@ use model::{BrokerId, DurableEnd, EpochEnd, LeaderEpoch, LogEnd, Offset};
 
 /// One partition of a leader's fetch response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Answer {
+pub struct LeaderResponse {
     /// Fetch offset of the request.
     pub from: Offset,
     /// The leader's high watermark.
@@ -27,12 +27,12 @@ pub struct Answer {
     /// The leader's log start offset.
     pub start: Offset,
     /// Result of the fetch.
-    pub found: Found,
+    pub found: FetchOutcome,
 }
 
 /// Result of a fetch for one partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Found {
+pub enum FetchOutcome {
     /// Zero or more whole batches. The first contains the fetch offset.
     Records {
         /// Base offset of the first batch, if there is one.
@@ -51,7 +51,7 @@ pub enum Found {
 
 /// Action that the caller must apply to the follower's log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Todo {
+pub enum FollowerAction {
     /// Leave the log unchanged.
     Nothing,
     /// Append the records, then call [`Follower::appended`].
@@ -117,39 +117,39 @@ impl Follower {
     /// The next fetch offset. `None` while there is no leader or, in durable mode, while appended records
     /// await an fsync.
     pub fn position(&self) -> Option<Offset> {
-        let firm = match self.durability {
+        let can_fetch = match self.durability {
             Durability::Durable => self.ends.durable.0 == self.ends.log.0,
             Durability::PageCache => true,
         };
-        self.leader.filter(|_| firm).map(|_| self.ends.log.0)
+        self.leader.filter(|_| can_fetch).map(|_| self.ends.log.0)
     }
 
     /// Decides how to apply a fetch response of this epoch. A response for an offset other than the current
     /// position is stale and is ignored.
-    pub fn answered(&self, answer: &Answer) -> Todo {
-        if self.position() != Some(answer.from) {
-            return Todo::Nothing;
+    pub fn handle_response(&self, response: &LeaderResponse) -> FollowerAction {
+        if self.position() != Some(response.from) {
+            return FollowerAction::Nothing;
         }
-        match answer.found {
-            Found::Records { first: None } => Todo::Nothing,
-            Found::Records { first: Some(first) }
-                if first < self.ends.log.0 && (self.is_empty() || self.ends.log.0 <= answer.start) =>
+        match response.found {
+            FetchOutcome::Records { first: None } => FollowerAction::Nothing,
+            FetchOutcome::Records { first: Some(first) }
+                if first < self.ends.log.0 && (self.is_empty() || self.ends.log.0 <= response.start) =>
             {
-                Todo::AppendFrom(first)
+                FollowerAction::AppendFrom(first)
             }
-            Found::Records { first: Some(_) } => Todo::Append,
-            Found::Diverges { theirs, ours } => {
-                let at = divergence::cut(theirs, ours, self.ends.log.0);
+            FetchOutcome::Records { first: Some(_) } => FollowerAction::Append,
+            FetchOutcome::Diverges { theirs, ours } => {
+                let at = divergence::truncation_offset(theirs, ours, self.ends.log.0);
                 // After an unclean election the logs may diverge below the local log start. The leader's
                 // records there must be replicated too.
-                if at <= self.ends.start { Todo::StartOver(at) } else { Todo::Cut(at) }
+                if at <= self.ends.start { FollowerAction::StartOver(at) } else { FollowerAction::Cut(at) }
             }
             // An empty log has no epoch that the leader could use to find the divergence.
-            Found::OutOfRange if answer.start > self.ends.log.0 || self.is_empty() => {
-                Todo::StartOver(answer.start)
+            FetchOutcome::OutOfRange if response.start > self.ends.log.0 || self.is_empty() => {
+                FollowerAction::StartOver(response.start)
             }
             // The leader's log has grown, or its start has advanced, since the request.
-            Found::OutOfRange => Todo::Nothing,
+            FetchOutcome::OutOfRange => FollowerAction::Nothing,
         }
     }
 
@@ -159,11 +159,11 @@ impl Follower {
 
     /// Applies the leader's high watermark and log start offset. Call it after appending the response's
     /// records. Returns the high watermark advance and the new log start offset, each only if it moved.
-    pub fn learned(&mut self, answer: &Answer) -> (Option<Advance>, Option<Offset>) {
+    pub fn update_offsets(&mut self, response: &LeaderResponse) -> (Option<Advance>, Option<Offset>) {
         let from = self.high_watermark;
-        let to = answer.high_watermark.min(self.ends.log.0).max(from);
+        let to = response.high_watermark.min(self.ends.log.0).max(from);
         self.high_watermark = to;
-        let start = answer.start.min(to);
+        let start = response.start.min(to);
         self.assert_invariants();
         ((to > from).then_some(Advance { from, to }), (start > self.ends.start).then_some(start))
     }
@@ -184,7 +184,7 @@ impl Follower {
 
     /// Records a truncation. Returns the new high watermark if it moved back, which happens only after an
     /// unclean leader election.
-    pub fn cut(&mut self, ends: Ends) -> Option<Offset> {
+    pub fn truncated(&mut self, ends: Ends) -> Option<Offset> {
         assert!(ends.log <= self.ends.log, "a log that was cut ends at {}, not {}", ends.log, self.ends.log);
         self.ends = ends;
         let lost = self.high_watermark > ends.log.0;

@@ -12,18 +12,18 @@ fn follower(durability: Durability, ends: Ends, high_watermark: i64) -> Follower
     Follower::new(LeaderEpoch(4), Some(LEADER), durability, ends, Offset(high_watermark))
 }
 
-fn answer(from: i64, high_watermark: i64, start: i64, found: Found) -> Answer {
-    Answer { from: Offset(from), high_watermark: Offset(high_watermark), start: Offset(start), found }
+fn response(from: i64, high_watermark: i64, start: i64, found: FetchOutcome) -> LeaderResponse {
+    LeaderResponse { from: Offset(from), high_watermark: Offset(high_watermark), start: Offset(start), found }
 }
 
-const RECORDS: Found = Found::Records { first: Some(Offset(5)) };
-const NOTHING: Found = Found::Records { first: None };
+const RECORDS: FetchOutcome = FetchOutcome::Records { first: Some(Offset(5)) };
+const NOTHING: FetchOutcome = FetchOutcome::Records { first: None };
 
 #[test]
 fn in_durable_mode_nothing_is_asked_for_before_what_came_last_is_synced() {
     let mut follower = follower(Durability::Durable, ends(0, 5, 5), 0);
     assert_eq!(follower.position(), Some(Offset(5)));
-    assert_eq!(follower.answered(&answer(5, 5, 0, RECORDS)), Todo::Append);
+    assert_eq!(follower.handle_response(&response(5, 5, 0, RECORDS)), FollowerAction::Append);
     follower.appended(LogEnd(Offset(8)));
     assert_eq!(follower.position(), None);
     follower.synced(DurableEnd(Offset(8)));
@@ -42,27 +42,27 @@ fn without_a_leader_there_is_nobody_to_ask() {
 #[test]
 fn what_is_committed_is_known_as_far_as_it_is_here() {
     let mut follower = follower(Durability::PageCache, ends(0, 5, 5), 2);
-    let told = answer(5, 9, 0, NOTHING);
-    assert_eq!(follower.learned(&told), (Some(Advance { from: Offset(2), to: Offset(5) }), None));
+    let reply = response(5, 9, 0, NOTHING);
+    assert_eq!(follower.update_offsets(&reply), (Some(Advance { from: Offset(2), to: Offset(5) }), None));
     // A newly elected leader may briefly report a lower high watermark.
-    assert_eq!(follower.learned(&answer(5, 1, 0, NOTHING)), (None, None));
+    assert_eq!(follower.update_offsets(&response(5, 1, 0, NOTHING)), (None, None));
     assert_eq!(follower.high_watermark(), Offset(5));
 }
 
 #[test]
 fn what_the_leader_has_deleted_is_deleted_as_far_as_it_is_committed() {
     let mut follower = follower(Durability::PageCache, ends(0, 5, 5), 2);
-    let (_, start) = follower.learned(&answer(5, 4, 3, NOTHING));
+    let (_, start) = follower.update_offsets(&response(5, 4, 3, NOTHING));
     assert_eq!(start, Some(Offset(3)));
     follower.start_moved(Offset(3));
-    assert_eq!(follower.learned(&answer(5, 4, 3, NOTHING)), (None, None));
+    assert_eq!(follower.update_offsets(&response(5, 4, 3, NOTHING)), (None, None));
 }
 
 #[test]
 fn an_answer_to_a_fetch_from_elsewhere_is_old() {
     let follower = follower(Durability::PageCache, ends(0, 5, 5), 0);
-    assert_eq!(follower.answered(&answer(4, 9, 0, RECORDS)), Todo::Nothing);
-    assert_eq!(follower.answered(&answer(5, 9, 0, NOTHING)), Todo::Nothing);
+    assert_eq!(follower.handle_response(&response(4, 9, 0, RECORDS)), FollowerAction::Nothing);
+    assert_eq!(follower.handle_response(&response(5, 9, 0, NOTHING)), FollowerAction::Nothing);
 }
 
 #[test]
@@ -70,22 +70,22 @@ fn a_log_that_parts_from_its_leaders_is_cut() {
     let mut follower = follower(Durability::PageCache, ends(0, 9, 9), 3);
     let theirs = EpochEnd { epoch: LeaderEpoch(2), end: Offset(6) };
     let ours = Some(EpochEnd { epoch: LeaderEpoch(2), end: Offset(7) });
-    let found = Found::Diverges { theirs, ours };
-    assert_eq!(follower.answered(&answer(9, 3, 0, found)), Todo::Cut(Offset(6)));
-    assert_eq!(follower.cut(ends(0, 6, 6)), None);
+    let found = FetchOutcome::Diverges { theirs, ours };
+    assert_eq!(follower.handle_response(&response(9, 3, 0, found)), FollowerAction::Cut(Offset(6)));
+    assert_eq!(follower.truncated(ends(0, 6, 6)), None);
     assert_eq!(follower.position(), Some(Offset(6)));
     // A leader from an unclean election may lack committed records.
-    assert_eq!(follower.cut(ends(0, 2, 2)), Some(Offset(2)));
+    assert_eq!(follower.truncated(ends(0, 2, 2)), Some(Offset(2)));
 }
 
 #[test]
 fn a_log_of_which_nothing_is_in_its_leaders_starts_over() {
     let mut follower = follower(Durability::PageCache, ends(3, 9, 9), 3);
     let theirs = EpochEnd { epoch: LeaderEpoch(2), end: Offset(1) };
-    let found = Found::Diverges { theirs, ours: None };
-    assert_eq!(follower.answered(&answer(9, 3, 0, found)), Todo::StartOver(Offset(1)));
-    let behind = answer(9, 60, 50, Found::OutOfRange);
-    assert_eq!(follower.answered(&behind), Todo::StartOver(Offset(50)));
+    let found = FetchOutcome::Diverges { theirs, ours: None };
+    assert_eq!(follower.handle_response(&response(9, 3, 0, found)), FollowerAction::StartOver(Offset(1)));
+    let behind = response(9, 60, 50, FetchOutcome::OutOfRange);
+    assert_eq!(follower.handle_response(&behind), FollowerAction::StartOver(Offset(50)));
     follower.started_over(ends(50, 50, 50));
     assert_eq!((follower.position(), follower.high_watermark()), (Some(Offset(50)), Offset(50)));
 }
@@ -94,8 +94,8 @@ fn a_log_of_which_nothing_is_in_its_leaders_starts_over() {
 fn an_empty_log_begins_where_its_leaders_does() {
     let follower = follower(Durability::PageCache, ends(9, 9, 9), 9);
     for start in [0, 7, 50] {
-        let found = answer(9, 60, start, Found::OutOfRange);
-        assert_eq!(follower.answered(&found), Todo::StartOver(Offset(start)));
+        let found = response(9, 60, start, FetchOutcome::OutOfRange);
+        assert_eq!(follower.handle_response(&found), FollowerAction::StartOver(Offset(start)));
     }
 }
 
@@ -103,28 +103,34 @@ fn an_empty_log_begins_where_its_leaders_does() {
 fn a_log_that_is_not_empty_is_not_begun_anew_for_what_may_be_old() {
     let follower = follower(Durability::PageCache, ends(3, 9, 9), 3);
     for start in [0, 3, 9] {
-        assert_eq!(follower.answered(&answer(9, 0, start, Found::OutOfRange)), Todo::Nothing);
+        assert_eq!(
+            follower.handle_response(&response(9, 0, start, FetchOutcome::OutOfRange)),
+            FollowerAction::Nothing
+        );
     }
 }
 
 #[test]
 fn a_batch_that_holds_its_leaders_start_comes_whole() {
-    let records = Found::Records { first: Some(Offset(5)) };
+    let records = FetchOutcome::Records { first: Some(Offset(5)) };
     let mut empty = follower(Durability::PageCache, ends(7, 7, 7), 7);
-    let told = answer(7, 20, 7, records);
-    assert_eq!(empty.answered(&told), Todo::AppendFrom(Offset(5)));
+    let reply = response(7, 20, 7, records);
+    assert_eq!(empty.handle_response(&reply), FollowerAction::AppendFrom(Offset(5)));
     empty.started_over(ends(5, 5, 5));
     empty.appended(LogEnd(Offset(9)));
-    assert_eq!(empty.learned(&told), (Some(Advance { from: Offset(5), to: Offset(9) }), Some(Offset(7))));
+    assert_eq!(
+        empty.update_offsets(&reply),
+        (Some(Advance { from: Offset(5), to: Offset(9) }), Some(Offset(7)))
+    );
 }
 
 /// The logs seem to agree, but the local records in the batch's range came from a different leader.
 #[test]
 fn a_log_that_ends_where_its_leader_begins_within_a_batch_is_replaced() {
     let full = follower(Durability::PageCache, ends(3, 7, 7), 3);
-    let records = Found::Records { first: Some(Offset(5)) };
-    assert_eq!(full.answered(&answer(7, 20, 7, records)), Todo::AppendFrom(Offset(5)));
+    let records = FetchOutcome::Records { first: Some(Offset(5)) };
+    assert_eq!(full.handle_response(&response(7, 20, 7, records)), FollowerAction::AppendFrom(Offset(5)));
     // The log is kept if the leader still has part of it. The shard then rejects the batch as not contiguous.
-    let records = Found::Records { first: Some(Offset(5)) };
-    assert_eq!(full.answered(&answer(7, 20, 6, records)), Todo::Append);
+    let records = FetchOutcome::Records { first: Some(Offset(5)) };
+    assert_eq!(full.handle_response(&response(7, 20, 6, records)), FollowerAction::Append);
 }

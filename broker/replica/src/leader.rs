@@ -20,8 +20,8 @@
 //! the ISR then have all committed records and may be elected later (KIP-966).
 
 use crate::Isr;
-use crate::membership::{Membership, Proposal, Verdict};
-use crate::remote::{Fetched, Remote};
+use crate::membership::{Membership, Proposal, ProposalResult};
+use crate::remote::{Fetched, FollowerProgress};
 use model::config::Durability;
 use model::time::Duration;
 use model::{BrokerEpoch, BrokerId, DurableEnd, Instant, LeaderEpoch, LogEnd, Offset, PartitionEpoch};
@@ -93,7 +93,7 @@ pub struct Leadership {
 
 /// Topic and broker configuration that a leader needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Rules {
+pub struct LeaderConfig {
     /// The topic's durability mode.
     pub durability: Durability,
     /// `replica.lag.time.max.ms`.
@@ -102,7 +102,7 @@ pub struct Rules {
 
 /// Reason why the leader rejects a follower's fetch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Stranger {
+pub enum FollowerFetchError {
     /// The broker is not, or not yet, a replica of this partition.
     NotAReplica,
     /// A later incarnation of its broker has fetched (KIP-903).
@@ -111,7 +111,7 @@ pub enum Stranger {
 
 /// Reason why the leader rejects a produce request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Refusal {
+pub enum AdmitError {
     /// The request has `acks=all`, and the ISR is smaller than `min.insync.replicas`.
     NotEnoughReplicas {
         /// Current ISR size.
@@ -126,7 +126,7 @@ pub enum Refusal {
 pub struct Leader {
     me: BrokerId,
     epoch: LeaderEpoch,
-    rules: Rules,
+    config: LeaderConfig,
     membership: Membership,
     /// Invariant: `durable <= log`, and neither goes back.
     ends: Ends,
@@ -136,7 +136,7 @@ pub struct Leader {
     /// committed.
     epoch_start: Offset,
     /// Follower states. Invariant: one entry for each other replica.
-    followers: BTreeMap<BrokerId, Remote>,
+    followers: BTreeMap<BrokerId, FollowerProgress>,
     /// Written by `advance_high_watermark` only. Invariant: `start <= high_watermark <= log`.
     high_watermark: Offset,
 }
@@ -147,7 +147,7 @@ impl Leader {
     pub fn new(
         me: BrokerId,
         leadership: Leadership,
-        rules: Rules,
+        config: LeaderConfig,
         ends: Ends,
         high_watermark: Offset,
         now: Instant,
@@ -157,7 +157,7 @@ impl Leader {
         let mut leader = Leader {
             me,
             epoch,
-            rules,
+            config,
             membership: Membership::new(isr, partition_epoch),
             ends,
             since: now,
@@ -165,7 +165,7 @@ impl Leader {
             followers: BTreeMap::new(),
             high_watermark: high_watermark.clamp(ends.start, ends.log.0),
         };
-        leader.meet(now);
+        leader.reconcile_followers(now);
         let _initial = leader.advance_high_watermark(now);
         leader.assert_invariants();
         leader
@@ -178,7 +178,7 @@ impl Leader {
 
     /// The topic's durability mode.
     pub fn durability(&self) -> Durability {
-        self.rules.durability
+        self.config.durability
     }
 
     /// The committed ISR, without any pending change.
@@ -188,9 +188,14 @@ impl Leader {
 
     /// The in-sync followers that can serve a fetch from `from`, with their log end offsets. Excludes
     /// followers that have not fetched since `heard_since`, because they may not be receiving new records.
-    pub fn who_has(&self, from: Offset, heard_since: Instant) -> impl Iterator<Item = (BrokerId, Offset)> {
+    pub fn followers_with_offset(
+        &self,
+        from: Offset,
+        heard_since: Instant,
+    ) -> impl Iterator<Item = (BrokerId, Offset)> {
         let in_sync = self.followers.iter().filter(|(id, _)| self.isr().contains(**id));
-        let heard = in_sync.filter(move |(_, remote)| remote.heard().is_some_and(|at| at >= heard_since));
+        let heard =
+            in_sync.filter(move |(_, remote)| remote.last_contact().is_some_and(|at| at >= heard_since));
         let ends = heard.filter_map(|(id, remote)| Some((*id, remote.start()?, remote.end()?)));
         ends.filter(move |(_, start, end)| (*start..=*end).contains(&from)).map(|(id, _, end)| (id, end))
     }
@@ -233,24 +238,25 @@ impl Leader {
 
     /// The lowest log start offset among the replicas on live brokers. `None` until each of those followers
     /// has fetched.
-    pub fn low_watermark(&self, lives: impl Fn(BrokerId) -> bool) -> Option<Offset> {
-        let mut others = self.followers.iter().filter(|(id, _)| lives(**id));
+    pub fn low_watermark(&self, is_alive: impl Fn(BrokerId) -> bool) -> Option<Offset> {
+        let mut others = self.followers.iter().filter(|(id, _)| is_alive(**id));
         others.try_fold(self.ends.start, |lowest, (_, remote)| Some(lowest.min(remote.start()?)))
     }
 
     /// Whether the ISR has followers and none of them has fetched within `after`. Nothing can commit then,
     /// and this broker is probably cut off from a newly elected leader.
-    pub fn is_alone(&self, now: Instant, after: Duration) -> bool {
+    pub fn is_isolated(&self, now: Instant, after: Duration) -> bool {
         let mut others = self.followers.iter().filter(|(id, _)| self.isr().contains(**id)).peekable();
-        let silent = |remote: &Remote| remote.heard().is_none_or(|heard| now > heard + after);
+        let silent =
+            |remote: &FollowerProgress| remote.last_contact().is_none_or(|heard| now > heard + after);
         others.peek().is_some() && others.all(|(_, remote)| silent(remote))
     }
 
     /// Checks whether the leader may accept a produce request with `acks`.
-    pub fn admit(&self, acks: Acks) -> Result<(), Refusal> {
+    pub fn admit(&self, acks: Acks) -> Result<(), AdmitError> {
         let isr = self.isr();
         if acks == Acks::All && isr.is_short() {
-            return Err(Refusal::NotEnoughReplicas { have: isr.len(), need: isr.required() });
+            return Err(AdmitError::NotEnoughReplicas { have: isr.len(), need: isr.required() });
         }
         Ok(())
     }
@@ -295,11 +301,11 @@ impl Leader {
         follower: BrokerId,
         fetched: &Fetched,
         now: Instant,
-    ) -> Result<Step, Stranger> {
+    ) -> Result<Step, FollowerFetchError> {
         assert!(fetched.from <= self.ends.log.0, "{follower} has {} of {}", fetched.from, self.ends.log);
-        let remote = self.followers.get_mut(&follower).ok_or(Stranger::NotAReplica)?;
-        if remote.is_over(fetched.broker) {
-            return Err(Stranger::Replaced);
+        let remote = self.followers.get_mut(&follower).ok_or(FollowerFetchError::NotAReplica)?;
+        if remote.is_stale_epoch(fetched.broker) {
+            return Err(FollowerFetchError::Replaced);
         }
         remote.fetched(fetched, self.ends.log, now);
         let mut step = self.after_input(now);
@@ -321,7 +327,7 @@ impl Leader {
         now: Instant,
     ) -> Step {
         for (id, remote) in &mut self.followers {
-            remote.judged(eligible(*id, remote.broker()));
+            remote.set_eligible(eligible(*id, remote.broker()));
         }
         self.after_input(now)
     }
@@ -346,47 +352,52 @@ impl Leader {
     pub fn next_deadline(&self) -> Option<Instant> {
         let joins = |id: &BrokerId| !self.membership.may_contain(*id);
         let waited_for = self.followers.iter().filter(|(id, _)| joins(id));
-        waited_for.filter_map(|(_, remote)| remote.joins_before()).min()
+        waited_for.filter_map(|(_, remote)| remote.join_deadline()).min()
     }
 
     /// Whether [`Leader::tick`] has no effect until the next input: no follower is about to join, and either
     /// all ISR members are at the log end or a proposal is pending.
-    pub fn is_at_rest(&self) -> bool {
+    pub fn is_idle(&self) -> bool {
         let mut in_sync = self.followers.iter().filter(|(id, _)| self.isr().contains(**id));
-        let has_all = |remote: &Remote| remote.end() == Some(self.ends.log.0);
+        let has_all = |remote: &FollowerProgress| remote.end() == Some(self.ends.log.0);
         self.next_deadline().is_none()
             && (self.proposal().is_some() || in_sync.all(|(_, remote)| has_all(remote)))
     }
 
     /// Whether commits wait for this follower: it is in the maximal ISR or about to join.
     pub fn waits_for(&self, follower: BrokerId, now: Instant) -> bool {
-        let joins = |remote: &Remote| remote.is_about_to_join(now);
+        let joins = |remote: &FollowerProgress| remote.is_about_to_join(now);
         self.membership.may_contain(follower) || self.followers.get(&follower).is_some_and(joins)
     }
 
     /// Handles the controller's response to a proposal, or the failure to get one.
-    pub fn proposal_answered(&mut self, of: PartitionEpoch, verdict: &Verdict, now: Instant) -> Step {
-        let again = self.membership.answered(of, verdict);
-        Step { propose: again, ..self.after_input(now) }
+    pub fn proposal_completed(
+        &mut self,
+        partition_epoch: PartitionEpoch,
+        result: &ProposalResult,
+        now: Instant,
+    ) -> Step {
+        let retry = self.membership.handle_result(partition_epoch, result);
+        Step { propose: retry, ..self.after_input(now) }
     }
 
     /// Applies the ISR from the metadata log, within the current leader epoch.
-    pub fn isr_told(&mut self, isr: Isr, partition_epoch: PartitionEpoch, now: Instant) -> Step {
+    pub fn isr_changed(&mut self, isr: Isr, partition_epoch: PartitionEpoch, now: Instant) -> Step {
         assert!(isr.contains(self.me), "leader {} is not in sync", self.me);
-        self.membership.told(isr, partition_epoch);
-        self.meet(now);
+        self.membership.apply_metadata(isr, partition_epoch);
+        self.reconcile_followers(now);
         self.after_input(now)
     }
 
     /// Applies a change of `min.insync.replicas`.
     pub fn min_changed(&mut self, min: usize, now: Instant) -> Step {
         let isr = self.isr().clone().with_min(min);
-        self.membership.told(isr, self.membership.partition_epoch());
+        self.membership.apply_metadata(isr, self.membership.partition_epoch());
         self.after_input(now)
     }
 
     /// Continues as the leader in a later epoch. Keeps the high watermark and resets the follower states.
-    pub fn lead_on(&mut self, leadership: Leadership, now: Instant) -> Step {
+    pub fn bump_epoch(&mut self, leadership: Leadership, now: Instant) -> Step {
         let Leadership { epoch, isr, partition_epoch } = leadership;
         assert!(epoch > self.epoch, "epoch {epoch} is not later than {}", self.epoch);
         assert!(isr.contains(self.me), "leader {} is not in sync", self.me);
@@ -394,28 +405,28 @@ impl Leader {
         self.epoch_start = self.ends.log.0;
         self.membership = Membership::new(isr, partition_epoch);
         self.followers.clear();
-        self.meet(now);
+        self.reconcile_followers(now);
         self.after_input(now)
     }
 
     /// Applies a change of the topic's durability mode. The high watermark does not decrease.
     pub fn durability_changed(&mut self, durability: Durability, now: Instant) -> Step {
-        self.rules.durability = durability;
+        self.config.durability = durability;
         self.after_input(now)
     }
 
     /// Adds and removes follower states to match the replica assignment.
-    fn meet(&mut self, now: Instant) {
+    fn reconcile_followers(&mut self, now: Instant) {
         let Leader { me, membership, followers, .. } = self;
         let isr = membership.isr();
         followers.retain(|id, _| isr.has_replica(*id));
         for id in isr.replicas().filter(|id| id != me) {
-            followers.entry(id).or_insert_with(|| Remote::unheard(isr.contains(id), now));
+            followers.entry(id).or_insert_with(|| FollowerProgress::new(isr.contains(id), now));
         }
     }
 
     fn propose(&mut self, members: BTreeSet<BrokerId>) -> Proposal {
-        let incarnation = |id| self.followers.get(&id).and_then(Remote::broker);
+        let incarnation = |id| self.followers.get(&id).and_then(FollowerProgress::broker);
         self.membership.propose(Proposal {
             leader_epoch: self.epoch,
             partition_epoch: self.membership.partition_epoch(),
@@ -425,7 +436,7 @@ impl Leader {
 
     fn is_caught_up(&self, follower: BrokerId, now: Instant) -> bool {
         let remote = &self.followers[&follower];
-        remote.is_caught_up(self.ends.log, now, self.rules.lag_max)
+        remote.is_caught_up(self.ends.log, now, self.config.lag_max)
     }
 
     fn after_input(&mut self, now: Instant) -> Step {
@@ -464,7 +475,7 @@ impl Leader {
 
     /// The leader's own contribution to the high watermark.
     fn own_end(&self) -> Offset {
-        match self.rules.durability {
+        match self.config.durability {
             Durability::Durable => self.ends.durable.0,
             Durability::PageCache => self.ends.log.0,
         }

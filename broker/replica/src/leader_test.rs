@@ -14,7 +14,7 @@ fn ends(start: i64, durable: i64, log: i64) -> Ends {
 
 fn leader(durability: Durability, isr: Isr, ends: Ends) -> Leader {
     let leadership = Leadership { epoch: LeaderEpoch(1), isr, partition_epoch: PartitionEpoch(5) };
-    Leader::new(ME, leadership, Rules { durability, lag_max: LAG_MAX }, ends, Offset(0), NOW)
+    Leader::new(ME, leadership, LeaderConfig { durability, lag_max: LAG_MAX }, ends, Offset(0), NOW)
 }
 
 fn alone(durability: Durability, ends: Ends) -> Leader {
@@ -72,21 +72,26 @@ fn a_log_whose_start_is_not_known_to_be_durable_starts_there() {
 fn followers_in_sync_that_have_what_is_asked_for_could_serve_it() {
     let isr = Isr::new(&[ME, OTHER, THIRD], &[ME, OTHER], 1);
     let mut leader = leader(Durability::PageCache, isr, ends(0, 9, 9));
-    let who = |leader: &Leader, from| leader.who_has(Offset(from), NOW).collect::<Vec<_>>();
-    assert_eq!(who(&leader, 3), [], "nobody has been heard of");
+    let candidates =
+        |leader: &Leader, from| leader.followers_with_offset(Offset(from), NOW).collect::<Vec<_>>();
+    assert_eq!(candidates(&leader, 3), [], "nobody has been heard of");
     _ = leader.follower_fetched(OTHER, &Fetched { start: Offset(2), ..at(5) }, NOW).unwrap();
     _ = leader.follower_fetched(THIRD, &at(4), NOW).unwrap();
-    assert_eq!(who(&leader, 2), [(OTHER, Offset(5))], "the third is not in sync");
-    assert_eq!(who(&leader, 5), [(OTHER, Offset(5))]);
-    assert_eq!((who(&leader, 1), who(&leader, 6)), (Vec::new(), Vec::new()));
-    assert_eq!(leader.who_has(Offset(5), later(1)).count(), 0, "nothing has been heard of it since");
+    assert_eq!(candidates(&leader, 2), [(OTHER, Offset(5))], "the third is not in sync");
+    assert_eq!(candidates(&leader, 5), [(OTHER, Offset(5))]);
+    assert_eq!((candidates(&leader, 1), candidates(&leader, 6)), (Vec::new(), Vec::new()));
+    assert_eq!(
+        leader.followers_with_offset(Offset(5), later(1)).count(),
+        0,
+        "nothing has been heard of it since"
+    );
 }
 
 #[test]
 fn what_a_follower_knew_to_be_committed_its_leadership_begins_with() {
     let isr = Isr::new(&[ME, OTHER], &[ME, OTHER], 1);
     let leadership = Leadership { epoch: LeaderEpoch(1), isr, partition_epoch: PartitionEpoch(5) };
-    let rules = Rules { durability: Durability::Durable, lag_max: LAG_MAX };
+    let rules = LeaderConfig { durability: Durability::Durable, lag_max: LAG_MAX };
     let mut leader = Leader::new(ME, leadership, rules, ends(0, 9, 9), Offset(4), NOW);
     assert_eq!((leader.high_watermark(), leader.knows_what_is_committed()), (Offset(4), false));
     assert_eq!(leader.follower_fetched(OTHER, &at(9), NOW).unwrap().advance, moved(4, 9));
@@ -104,11 +109,11 @@ fn more_in_sync_replicas_than_there_are_replicas_means_all_of_them() {
 fn too_few_in_sync_replicas_commit_nothing_and_take_only_acks_1() {
     let mut leader = leader(Durability::Durable, Isr::new(&[ME, OTHER], &[ME], 2), ends(0, 4, 4));
     assert_eq!(leader.high_watermark(), Offset(0));
-    assert_eq!(leader.admit(Acks::All), Err(Refusal::NotEnoughReplicas { have: 1, need: 2 }));
+    assert_eq!(leader.admit(Acks::All), Err(AdmitError::NotEnoughReplicas { have: 1, need: 2 }));
     assert_eq!(leader.admit(Acks::Leader), Ok(()));
     assert_eq!(leader.acknowledged_below(Acks::Leader), Offset(4));
     // min.insync.replicas is changed.
-    let step = leader.isr_told(Isr::new(&[ME, OTHER], &[ME], 1), PartitionEpoch(5), NOW);
+    let step = leader.isr_changed(Isr::new(&[ME, OTHER], &[ME], 1), PartitionEpoch(5), NOW);
     assert_eq!(step.advance, moved(0, 4));
 }
 
@@ -131,7 +136,7 @@ fn another_mode_or_epoch_takes_nothing_back_that_was_committed() {
     assert_eq!((leader.high_watermark(), leader.acknowledged_below(Acks::Leader)), (Offset(5), Offset(2)));
     let isr = Isr::new(&[ME], &[ME], 1);
     let leadership = Leadership { epoch: LeaderEpoch(4), isr, partition_epoch: PartitionEpoch(6) };
-    assert_eq!(leader.lead_on(leadership, NOW), Step::default());
+    assert_eq!(leader.bump_epoch(leadership, NOW), Step::default());
     assert_eq!((leader.epoch(), leader.high_watermark()), (LeaderEpoch(4), Offset(5)));
     assert_eq!(leader.local_appended(LogEnd(Offset(7)), NOW).advance, None);
     assert_eq!(leader.durability_changed(Durability::PageCache, NOW).advance, moved(5, 7));
@@ -143,7 +148,7 @@ fn a_later_epoch_believes_no_follower_by_what_it_said_in_the_one_before() {
     let mut leader = leader(Durability::PageCache, isr.clone(), ends(0, 5, 5));
     assert_eq!(leader.follower_fetched(OTHER, &at(5), NOW).unwrap().advance, moved(0, 5));
     let leadership = Leadership { epoch: LeaderEpoch(2), isr, partition_epoch: PartitionEpoch(6) };
-    assert_eq!(leader.lead_on(leadership, NOW), Step::default());
+    assert_eq!(leader.bump_epoch(leadership, NOW), Step::default());
     assert_eq!(leader.local_appended(LogEnd(Offset(9)), NOW).advance, None);
     assert_eq!(leader.epoch_start(), Offset(5));
     assert_eq!(leader.follower_fetched(OTHER, &at(8), NOW).unwrap().advance, moved(5, 8));
@@ -160,12 +165,12 @@ fn a_follower_joins_when_it_has_what_is_committed_and_is_waited_for_from_then_on
     assert_eq!(leader.local_appended(LogEnd(Offset(6)), NOW).advance, None);
     // Only one proposal is pending at a time. The response is lost, so the leader retries.
     assert_eq!(proposed(&leader.follower_fetched(OTHER, &at(5), NOW).unwrap()), None);
-    let again = leader.proposal_answered(PartitionEpoch(5), &Verdict::Unheard, NOW);
+    let again = leader.proposal_completed(PartitionEpoch(5), &ProposalResult::Unheard, NOW);
     assert_eq!(proposed(&again), Some(vec![1, 2]));
     // The first attempt was committed. The proposal stays pending until the metadata log confirms it.
-    assert_eq!(leader.proposal_answered(PartitionEpoch(5), &Verdict::Outdated, NOW), Step::default());
+    assert_eq!(leader.proposal_completed(PartitionEpoch(5), &ProposalResult::Outdated, NOW), Step::default());
     assert_eq!(leader.high_watermark(), Offset(5));
-    let _ = leader.isr_told(Isr::new(&[ME, OTHER], &[ME, OTHER], 1), PartitionEpoch(6), NOW);
+    let _ = leader.isr_changed(Isr::new(&[ME, OTHER], &[ME, OTHER], 1), PartitionEpoch(6), NOW);
     assert_eq!((leader.proposal(), leader.isr().len()), (None, 2));
 }
 
@@ -174,16 +179,16 @@ fn a_proposal_that_is_refused_is_void_and_one_of_the_past_has_no_answer() {
     let mut leader = leader(Durability::PageCache, Isr::new(&[ME, OTHER], &[ME], 2), ends(0, 4, 4));
     assert_eq!(proposed(&leader.follower_fetched(OTHER, &at(4), NOW).unwrap()), Some(vec![1, 2]));
     assert_eq!(leader.high_watermark(), Offset(0), "proposed is not in sync");
-    assert_eq!(leader.proposal_answered(PartitionEpoch(5), &Verdict::Refused, NOW), Step::default());
+    assert_eq!(leader.proposal_completed(PartitionEpoch(5), &ProposalResult::Refused, NOW), Step::default());
     assert_eq!((leader.isr().len(), leader.proposal()), (1, None));
-    let written = Verdict::Written { partition_epoch: PartitionEpoch(6) };
-    assert_eq!(leader.proposal_answered(PartitionEpoch(5), &written, NOW), Step::default());
+    let written = ProposalResult::Written { partition_epoch: PartitionEpoch(6) };
+    assert_eq!(leader.proposal_completed(PartitionEpoch(5), &written, NOW), Step::default());
     assert_eq!(leader.isr().len(), 1);
     assert_eq!(proposed(&leader.follower_fetched(OTHER, &at(4), NOW).unwrap()), Some(vec![1, 2]));
     // The ISR was below the minimum, so a config change not yet seen may keep another replica in the ELR.
-    assert_eq!(leader.proposal_answered(PartitionEpoch(5), &written, NOW).advance, None);
+    assert_eq!(leader.proposal_completed(PartitionEpoch(5), &written, NOW).advance, None);
     let both = Isr::new(&[ME, OTHER], &[ME, OTHER], 2);
-    assert_eq!(leader.isr_told(both, PartitionEpoch(6), NOW).advance, moved(0, 4));
+    assert_eq!(leader.isr_changed(both, PartitionEpoch(6), NOW).advance, moved(0, 4));
     assert_eq!((leader.isr().len(), leader.partition_epoch()), (2, PartitionEpoch(6)));
 }
 
@@ -191,10 +196,10 @@ fn a_proposal_that_is_refused_is_void_and_one_of_the_past_has_no_answer() {
 fn what_the_controller_has_answered_is_later_than_what_the_metadata_tell() {
     let mut leader = leader(Durability::PageCache, Isr::new(&[ME, OTHER], &[ME], 1), ends(0, 4, 4));
     assert_eq!(proposed(&leader.follower_fetched(OTHER, &at(4), NOW).unwrap()), Some(vec![1, 2]));
-    let written = Verdict::Written { partition_epoch: PartitionEpoch(6) };
-    assert_eq!(leader.proposal_answered(PartitionEpoch(5), &written, NOW), Step::default());
+    let written = ProposalResult::Written { partition_epoch: PartitionEpoch(6) };
+    assert_eq!(leader.proposal_completed(PartitionEpoch(5), &written, NOW), Step::default());
     assert_eq!(leader.isr().len(), 2);
-    let _ = leader.isr_told(Isr::new(&[ME, OTHER], &[ME], 1), PartitionEpoch(5), NOW);
+    let _ = leader.isr_changed(Isr::new(&[ME, OTHER], &[ME], 1), PartitionEpoch(5), NOW);
     assert_eq!((leader.isr().len(), leader.partition_epoch()), (2, PartitionEpoch(6)));
 }
 
@@ -215,10 +220,10 @@ fn a_broker_that_is_fenced_or_has_been_replaced_does_not_join() {
     assert_eq!(proposed(&leader.follower_fetched(OTHER, &fenced, NOW).unwrap()), None);
     let next = Fetched { broker: Some(BrokerEpoch(8)), ..at(2) };
     assert_eq!(leader.follower_fetched(OTHER, &next, NOW), Ok(Step::default()));
-    assert_eq!(leader.follower_fetched(OTHER, &at(4), NOW), Err(Stranger::Replaced));
-    assert_eq!(leader.follower_fetched(THIRD, &at(4), NOW), Err(Stranger::NotAReplica));
+    assert_eq!(leader.follower_fetched(OTHER, &at(4), NOW), Err(FollowerFetchError::Replaced));
+    assert_eq!(leader.follower_fetched(THIRD, &at(4), NOW), Err(FollowerFetchError::NotAReplica));
     // A fetch with the leader's own id is not from a follower.
-    assert_eq!(leader.follower_fetched(ME, &at(4), NOW), Err(Stranger::NotAReplica));
+    assert_eq!(leader.follower_fetched(ME, &at(4), NOW), Err(FollowerFetchError::NotAReplica));
 }
 
 #[test]
@@ -226,13 +231,13 @@ fn a_leader_is_alone_when_all_others_in_sync_are_silent() {
     let after = Duration::from_secs(3);
     let mut led =
         leader(Durability::PageCache, Isr::new(&[ME, OTHER, THIRD], &[ME, OTHER, THIRD], 1), ends(0, 4, 4));
-    assert!(!led.is_alone(later(3000), after), "nobody has had the time");
-    assert!(led.is_alone(later(3001), after));
+    assert!(!led.is_isolated(later(3000), after), "nobody has had the time");
+    assert!(led.is_isolated(later(3001), after));
     let _step = led.follower_fetched(OTHER, &at(1), later(3000)).unwrap();
-    assert!(!led.is_alone(later(6000), after), "one is enough, however far behind");
-    assert!(led.is_alone(later(6001), after));
+    assert!(!led.is_isolated(later(6000), after), "one is enough, however far behind");
+    assert!(led.is_isolated(later(6001), after));
     let only = leader(Durability::PageCache, Isr::new(&[ME, OTHER], &[ME], 1), ends(0, 4, 4));
-    assert!(!only.is_alone(later(9000), after), "it needs nobody");
+    assert!(!only.is_isolated(later(9000), after), "it needs nobody");
 }
 
 #[test]
@@ -247,7 +252,7 @@ fn whoever_is_about_to_join_is_waited_for_until_it_does_not_go_on_or_is_fenced()
         "it has what there was a fetch ago"
     );
     assert_eq!(proposed(&leader.follower_fetched(OTHER, &at(6), later(2)).unwrap()), Some(vec![1, 2]));
-    assert_eq!(leader.proposal_answered(PartitionEpoch(5), &Verdict::Refused, NOW).advance, None);
+    assert_eq!(leader.proposal_completed(PartitionEpoch(5), &ProposalResult::Refused, NOW).advance, None);
     assert_eq!(leader.next_deadline(), Some(later(1_002)));
     assert_eq!(leader.clone().tick(later(1_001)).advance, None);
     assert_eq!(leader.clone().tick(later(1_002)).advance, moved(6, 9), "it has not gone on");
@@ -266,32 +271,32 @@ fn a_follower_that_is_behind_for_too_long_leaves_and_is_waited_for_until_the_met
     // A follower that reaches the log end of its previous fetch was caught up at the time of that fetch.
     assert_eq!(proposed(&leader.tick(later(30_001))), Some(vec![1, 2]));
     assert_eq!(leader.high_watermark(), Offset(4));
-    let written = Verdict::Written { partition_epoch: PartitionEpoch(6) };
-    assert_eq!(leader.proposal_answered(PartitionEpoch(5), &written, later(30_002)).advance, None);
+    let written = ProposalResult::Written { partition_epoch: PartitionEpoch(6) };
+    assert_eq!(leader.proposal_completed(PartitionEpoch(5), &written, later(30_002)).advance, None);
     let isr = Isr::new(&[ME, OTHER, THIRD], &[ME, OTHER], 1);
-    assert_eq!(leader.isr_told(isr, PartitionEpoch(6), later(30_003)).advance, moved(4, 8));
+    assert_eq!(leader.isr_changed(isr, PartitionEpoch(6), later(30_003)).advance, moved(4, 8));
     // A follower at the log end stays in the ISR however long the partition is idle.
     assert_eq!(proposed(&leader.tick(later(3_000_000))), None);
 }
 
 #[test]
 fn a_leader_rests_while_everybody_has_everything() {
-    assert!(alone(Durability::Durable, ends(0, 0, 4)).is_at_rest(), "it waits for nobody but itself");
+    assert!(alone(Durability::Durable, ends(0, 0, 4)).is_idle(), "it waits for nobody but itself");
     let isr = Isr::new(&[ME, OTHER, THIRD], &[ME, OTHER], 1);
     let mut leader = leader(Durability::PageCache, isr, ends(0, 4, 4));
-    assert!(!leader.is_at_rest(), "nobody has been heard of");
+    assert!(!leader.is_idle(), "nobody has been heard of");
     let _ = leader.follower_fetched(OTHER, &at(4), NOW).unwrap();
-    assert!(leader.is_at_rest());
+    assert!(leader.is_idle());
     let _ = leader.local_appended(LogEnd(Offset(5)), NOW);
-    assert!(!leader.is_at_rest(), "a follower in sync is behind");
+    assert!(!leader.is_idle(), "a follower in sync is behind");
     let _ = leader.follower_fetched(OTHER, &at(5), later(1)).unwrap();
-    assert!(leader.is_at_rest());
+    assert!(leader.is_idle());
     let _ = leader.follower_fetched(THIRD, &Fetched { eligible: false, ..at(5) }, later(2)).unwrap();
-    assert!(leader.is_at_rest(), "it may not join");
+    assert!(leader.is_idle(), "it may not join");
     let _ = leader.brokers_changed(|_, _| true, later(3));
-    assert!(!leader.is_at_rest(), "it is waited for, but not for ever");
+    assert!(!leader.is_idle(), "it is waited for, but not for ever");
     assert_eq!(proposed(&leader.follower_fetched(THIRD, &at(5), later(4)).unwrap()), Some(vec![1, 2, 3]));
-    assert!(leader.is_at_rest(), "now it is for the controller to say");
+    assert!(leader.is_idle(), "now it is for the controller to say");
 }
 
 #[test]

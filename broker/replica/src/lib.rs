@@ -8,6 +8,7 @@
 //! - [`Isr`]: the in-sync replicas and their minimum size.
 //! - [`fit`]: divergence detection by leader epoch end offsets.
 
+mod deprecated;
 mod divergence;
 mod follower;
 mod isr;
@@ -16,11 +17,16 @@ mod membership;
 mod remote;
 
 pub use divergence::{Fit, fit};
-pub use follower::{Answer, Follower, Found, Todo};
+pub use follower::{FetchOutcome, Follower, FollowerAction, LeaderResponse};
 pub use isr::Isr;
-pub use leader::{Acks, Advance, Ends, Leader, Leadership, Refusal, Rules, Step, Stranger};
-pub use membership::{Proposal, Verdict};
+pub use leader::{
+    Acks, AdmitError, Advance, Ends, FollowerFetchError, Leader, LeaderConfig, Leadership, Step,
+};
+pub use membership::{Proposal, ProposalResult};
 pub use remote::Fetched;
 
 #[cfg(test)]
 mod cluster_prop;
+
+#[doc(hidden)]
+pub use deprecated::*;

@@ -37,7 +37,7 @@ pub struct Proposal {
 
 /// Result of a [`Proposal`].
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Verdict {
+pub enum ProposalResult {
     /// The controller committed the change.
     Written {
         /// The new partition epoch.
@@ -97,14 +97,14 @@ impl Membership {
 
     /// Handles the result of the proposal for `partition_epoch`, which may be stale. Returns the proposal if
     /// it must be sent again.
-    pub(crate) fn answered(
+    pub(crate) fn handle_result(
         &mut self,
         partition_epoch: PartitionEpoch,
-        verdict: &Verdict,
+        result: &ProposalResult,
     ) -> Option<Proposal> {
         let proposal = self.proposal.take_if(|proposal| proposal.partition_epoch == partition_epoch)?;
-        match verdict {
-            Verdict::Written { partition_epoch } => {
+        match result {
+            ProposalResult::Written { partition_epoch } => {
                 assert!(*partition_epoch >= self.partition_epoch, "the partition's epoch went back");
                 let members: Vec<_> = proposal.isr.iter().map(|(id, _)| *id).collect();
                 if self.isr.is_short() || self.isr.members().any(|id| !members.contains(&id)) {
@@ -115,12 +115,12 @@ impl Membership {
                 self.partition_epoch = *partition_epoch;
                 None
             }
-            Verdict::Refused => None,
-            Verdict::Outdated => {
+            ProposalResult::Refused => None,
+            ProposalResult::Outdated => {
                 self.proposal = Some(proposal);
                 None
             }
-            Verdict::Unheard => {
+            ProposalResult::Unheard => {
                 self.proposal = Some(proposal.clone());
                 Some(proposal)
             }
@@ -128,7 +128,7 @@ impl Membership {
     }
 
     /// Applies the ISR from the metadata log, which may be older than the controller's last response.
-    pub(crate) fn told(&mut self, isr: Isr, partition_epoch: PartitionEpoch) {
+    pub(crate) fn apply_metadata(&mut self, isr: Isr, partition_epoch: PartitionEpoch) {
         if partition_epoch > self.partition_epoch {
             *self = Membership::new(isr, partition_epoch);
         } else {

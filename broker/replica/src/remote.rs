@@ -9,7 +9,7 @@ use model::{BrokerEpoch, Instant, LogEnd, Offset};
 
 /// Time since its last fetch for which a follower counts as about to join the ISR. This is twice the default
 /// `replica.fetch.wait.max.ms`; under load a fetch does not wait at all.
-const JOIN_MAX: Duration = Duration::from_secs(1);
+const JOIN_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The follower's state as reported by one fetch request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -28,7 +28,7 @@ pub struct Fetched {
 
 /// The leader's state for one follower.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Remote {
+pub(crate) struct FollowerProgress {
     /// The follower's log end offset; `None` until it has fetched in this epoch.
     end: Option<Offset>,
     start: Offset,
@@ -42,10 +42,10 @@ pub(crate) struct Remote {
     keeps_pace: bool,
 }
 
-impl Remote {
+impl FollowerProgress {
     /// A follower that has not fetched in this epoch.
-    pub(crate) fn unheard(in_sync: bool, now: Instant) -> Remote {
-        Remote {
+    pub(crate) fn new(in_sync: bool, now: Instant) -> FollowerProgress {
+        FollowerProgress {
             end: None,
             start: Offset::ZERO,
             broker: None,
@@ -72,25 +72,25 @@ impl Remote {
     }
 
     /// Time of the last fetch. For an ISR member that has not fetched, the start of the epoch.
-    pub(crate) fn heard(&self) -> Option<Instant> {
+    pub(crate) fn last_contact(&self) -> Option<Instant> {
         self.last.map(|(at, _)| at).max(self.caught_up)
     }
 
     /// Sets whether the follower may join the ISR.
-    pub(crate) fn judged(&mut self, eligible: bool) {
+    pub(crate) fn set_eligible(&mut self, eligible: bool) {
         self.eligible = eligible;
     }
 
     /// Whether `broker` is older than a broker epoch that has already fetched.
-    pub(crate) fn is_over(&self, broker: Option<BrokerEpoch>) -> bool {
-        matches!((self.broker, broker), (Some(known), Some(asking)) if asking < known)
+    pub(crate) fn is_stale_epoch(&self, broker: Option<BrokerEpoch>) -> bool {
+        matches!((self.broker, broker), (Some(known), Some(requested)) if requested < known)
     }
 
     /// Records a fetch. `log` is the leader's log end.
     pub(crate) fn fetched(&mut self, fetched: &Fetched, log: LogEnd, now: Instant) {
         if self.broker.is_some() && fetched.broker != self.broker {
             // The state of the previous incarnation does not apply to this one's log.
-            *self = Remote::unheard(false, now);
+            *self = FollowerProgress::new(false, now);
         }
         let caught_up = if fetched.from >= log.0 {
             Some(now)
@@ -108,13 +108,13 @@ impl Remote {
 
     /// Whether the follower is eligible for the ISR and close to catching up.
     pub(crate) fn is_about_to_join(&self, now: Instant) -> bool {
-        self.joins_before().is_some_and(|end| now < end)
+        self.join_deadline().is_some_and(|end| now < end)
     }
 
     /// When the follower stops counting as about to join, unless it fetches again.
-    pub(crate) fn joins_before(&self) -> Option<Instant> {
+    pub(crate) fn join_deadline(&self) -> Option<Instant> {
         let (at, _) = self.last.filter(|_| self.eligible && self.keeps_pace)?;
-        Some(at + JOIN_MAX)
+        Some(at + JOIN_TIMEOUT)
     }
 
     /// Whether the follower is at the log end, or was caught up at most `lag_max` ago.

@@ -134,7 +134,7 @@ async fn inline_write(dir: PathBuf) {
     for size in [100usize, 1 << 10, 16 << 10, 64 << 10, 256 << 10, 1 << 20, 4 << 20] {
         let total: usize = 1 << 30;
         let count = (total / size).min(20_000);
-        for way in ["inline", "pool", "inline", "pool"] {
+        for mode in ["inline", "pool", "inline", "pool"] {
             let file = Arc::new(std::fs::File::create(dir.join("appended")).expect("a file can be created"));
             let block: Arc<[u8]> = vec![7; size].into();
             // Spawn a task, so that the appends run on a worker thread.
@@ -144,7 +144,7 @@ async fn inline_write(dir: PathBuf) {
                 for n in 0..count {
                     let at = (n * size) as u64;
                     let start = Instant::now();
-                    if way == "inline" {
+                    if mode == "inline" {
                         file.write_all_at(&block, at).expect("a file can be written");
                         took.push(start.elapsed());
                         tokio::task::yield_now().await;
@@ -161,7 +161,7 @@ async fn inline_write(dir: PathBuf) {
             let (mut took, cpu) = run.await.expect("the task ends in order");
             took.sort();
             println!(
-                "{size:>8} B {way:<7} {:>8.1} / {:>8.1} / {:>9.1}   {:>7.1} CPU",
+                "{size:>8} B {mode:<7} {:>8.1} / {:>8.1} / {:>9.1}   {:>7.1} CPU",
                 us(took[count / 2]),
                 us(took[count * 99 / 100]),
                 us(took[count - 1]),

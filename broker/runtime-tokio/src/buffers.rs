@@ -8,32 +8,32 @@ use bytes::Bytes;
 use std::sync::{Arc, Mutex};
 
 /// Minimum size of a pooled buffer, in bytes. The allocator serves smaller sizes cheaply.
-pub(crate) const REUSED_FROM: usize = 64 << 10;
+pub(crate) const POOLED_BYTES_MIN: usize = 64 << 10;
 /// Maximum size of a pooled buffer, in bytes. Larger reads are rare.
-const REUSED_TO: usize = 4 << 20;
+const POOLED_BYTES_MAX: usize = 4 << 20;
 /// Maximum number of idle buffers.
-const KEPT_MAX: usize = 4;
+const IDLE_MAX: usize = 4;
 
 /// A buffer pool. All clones share the same buffers.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Buffers {
+pub(crate) struct BufferPool {
     /// The idle buffers. Invariant: at most `IDLE_MAX`, all fully initialized.
     free: Arc<Mutex<Vec<Vec<u8>>>>,
 }
 
 /// A buffer that returns to the pool when it is dropped.
-pub(crate) struct Lent {
+pub(crate) struct PooledBuffer {
     bytes: Vec<u8>,
     /// Length of the part of `bytes` that is in use.
     used: usize,
-    home: Buffers,
+    pool: BufferPool,
 }
 
-impl Buffers {
+impl BufferPool {
     /// Takes a buffer of `len` bytes with unspecified content.
-    pub(crate) fn lend(&self, len: usize) -> Lent {
+    pub(crate) fn take(&self, len: usize) -> PooledBuffer {
         let mut bytes = Vec::new();
-        if (REUSED_FROM..=REUSED_TO).contains(&len) {
+        if (POOLED_BYTES_MIN..=POOLED_BYTES_MAX).contains(&len) {
             let mut free = self.free.lock().expect("nothing panics while holding it");
             bytes = free.pop().unwrap_or_default();
         }
@@ -41,11 +41,11 @@ impl Buffers {
             // The buffer is too short. Allocate instead of growing it, so that the kernel does the zeroing.
             bytes = vec![0; len];
         }
-        Lent { bytes, used: len, home: self.clone() }
+        PooledBuffer { bytes, used: len, pool: self.clone() }
     }
 }
 
-impl Lent {
+impl PooledBuffer {
     /// The whole buffer.
     pub(crate) fn as_mut(&mut self) -> &mut [u8] {
         &mut self.bytes[..self.used]
@@ -60,19 +60,19 @@ impl Lent {
     }
 }
 
-impl AsRef<[u8]> for Lent {
+impl AsRef<[u8]> for PooledBuffer {
     fn as_ref(&self) -> &[u8] {
         &self.bytes[..self.used]
     }
 }
 
-impl Drop for Lent {
+impl Drop for PooledBuffer {
     fn drop(&mut self) {
-        if !(REUSED_FROM..=REUSED_TO).contains(&self.bytes.len()) {
+        if !(POOLED_BYTES_MIN..=POOLED_BYTES_MAX).contains(&self.bytes.len()) {
             return;
         }
-        let mut free = self.home.free.lock().expect("nothing panics while holding it");
-        if free.len() < KEPT_MAX {
+        let mut free = self.pool.free.lock().expect("nothing panics while holding it");
+        if free.len() < IDLE_MAX {
             free.push(std::mem::take(&mut self.bytes));
         }
     }

@@ -4,26 +4,26 @@ use super::*;
 
 #[test]
 fn a_buffer_is_used_again_after_its_last_reader() {
-    let buffers = Buffers::default();
-    let mut lent = buffers.lend(100_000);
-    lent.as_mut().fill(7);
-    let first = lent.freeze(90_000);
+    let buffers = BufferPool::default();
+    let mut pooled = buffers.take(100_000);
+    pooled.as_mut().fill(7);
+    let first = pooled.freeze(90_000);
     let address = first.as_ptr();
     let part = first.slice(10..20);
     drop(first);
-    assert_ne!(buffers.lend(100_000).as_ref().as_ptr(), address, "lent out twice");
+    assert_ne!(buffers.take(100_000).as_ref().as_ptr(), address, "lent out twice");
     drop(part);
     assert!(buffers.free.lock().unwrap().iter().any(|buffer| buffer.as_ptr() == address));
 }
 
 #[test]
 fn few_are_kept_and_neither_small_nor_huge_ones() {
-    let buffers = Buffers::default();
-    for len in [10, REUSED_FROM - 1, REUSED_TO + 1] {
-        assert_eq!(buffers.lend(len).as_ref().len(), len);
+    let buffers = BufferPool::default();
+    for len in [10, POOLED_BYTES_MIN - 1, POOLED_BYTES_MAX + 1] {
+        assert_eq!(buffers.take(len).as_ref().len(), len);
     }
     assert_eq!(buffers.free.lock().unwrap().len(), 0);
-    let lent: Vec<Lent> = (0..KEPT_MAX + 3).map(|_| buffers.lend(REUSED_FROM)).collect();
-    drop(lent);
-    assert_eq!(buffers.free.lock().unwrap().len(), KEPT_MAX);
+    let pooled: Vec<PooledBuffer> = (0..IDLE_MAX + 3).map(|_| buffers.take(POOLED_BYTES_MIN)).collect();
+    drop(pooled);
+    assert_eq!(buffers.free.lock().unwrap().len(), IDLE_MAX);
 }

@@ -1,11 +1,11 @@
 //! The data directory: directory operations and locks, all relative to one open directory descriptor.
 
-use crate::buffers::Buffers;
+use crate::buffers::BufferPool;
 use crate::errno::{disk_error, sync_error, uninterrupted};
 use crate::file::TokioFile;
-use crate::kind;
-use crate::round::{Strategy, dirty_bytes, sync_with};
-use crate::threads::done;
+use crate::file_system;
+use crate::sync_strategy::{Strategy, dirty_bytes, sync_with};
+use crate::threads::join_blocking;
 use runtime::{Disk, DiskError, Entry, EntryKind, OpenMode};
 use rustix::fd::{AsFd, BorrowedFd, OwnedFd};
 use rustix::fs::{AtFlags, Dir, FileType, FlockOperation, Mode, OFlags, ResolveFlags};
@@ -16,7 +16,7 @@ use std::sync::Arc;
 use tokio::runtime::Handle;
 
 /// Maximum dirty page cache of the machine at which `sync_all` runs, in bytes. Writing it takes about 100 ms.
-const ALL_DIRTY_MAX: u64 = 64 << 20;
+const SYNC_ALL_DIRTY_BYTES_MAX: u64 = 64 << 20;
 
 /// The tree below the data directory. All clones refer to the same tree.
 #[derive(Clone, Debug)]
@@ -24,11 +24,11 @@ pub struct TokioDisk {
     /// The data directory, opened once before any write. [`Strategy::FileSystem`] explains why that matters.
     root: Arc<OwnedFd>,
     /// Whether `syncfs` reports all writeback errors on this file system.
-    syncfs_tells: bool,
+    syncfs_reports_errors: bool,
     /// Whether opening a file whose path is in the kernel's cache never blocks.
-    opens_at_once: bool,
+    can_open_inline: bool,
     handle: Handle,
-    buffers: Buffers,
+    buffers: BufferPool,
 }
 
 /// The lock on a data directory: `flock` and a POSIX record lock on the same file.
@@ -46,9 +46,10 @@ impl TokioDisk {
         create_durably(data_dir)?;
         let flags = OFlags::RDONLY | OFlags::DIRECTORY | OFlags::CLOEXEC;
         let root = rustix::fs::open(data_dir, flags, Mode::empty())?;
-        let (syncfs_tells, opens_at_once) = (kind::syncfs_tells(&root), kind::is_on_a_device(&root));
-        let (root, buffers) = (Arc::new(root), Buffers::default());
-        Ok(TokioDisk { root, syncfs_tells, opens_at_once, handle, buffers })
+        let (syncfs_reports_errors, can_open_inline) =
+            (file_system::syncfs_reports_errors(&root), file_system::is_local(&root));
+        let (root, buffers) = (Arc::new(root), BufferPool::default());
+        Ok(TokioDisk { root, syncfs_reports_errors, can_open_inline, handle, buffers })
     }
 
     /// Syncs `files` with `strategy` instead of the automatically chosen one. After an error, the sync counts
@@ -64,9 +65,9 @@ impl TokioDisk {
         path: &Path,
         call: impl FnOnce(BorrowedFd<'_>, &Path) -> rustix::io::Result<T> + Send + 'static,
     ) -> Result<T, DiskError> {
-        let path = inside(path);
+        let path = checked_path(path);
         let root = self.root.clone();
-        done(
+        join_blocking(
             self.handle.spawn_blocking(move || {
                 call(root.as_fd(), &path).map_err(|errno| disk_error(op, &path, errno))
             }),
@@ -86,14 +87,14 @@ impl Disk for TokioDisk {
             OpenMode::CreateNew => OFlags::RDWR | OFlags::CREATE | OFlags::EXCL,
             OpenMode::Truncate => OFlags::RDWR | OFlags::CREATE | OFlags::TRUNC,
         };
-        let mut at_hand = None;
-        if self.opens_at_once && matches!(mode, OpenMode::Read | OpenMode::Write) {
+        let mut cached = None;
+        if self.can_open_inline && matches!(mode, OpenMode::Read | OpenMode::Write) {
             assert_inside(path);
             // This path never blocks, so it must yield to other tasks occasionally.
             tokio::task::coop::consume_budget().await;
-            at_hand = open_at_hand(self.root.as_fd(), path, flags);
+            cached = open_cached(self.root.as_fd(), path, flags);
         }
-        let fd = match at_hand {
+        let fd = match cached {
             Some(opened) => opened.map_err(|errno| disk_error("open", path, errno))?,
             None => self.blocking("open", path, move |root, path| open_file(root, path, flags)).await?,
         };
@@ -103,7 +104,7 @@ impl Disk for TokioDisk {
     async fn lock(&self, path: &Path) -> Result<TokioLock, DiskError> {
         self.blocking("lock", path, |root, path| {
             let fd = open_file(root, path, OFlags::RDWR | OFlags::CREATE)?;
-            if !kind::is_remote(&fd) {
+            if !file_system::is_remote(&fd) {
                 uninterrupted(|| rustix::fs::flock(&fd, FlockOperation::NonBlockingLockExclusive))?;
             }
             match uninterrupted(|| rustix::fs::fcntl_lock(&fd, FlockOperation::NonBlockingLockExclusive)) {
@@ -126,7 +127,7 @@ impl Disk for TokioDisk {
     }
 
     async fn rename(&self, from: &Path, to: &Path) -> Result<(), DiskError> {
-        let to = inside(to);
+        let to = checked_path(to);
         self.blocking("rename", from, move |root, from| rustix::fs::renameat(root, from, root, &to)).await
     }
 
@@ -149,21 +150,22 @@ impl Disk for TokioDisk {
     }
 
     async fn sync_many(&self, files: Vec<TokioFile>) -> Result<(), DiskError> {
-        let strategy =
-            Strategy::for_round(files.len(), || if self.syncfs_tells { dirty_bytes() } else { u64::MAX });
+        let strategy = Strategy::for_round(files.len(), || {
+            if self.syncfs_reports_errors { dirty_bytes() } else { u64::MAX }
+        });
         self.sync_by(strategy, files).await
     }
 
     async fn sync_all(&self) -> bool {
-        if !self.syncfs_tells {
+        if !self.syncfs_reports_errors {
             return false;
         }
         let synced = self.blocking("sync_all", Path::new(""), |root, _| {
-            let at_once = dirty_bytes() <= ALL_DIRTY_MAX && is_whole(root)?;
-            if at_once {
-                kind::sync_all(root)?;
+            let use_syncfs = dirty_bytes() <= SYNC_ALL_DIRTY_BYTES_MAX && is_single_file_system(root)?;
+            if use_syncfs {
+                file_system::sync_all(root)?;
             }
-            Ok(at_once)
+            Ok(use_syncfs)
         });
         synced.await.unwrap_or(false)
     }
@@ -186,7 +188,7 @@ impl Disk for TokioDisk {
 }
 
 /// Copies `path`, and asserts that it is inside the data directory. An empty path is the directory itself.
-fn inside(path: &Path) -> PathBuf {
+fn checked_path(path: &Path) -> PathBuf {
     assert_inside(path);
     path.to_path_buf()
 }
@@ -199,10 +201,10 @@ fn assert_inside(path: &Path) {
 /// Opens an existing file if its whole path is in the kernel's cache. That takes a few microseconds and never
 /// waits for the device, whereas a round trip to a blocking thread takes 20. Returns `None` on a cache miss,
 /// and where `RESOLVE_CACHED` is unavailable: before Linux 5.12, or behind a system call filter.
-fn open_at_hand(root: BorrowedFd<'_>, path: &Path, flags: OFlags) -> Option<rustix::io::Result<OwnedFd>> {
+fn open_cached(root: BorrowedFd<'_>, path: &Path, flags: OFlags) -> Option<rustix::io::Result<OwnedFd>> {
     let flags = flags | OFlags::CLOEXEC;
     match rustix::fs::openat2(root, path, flags, Mode::empty(), ResolveFlags::CACHED) {
-        Ok(fd) => Some(no_directory(fd)),
+        Ok(fd) => Some(reject_directory(fd)),
         Err(Errno::NOENT) => Some(Err(Errno::NOENT)),
         Err(_) => None,
     }
@@ -210,11 +212,11 @@ fn open_at_hand(root: BorrowedFd<'_>, path: &Path, flags: OFlags) -> Option<rust
 
 fn open_file(root: BorrowedFd<'_>, path: &Path, flags: OFlags) -> rustix::io::Result<OwnedFd> {
     let fd = uninterrupted(|| rustix::fs::openat(root, path, flags | OFlags::CLOEXEC, Mode::from(0o666)))?;
-    no_directory(fd)
+    reject_directory(fd)
 }
 
 /// Rejects a directory. Opening one for reading succeeds, but the `Disk` trait requires `WrongKind`.
-fn no_directory(fd: OwnedFd) -> rustix::io::Result<OwnedFd> {
+fn reject_directory(fd: OwnedFd) -> rustix::io::Result<OwnedFd> {
     match FileType::from_raw_mode(rustix::fs::fstat(&fd)?.st_mode) {
         FileType::Directory => Err(Errno::ISDIR),
         _ => Ok(fd),
@@ -229,8 +231,8 @@ fn open_dir(root: BorrowedFd<'_>, path: &Path) -> rustix::io::Result<OwnedFd> {
 
 /// Whether all entries of the root are on the root's file system. A mount or a symlink may put a partition on
 /// another one, which `syncfs` would miss.
-fn is_whole(root: BorrowedFd<'_>) -> rustix::io::Result<bool> {
-    let here = rustix::fs::fstat(root)?.st_dev;
+fn is_single_file_system(root: BorrowedFd<'_>) -> rustix::io::Result<bool> {
+    let root_device = rustix::fs::fstat(root)?.st_dev;
     let fd = open_dir(root, Path::new(""))?;
     for name in Dir::read_from(&fd)? {
         let name = name?;
@@ -239,7 +241,7 @@ fn is_whole(root: BorrowedFd<'_>) -> rustix::io::Result<bool> {
             continue;
         }
         match rustix::fs::statat(&fd, name.file_name(), AtFlags::empty()) {
-            Ok(stat) if stat.st_dev != here => return Ok(false),
+            Ok(stat) if stat.st_dev != root_device => return Ok(false),
             // `NOENT` is a dangling symlink.
             Ok(_) | Err(Errno::NOENT) => {}
             Err(errno) => return Err(errno),

@@ -1,6 +1,6 @@
 //! Tests behaviour specific to a real directory: path checks, locks of other processes, and kernel errors.
 
-use super::{Mode, OFlags, is_whole};
+use super::{Mode, OFlags, is_single_file_system};
 use crate::tests::directory;
 use crate::{Threads, TokioRuntime};
 use bytes::Bytes;
@@ -95,17 +95,17 @@ fn what_is_at_hand_is_opened_like_anything_else() {
 
 #[test]
 fn a_tree_of_several_file_systems_is_not_synced_at_once() {
-    let whole = |dir: &Path| {
+    let is_single = |dir: &Path| {
         let flags = OFlags::RDONLY | OFlags::DIRECTORY;
-        is_whole(rustix::fs::open(dir, flags, Mode::empty()).unwrap().as_fd()).unwrap()
+        is_single_file_system(rustix::fs::open(dir, flags, Mode::empty()).unwrap().as_fd()).unwrap()
     };
     let dir = directory();
     std::fs::create_dir(dir.path().join("t-0")).unwrap();
     std::os::unix::fs::symlink("t-0", dir.path().join("t-1")).unwrap();
     std::os::unix::fs::symlink("nowhere", dir.path().join("t-2")).unwrap();
-    assert!(whole(dir.path()));
+    assert!(is_single(dir.path()));
     std::os::unix::fs::symlink("/proc", dir.path().join("t-3")).unwrap();
-    assert!(!whole(dir.path()));
+    assert!(!is_single(dir.path()));
 }
 
 #[test]
@@ -113,8 +113,8 @@ fn a_link_to_nowhere_is_not_listed() {
     on_disk(|rt, dir| async move {
         std::os::unix::fs::symlink("nowhere", dir.join("link")).unwrap();
         std::fs::write(dir.join("file"), b"abc").unwrap();
-        let wanted = [Entry { name: "file".to_string(), kind: EntryKind::File { len: 3 } }];
-        assert_eq!(rt.disk().list(Path::new("")).await.unwrap(), wanted);
+        let expected = [Entry { name: "file".to_string(), kind: EntryKind::File { len: 3 } }];
+        assert_eq!(rt.disk().list(Path::new("")).await.unwrap(), expected);
     });
 }
 

@@ -1,9 +1,9 @@
 //! An open file. Small writes and cached reads run on the worker thread, and everything that blocks runs on
 //! the blocking pool.
 
-use crate::buffers::{Buffers, Lent};
+use crate::buffers::{BufferPool, PooledBuffer};
 use crate::errno::{disk_error, read_error, sync_error, uninterrupted};
-use crate::threads::done;
+use crate::threads::join_blocking;
 use bytes::Bytes;
 use runtime::{DiskError, File};
 use rustix::fd::{AsFd, OwnedFd};
@@ -40,18 +40,18 @@ const PARTS_MAX: usize = 1024;
 /// A file in the data directory. All clones refer to the same open file.
 #[derive(Clone, Debug)]
 pub struct TokioFile {
-    open: Arc<Open>,
+    open: Arc<OpenFile>,
 }
 
 #[derive(Debug)]
-struct Open {
+struct OpenFile {
     fd: OwnedFd,
     path: PathBuf,
     handle: Handle,
-    buffers: Buffers,
+    buffers: BufferPool,
 }
 
-impl Drop for Open {
+impl Drop for OpenFile {
     /// Closes a removed file on a blocking thread, because freeing a large segment's blocks takes tens of
     /// milliseconds.
     fn drop(&mut self) {
@@ -63,21 +63,21 @@ impl Drop for Open {
 }
 
 impl TokioFile {
-    pub(crate) fn new(fd: OwnedFd, path: &Path, handle: Handle, buffers: Buffers) -> TokioFile {
-        TokioFile { open: Arc::new(Open { fd, path: path.to_path_buf(), handle, buffers }) }
+    pub(crate) fn new(fd: OwnedFd, path: &Path, handle: Handle, buffers: BufferPool) -> TokioFile {
+        TokioFile { open: Arc::new(OpenFile { fd, path: path.to_path_buf(), handle, buffers }) }
     }
 
     /// Runs `call` on a blocking thread.
     async fn blocking<T: Send + 'static>(
         &self,
-        call: impl FnOnce(&Open) -> Result<T, DiskError> + Send + 'static,
+        call: impl FnOnce(&OpenFile) -> Result<T, DiskError> + Send + 'static,
     ) -> Result<T, DiskError> {
         let open = self.open.clone();
-        done(self.open.handle.spawn_blocking(move || call(&open))).await
+        join_blocking(self.open.handle.spawn_blocking(move || call(&open))).await
     }
 
     /// Syncs on the calling thread.
-    pub(crate) fn sync_here(&self) -> Result<(), DiskError> {
+    pub(crate) fn sync_blocking(&self) -> Result<(), DiskError> {
         self.open.sync()
     }
 
@@ -102,13 +102,17 @@ impl File for TokioFile {
     async fn read_at(&self, offset: u64, len: usize) -> Result<Bytes, DiskError> {
         if len > INLINE_READ_BYTES_MAX {
             return self
-                .blocking(move |open| open.read_on(offset, open.buffers.lend(open.bounded(offset, len)?), 0))
+                .blocking(move |open| {
+                    open.read_rest(offset, open.buffers.take(open.bounded(offset, len)?), 0)
+                })
                 .await;
         }
         tokio::task::coop::consume_budget().await;
         match self.open.read_cached(offset, len)? {
-            Cached::Whole(bytes) => Ok(bytes),
-            Cached::Part(lent, got) => self.blocking(move |open| open.read_on(offset, lent, got)).await,
+            CachedRead::Complete(bytes) => Ok(bytes),
+            CachedRead::Partial(buffer, got) => {
+                self.blocking(move |open| open.read_rest(offset, buffer, got)).await
+            }
         }
     }
 
@@ -129,19 +133,19 @@ impl File for TokioFile {
     }
 
     async fn sync(&self) -> Result<(), DiskError> {
-        self.blocking(Open::sync).await
+        self.blocking(OpenFile::sync).await
     }
 }
 
 /// The result of reading from the page cache only.
-enum Cached {
+enum CachedRead {
     /// The complete result, which may end at the end of the file.
-    Whole(Bytes),
+    Complete(Bytes),
     /// The buffer and the number of bytes read. The rest must come from the device.
-    Part(Lent, usize),
+    Partial(PooledBuffer, usize),
 }
 
-impl Open {
+impl OpenFile {
     fn error(&self, op: &'static str, errno: Errno) -> DiskError {
         disk_error(op, &self.path, errno)
     }
@@ -167,8 +171,8 @@ impl Open {
         let mut rest = &mut slices[..];
         let mut at = offset;
         while !rest.is_empty() {
-            let round = &rest[..rest.len().min(PARTS_MAX)];
-            let written = uninterrupted(|| rustix::io::pwritev(self.fd.as_fd(), round, at))
+            let chunk = &rest[..rest.len().min(PARTS_MAX)];
+            let written = uninterrupted(|| rustix::io::pwritev(self.fd.as_fd(), chunk, at))
                 .map_err(|errno| self.error("write", errno))?;
             if written == 0 {
                 return Err(self.error("write", Errno::IO));
@@ -180,40 +184,40 @@ impl Open {
     }
 
     /// Reads as much as possible without waiting for the device.
-    fn read_cached(&self, offset: u64, len: usize) -> Result<Cached, DiskError> {
-        let mut lent = self.buffers.lend(self.bounded(offset, len)?);
+    fn read_cached(&self, offset: u64, len: usize) -> Result<CachedRead, DiskError> {
+        let mut buffer = self.buffers.take(self.bounded(offset, len)?);
         let mut got = 0;
-        while got < lent.as_ref().len() {
+        while got < buffer.as_ref().len() {
             let at = offset + got as u64;
-            let mut slice = [IoSliceMut::new(&mut lent.as_mut()[got..])];
+            let mut slice = [IoSliceMut::new(&mut buffer.as_mut()[got..])];
             let read = uninterrupted(|| {
                 rustix::io::preadv2(self.fd.as_fd(), &mut slice, at, ReadWriteFlags::NOWAIT)
             });
             match read {
                 // Linux 5.9 and 5.10 can return 0 before the end of the file (preadv2(2), BUGS).
-                Ok(0) if at < self.len()? => return Ok(Cached::Part(lent, got)),
+                Ok(0) if at < self.len()? => return Ok(CachedRead::Partial(buffer, got)),
                 Ok(0) => break,
                 Ok(read) => got += read,
                 // The data is not in the page cache, or the file system does not support `NOWAIT`.
-                Err(Errno::AGAIN | Errno::OPNOTSUPP) => return Ok(Cached::Part(lent, got)),
+                Err(Errno::AGAIN | Errno::OPNOTSUPP) => return Ok(CachedRead::Partial(buffer, got)),
                 Err(errno) => return Err(read_error(&self.path, errno)),
             }
         }
-        Ok(Cached::Whole(lent.freeze(got)))
+        Ok(CachedRead::Complete(buffer.freeze(got)))
     }
 
     /// Continues a read after the first `got` bytes, until the buffer is full or the file ends.
-    fn read_on(&self, offset: u64, mut lent: Lent, mut got: usize) -> Result<Bytes, DiskError> {
-        while got < lent.as_ref().len() {
+    fn read_rest(&self, offset: u64, mut buffer: PooledBuffer, mut got: usize) -> Result<Bytes, DiskError> {
+        while got < buffer.as_ref().len() {
             let at = offset + got as u64;
-            let read = uninterrupted(|| rustix::io::pread(&self.fd, &mut lent.as_mut()[got..], at))
+            let read = uninterrupted(|| rustix::io::pread(&self.fd, &mut buffer.as_mut()[got..], at))
                 .map_err(|errno| read_error(&self.path, errno))?;
             if read == 0 {
                 break;
             }
             got += read;
         }
-        Ok(lent.freeze(got))
+        Ok(buffer.freeze(got))
     }
 
     /// The buffer size for a read of `len` bytes. A large read is capped at the bytes that the file has, and

@@ -25,25 +25,25 @@ compile_error!(
 );
 
 mod buffers;
-mod counts;
+mod counters;
 mod disk;
 mod errno;
 mod file;
-mod kind;
+mod file_system;
 mod net;
-mod process;
-mod round;
+mod process_stats;
+mod sync_strategy;
 mod threads;
 
 pub use disk::{TokioDisk, TokioLock};
 pub use file::TokioFile;
 pub use net::{TokioListener, TokioStream};
-pub use round::Strategy;
+pub use sync_strategy::Strategy;
 pub use threads::{Threads, descriptors_max};
 
-use counts::Counts;
+use counters::Counts;
 use model::time::Instant;
-use runtime::{Aborted, Event, Figures, Loggers, Runtime, Task};
+use runtime::{Aborted, Event, Loggers, Runtime, RuntimeMetrics, Task};
 use std::cell::RefCell;
 use std::future::Future;
 use std::io;
@@ -141,7 +141,7 @@ impl Runtime for TokioRuntime {
     }
 
     fn draw(&self) -> u64 {
-        DRAWS.with_borrow_mut(Draws::next)
+        RANDOM.with_borrow_mut(RandomBuffer::next)
     }
 
     async fn listen(&self, addr: SocketAddr) -> io::Result<TokioListener> {
@@ -164,12 +164,12 @@ impl Runtime for TokioRuntime {
         self.shared.counts.observe(&event);
     }
 
-    fn figures(&self) -> Figures {
+    fn figures(&self) -> RuntimeMetrics {
         let Shared { counts, started_ms, .. } = &*self.shared;
-        Figures {
-            counted: counts.counted(),
-            answered: counts.answered(),
-            process: process::read(*started_ms),
+        RuntimeMetrics {
+            counted: counts.samples(),
+            answered: counts.latencies(),
+            process: process_stats::read(*started_ms),
         }
     }
 
@@ -204,16 +204,16 @@ impl<T> Future for TokioTask<T> {
 ///
 /// `draw` produces cluster IDs that must not collide and secrets that must not be guessable, so it needs a
 /// cryptographic generator. Using the kernel's avoids a dependency.
-struct Draws {
+struct RandomBuffer {
     block: [u8; 256],
     used: usize,
 }
 
 thread_local! {
-    static DRAWS: RefCell<Draws> = const { RefCell::new(Draws { block: [0; 256], used: 256 }) };
+    static RANDOM: RefCell<RandomBuffer> = const { RefCell::new(RandomBuffer { block: [0; 256], used: 256 }) };
 }
 
-impl Draws {
+impl RandomBuffer {
     fn next(&mut self) -> u64 {
         if self.used == self.block.len() {
             self.refill();

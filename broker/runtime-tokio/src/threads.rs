@@ -49,7 +49,7 @@ impl Threads {
 }
 
 /// Awaits a call on a blocking thread.
-pub(crate) async fn done<T>(call: JoinHandle<T>) -> T {
+pub(crate) async fn join_blocking<T>(call: JoinHandle<T>) -> T {
     match call.await {
         Ok(output) => output,
         Err(error) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),

@@ -15,6 +15,8 @@ mod net;
 mod syncs;
 mod tasks;
 
+#[doc(hidden)]
+pub use crate::deprecated::conformance::*;
 use crate::{Disk, DiskError, DiskErrorKind, File, OpenMode, Runtime};
 use ::bytes::Bytes;
 use std::future::Future;
@@ -24,7 +26,7 @@ use std::task::Poll;
 use std::time::Duration;
 
 /// Time after which the suite considers an operation hung.
-pub const PATIENCE: Duration = Duration::from_secs(30);
+pub const HANG_TIMEOUT: Duration = Duration::from_secs(30);
 
 macro_rules! checks {
     ($($module:ident: $($check:ident)+;)+) => {
@@ -38,7 +40,7 @@ macro_rules! checks {
                 $($(concat!(stringify!($module), "::", stringify!($check)) => Box::pin($module::$check(rt)),)+)+
                 _ => panic!("there is no check {name}"),
             };
-            assert!(within(rt, PATIENCE * 2, check).await.is_some(), "{name} hangs");
+            assert!(within(rt, HANG_TIMEOUT * 2, check).await.is_some(), "{name} hangs");
         }
     };
 }
@@ -66,13 +68,13 @@ checks! {
         an_address_is_its_own_name
         a_taken_port_is_refused
         both_ends_know_each_other
-        connecting_to_nobody_is_refused
+        connecting_to_a_closed_port_is_refused
         a_dropped_listener_stops_listening
         streams_outlive_their_listener
         dropping_a_stream_is_the_end_of_file
         dropping_the_writer_closes_half
         dropping_the_reader_closes_nothing
-        writing_to_nobody_fails_in_the_end;
+        writing_to_a_closed_connection_fails;
     bytes:
         bytes_arrive_in_order
         vectored_writes_keep_their_order
@@ -132,14 +134,14 @@ pub async fn all<R: Runtime>(rt: &R) {
 }
 
 /// The output of `future`, or `None` if it takes longer than `timeout`.
-async fn within<R: Runtime, F: Future>(rt: &R, patience: Duration, future: F) -> Option<F::Output> {
+async fn within<R: Runtime, F: Future>(rt: &R, timeout: Duration, future: F) -> Option<F::Output> {
     let mut future = pin!(future);
-    let mut too_late = pin!(rt.sleep_until(rt.now() + patience));
+    let mut deadline = pin!(rt.sleep_until(rt.now() + timeout));
     std::future::poll_fn(|cx| {
         if let Poll::Ready(output) = future.as_mut().poll(cx) {
             return Poll::Ready(Some(output));
         }
-        too_late.as_mut().poll(cx).map(|()| None)
+        deadline.as_mut().poll(cx).map(|()| None)
     })
     .await
 }
@@ -149,14 +151,14 @@ async fn pause<R: Runtime>(rt: &R, ms: u64) {
 }
 
 /// A directory for one check's files.
-struct Corner(PathBuf);
+struct CheckDir(PathBuf);
 
-impl Corner {
+impl CheckDir {
     /// Creates the directory. Panics if it exists, because the suite needs an empty data directory.
-    async fn new<R: Runtime>(rt: &R, name: &str) -> Corner {
+    async fn new<R: Runtime>(rt: &R, name: &str) -> CheckDir {
         let made = rt.disk().create_dir(Path::new(name)).await;
         made.unwrap_or_else(|error| panic!("the suite wants an empty data directory: {error}"));
-        Corner(PathBuf::from(name))
+        CheckDir(PathBuf::from(name))
     }
 
     fn path(&self, name: &str) -> PathBuf {
@@ -181,9 +183,9 @@ async fn content<F: File>(file: &F) -> Vec<u8> {
 }
 
 /// The kind of the error in `result`. Panics if the operation succeeded.
-fn refused<T>(result: Result<T, DiskError>, what: &str) -> DiskErrorKind {
+fn error_kind<T>(result: Result<T, DiskError>, operation: &str) -> DiskErrorKind {
     match result {
-        Ok(_) => panic!("{what} succeeded"),
+        Ok(_) => panic!("{operation} succeeded"),
         Err(error) => error.kind,
     }
 }

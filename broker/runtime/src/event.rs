@@ -180,7 +180,7 @@ pub enum Event {
         high_watermark: Offset,
     },
     /// A response was sent, or a request that needs no response was completed.
-    Answered(Answer),
+    Answered(CompletedRequest),
     /// This process, as the active controller, wrote a partition change. Records that the leader commits from
     /// now on must be on all of these replicas, even if it has not seen the change yet.
     IsrWritten {
@@ -200,19 +200,19 @@ pub enum Event {
         /// Its broker epoch.
         epoch: BrokerEpoch,
         /// The reason for fencing it.
-        sign: Sign,
+        sign: FencingReason,
     },
     /// A client connected.
     Connected,
     /// A client connection closed.
     Disconnected,
     /// The log directory went offline. It must not be written to or trusted until the next recovery.
-    Fenced(Fence),
+    Fenced(OfflineReason),
 }
 
 /// The API and latency of a completed request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub struct Answer {
+pub struct CompletedRequest {
     /// Kafka's API key.
     pub api: i16,
     /// The request's API version.
@@ -223,7 +223,7 @@ pub struct Answer {
 
 /// The evidence on which the controller fenced a broker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Sign {
+pub enum FencingReason {
     /// Connections to its address are refused, so the process is not running.
     Refused,
     /// It does not respond to probes, and has sent nothing else for a while.
@@ -245,7 +245,7 @@ pub enum Acks {
 
 /// The reason why a log directory went offline, which ends the process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Fence {
+pub enum OfflineReason {
     /// An fsync failed, so data written since the last successful one cannot be trusted.
     SyncFailed,
     /// A write failed for a reason other than a full disk.

@@ -6,17 +6,18 @@
 
 mod disk;
 mod event;
-mod figures;
 mod loggers;
+mod metrics;
 mod net;
 mod task;
 
 pub mod conformance;
+mod deprecated;
 
 pub use disk::{Disk, DiskError, DiskErrorKind, Entry, EntryKind, File, OpenMode};
-pub use event::{Acks, Answer, Event, Fence, Sign};
-pub use figures::{ANSWERED_WITHIN, Answered, Counted, Figures, Process};
+pub use event::{Acks, CompletedRequest, Event, FencingReason, OfflineReason};
 pub use loggers::{LogLevel, Loggers};
+pub use metrics::{CounterSample, LATENCY_BUCKETS, LatencyHistogram, Process, RuntimeMetrics};
 pub use net::{Listener, Stream};
 pub use task::{Aborted, Task, YIELD_BYTES, yield_now};
 
@@ -82,10 +83,13 @@ pub trait Runtime: Clone + Send + Sync + 'static {
     fn observe(&self, event: Event);
 
     /// The current metrics of the process.
-    fn figures(&self) -> Figures;
+    fn figures(&self) -> RuntimeMetrics;
 
     /// The process's loggers, or `None` if it has no log output.
     fn loggers(&self) -> Option<Arc<dyn Loggers>> {
         None
     }
 }
+
+#[doc(hidden)]
+pub use deprecated::*;

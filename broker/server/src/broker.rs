@@ -1,50 +1,44 @@
 //! Startup and shutdown of one broker process.
 
-use crate::cluster::broker_lifecycle::Identity;
-use crate::cluster::broker_lifecycle::{Leave, Lifecycle};
-use crate::cluster::controller_channel::Way;
-use crate::cluster::controller_registration::Membership;
+use crate::cluster::broker_lifecycle::{Identity, Leave, Lifecycle};
+use crate::cluster::controller_channel::ControllerChannel;
+use crate::cluster::controller_registration::ControllerRegistrar;
 use crate::cluster::forwarding::Forwarder;
-use crate::cluster::local_replicas::Holdings;
-use crate::cluster::metadata_publisher::Applier;
+use crate::cluster::local_replicas::LocalReplicas;
+use crate::cluster::metadata_publisher::MetadataPublisher;
 use crate::cluster::producer_id_manager;
 use crate::cluster::producer_id_manager::ProducerIds;
-use crate::cluster::remote_offsets::Ends;
-use crate::context::{Context, Ways, WorldOf};
+use crate::cluster::remote_offsets::EndOffsetLookup;
+use crate::context::{Context, RuntimeAdapter, TaskHandles};
 use crate::error::StartError;
-use crate::groups;
-use crate::handlers::Side;
-use crate::kraft;
+use crate::handlers::ListenerType;
 use crate::kraft::committed_image;
-use crate::network::acceptor::Doors;
+use crate::network::acceptor::Acceptors;
 use crate::network::listeners;
 use crate::quotas::{Quotas, Windows};
-use crate::replication::alter_partition;
-use crate::replication::fetcher;
 use crate::replication::fetcher::Cluster;
-use crate::replication::replica_repair;
-use crate::replication::suspect_leaders::Doubts;
+use crate::replication::suspect_leaders::SuspectLeaders;
+use crate::replication::{alter_partition, fetcher, replica_repair};
 use crate::shard::cleanup::log_cleaner;
-use crate::shard::corruption::Damage;
+use crate::shard::corruption::CorruptionReporter;
 use crate::shard::fetch::tail_cache::TailCache;
 use crate::shard::handle::Shards;
 use crate::shard::messages::Message;
-use crate::shard::outbox::Proposals;
-use crate::shard::outbox::Wants;
-use crate::shard::{INBOX_MAX, Others, Shard};
-use crate::startup_checks;
+use crate::shard::outbox::{AssignmentSender, ProposalSender};
+use crate::shard::{INBOX_MAX, Shard, ShardHandles};
 use crate::storage::checkpoints::Checkpoints;
-use crate::storage::dir_failure::Fences;
-use crate::storage::disk_space::Space;
-use crate::storage::disk_stall::Stall;
+use crate::storage::dir_failure::LogDirFailure;
+use crate::storage::disk_space::DiskSpaceMonitor;
+use crate::storage::disk_stall::DiskStall;
 use crate::storage::format::identify;
-use crate::support::fd_budget::Descriptors;
+use crate::support::fd_budget::FdBudget;
+use crate::{groups, kraft, startup_checks};
 use controller::ClusterImage;
 use log::Directory;
 use model::config::{BrokerSettings, Endpoint};
 use model::time::Duration;
 use model::{BrokerEpoch, Uuid};
-use runtime::{Event, Fence, Listener, Runtime};
+use runtime::{Event, Listener, OfflineReason, Runtime};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use sync::{Budget, Snapshot};
@@ -52,12 +46,12 @@ use tokio::sync::{Semaphore, SetOnce, mpsc, oneshot};
 use tracing::{info, warn};
 
 /// Maximum wait, after a log directory failure, for the replicas to be marked as possibly incomplete.
-const DISTRUST_MAX: Duration = Duration::from_secs(2);
+const MARK_UNCLEAN_TIMEOUT: Duration = Duration::from_secs(2);
 /// Maximum wait at shutdown for connections to send their pending responses.
-const DRAIN_MAX: Duration = Duration::from_secs(5);
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Maximum wait for the controller to approve a controlled shutdown, which moves this broker's leaderships.
-const LEAVE_MAX: Duration = Duration::from_secs(10);
+const CONTROLLED_SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A running node: a broker, a controller, or both.
 pub struct Broker<R: Runtime> {
@@ -68,11 +62,11 @@ pub struct Broker<R: Runtime> {
     /// Sender of the controlled shutdown request. Set only on a broker whose cluster has other nodes.
     leaving: Option<mpsc::Sender<Leave>>,
     context: Arc<Context>,
-    doors: Vec<Doors<R>>,
+    acceptors: Vec<Acceptors<R>>,
     /// Set to close all connections at once.
-    cut: Arc<SetOnce<()>>,
+    force_close: Arc<SetOnce<()>>,
     checkpoints: Checkpoints,
-    fences: Fences,
+    dir_failure: LogDirFailure,
 }
 
 /// How a broker stopped.
@@ -84,7 +78,7 @@ pub enum Stopped {
     /// runs recovery.
     Unclean,
     /// The log directory failed. The next start runs recovery.
-    Fenced(Fence),
+    Fenced(OfflineReason),
 }
 
 impl<R: Runtime> Broker<R> {
@@ -97,63 +91,68 @@ impl<R: Runtime> Broker<R> {
         settings: BrokerSettings,
         descriptors_max: u64,
     ) -> Result<Broker<R>, StartError> {
-        let refused = startup_checks::refused_settings(&settings);
-        let listeners = match refused.is_empty() {
+        let rejected = startup_checks::invalid_settings(&settings);
+        let listeners = match rejected.is_empty() {
             true => Listeners::bind(&rt, &settings).await?,
             false => Listeners::none(),
         };
-        let inspection = startup_checks::check(&rt, &settings, refused).await?;
+        let inspection = startup_checks::check(&rt, &settings, rejected).await?;
         let Listeners { clients, controllers } = listeners;
         let mut directory = Directory::open(rt.disk().clone()).await.map_err(StartError::Directory)?;
         let meta = identify(&rt, &mut directory, &settings).await?;
-        let (incarnation, boot) = (Uuid::from_draws(rt.draw(), rt.draw()), rt.boot());
+        let (incarnation, boot) = (Uuid::from_random_bits(rt.draw(), rt.draw()), rt.boot());
         let predecessor = directory.predecessor(boot.as_deref());
         let begun = directory.begin(boot.as_deref(), incarnation).await;
         begun.map_err(|error| StartError::Directory(error.into()))?;
-        let descriptors = share_out(&settings, descriptors_max);
-        let fences = Fences::new();
+        let descriptors = allocate_descriptors(&settings, descriptors_max);
+        let dir_failure = LogDirFailure::new();
         let every = Duration::from_millis(settings.replication.high_watermark_every_ms);
-        let checkpoints = Checkpoints::start(&rt, directory, fences.clone(), every);
-        let (wants, wanting) = Wants::new();
-        let (proposals, proposed) = Proposals::new();
-        let (space, stall) = (Space::start(&rt), Stall::default());
-        let (damage, damages) = Damage::new();
-        let others =
-            Others { wants, proposals, space: space.clone(), stall: stall.clone(), damage: damage.clone() };
-        let shards = start_shards(&rt, &settings, &checkpoints, &fences, &others);
+        let checkpoints = Checkpoints::start(&rt, directory, dir_failure.clone(), every);
+        let (assignment_sender, assignment_receiver) = AssignmentSender::new();
+        let (proposals, proposed) = ProposalSender::new();
+        let (space, stall) = (DiskSpaceMonitor::start(&rt), DiskStall::default());
+        let (corruption, corruption_receiver) = CorruptionReporter::new();
+        let others = ShardHandles {
+            assignments: assignment_sender,
+            proposals,
+            space: space.clone(),
+            stall: stall.clone(),
+            corruption: corruption.clone(),
+        };
+        let shards = start_shards(&rt, &settings, &checkpoints, &dir_failure, &others);
         let recovered = kraft::open(&rt, &settings, &meta, &inspection, &checkpoints).await;
         let recovered = recovered.map_err(|error| StartError::Metadata(error.0))?;
         let replicas = recovered.replicas.clone();
         let (committed, images) = committed_image::channel(ClusterImage::new(meta.cluster.clone()));
-        let local_replicas = Holdings::start(&rt, &settings, &shards, &checkpoints, &fences);
-        let publisher = Applier::new(settings.node_id, local_replicas, images);
+        let local_replicas = LocalReplicas::start(&rt, &settings, &shards, &checkpoints, &dir_failure);
+        let publisher = MetadataPublisher::new(settings.node_id, local_replicas, images);
         let (published, request_settings) = (publisher.published(), publisher.request_settings());
-        let news = publisher.news();
+        let news = publisher.image_changed();
         let (handle, controller_tasks) =
-            recovered.start(&rt, &settings, committed, &checkpoints, &fences, descriptors);
+            recovered.start(&rt, &settings, committed, &checkpoints, &dir_failure, descriptors);
         rt.spawn_detached("applier", publisher.run());
         controller_tasks.start(&rt, &settings);
         if !settings.roles.broker
             && let Some(boot) = boot
         {
-            checkpoints.note_registering(boot, incarnation, None).await;
+            checkpoints.record_registration(boot, incarnation, None).await;
         }
-        let (ids, asked) = ProducerIds::new();
-        let (calendar, image) = (checkpoints.calendar(), published.clone());
+        let (ids, id_requests) = ProducerIds::new();
+        let (calendar, image) = (checkpoints.retention_clock(), published.clone());
         let coordinators = groups::start(&rt, &settings, calendar, shards.clone(), image, news);
         let windows = Windows {
             clients: Duration::from_secs(settings.quota_window_seconds),
             replicas: Duration::from_secs(settings.throttle_window_seconds),
         };
-        let ways = Ways {
+        let ways = TaskHandles {
             shards,
             coordinators,
             metadata: handle.clone(),
             forwarder: Forwarder::start(&rt, &replicas, &handle),
             producer_ids: ids,
-            doubts: Doubts::default(),
+            suspect_leaders: SuspectLeaders::default(),
             quotas: Quotas::start(&rt, windows),
-            ends: Ends::start(&rt, &settings, published.clone()),
+            remote_offsets: EndOffsetLookup::start(&rt, &settings, published.clone()),
         };
         let context = Arc::new(Context::new(
             settings.clone(),
@@ -161,9 +160,10 @@ impl<R: Runtime> Broker<R> {
             replicas.clone(),
             published.clone(),
             request_settings.clone(),
-            WorldOf(rt.clone()),
+            RuntimeAdapter(rt.clone()),
         ));
-        let membership = Membership::of(rt.clone(), &settings, handle.clone(), published.clone(), &replicas);
+        let membership =
+            ControllerRegistrar::of(rt.clone(), &settings, handle.clone(), published.clone(), &replicas);
         if let Some(membership) = membership {
             rt.spawn_detached("membership", membership.run());
         }
@@ -179,24 +179,24 @@ impl<R: Runtime> Broker<R> {
             epoch: Arc::new(Snapshot::new(BrokerEpoch(-1))),
             leaving: None,
             context,
-            doors: Vec::new(),
-            cut: Arc::new(SetOnce::new()),
+            acceptors: Vec::new(),
+            force_close: Arc::new(SetOnce::new()),
             checkpoints,
-            fences,
+            dir_failure,
         };
         if !controllers.is_empty() {
             info!(addr = %controllers[0].1, "listening for controllers and brokers");
-            let most = descriptors.controllers_max.min(Semaphore::MAX_PERMITS as u32);
-            broker.open_doors(controllers, Side::Controller, most);
+            let limit = descriptors.controllers_max.min(Semaphore::MAX_PERMITS as u32);
+            broker.start_acceptors(controllers, ListenerType::Controller, limit);
         }
         if !clients.is_empty() {
             let bound: Vec<SocketAddr> = clients.iter().map(|(_, addr)| *addr).collect();
-            let endpoints = listeners::told(&settings, &bound);
+            let endpoints = listeners::advertised_endpoints(&settings, &bound);
             let identity = Identity { meta, incarnation, endpoints, predecessor };
-            let (rt, fences) = (broker.rt.clone(), broker.fences.clone());
+            let (rt, dir_failure) = (broker.rt.clone(), broker.dir_failure.clone());
             let (image, for_fetches) = (published.clone(), request_settings.clone());
             let checkpoints = broker.checkpoints.clone();
-            let disk = (fences, space, stall);
+            let disk = (dir_failure, space, stall);
             let lifecycle =
                 Lifecycle::new(rt, &settings, identity, (handle, published, &replicas), disk, checkpoints);
             let cluster = Cluster {
@@ -206,22 +206,37 @@ impl<R: Runtime> Broker<R> {
                 request_settings: for_fetches,
             };
             let (me, shards) = (settings.node_id, broker.context.shards.clone());
-            let way = |whose: &str| {
+            let channel = |purpose: &str| {
                 let metadata = broker.context.metadata.clone();
-                Way::new(broker.rt.clone(), me, metadata, &replicas, format!("broker-{me}-{whose}"))
+                ControllerChannel::new(
+                    broker.rt.clone(),
+                    me,
+                    metadata,
+                    &replicas,
+                    format!("broker-{me}-{purpose}"),
+                )
             };
-            let (to_alter, for_ids, of_damage) = (way("alterations"), way("producer-ids"), way("damage"));
+            let (to_alter, for_ids, for_repair) =
+                (channel("alterations"), channel("producer-ids"), channel("damage"));
             alter_partition::start(&broker.rt, me, lifecycle.epoch(), to_alter, shards.clone(), proposed);
-            producer_id_manager::start(&broker.rt, me, lifecycle.epoch(), for_ids, asked);
-            log_cleaner::start(&broker.rt, &settings, cluster.image.clone(), shards.clone(), damage);
-            let fences = broker.fences.clone();
-            replica_repair::start(&broker.rt, cluster.clone(), shards.clone(), fences, of_damage, damages);
-            let (doubts, quotas) = (broker.context.doubts.clone(), broker.context.quotas.clone());
-            fetcher::start(&broker.rt, cluster, shards, doubts, quotas, wanting);
+            producer_id_manager::start(&broker.rt, me, lifecycle.epoch(), for_ids, id_requests);
+            log_cleaner::start(&broker.rt, &settings, cluster.image.clone(), shards.clone(), corruption);
+            let dir_failure = broker.dir_failure.clone();
+            replica_repair::start(
+                &broker.rt,
+                cluster.clone(),
+                shards.clone(),
+                dir_failure,
+                for_repair,
+                corruption_receiver,
+            );
+            let (suspect_leaders, quotas) =
+                (broker.context.suspect_leaders.clone(), broker.context.quotas.clone());
+            fetcher::start(&broker.rt, cluster, shards, suspect_leaders, quotas, assignment_receiver);
             let others = replicas.voters.len() > 1 || !settings.roles.controller;
             // Health requests are served from here on; clients are served once the broker has joined the
             // cluster.
-            broker.open_doors(clients, Side::Broker, connections_max);
+            broker.start_acceptors(clients, ListenerType::Broker, connections_max);
             broker.join(lifecycle, others).await?;
             broker.context.open();
         }
@@ -234,8 +249,8 @@ impl<R: Runtime> Broker<R> {
     /// nodes, so that a stop needs a controlled shutdown.
     async fn join(&mut self, mut lifecycle: Lifecycle<R>, others: bool) -> Result<(), StartError> {
         tokio::select! { biased;
-            why = self.fences.fenced() => {
-                self.distrusted().await;
+            why = self.dir_failure.wait() => {
+                self.wait_marked_unclean().await;
                 return Err(StartError::Metadata(format!("the data directory is fenced: {why:?}")));
             }
             joined = lifecycle.join() => joined.map_err(|error| StartError::Metadata(error.to_string()))?,
@@ -253,9 +268,21 @@ impl<R: Runtime> Broker<R> {
     }
 
     /// Starts accepting connections on the listeners, at most `connections_max` in total.
-    fn open_doors(&mut self, bound: Vec<(R::Listener, SocketAddr)>, side: Side, connections_max: u32) {
+    fn start_acceptors(
+        &mut self,
+        bound: Vec<(R::Listener, SocketAddr)>,
+        listener_type: ListenerType,
+        connections_max: u32,
+    ) {
         let listeners = bound.into_iter().map(|(listener, _)| listener);
-        self.doors.push(Doors::open(&self.rt, listeners, side, connections_max, &self.context, &self.cut));
+        self.acceptors.push(Acceptors::open(
+            &self.rt,
+            listeners,
+            listener_type,
+            connections_max,
+            &self.context,
+            &self.force_close,
+        ));
     }
 
     /// The address of the first listener.
@@ -265,47 +292,47 @@ impl<R: Runtime> Broker<R> {
 
     /// Waits until a log directory failure stops the broker.
     pub async fn stopped(&self) -> Stopped {
-        let why = self.fences.fenced().await;
-        self.distrusted().await;
+        let why = self.dir_failure.wait().await;
+        self.wait_marked_unclean().await;
         Stopped::Fenced(why)
     }
 
     /// Waits until the next start will treat the replicas as possibly incomplete, since a failed fsync may
     /// have lost data. The wait has a timeout because the disk may hang.
-    async fn distrusted(&self) {
+    async fn wait_marked_unclean(&self) {
         tokio::select! { biased;
-            () = self.checkpoints.distrusted() => {}
-            () = self.rt.sleep_until(self.rt.now() + DISTRUST_MAX) => {}
+            () = self.checkpoints.marked_unclean() => {}
+            () = self.rt.sleep_until(self.rt.now() + MARK_UNCLEAN_TIMEOUT) => {}
         }
     }
 
     /// Shuts down cleanly: stops accepting requests, responds to those that took effect, then fsyncs and
     /// closes all logs.
     pub async fn stop(self) -> Stopped {
-        self.leave().await;
-        self.doors.iter().for_each(Doors::close);
+        self.controlled_shutdown().await;
+        self.acceptors.iter().for_each(Acceptors::close);
         self.context.close();
-        let doors = &self.doors;
-        let gone = async {
-            for door in doors {
-                door.all_gone().await;
+        let acceptors = &self.acceptors;
+        let drained = async {
+            for acceptor in acceptors {
+                acceptor.wait_until_drained().await;
             }
         };
         tokio::select! { biased;
-            () = gone => {}
-            () = self.rt.sleep_until(self.rt.now() + DRAIN_MAX) => {
+            () = drained => {}
+            () = self.rt.sleep_until(self.rt.now() + DRAIN_TIMEOUT) => {
                 warn!("connections cut off");
-                let _ = self.cut.set(());
+                let _ = self.force_close.set(());
                 // Each connection ends at its next poll. After that no requests can arrive.
-                for door in doors {
-                    door.all_gone().await;
+                for acceptor in acceptors {
+                    acceptor.wait_until_drained().await;
                 }
             }
         }
         let mut closed = self.context.metadata.stop().await;
         tokio::select! { biased;
             () = self.context.metadata.stop_applying() => {}
-            () = self.rt.sleep_until(self.rt.now() + DRAIN_MAX) => {}
+            () = self.rt.sleep_until(self.rt.now() + DRAIN_TIMEOUT) => {}
         }
         for shard in 0..self.context.shards.count() {
             let (done, stopped) = oneshot::channel();
@@ -314,10 +341,11 @@ impl<R: Runtime> Broker<R> {
                 closed &= stopped.await.unwrap_or(false);
             }
         }
-        let closed = closed && !self.fences.is_fenced() && self.checkpoints.close(*self.epoch.load()).await;
-        if self.fences.is_fenced() {
-            self.distrusted().await;
-            return Stopped::Fenced(self.fences.fenced().await);
+        let closed =
+            closed && !self.dir_failure.has_failed() && self.checkpoints.close(*self.epoch.load()).await;
+        if self.dir_failure.has_failed() {
+            self.wait_marked_unclean().await;
+            return Stopped::Fenced(self.dir_failure.wait().await);
         }
         if !closed {
             return Stopped::Unclean;
@@ -327,13 +355,13 @@ impl<R: Runtime> Broker<R> {
     }
 
     /// Requests a controlled shutdown, which moves this broker's leaderships to other replicas.
-    async fn leave(&self) {
+    async fn controlled_shutdown(&self) {
         let Some(leaving) = &self.leaving else { return };
         let (leave, left) = oneshot::channel();
         let left = async { leaving.send(leave).await.is_ok() && left.await.is_ok() };
         tokio::select! { biased;
             _ = left => {}
-            () = self.rt.sleep_until(self.rt.now() + LEAVE_MAX) => {
+            () = self.rt.sleep_until(self.rt.now() + CONTROLLED_SHUTDOWN_TIMEOUT) => {
                 warn!("the controller has not let this broker go: it stops all the same");
             }
         }
@@ -357,7 +385,9 @@ impl<L: Listener> Listeners<L> {
         rt: &R,
         settings: &BrokerSettings,
     ) -> Result<Listeners<L>, StartError> {
-        if let Some(listener) = settings.roles.broker.then(|| listeners::hidden(settings)).flatten() {
+        if let Some(listener) =
+            settings.roles.broker.then(|| listeners::unreachable_loopback_listener(settings)).flatten()
+        {
             warn!(
                 "other machines can't connect to {listener}: set advertised.listeners if there are brokers on any"
             );
@@ -389,9 +419,9 @@ async fn bind<R: Runtime>(rt: &R, endpoint: &Endpoint) -> Result<(R::Listener, S
     Err(failed)
 }
 
-fn share_out(settings: &BrokerSettings, descriptors_max: u64) -> Descriptors {
+fn allocate_descriptors(settings: &BrokerSettings, descriptors_max: u64) -> FdBudget {
     let has_quorum = settings.roles.controller && !settings.controller_listeners.is_empty();
-    let descriptors = Descriptors::of(descriptors_max, settings.connections_max, has_quorum);
+    let descriptors = FdBudget::new(descriptors_max, settings.connections_max, has_quorum);
     if let Some(warning) = descriptors.warning(settings.connections_max) {
         warn!("{warning}");
     }
@@ -402,15 +432,15 @@ fn start_shards<R: Runtime>(
     rt: &R,
     settings: &BrokerSettings,
     checkpoints: &Checkpoints,
-    fences: &Fences,
-    others: &Others,
+    dir_failure: &LogDirFailure,
+    others: &ShardHandles,
 ) -> Shards {
     let budget = Arc::new(Budget::new(settings.tail_cache_bytes));
     let start = |_| {
         let (sender, inbox) = mpsc::channel(INBOX_MAX);
         let tail = TailCache::new(budget.clone());
         let shard =
-            Shard::new(rt.clone(), settings, tail, checkpoints.clone(), fences.clone(), others.clone());
+            Shard::new(rt.clone(), settings, tail, checkpoints.clone(), dir_failure.clone(), others.clone());
         rt.spawn_detached("shard", shard.run(inbox));
         sender
     };

@@ -5,12 +5,12 @@
 
 use crate::cluster::forwarding::Forwarder;
 use crate::cluster::producer_id_manager::ProducerIds;
-use crate::cluster::remote_offsets::Ends;
+use crate::cluster::remote_offsets::EndOffsetLookup;
 use crate::groups::Coordinators;
 use crate::kraft;
-use crate::kraft::Replicas;
+use crate::kraft::QuorumMembers;
 use crate::quotas::Quotas;
-use crate::replication::suspect_leaders::Doubts;
+use crate::replication::suspect_leaders::SuspectLeaders;
 use crate::shard::handle::Shards;
 use crate::support::client_pools::Pools;
 use crate::support::decompression::DecompressionPool;
@@ -33,13 +33,13 @@ const COLD_READS_MAX: usize = 64;
 
 /// Timeout for confirming that this broker's metadata is current. Its next fetch from the controllers may
 /// have to wait for the previous one, and each fetch is a long poll.
-const CURRENT_WITHIN: Duration = Duration::from_millis(1500);
+const METADATA_CURRENT_TIMEOUT: Duration = Duration::from_millis(1500);
 /// Interval between checks of whether the metadata is current.
-const LOOK_EVERY: Duration = Duration::from_millis(25);
+const POLL_INTERVAL: Duration = Duration::from_millis(25);
 
 /// Maximum time a request waits for this broker to apply metadata that it has already fetched. Opening a new
 /// log takes several fsyncs.
-const CATCH_UP_WITHIN: Duration = Duration::from_millis(300);
+const METADATA_CATCH_UP_TIMEOUT: Duration = Duration::from_millis(300);
 
 /// The state that all connections share.
 pub struct Context {
@@ -52,7 +52,7 @@ pub struct Context {
     /// Memory for frames that are still arriving.
     pub frames: FrameMemory,
     /// This node's replica of the metadata log, and the voters.
-    pub replicas: Replicas,
+    pub replicas: QuorumMembers,
     /// Forwards requests to the active controller when that is another node.
     pub forwarder: Forwarder,
     /// The source of producer IDs.
@@ -60,14 +60,14 @@ pub struct Context {
     /// The group coordinators on this broker.
     pub coordinators: Coordinators,
     /// Leaders that are suspected to have failed.
-    pub doubts: Doubts,
+    pub suspect_leaders: SuspectLeaders,
     /// The clients' quota balances.
     pub quotas: Quotas,
     /// The high watermarks of partitions on other brokers.
-    pub ends: Ends,
+    pub remote_offsets: EndOffsetLookup,
     image: Arc<Snapshot<ClusterImage>>,
     request_settings: Arc<Snapshot<RequestSettings>>,
-    world: Box<dyn World>,
+    runtime: Box<dyn DynRuntime>,
     /// The time at which the broker began to serve clients.
     opened: SetOnce<Instant>,
     /// Memory that requests hold until they have been applied.
@@ -84,14 +84,14 @@ pub struct Context {
     fetch_sessions: Arc<Semaphore>,
     /// A single permit that rate-limits the log message about invalid requests, because such clients
     /// reconnect immediately.
-    pub strangers: Arc<Semaphore>,
+    pub invalid_request_log_permit: Arc<Semaphore>,
     /// Has no permits, and is closed when connections must end. A `watch` channel would not be deterministic:
     /// it wakes its receivers in an order that tokio's own random generator chooses.
     closing: Semaphore,
 }
 
 /// Handles to the tasks that own state.
-pub struct Ways {
+pub struct TaskHandles {
     /// The shards, which own the partitions.
     pub shards: Shards,
     /// The metadata task.
@@ -103,28 +103,37 @@ pub struct Ways {
     /// The group coordinators.
     pub coordinators: Coordinators,
     /// Leaders that the replica fetchers suspect to have failed.
-    pub doubts: Doubts,
+    pub suspect_leaders: SuspectLeaders,
     /// The clients' quota balances.
     pub quotas: Quotas,
     /// The high watermarks of partitions on other brokers.
-    pub ends: Ends,
+    pub remote_offsets: EndOffsetLookup,
 }
 
 impl Context {
     /// Creates the context from the handles of the started tasks.
     pub fn new(
         settings: BrokerSettings,
-        ways: Ways,
-        replicas: Replicas,
+        handles: TaskHandles,
+        replicas: QuorumMembers,
         image: Arc<Snapshot<ClusterImage>>,
         request_settings: Arc<Snapshot<RequestSettings>>,
-        world: impl World,
+        runtime: impl DynRuntime,
     ) -> Context {
-        let Ways { shards, metadata, forwarder, producer_ids, coordinators, doubts, quotas, ends } = ways;
+        let TaskHandles {
+            shards,
+            metadata,
+            forwarder,
+            producer_ids,
+            coordinators,
+            suspect_leaders,
+            quotas,
+            remote_offsets,
+        } = handles;
         let bytes = settings.requests_bytes_max.unwrap_or(REQUEST_BYTES_MAX);
         let pools = Pools::new(&settings, bytes as usize);
         let frames = FrameMemory::new(pools.arriving.clone(), pools.arriving_large.clone());
-        let world = Box::new(world);
+        let runtime = Box::new(runtime);
         let fetch_sessions = Arc::new(Semaphore::new(settings.fetch_sessions_max as usize));
         Context {
             settings,
@@ -135,20 +144,20 @@ impl Context {
             forwarder,
             producer_ids,
             coordinators,
-            doubts,
+            suspect_leaders,
             quotas,
-            ends,
+            remote_offsets,
             image,
             request_settings,
             opened: SetOnce::new(),
-            world,
+            runtime,
             request_memory: RequestMemory::new(bytes),
             pools,
             incidents: Incidents::default(),
             cold_reads: ColdReads::default(),
             decompression: DecompressionPool::default(),
             fetch_sessions,
-            strangers: Arc::new(Semaphore::new(1)),
+            invalid_request_log_permit: Arc::new(Semaphore::new(1)),
             closing: Semaphore::new(0),
         }
     }
@@ -166,49 +175,49 @@ impl Context {
     /// Waits until this broker has applied all metadata that the controllers had committed at `since`.
     /// Returns false on timeout: other brokers may then lead partitions that this broker believes it leads.
     pub async fn is_current(&self, since: Instant) -> bool {
-        let found_out = async {
+        let confirmed = async {
             loop {
-                let seen = self.metadata.look(|seen| {
+                let seen = self.metadata.read(|seen| {
                     let at = seen.quorum.current_at(seen.now);
                     (at, seen.controller.committed().end())
                 });
                 match seen.await {
                     Some((Some(at), end)) if at >= since => return self.metadata.applied(end).await,
-                    Some(_) => self.sleep_until(self.now() + LOOK_EVERY).await,
+                    Some(_) => self.sleep_until(self.now() + POLL_INTERVAL).await,
                     None => return false,
                 }
             }
         };
         // The metadata task does not respond while the disk is too full to replicate the metadata log.
         tokio::select! { biased;
-            is_current = found_out => is_current,
-            () = self.sleep_until(self.now() + CURRENT_WITHIN) => false,
+            is_current = confirmed => is_current,
+            () = self.sleep_until(self.now() + METADATA_CURRENT_TIMEOUT) => false,
         }
     }
 
     /// Waits briefly until this broker has applied everything in its copy of the metadata log. A client may
     /// learn of a new topic from another broker before this broker has applied it.
     pub async fn catch_up(&self) {
-        let shown = async {
-            let end = self.metadata.look(|seen| seen.quorum.log().end().0).await;
+        let applied = async {
+            let end = self.metadata.read(|seen| seen.quorum.log().end().0).await;
             if let Some(end) = end {
                 self.metadata.applied(end).await;
             }
         };
         tokio::select! { biased;
-            () = shown => {}
-            () = self.sleep_until(self.now() + CATCH_UP_WITHIN) => {}
+            () = applied => {}
+            () = self.sleep_until(self.now() + METADATA_CATCH_UP_TIMEOUT) => {}
         }
     }
 
     /// The monotonic clock, for handlers that wait more than once.
     pub fn now(&self) -> Instant {
-        self.world.now()
+        self.runtime.now()
     }
 
     /// The wall clock, against which record timestamps are validated.
     pub fn wall(&self) -> Timestamp {
-        self.world.wall()
+        self.runtime.wall()
     }
 
     /// Starts serving clients.
@@ -234,17 +243,17 @@ impl Context {
 
     /// Waits until `deadline`.
     pub async fn sleep_until(&self, deadline: Instant) {
-        self.world.sleep_until(deadline).await;
+        self.runtime.sleep_until(deadline).await;
     }
 
     /// The total and free bytes of the disk that holds the data directory; `u64::MAX` if unknown.
     pub async fn disk_bytes(&self) -> (u64, u64) {
-        self.world.disk_bytes().await
+        self.runtime.disk_bytes().await
     }
 
     /// The process's loggers, if it has any.
     pub fn loggers(&self) -> Option<Arc<dyn Loggers>> {
-        self.world.loggers()
+        self.runtime.loggers()
     }
 
     /// Makes every connection stop reading requests.
@@ -254,8 +263,8 @@ impl Context {
 
     /// Completes when connections must stop reading requests.
     pub async fn closing(&self) {
-        let refused = self.closing.acquire().await.is_err();
-        assert!(refused, "a semaphore without permits gave one");
+        let is_closed = self.closing.acquire().await.is_err();
+        assert!(is_closed, "a semaphore without permits gave one");
     }
 
     /// Takes a fetch session slot, if one is free.
@@ -275,13 +284,13 @@ impl Default for ColdReads {
 
 impl ColdReads {
     /// Waits for a permit to open one more segment.
-    pub async fn place(&self) -> SemaphorePermit<'_> {
+    pub async fn acquire(&self) -> SemaphorePermit<'_> {
         self.0.acquire().await.expect("nobody closes this semaphore")
     }
 }
 
 /// An object-safe subset of the runtime, for handlers, which are not generic over it.
-pub trait World: Send + Sync + 'static {
+pub trait DynRuntime: Send + Sync + 'static {
     /// The monotonic clock.
     fn now(&self) -> Instant;
     /// The wall clock.
@@ -295,9 +304,9 @@ pub trait World: Send + Sync + 'static {
 }
 
 /// Implements [`DynRuntime`] for a runtime.
-pub struct WorldOf<R>(pub R);
+pub struct RuntimeAdapter<R>(pub R);
 
-impl<R: Runtime> World for WorldOf<R> {
+impl<R: Runtime> DynRuntime for RuntimeAdapter<R> {
     fn now(&self) -> Instant {
         self.0.now()
     }

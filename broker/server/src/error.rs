@@ -1,9 +1,8 @@
 //! The reasons for which a broker cannot start.
 
 use log::DirectoryError;
-use std::fmt;
-use std::io;
 use std::net::SocketAddr;
+use std::{fmt, io};
 
 /// Why a broker can't start.
 #[derive(Debug)]

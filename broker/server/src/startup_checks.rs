@@ -14,15 +14,15 @@ use runtime::Runtime;
 pub async fn check<R: Runtime>(
     rt: &R,
     settings: &BrokerSettings,
-    refused_settings: Vec<String>,
+    invalid_settings: Vec<String>,
 ) -> Result<Inspection, StartError> {
-    let mut errors: Vec<StartError> = refused_settings.into_iter().map(StartError::Settings).collect();
+    let mut errors: Vec<StartError> = invalid_settings.into_iter().map(StartError::Settings).collect();
     let mut inspection = Inspection::default();
     match log::lock_existing(rt.disk()).await {
         Ok(_lock) => {
             errors.extend(format::check_identity(rt.disk(), settings).await.err());
             inspection = kraft::inspect(rt, settings).await;
-            errors.extend(inspection.refusals.drain(..).map(StartError::Metadata));
+            errors.extend(inspection.errors.drain(..).map(StartError::Metadata));
         }
         Err(error) => errors.push(StartError::Directory(error)),
     }
@@ -44,7 +44,7 @@ fn combined(mut errors: Vec<StartError>) -> Option<StartError> {
 }
 
 /// Errors in the settings that prevent a start regardless of the directory's contents.
-pub fn refused_settings(settings: &BrokerSettings) -> Vec<String> {
+pub fn invalid_settings(settings: &BrokerSettings) -> Vec<String> {
     let (voters, roles) = (&settings.quorum_voters, &settings.roles);
     // Kafka's own server.properties names the node's controller listener here: that is a quorum of one too.
     let known = |server: &Endpoint| {
@@ -73,10 +73,10 @@ pub fn refused_settings(settings: &BrokerSettings) -> Vec<String> {
             "controller.quorum.bootstrap.servers must be among controller.quorum.voters: the voters are configured",
         ),
     ];
-    let mut refused: Vec<String> =
+    let mut errors: Vec<String> =
         rules.iter().filter(|(broken, _)| *broken).map(|(_, why)| why.to_string()).collect();
     if roles.broker {
-        refused.extend(listeners::check(settings).err());
+        errors.extend(listeners::check(settings).err());
     }
-    refused
+    errors
 }

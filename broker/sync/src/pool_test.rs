@@ -82,12 +82,12 @@ fn protection_ends_after_its_time_or_when_it_blocks_the_queue() {
 fn a_delayed_ticket_is_overtaken_only_within_its_delay() {
     let pool = Pool::new("pool", 100);
     let all = pool.try_take(1000).unwrap();
-    let mut waiters = [take(&pool, 100, 0, 500), take(&pool, 100, 400, 0), take(&pool, 100, 600, 0)];
-    assert!(waiters.iter_mut().all(|waiter| poll(waiter).is_none()));
+    let mut purgatory = [take(&pool, 100, 0, 500), take(&pool, 100, 400, 0), take(&pool, 100, 600, 0)];
+    assert!(purgatory.iter_mut().all(|waiter| poll(waiter).is_none()));
     drop(all);
     for next in [1, 0, 2] {
         assert!(pool.try_take(1).is_none());
-        assert!(poll(&mut waiters[next]).is_some(), "{next}");
+        assert!(poll(&mut purgatory[next]).is_some(), "{next}");
     }
 }
 
@@ -109,9 +109,9 @@ proptest! {
         steps in prop::collection::vec((0..7u8, 0..64usize, 1..130usize), 0..200),
     ) {
         let pool = Pool::new("pool", 100);
-        let (mut waiters, mut leases): (Vec<Taking>, Vec<(Lease, Holder)>) = (Vec::new(), Vec::new());
-        let collect = |waiters: &mut Vec<Taking>, leases: &mut Vec<(Lease, Holder)>| {
-            waiters.retain_mut(|waiter| poll(waiter).map(|new| leases.push((new, Holder::default()))).is_none());
+        let (mut purgatory, mut leases): (Vec<Taking>, Vec<(Lease, Holder)>) = (Vec::new(), Vec::new());
+        let collect = |purgatory: &mut Vec<Taking>, leases: &mut Vec<(Lease, Holder)>| {
+            purgatory.retain_mut(|waiter| poll(waiter).map(|new| leases.push((new, Holder::default()))).is_none());
         };
         for (now, (step, at, bytes)) in (0..).zip(steps) {
             let index = at % leases.len().max(1);
@@ -124,22 +124,22 @@ proptest! {
                     }
                 }
                 (3, Some(_)) => drop(leases.remove(index)),
-                (4, _) if !waiters.is_empty() => drop(waiters.remove(at % waiters.len())),
-                _ => waiters.push(take(&pool, bytes, now, at as u64)),
+                (4, _) if !purgatory.is_empty() => drop(purgatory.remove(at % purgatory.len())),
+                _ => purgatory.push(take(&pool, bytes, now, at as u64)),
             }
-            collect(&mut waiters, &mut leases);
-            collect(&mut waiters, &mut leases);
+            collect(&mut purgatory, &mut leases);
+            collect(&mut purgatory, &mut leases);
             let used: usize = leases.iter().map(|(lease, _)| lease.bytes()).sum();
             prop_assert!(used <= 100);
-            prop_assert_eq!((pool.usage().used, pool.usage().waiting), (used, waiters.len()));
+            prop_assert_eq!((pool.usage().used, pool.usage().waiting), (used, purgatory.len()));
         }
         // Even if every holder stalls, evictions alone drain the queue.
-        while !waiters.is_empty() {
+        while !purgatory.is_empty() {
             let before = leases.len();
             leases.iter_mut().for_each(|(lease, holder)| lease.stall(holder, ms(200)));
             leases.retain(|(_, holder)| holder.lock().by.is_none());
             prop_assert!(leases.len() < before, "a waiter is blocked");
-            collect(&mut waiters, &mut leases);
+            collect(&mut purgatory, &mut leases);
         }
         drop(leases);
         let ledger = pool.lock();

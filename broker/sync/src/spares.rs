@@ -29,10 +29,10 @@ impl<T> Spares<T> {
     }
 
     /// Adds an object. If the cache is full, drops the oldest.
-    pub fn leave(&self, thing: T) {
+    pub fn leave(&self, object: T) {
         let mut kept = self.kept.lock().expect("nothing panics while holding it");
         let _first = (kept.len() == self.kept_max).then(|| kept.remove(0));
-        kept.push(thing);
+        kept.push(object);
         drop(kept);
     }
 }

@@ -5,8 +5,8 @@ use super::Spares;
 #[test]
 fn the_latest_that_suits_is_taken_once() {
     let spares = Spares::new(3);
-    [1, 20, 21].into_iter().for_each(|thing| spares.leave(thing));
-    let large = || spares.take(|thing| *thing >= 20);
+    [1, 20, 21].into_iter().for_each(|object| spares.leave(object));
+    let large = || spares.take(|object| *object >= 20);
     assert_eq!([large(), large(), large()], [Some(21), Some(20), None]);
     assert_eq!(spares.take(|_| true), Some(1));
 }
@@ -14,7 +14,7 @@ fn the_latest_that_suits_is_taken_once() {
 #[test]
 fn what_was_left_first_goes_when_there_are_enough() {
     let spares = Spares::new(2);
-    (1..=3).for_each(|thing| spares.leave(thing));
+    (1..=3).for_each(|object| spares.leave(object));
     let any = || spares.take(|_| true);
     assert_eq!([any(), any(), any()], [Some(3), Some(2), None]);
 }

@@ -1,17 +1,14 @@
 //! What all checkers know about a run: its topics, their durability, and the restarts of its nodes.
 
+use super::support::allowed_starts::AllowedStarts;
 use crate::checkers::Operation;
 use crate::checkers::support::exposure::Exposure;
-use crate::checkers::support::starts::Starts;
 use crate::history::Call;
-use model::Offset;
-use model::PartitionKey;
-use model::TopicId;
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use model::{Offset, PartitionKey, TopicId};
+use std::collections::{BTreeMap, BTreeSet};
 
 /// A topic name and partition index.
-pub type Place = (String, i32);
+pub type TopicPartition = (String, i32);
 
 /// State that the checkers share.
 #[derive(Debug, Default)]
@@ -26,13 +23,13 @@ pub struct Context {
     /// counted as for a replicated topic from then on.
     pub(super) moved: BTreeMap<String, u32>,
     /// Partitions of which some broker has removed or quarantined a replica.
-    pub(super) left: BTreeSet<Place>,
+    pub(super) left: BTreeSet<TopicPartition>,
     /// Topic names by ID.
     pub(super) names: BTreeMap<TopicId, String>,
     /// Number of power losses so far, over all brokers.
-    pub(super) cuts: u32,
+    pub(super) power_losses: u32,
     pub(super) exposure: Exposure,
-    pub(super) starts: Starts,
+    pub(super) starts: AllowedStarts,
 }
 
 impl Context {
@@ -72,14 +69,14 @@ impl Context {
 
     /// Whether a broker has removed its replica of the partition. A recreated replica starts with a low high
     /// watermark.
-    pub fn began_anew(&self, place: &Place) -> bool {
+    pub fn was_recreated(&self, place: &TopicPartition) -> bool {
         self.left.contains(place)
     }
 
     /// Marks a topic as reassigned. From now on it counts as replicated, even with one replica.
-    pub(super) fn moves(&mut self, topic: &str) {
+    pub(super) fn mark_reassigned(&mut self, topic: &str) {
         if !self.moved(topic) {
-            let era = if self.replicated(topic) { 0 } else { self.cuts + 1 };
+            let era = if self.replicated(topic) { 0 } else { self.power_losses + 1 };
             self.moved.insert(topic.to_string(), era);
             self.replicated.entry(topic.to_string()).or_insert(1);
         }
@@ -100,10 +97,10 @@ impl Context {
     pub fn era(&self, topic: &str) -> u32 {
         match (self.durable(topic), self.replicated(topic)) {
             (true, _) => 0,
-            (false, false) => self.cuts,
+            (false, false) => self.power_losses,
             (false, true) => {
-                let is_it = |id: &TopicId| self.names.get(id).is_some_and(|name| name == topic);
-                let ids = self.exposure.with_losses().filter(is_it);
+                let has_name = |id: &TopicId| self.names.get(id).is_some_and(|name| name == topic);
+                let ids = self.exposure.with_losses().filter(has_name);
                 let losses: u32 = ids.map(|id| self.exposure.losses(id)).sum();
                 self.moved.get(topic).copied().unwrap_or(0) + losses
             }
@@ -118,7 +115,7 @@ impl Context {
     }
 
     /// The highest log start offset that the partition may have by now.
-    pub fn may_begin_at(&self, place: &Place) -> Offset {
+    pub fn may_begin_at(&self, place: &TopicPartition) -> Offset {
         self.starts.may_begin(place)
     }
 

@@ -14,57 +14,31 @@ pub(crate) mod quorum;
 pub(crate) mod replication;
 pub(crate) mod support;
 
-pub use durability::recovered::{Replayed, Rubbish};
+pub use context::{Context, TopicPartition};
+pub use durability::recovered::{InconsistentFile, Replayed};
 pub use liveness::bounded::Usage;
 pub use liveness::isolation::Probed;
 pub use log::sequences::Sequenced;
 pub use quorum::committed::Batch;
 pub use quorum::metadata::{Metadata, Snapshot};
-pub use support::starts::Stored;
+pub use support::allowed_starts::Stored;
 
-use crate::checkers::context::Context;
+#[doc(hidden)]
+pub use crate::deprecated::checkers::*;
 use crate::history::{Call, Entry, Note, Reply, Step, Value};
-use ::runtime::{Event, Fence};
-use durability::acked_durable;
-use durability::acked_offset;
-use durability::acked_synced;
-use durability::definite_error;
-use durability::recovered;
-use durability::sound_disks;
-use groups::committed_offsets;
-use groups::owners;
-use groups::passed_over;
-use liveness::bounded;
-use liveness::isolation;
-use liveness::quiet;
-use log::in_range;
-use log::log_starts;
-use log::one_log;
-use log::one_record;
-use log::order;
-use log::polls;
-use log::sequences;
-use log::tombstones;
-use log::watermark;
+use ::runtime::{Event, OfflineReason};
+use durability::{acked_durable, acked_offset, acked_synced, definite_error, recovered, sound_disks};
+use groups::{committed_offsets, owners, passed_over};
+use liveness::{bounded, isolation, quiet};
+use log::{in_range, log_starts, one_log, one_record, order, polls, sequences, tombstones, watermark};
 use model::{Offset, PartitionKey, TopicId};
-use quorum::committed;
-use quorum::configs;
-use quorum::image;
-use quorum::one_topic;
-use quorum::one_vote;
-use quorum::only_the_dead;
-use quorum::quorum_epochs;
-use quorum::snapshot_below;
-use quorum::stable_leadership;
-use quorum::stale_epochs;
-use replication::complete_leader;
-use replication::in_sync;
-use replication::log_matching;
-use replication::one_leader;
-use replication::partition_epochs;
-use replication::settled;
+use quorum::{
+    committed, configs, image, one_topic, one_vote, only_the_dead, quorum_epochs, snapshot_below,
+    stable_leadership, stale_epochs,
+};
+use replication::{complete_leader, in_sync, log_matching, one_leader, partition_epochs, settled};
 use std::collections::BTreeMap;
-use support::starts::Starts;
+use support::allowed_starts::AllowedStarts;
 
 /// Checks one invariant.
 pub trait Checker: Send {
@@ -133,7 +107,7 @@ pub enum Seen<'a> {
         /// Broker ID.
         broker: i32,
         /// The files that differ.
-        rubbish: &'a [Rubbish],
+        rubbish: &'a [InconsistentFile],
     },
     /// The cluster did not recover in time after all faults had healed.
     Stuck {
@@ -203,7 +177,7 @@ pub struct Violation {
 pub struct Report {
     violations: Vec<Violation>,
     /// The current checker's new violations, not yet labelled with its name.
-    unsigned: Vec<String>,
+    pending: Vec<String>,
     now: u64,
 }
 
@@ -213,12 +187,12 @@ const VIOLATIONS_PER_CHECKER_MAX: usize = 5;
 impl Report {
     /// Reports a violation for the current checker.
     pub fn violation(&mut self, what: impl Into<String>) {
-        self.unsigned.push(what.into());
+        self.pending.push(what.into());
     }
 
     /// Labels the pending violations with the checker that has just run.
-    fn sign(&mut self, invariant: &str, checker: &str) {
-        for what in self.unsigned.drain(..) {
+    fn attribute(&mut self, invariant: &str, checker: &str) {
+        for what in self.pending.drain(..) {
             if self.violations.iter().filter(|v| v.checker == checker).count() < VIOLATIONS_PER_CHECKER_MAX {
                 self.violations.push(Violation {
                     invariant: invariant.to_string(),
@@ -250,25 +224,25 @@ pub struct Expected {
 }
 
 /// A registered checker.
-struct Post {
+struct RegisteredChecker {
     checker: Box<dyn Checker>,
     /// Whether the checker receives broker events, which are most of all observations.
-    heeds_events: bool,
+    wants_events: bool,
 }
 
 /// Registers a checker that receives broker events.
-fn alert(checker: impl Checker + 'static) -> Post {
-    Post { checker: Box::new(checker), heeds_events: true }
+fn with_events(checker: impl Checker + 'static) -> RegisteredChecker {
+    RegisteredChecker { checker: Box::new(checker), wants_events: true }
 }
 
 /// Registers a checker that does not receive broker events.
-fn deaf(checker: impl Checker + 'static) -> Post {
-    Post { checker: Box::new(checker), heeds_events: false }
+fn without_events(checker: impl Checker + 'static) -> RegisteredChecker {
+    RegisteredChecker { checker: Box::new(checker), wants_events: false }
 }
 
 /// All checkers of one run or one history.
 pub struct Checkers {
-    checkers: Vec<Post>,
+    checkers: Vec<RegisteredChecker>,
     open: BTreeMap<u64, Operation>,
     context: Context,
     report: Report,
@@ -283,22 +257,22 @@ impl Checkers {
     /// The checkers of client operations. `calm` is whether every live broker is always reachable.
     fn of_clients(calm: bool) -> Checkers {
         let mut checkers = Checkers::with(vec![
-            deaf(acked_durable::AckedDurable::default()),
-            deaf(tombstones::Tombstones::default()),
-            deaf(one_record::OneRecord::default()),
-            deaf(acked_offset::AckedOffset::default()),
-            deaf(order::Order::default()),
-            alert(watermark::Watermark::default()),
-            deaf(polls::Polls::default()),
-            deaf(in_range::InRange::default()),
-            deaf(one_log::OneLog::default()),
-            deaf(owners::Owners::default()),
-            deaf(passed_over::PassedOver::default()),
-            deaf(committed_offsets::CommittedOffsets::new(calm)),
-            alert(definite_error::DefiniteError::default()),
-            deaf(configs::Configs::default()),
+            without_events(acked_durable::AckedDurable::default()),
+            without_events(tombstones::Tombstones::default()),
+            without_events(one_record::OneRecord::default()),
+            without_events(acked_offset::AckedOffset::default()),
+            without_events(order::Order::default()),
+            with_events(watermark::Watermark::default()),
+            without_events(polls::Polls::default()),
+            without_events(in_range::InRange::default()),
+            without_events(one_log::OneLog::default()),
+            without_events(owners::Owners::default()),
+            without_events(passed_over::PassedOver::default()),
+            without_events(committed_offsets::CommittedOffsets::new(calm)),
+            with_events(definite_error::DefiniteError::default()),
+            without_events(configs::Configs::default()),
         ]);
-        checkers.context.starts = Starts::believing();
+        checkers.context.starts = AllowedStarts::trusting_brokers();
         checkers
     }
 
@@ -306,43 +280,43 @@ impl Checkers {
     pub fn of_simulation(expected: &Expected) -> Checkers {
         let Expected { budget, voters, calm, sound } = *expected;
         let mut all = Checkers::of_clients(calm);
-        all.context.starts = Starts::default();
+        all.context.starts = AllowedStarts::default();
         all.checkers.extend([
-            alert(acked_synced::AckedSynced::default()),
-            deaf(log_matching::LogMatching::default()),
-            alert(complete_leader::CompleteLeader::default()),
-            alert(in_sync::InSync::default()),
-            alert(log_starts::LogStarts::default()),
-            alert(one_leader::OneLeader::default()),
-            alert(one_vote::OneVote::default()),
-            deaf(one_topic::OneTopic::default()),
-            alert(committed::Committed::new(voters)),
-            alert(quorum_epochs::QuorumEpochs::default()),
-            alert(snapshot_below::SnapshotBelow::default()),
-            deaf(image::Image::default()),
-            alert(stale_epochs::StaleEpochs::default()),
-            alert(partition_epochs::PartitionEpochs::default()),
-            deaf(sequences::Sequences),
-            alert(only_the_dead::OnlyTheDead::new(calm)),
-            alert(recovered::Recovered::default()),
-            deaf(quiet::Quiet),
-            deaf(isolation::Isolation),
-            alert(settled::Settled::default()),
-            alert(sound_disks::SoundDisks::new(sound)),
-            alert(stable_leadership::StableLeadership::default()),
-            deaf(bounded::Bounded::new(budget)),
+            with_events(acked_synced::AckedSynced::default()),
+            without_events(log_matching::LogMatching::default()),
+            with_events(complete_leader::CompleteLeader::default()),
+            with_events(in_sync::InSync::default()),
+            with_events(log_starts::LogStarts::default()),
+            with_events(one_leader::OneLeader::default()),
+            with_events(one_vote::OneVote::default()),
+            without_events(one_topic::OneTopic::default()),
+            with_events(committed::Committed::new(voters)),
+            with_events(quorum_epochs::QuorumEpochs::default()),
+            with_events(snapshot_below::SnapshotBelow::default()),
+            without_events(image::Image::default()),
+            with_events(stale_epochs::StaleEpochs::default()),
+            with_events(partition_epochs::PartitionEpochs::default()),
+            without_events(sequences::Sequences),
+            with_events(only_the_dead::OnlyTheDead::new(calm)),
+            with_events(recovered::Recovered::default()),
+            without_events(quiet::Quiet),
+            without_events(isolation::Isolation),
+            with_events(settled::Settled::default()),
+            with_events(sound_disks::SoundDisks::new(sound)),
+            with_events(stable_leadership::StableLeadership::default()),
+            without_events(bounded::Bounded::new(budget)),
         ]);
         all
     }
 
-    fn with(checkers: Vec<Post>) -> Checkers {
+    fn with(checkers: Vec<RegisteredChecker>) -> Checkers {
         Checkers { checkers, open: BTreeMap::new(), context: Context::default(), report: Report::default() }
     }
 
     /// A single checker, which receives every observation.
     #[cfg(test)]
     fn only(checker: impl Checker + 'static) -> Checkers {
-        Checkers::with(vec![alert(checker)])
+        Checkers::with(vec![with_events(checker)])
     }
 
     /// The violations found so far.
@@ -369,7 +343,7 @@ impl Checkers {
                     }
                 }
                 if let Call::MovePartition { topic, .. } = call {
-                    self.context.moves(topic);
+                    self.context.mark_reassigned(topic);
                 }
                 self.context.starts.invoked(call);
                 let operation = Operation {
@@ -386,7 +360,7 @@ impl Checkers {
             Step::Info { error } => self.done(entry.op, Outcome::Info(error)),
             Step::Note { note } => {
                 if let Note::PowerLost { broker } = note {
-                    self.context.cuts += 1;
+                    self.context.power_losses += 1;
                     self.context.cache_lost(*broker);
                 }
                 self.see(&Seen::Note(note));
@@ -399,7 +373,7 @@ impl Checkers {
     fn done(&mut self, op: u64, outcome: Outcome<'_>) {
         if let Some(operation) = self.open.remove(&op) {
             if let Outcome::Ok(reply) = outcome {
-                self.context.starts.told(&operation.call, reply);
+                self.context.starts.on_response(&operation.call, reply);
             }
             self.see(&Seen::Done(&operation, outcome));
         }
@@ -423,7 +397,10 @@ impl Checkers {
             }
             Seen::Event {
                 broker,
-                event: Event::Fenced(Fence::SyncFailed | Fence::WriteFailed | Fence::Unreadable),
+                event:
+                    Event::Fenced(
+                        OfflineReason::SyncFailed | OfflineReason::WriteFailed | OfflineReason::Unreadable,
+                    ),
             } => {
                 context.cache_lost(*broker);
             }
@@ -432,7 +409,7 @@ impl Checkers {
             }
             Seen::Event { event: Event::Recovered { partition, start, .. }, .. } => {
                 if let Some(place) = place(&context.names, partition) {
-                    context.starts.found(place, *start);
+                    context.starts.on_recovered(place, *start);
                 }
             }
             Seen::Event { event: Event::Left { partition }, .. } => {
@@ -440,7 +417,7 @@ impl Checkers {
             }
             Seen::Trimmed { partition, start, stored, now_ms, .. } => {
                 if let Some(place) = place(&context.names, partition) {
-                    context.starts.let_go(place, *start, stored, *now_ms);
+                    context.starts.on_start_advanced(place, *start, stored, *now_ms);
                 }
             }
             _ => {}
@@ -451,14 +428,14 @@ impl Checkers {
     fn see(&mut self, seen: &Seen<'_>) {
         self.report.now = self.context.now;
         let is_event = matches!(seen, Seen::Event { .. });
-        for Post { checker, heeds_events } in &mut self.checkers {
-            if is_event && !*heeds_events {
+        for RegisteredChecker { checker, wants_events } in &mut self.checkers {
+            if is_event && !*wants_events {
                 continue;
             }
             checker.see(seen, &self.context, &mut self.report);
             // Get the checker's name only when needed: the calls cost more than most checks.
-            if !self.report.unsigned.is_empty() {
-                self.report.sign(checker.invariant(), checker.name());
+            if !self.report.pending.is_empty() {
+                self.report.attribute(checker.invariant(), checker.name());
             }
         }
     }

@@ -7,11 +7,11 @@ use std::path::Path;
 fn nobody_misses_an_event() {
     let budget = Usage { memory_bytes: 1, descriptors: 1, tasks: 1, disk_bytes: 1 };
     let all = Checkers::of_simulation(&Expected { budget, voters: 3, calm: true, sound: true });
-    for Post { checker, heeds_events } in all.checkers {
+    for RegisteredChecker { checker, wants_events: heeds_events } in all.checkers {
         let folders = std::fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("src/checkers")).unwrap();
         let mut files = folders.map(|folder| folder.unwrap().path().join(format!("{}.rs", checker.name())));
         let file = files.find(|file| file.exists()).expect(checker.name());
-        let names_them = std::fs::read_to_string(file).unwrap().contains("Seen::Event");
-        assert_eq!(heeds_events, names_them, "{}", checker.name());
+        let matches_events = std::fs::read_to_string(file).unwrap().contains("Seen::Event");
+        assert_eq!(heeds_events, matches_events, "{}", checker.name());
     }
 }

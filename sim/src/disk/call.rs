@@ -1,6 +1,6 @@
 //! The future of one disk operation.
 
-use super::perform::{Done, Work};
+use super::perform::{DiskRequest, DiskResponse};
 use super::state::Outcome;
 use crate::runtime::Process;
 use std::future::Future;
@@ -8,31 +8,31 @@ use std::pin::Pin;
 use std::task::{Context, Poll};
 
 /// An operation that starts at its first poll. Dropping the future does not cancel it, as with a real kernel.
-pub(super) struct Call {
+pub(super) struct DiskCall {
     process: Process,
     progress: Progress,
 }
 
 enum Progress {
-    Fresh(Work),
+    Fresh(DiskRequest),
     Waiting(u64),
     Done,
 }
 
-impl Call {
-    pub(super) fn new(process: &Process, work: Work) -> Call {
-        Call { process: process.clone(), progress: Progress::Fresh(work) }
+impl DiskCall {
+    pub(super) fn new(process: &Process, work: DiskRequest) -> DiskCall {
+        DiskCall { process: process.clone(), progress: Progress::Fresh(work) }
     }
 }
 
-impl Future for Call {
+impl Future for DiskCall {
     type Output = Outcome;
 
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Outcome> {
         let this = &mut *self;
         let mut state = this.process.shared.lock();
         let node = this.process.node;
-        if !state.lives(node, this.process.incarnation) {
+        if !state.is_alive(node, this.process.incarnation) {
             return Poll::Pending;
         }
         let outcome = match std::mem::replace(&mut this.progress, Progress::Done) {
@@ -56,19 +56,19 @@ impl Future for Call {
     }
 }
 
-impl Drop for Call {
+impl Drop for DiskCall {
     fn drop(&mut self) {
         if let Progress::Waiting(number) = self.progress {
             let mut state = self.process.shared.lock();
-            if state.lives(self.process.node, self.process.incarnation) {
-                state.disk_forsake(self.process.node, number);
+            if state.is_alive(self.process.node, self.process.incarnation) {
+                state.disk_abandon(self.process.node, number);
             }
         }
     }
 }
 
-impl Done {
+impl DiskResponse {
     pub(super) fn nothing(self) {
-        assert!(matches!(self, Done::Nothing), "an operation without a result");
+        assert!(matches!(self, DiskResponse::Nothing), "an operation without a result");
     }
 }

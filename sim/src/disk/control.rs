@@ -1,10 +1,10 @@
 //! Fault injection and inspection of a simulated disk, for the harness and the checkers.
 
 use super::image::Image;
-use super::knobs::{DiskKnobs, NextFailure};
+use super::params::{DiskParams, NextFailure};
 use super::tree::Tree;
 use crate::runtime::{NodeId, World};
-use crate::trace::What;
+use crate::trace::RecordKind;
 use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -41,21 +41,21 @@ impl DiskControl {
     }
 
     /// The current parameters.
-    pub fn knobs(&self) -> DiskKnobs {
-        self.world.shared.lock().machine(self.node).disk.knobs
+    pub fn params(&self) -> DiskParams {
+        self.world.shared.lock().machine(self.node).disk.params
     }
 
     /// Replaces the parameters for new operations. Clearing `hung_sync` or `hung_write` resumes the hung
     /// operations.
-    pub fn set_knobs(&self, knobs: DiskKnobs) {
-        self.world.shared.lock().disk_set_knobs(self.node, knobs);
+    pub fn set_params(&self, params: DiskParams) {
+        self.world.shared.lock().disk_set_params(self.node, params);
     }
 
     /// Changes some of the parameters.
-    pub fn adjust(&self, change: impl FnOnce(&mut DiskKnobs)) {
-        let mut knobs = self.knobs();
-        change(&mut knobs);
-        self.set_knobs(knobs);
+    pub fn adjust(&self, change: impl FnOnce(&mut DiskParams)) {
+        let mut params = self.params();
+        change(&mut params);
+        self.set_params(params);
     }
 
     /// Makes the next matching operation fail, once. If several pending failures match, the oldest is used.
@@ -64,11 +64,11 @@ impl DiskControl {
     }
 
     /// Cancels a failure if it is still pending.
-    pub fn spare(&self, failure: &NextFailure) {
+    pub fn cancel_failure(&self, failure: &NextFailure) {
         let mut state = self.world.shared.lock();
         let failures = &mut state.machine_mut(self.node).disk.failures;
-        if let Some(place) = failures.iter().position(|next| next == failure) {
-            failures.remove(place);
+        if let Some(index) = failures.iter().position(|next| next == failure) {
+            failures.remove(index);
         }
     }
 
@@ -80,10 +80,10 @@ impl DiskControl {
 
     /// Flips a random bit in one of these byte ranges, both in the page cache and on the device. Returns
     /// `None` if there is no such range.
-    pub fn rot(&self, places: &[(PathBuf, Range<u64>)]) -> Option<Rot> {
+    pub fn rot(&self, ranges: &[(PathBuf, Range<u64>)]) -> Option<Rot> {
         let mut state = self.world.shared.lock();
         let disk = &mut state.machine_mut(self.node).disk;
-        let (path, bytes) = disk.faults.pick(places)?.clone();
+        let (path, bytes) = disk.faults.pick(ranges)?.clone();
         let (offset, bit) = (disk.faults.between(bytes.start, bytes.end - 1), disk.faults.below(8) as u8);
         let inode = disk.tree.find_file(&path).ok()?;
         let file = disk.tree.file(inode);
@@ -92,7 +92,7 @@ impl DiskControl {
         file.durable.flip(offset, bit);
         file.live.flip(offset, bit);
         let rot = Rot { path, offset, bit };
-        state.record(self.node, What::Note(rot.to_string()));
+        state.record(self.node, RecordKind::Note(rot.to_string()));
         Some(rot)
     }
 
@@ -108,12 +108,12 @@ impl DiskControl {
         assert!(!machine.alive, "{} runs", machine.name);
         let mut tree = Tree::new();
         for dir in snapshot.dirs.iter().filter(|dir| !dir.as_os_str().is_empty()) {
-            tree.plant_dir(dir);
+            tree.load_dir(dir);
         }
         for (path, image) in &snapshot.files {
-            tree.plant(path, image.clone());
+            tree.load_file(path, image.clone());
         }
-        tree.settle();
+        tree.sync_all_names();
         machine.disk.tree = tree;
     }
 
@@ -132,7 +132,7 @@ impl DiskControl {
     pub fn used_bytes(&self) -> u64 {
         let mut state = self.world.shared.lock();
         let tree = &mut state.machine_mut(self.node).disk.tree;
-        tree.tidy();
+        tree.collect_garbage();
         tree.used_bytes()
     }
 

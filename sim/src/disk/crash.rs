@@ -6,21 +6,21 @@
 //! details. Uniform choices alone would almost never produce the clean prefixes that most real crashes leave.
 
 use super::SECTOR_BYTES;
+use super::directory::{DirNode, apply};
 use super::file::{Change, Dirty, FileNode};
-use super::names::{DirNode, apply};
 use crate::random::Stream;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Probability that a change covered by a failed fsync reached the device anyway, in parts per million.
-const DOOMED_KEPT_PPM: u32 = 250_000;
+const FAILED_SYNC_KEPT_PPM: u32 = 250_000;
 
 /// How a crash treats the unsynced changes of one file or directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Style {
+enum CrashStyle {
     Everything,
     Nothing,
     /// A prefix of the changes, plus part of the next one.
-    Cut,
+    Prefix,
     /// Most sectors at their last version.
     Most,
     /// Each sector at an independently chosen version.
@@ -29,45 +29,51 @@ enum Style {
     LengthOnly,
 }
 
-impl Style {
-    fn draw(draws: &mut Stream) -> Style {
-        const STYLES: [Style; 6] =
-            [Style::Everything, Style::Nothing, Style::Cut, Style::Most, Style::Any, Style::LengthOnly];
-        STYLES[draws.index(STYLES.len())]
+impl CrashStyle {
+    fn draw(rng: &mut Stream) -> CrashStyle {
+        const STYLES: [CrashStyle; 6] = [
+            CrashStyle::Everything,
+            CrashStyle::Nothing,
+            CrashStyle::Prefix,
+            CrashStyle::Most,
+            CrashStyle::Any,
+            CrashStyle::LengthOnly,
+        ];
+        STYLES[rng.index(STYLES.len())]
     }
 }
 
 impl FileNode {
     /// Discards the page cache.
-    pub(super) fn crash(&mut self, draws: &mut Stream) {
+    pub(super) fn crash(&mut self, rng: &mut Stream) {
         let mut dirty = std::mem::take(&mut self.dirty);
-        dirty.retain(|dirty| !dirty.doomed || draws.chance(DOOMED_KEPT_PPM));
-        let image = if dirty.is_empty() { self.durable.clone() } else { self.survivor(&dirty, draws) };
+        dirty.retain(|dirty| !dirty.sync_failed || rng.chance(FAILED_SYNC_KEPT_PPM));
+        let image = if dirty.is_empty() { self.durable.clone() } else { self.surviving_image(&dirty, rng) };
         let modified_ms = self.modified_ms;
         *self = FileNode::from_image(image);
         self.modified_ms = modified_ms;
     }
 
-    fn survivor(&self, dirty: &[Dirty], draws: &mut Stream) -> super::image::Image {
-        let style = Style::draw(draws);
-        let cut = draws.index(dirty.len() + 1);
+    fn surviving_image(&self, dirty: &[Dirty], rng: &mut Stream) -> super::image::Image {
+        let style = CrashStyle::draw(rng);
+        let prefix_len = rng.index(dirty.len() + 1);
         let mut image = self.durable.clone();
         let longest = dirty.iter().map(|dirty| dirty.len_after).max().unwrap_or(0).max(image.len());
         image.set_len(longest);
         let sectors = by_sector(dirty);
         // In the torn change, sectors below this one were written.
-        let torn_at = dirty.get(cut).and_then(|dirty| tear(&dirty.change, draws));
+        let torn_at = dirty.get(prefix_len).and_then(|dirty| tear(&dirty.change, rng));
         for (sector, changes) in &sectors {
             let versions = match style {
-                Style::Everything => changes.len(),
-                Style::Nothing | Style::LengthOnly => 0,
-                Style::Cut => {
-                    let whole = changes.iter().filter(|number| **number < cut).count();
-                    let torn = changes.contains(&cut) && torn_at.is_some_and(|at| *sector < at);
+                CrashStyle::Everything => changes.len(),
+                CrashStyle::Nothing | CrashStyle::LengthOnly => 0,
+                CrashStyle::Prefix => {
+                    let whole = changes.iter().filter(|number| **number < prefix_len).count();
+                    let torn = changes.contains(&prefix_len) && torn_at.is_some_and(|at| *sector < at);
                     whole + usize::from(torn)
                 }
-                Style::Most if draws.chance(900_000) => changes.len(),
-                Style::Most | Style::Any => draws.index(changes.len() + 1),
+                CrashStyle::Most if rng.chance(900_000) => changes.len(),
+                CrashStyle::Most | CrashStyle::Any => rng.index(changes.len() + 1),
             };
             for number in &changes[..versions] {
                 write_sector(&mut image, &dirty[*number].change, *sector);
@@ -76,10 +82,10 @@ impl FileNode {
         let lengths =
             |number: usize| if number == 0 { self.durable.len() } else { dirty[number - 1].len_after };
         image.set_len(match style {
-            Style::Everything | Style::LengthOnly => lengths(dirty.len()),
-            Style::Nothing => lengths(0),
-            Style::Cut => lengths(cut + usize::from(torn_at.is_some() && draws.chance(500_000))),
-            Style::Most | Style::Any => lengths(draws.index(dirty.len() + 1)),
+            CrashStyle::Everything | CrashStyle::LengthOnly => lengths(dirty.len()),
+            CrashStyle::Nothing => lengths(0),
+            CrashStyle::Prefix => lengths(prefix_len + usize::from(torn_at.is_some() && rng.chance(500_000))),
+            CrashStyle::Most | CrashStyle::Any => lengths(rng.index(dirty.len() + 1)),
         });
         image
     }
@@ -106,10 +112,10 @@ fn range(change: &Change) -> (u64, u64) {
 }
 
 /// Picks the sector at which a change is torn: only earlier sectors are written.
-fn tear(change: &Change, draws: &mut Stream) -> Option<u64> {
+fn tear(change: &Change, rng: &mut Stream) -> Option<u64> {
     let (from, to) = range(change);
     let (from, to) = (from / SECTOR_BYTES, to.div_ceil(SECTOR_BYTES));
-    if from < to { Some(draws.between(from, to)) } else { None }
+    if from < to { Some(rng.between(from, to)) } else { None }
 }
 
 /// Applies the part of a change that lies within one sector.
@@ -139,18 +145,18 @@ impl DirNode {
     /// Discards a random subset of the unsynced name changes. Changes to unrelated names may be reordered. A
     /// change that depends on a discarded one is also discarded, because the file system's journal keeps
     /// their order.
-    pub(super) fn crash(&mut self, draws: &mut Stream) {
+    pub(super) fn crash(&mut self, rng: &mut Stream) {
         let pending = std::mem::take(&mut self.pending);
-        let style = Style::draw(draws);
-        let cut = draws.index(pending.len() + 1);
+        let style = CrashStyle::draw(rng);
+        let prefix_len = rng.index(pending.len() + 1);
         let mut undone = BTreeSet::new();
         for (number, pending) in pending.iter().enumerate() {
             let kept = match style {
-                Style::Everything => true,
-                Style::Nothing => false,
-                Style::Cut | Style::LengthOnly => number < cut,
-                Style::Most => draws.chance(900_000),
-                Style::Any => draws.chance(500_000),
+                CrashStyle::Everything => true,
+                CrashStyle::Nothing => false,
+                CrashStyle::Prefix | CrashStyle::LengthOnly => number < prefix_len,
+                CrashStyle::Most => rng.chance(900_000),
+                CrashStyle::Any => rng.chance(500_000),
             };
             let names = pending.change.names();
             if kept && !names.iter().any(|name| undone.contains(*name)) {

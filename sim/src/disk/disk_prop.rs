@@ -3,7 +3,7 @@
 //! one allowed version.
 
 use super::*;
-use crate::runtime::{NodeHandle, SimRuntime, World, WorldKnobs, run_seed};
+use crate::runtime::{NodeHandle, SimRuntime, World, WorldParams, run_seed};
 use ::runtime::{Disk, EntryKind, File, OpenMode, Runtime};
 use bytes::Bytes;
 use proptest::prelude::*;
@@ -125,7 +125,7 @@ impl Model {
 }
 
 /// The machine under test, its current process and the model.
-struct Bench {
+struct Fixture {
     node: NodeHandle,
     rt: SimRuntime,
     model: Model,
@@ -140,14 +140,14 @@ fn boot(node: &NodeHandle) -> SimRuntime {
     runtime.unwrap()
 }
 
-impl Bench {
-    async fn new(world: &World) -> Bench {
+impl Fixture {
+    async fn new(world: &World) -> Fixture {
         let node = world.node("b1");
         let rt = boot(&node);
         rt.disk().create_dir(Path::new("d")).await.unwrap();
         rt.disk().sync_dir(Path::new("")).await.unwrap();
         let model = Model { names: vec![BTreeMap::new()], ..Model::default() };
-        Bench { node, rt, model }
+        Fixture { node, rt, model }
     }
 
     async fn open(&self, name: &str) -> SimFile {
@@ -273,16 +273,16 @@ proptest! {
 
     #[test]
     fn a_crash_leaves_what_the_contract_allows(seed in any::<u64>(), steps in steps()) {
-        let mut knobs = WorldKnobs::default();
+        let mut params = WorldParams::default();
         // Small enough that the kernel sometimes writes back on its own.
-        knobs.disk.dirty_bytes = 5000;
-        let finished = run_seed(seed, knobs, move |world| async move {
-            let mut bench = Bench::new(&world).await;
+        params.disk.dirty_bytes = 5000;
+        let finished = run_seed(seed, params, move |world| async move {
+            let mut fixture = Fixture::new(&world).await;
             for step in &steps {
-                bench.step(step).await;
-                bench.check_live().await;
+                fixture.step(step).await;
+                fixture.check_live().await;
             }
-            bench.step(&Step::PowerLoss).await;
+            fixture.step(&Step::PowerLoss).await;
         });
         prop_assert!(finished.is_ok(), "{}", finished.unwrap_err());
     }

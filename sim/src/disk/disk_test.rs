@@ -3,7 +3,7 @@
 
 use super::*;
 use crate::net::Latency;
-use crate::runtime::{NodeHandle, SimRuntime, World, WorldKnobs, run_seed};
+use crate::runtime::{NodeHandle, SimRuntime, World, WorldParams, run_seed};
 use ::runtime::{Disk, DiskErrorKind, File, OpenMode, Runtime};
 use bytes::Bytes;
 use model::time::Duration;
@@ -26,7 +26,7 @@ where
     Fut: Future<Output = T>,
     T: Send + 'static,
 {
-    let finished = run_seed(seed, WorldKnobs::default(), |world| async move {
+    let finished = run_seed(seed, WorldParams::default(), |world| async move {
         let node = world.node("b1");
         let rt = boot(&node);
         main(world, node, rt).await
@@ -57,12 +57,12 @@ async fn durable(rt: &SimRuntime, name: &str, content: &[u8]) -> SimFile {
 }
 
 /// The distinct outcomes of `case` over many seeds.
-fn outcomes<F, Fut>(story: F) -> BTreeSet<String>
+fn outcomes<F, Fut>(case: F) -> BTreeSet<String>
 where
     F: Fn(NodeHandle, SimRuntime) -> Fut + Copy + Send + 'static,
     Fut: Future<Output = String>,
 {
-    (0..150).map(|seed| run(seed, move |_, node, rt| story(node, rt))).collect()
+    (0..150).map(|seed| run(seed, move |_, node, rt| case(node, rt))).collect()
 }
 
 fn set(expected: &[&str]) -> BTreeSet<String> {
@@ -202,10 +202,10 @@ fn a_failure_that_is_taken_back_does_not_come() {
         let next = |path: &str| NextFailure { op: DiskOp::Sync, path_contains: path.to_owned() };
         node.disk().fail_next(next("g"));
         node.disk().fail_next(next("f"));
-        node.disk().spare(&next("f"));
+        node.disk().cancel_failure(&next("f"));
         file.sync().await.unwrap();
         // Cancelling twice has no effect on other pending failures.
-        node.disk().spare(&next("f"));
+        node.disk().cancel_failure(&next("f"));
         create(&rt, "g", b"a").await.sync().await.unwrap_err();
     });
 }
@@ -230,9 +230,9 @@ fn a_write_that_a_sync_did_not_cover_is_not_durable() {
 fn what_a_dying_process_asked_for_is_done_wholly_partly_or_not() {
     let seen = outcomes(|node, rt| async move {
         let file = durable(&rt, "f", b"").await;
-        node.disk().adjust(|knobs| {
-            knobs.instant_ppm = 0;
-            knobs.write = Latency::fixed(1000);
+        node.disk().adjust(|params| {
+            params.instant_ppm = 0;
+            params.write = Latency::fixed(1000);
         });
         rt.spawn_detached("writer", async move { write(&file, 0, &[b'b'; 100]).await });
         rt.sleep_until(rt.now() + Duration::from_micros(500)).await;
@@ -252,7 +252,7 @@ fn what_a_dying_process_asked_for_is_done_wholly_partly_or_not() {
 fn a_call_that_nobody_awaits_goes_on() {
     run(1, |world, node, rt| async move {
         let file = durable(&rt, "f", b"a").await;
-        node.disk().adjust(|knobs| knobs.instant_ppm = 0);
+        node.disk().adjust(|params| params.instant_ppm = 0);
         let task = rt.spawn("writer", async move { write(&file, 0, b"b").await });
         world.sleep(Duration::from_micros(1)).await;
         ::runtime::Task::abort(&task);
@@ -266,7 +266,7 @@ fn a_call_that_nobody_awaits_goes_on() {
 fn a_full_disk_takes_a_part_and_gives_it_back_when_files_go() {
     run(1, |_, node, rt| async move {
         assert_eq!(rt.disk().free().await, Ok(u64::MAX), "no bound");
-        node.disk().adjust(|knobs| knobs.capacity_bytes = 1000);
+        node.disk().adjust(|params| params.capacity_bytes = 1000);
         let file = create(&rt, "f", &[1; 600]).await;
         assert_eq!(rt.disk().free().await, Ok(400));
         let error = file.write_at(600, vec![Bytes::from(vec![2; 600])]).await.unwrap_err();
@@ -287,8 +287,8 @@ fn a_full_disk_takes_a_part_and_gives_it_back_when_files_go() {
 fn a_full_disk_refuses_new_names_too_now_and_then() {
     run(1, |_, node, rt| async move {
         let file = create(&rt, "f", &[1; 600]).await;
-        node.disk().adjust(|knobs| knobs.capacity_bytes = 1000);
-        let mut refused = [0; 2];
+        node.disk().adjust(|params| params.capacity_bytes = 1000);
+        let mut rejected = [0; 2];
         for n in 0..40 {
             let name = format!("{n}");
             let made = match n % 2 {
@@ -297,11 +297,11 @@ fn a_full_disk_refuses_new_names_too_now_and_then() {
             };
             if let Err(error) = made {
                 assert_eq!(error.kind, DiskErrorKind::NoSpace);
-                refused[n % 2] += 1;
+                rejected[n % 2] += 1;
             }
             rt.disk().open(path("f"), OpenMode::Write).await.expect("what is there can be opened");
         }
-        assert!(refused.iter().all(|times| (1..20).contains(times)), "{refused:?}");
+        assert!(rejected.iter().all(|times| (1..20).contains(times)), "{rejected:?}");
         file.set_len(100).await.unwrap();
         create(&rt, "g", b"").await;
     });
@@ -311,21 +311,21 @@ fn a_full_disk_refuses_new_names_too_now_and_then() {
 fn a_hung_sync_comes_back_when_the_disk_does() {
     run(1, |world, node, rt| async move {
         let file = durable(&rt, "f", b"a").await;
-        node.disk().adjust(|knobs| knobs.hung_sync = true);
+        node.disk().adjust(|params| params.hung_sync = true);
         let (done, mut finished) = oneshot::channel();
         rt.spawn_detached("sync", async move { done.send(file.sync().await).unwrap() });
         world.sleep(Duration::from_secs(100)).await;
         assert!(finished.try_recv().is_err());
-        node.disk().adjust(|knobs| knobs.hung_sync = false);
+        node.disk().adjust(|params| params.hung_sync = false);
         world.sleep(Duration::from_secs(1)).await;
         finished.try_recv().unwrap().unwrap();
         // An fsync that never completes does not block a crash.
-        node.disk().adjust(|knobs| knobs.hung_sync = true);
+        node.disk().adjust(|params| params.hung_sync = true);
         let file = rt.disk().open(path("f"), OpenMode::Write).await.unwrap();
         rt.spawn_detached("sync", async move { file.sync().await.unwrap() });
         world.sleep(Duration::from_secs(1)).await;
         node.power_loss();
-        node.disk().adjust(|knobs| knobs.hung_sync = false);
+        node.disk().adjust(|params| params.hung_sync = false);
         boot(&node);
     });
 }
@@ -334,7 +334,7 @@ fn a_hung_sync_comes_back_when_the_disk_does() {
 fn a_disk_that_lies_confirms_what_a_power_loss_takes_and_stores_it_in_its_own_time() {
     run(1, |_, node, rt| async move {
         let file = durable(&rt, "f", b"a").await;
-        node.disk().adjust(|knobs| knobs.lies = true);
+        node.disk().adjust(|params| params.lies = true);
         write(&file, 1, b"b").await;
         file.sync().await.unwrap();
         create(&rt, "g", b"").await;
@@ -343,7 +343,7 @@ fn a_disk_that_lies_confirms_what_a_power_loss_takes_and_stores_it_in_its_own_ti
         assert_eq!(node.disk().durable().read(path("g")), None);
         assert_eq!(node.disk().live().read(path("f")).unwrap(), b"ab"[..]);
         // Clearing the fault flushes the drive's cache.
-        node.disk().adjust(|knobs| knobs.lies = false);
+        node.disk().adjust(|params| params.lies = false);
         assert_eq!(node.disk().durable().read(path("f")).unwrap(), b"ab"[..]);
         assert_eq!(node.disk().durable().read(path("g")).unwrap(), b""[..]);
     });
@@ -353,7 +353,7 @@ fn a_disk_that_lies_confirms_what_a_power_loss_takes_and_stores_it_in_its_own_ti
 fn a_hung_write_comes_back_when_the_disk_does_and_holds_no_sync_up() {
     run(1, |world, node, rt| async move {
         let file = durable(&rt, "f", b"a").await;
-        node.disk().adjust(|knobs| knobs.hung_write = true);
+        node.disk().adjust(|params| params.hung_write = true);
         let (done, mut finished) = oneshot::channel();
         let writing = rt.disk().open(path("f"), OpenMode::Write).await.unwrap();
         rt.spawn_detached("write", async move {
@@ -363,7 +363,7 @@ fn a_hung_write_comes_back_when_the_disk_does_and_holds_no_sync_up() {
         world.sleep(Duration::from_secs(100)).await;
         assert!(finished.try_recv().is_err());
         assert_eq!(file.read_at(0, 10).await.unwrap(), &b"a"[..]);
-        node.disk().adjust(|knobs| knobs.hung_write = false);
+        node.disk().adjust(|params| params.hung_write = false);
         world.sleep(Duration::from_secs(1)).await;
         finished.try_recv().unwrap().unwrap();
         assert_eq!(file.read_at(0, 10).await.unwrap(), &b"ab"[..]);
@@ -374,9 +374,9 @@ fn a_hung_write_comes_back_when_the_disk_does_and_holds_no_sync_up() {
 fn a_slow_disk_is_slow() {
     run(1, |world, node, rt| async move {
         let file = create(&rt, "f", b"a").await;
-        node.disk().adjust(|knobs| {
-            knobs.sync = Latency::fixed(1000);
-            knobs.slow_percent = 10_000;
+        node.disk().adjust(|params| {
+            params.sync = Latency::fixed(1000);
+            params.slow_percent = 10_000;
         });
         let start = world.now_nanos();
         file.sync().await.unwrap();
@@ -388,9 +388,9 @@ fn a_slow_disk_is_slow() {
 fn operations_fail_as_often_as_they_are_told_to() {
     run(1, |_, node, rt| async move {
         let file = create(&rt, "f", &[1; 1000]).await;
-        node.disk().adjust(|knobs| {
-            knobs.read_error_ppm = 500_000;
-            knobs.write_error_ppm = 500_000;
+        node.disk().adjust(|params| {
+            params.read_error_ppm = 500_000;
+            params.write_error_ppm = 500_000;
         });
         let (mut reads, mut writes) = (0, 0);
         for _ in 0..100 {

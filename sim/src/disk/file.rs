@@ -34,7 +34,7 @@ pub(super) struct Dirty {
     pub(super) len_after: u64,
     /// Whether an fsync that covered the change has failed. The kernel then treats it as clean and never
     /// writes it.
-    pub(super) doomed: bool,
+    pub(super) sync_failed: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -63,11 +63,11 @@ impl FileNode {
     }
 
     /// Writes the first `max_bytes` bytes of `parts`.
-    pub(super) fn write(&mut self, offset: u64, parts: &[Bytes], most: u64, dirty_bytes: u64) {
+    pub(super) fn write(&mut self, offset: u64, parts: &[Bytes], max_bytes: u64, dirty_bytes: u64) {
         let mut kept = Vec::with_capacity(parts.len());
         let mut written = 0;
         for part in parts {
-            let take = (part.len() as u64).min(most - written);
+            let take = (part.len() as u64).min(max_bytes - written);
             if take > 0 {
                 let part = part.slice(..take as usize);
                 self.live.write(offset + written, &part);
@@ -77,7 +77,7 @@ impl FileNode {
         }
         if written > 0 {
             self.dirty_bytes += written;
-            self.enter(Change::Write { offset, parts: kept });
+            self.push_change(Change::Write { offset, parts: kept });
             self.write_back(dirty_bytes);
         }
     }
@@ -86,7 +86,7 @@ impl FileNode {
         let before = self.live.len();
         if before != len {
             self.live.set_len(len);
-            self.enter(Change::SetLen { before, after: len });
+            self.push_change(Change::SetLen { before, after: len });
         }
     }
 
@@ -97,62 +97,62 @@ impl FileNode {
 
     /// Completes an fsync that started when `next_change` was `below`. After an earlier failed fsync, the
     /// seed decides whether this one persists anything.
-    pub(super) fn synced(&mut self, below: u64, draws: &mut Stream) {
-        if self.tainted && draws.chance(500_000) {
-            self.doom(below);
+    pub(super) fn synced(&mut self, below: u64, rng: &mut Stream) {
+        if self.tainted && rng.chance(500_000) {
+            self.mark_sync_failed(below);
         } else {
-            self.carry_over(|dirty| dirty.number < below);
+            self.persist(|dirty| dirty.number < below);
         }
     }
 
     /// Makes all pending changes durable, except those covered by a failed fsync.
     pub(super) fn store_all(&mut self) {
-        self.carry_over(|_| true);
+        self.persist(|_| true);
     }
 
     /// Records a failed fsync. Changes since the last successful one stay readable but may never reach the
     /// device.
     pub(super) fn sync_failed(&mut self) {
         self.tainted = true;
-        self.doom(u64::MAX);
+        self.mark_sync_failed(u64::MAX);
     }
 
-    fn doom(&mut self, below: u64) {
-        for dirty in self.dirty.iter_mut().filter(|dirty| dirty.number < below && !dirty.doomed) {
-            dirty.doomed = true;
+    fn mark_sync_failed(&mut self, below: u64) {
+        for dirty in self.dirty.iter_mut().filter(|dirty| dirty.number < below && !dirty.sync_failed) {
+            dirty.sync_failed = true;
             self.dirty_bytes -= dirty.change.bytes();
         }
     }
 
-    fn enter(&mut self, change: Change) {
-        let dirty = Dirty { number: self.next, change, len_after: self.live.len(), doomed: false };
+    fn push_change(&mut self, change: Change) {
+        let dirty = Dirty { number: self.next, change, len_after: self.live.len(), sync_failed: false };
         self.next += 1;
         self.dirty.push(dirty);
     }
 
     /// Models kernel writeback: above `max_bytes` of dirty data, persists the oldest changes until half of
     /// that remains.
-    fn write_back(&mut self, most: u64) {
-        if self.dirty_bytes <= most {
+    fn write_back(&mut self, max_bytes: u64) {
+        if self.dirty_bytes <= max_bytes {
             return;
         }
         let mut left = self.dirty_bytes;
         let mut below = 0;
-        for dirty in self.dirty.iter().filter(|dirty| !dirty.doomed) {
-            if left <= most / 2 {
+        for dirty in self.dirty.iter().filter(|dirty| !dirty.sync_failed) {
+            if left <= max_bytes / 2 {
                 break;
             }
             left -= dirty.change.bytes();
             below = dirty.number + 1;
         }
-        self.carry_over(|dirty| dirty.number < below);
+        self.persist(|dirty| dirty.number < below);
     }
 
     /// Makes the `chosen` changes durable in order, skipping those covered by a failed fsync.
-    fn carry_over(&mut self, chosen: impl Fn(&Dirty) -> bool) {
+    fn persist(&mut self, chosen: impl Fn(&Dirty) -> bool) {
         let (durable, live, bytes) = (&mut self.durable, &self.live, &mut self.dirty_bytes);
         self.dirty.retain(|dirty| {
-            if dirty.doomed || !chosen(dirty) {
+            if dirty.sync_failed || !chosen(dirty) {
                 return true;
             }
             *bytes -= dirty.change.bytes();

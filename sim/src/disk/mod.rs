@@ -4,21 +4,24 @@
 //! them. Every directory has the same for its names. An fsync makes changes durable. After a power loss, the
 //! seed decides which of the others survive, per sector and per name. A kill loses nothing.
 
+#[doc(hidden)]
+pub use crate::deprecated::disk::*;
+
+mod adapter;
 mod call;
 mod control;
 mod crash;
+mod directory;
 mod file;
 mod image;
-mod knobs;
-mod names;
+mod params;
 mod perform;
-mod port;
 mod state;
 mod tree;
 
+pub use adapter::{SimDisk, SimFile, SimLock};
 pub use control::{DiskControl, Rot, Snapshot};
-pub use knobs::{DiskKnobs, DiskOp, NextFailure};
-pub use port::{SimDisk, SimFile, SimLock};
+pub use params::{DiskOp, DiskParams, NextFailure};
 
 pub(crate) use state::DiskState;
 

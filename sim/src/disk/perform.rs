@@ -1,14 +1,14 @@
 //! Executes disk operations and injects their faults.
 
 use super::SECTOR_BYTES;
+use super::directory::Inode;
 use super::file::Change;
-use super::knobs::DiskOp;
-use super::names::Inode;
+use super::params::DiskOp;
 use super::state::Outcome;
-use super::tree::{Refusal, Tree};
+use super::tree::{NameError, Tree};
 use crate::random::Stream;
 use crate::runtime::{NodeId, State};
-use crate::trace::What;
+use crate::trace::RecordKind;
 use ::runtime::{DiskError, DiskErrorKind, Entry, OpenMode};
 use bytes::Bytes;
 use std::path::{Path, PathBuf};
@@ -27,7 +27,7 @@ pub(super) struct FileRef {
 
 /// A request to the disk.
 #[derive(Clone)]
-pub(super) enum Work {
+pub(super) enum DiskRequest {
     Read {
         file: FileRef,
         offset: u64,
@@ -37,7 +37,7 @@ pub(super) enum Work {
         file: FileRef,
         offset: u64,
         parts: Vec<Bytes>,
-        most: u64,
+        max_bytes: u64,
     },
     SetLen {
         file: FileRef,
@@ -89,7 +89,7 @@ pub(super) enum Work {
 }
 
 /// The result of a successful request.
-pub(super) enum Done {
+pub(super) enum DiskResponse {
     Nothing,
     Data(Bytes),
     Len(u64),
@@ -105,86 +105,92 @@ pub(super) enum Done {
     Entries(Vec<Entry>),
 }
 
-impl Work {
+impl DiskRequest {
     pub(super) fn op(&self) -> DiskOp {
         match self {
-            Work::Read { .. } => DiskOp::Read,
-            Work::Write { .. } | Work::SetLen { .. } => DiskOp::Write,
-            Work::Sync { .. } | Work::SyncDir { .. } | Work::SyncAll { .. } => DiskOp::Sync,
+            DiskRequest::Read { .. } => DiskOp::Read,
+            DiskRequest::Write { .. } | DiskRequest::SetLen { .. } => DiskOp::Write,
+            DiskRequest::Sync { .. } | DiskRequest::SyncDir { .. } | DiskRequest::SyncAll { .. } => {
+                DiskOp::Sync
+            }
             _ => DiskOp::Name,
         }
     }
 
     pub(super) fn files(&self) -> usize {
-        if let Work::Sync { files, .. } = self { files.len() } else { 0 }
+        if let DiskRequest::Sync { files, .. } = self { files.len() } else { 0 }
     }
 
     /// Starts the operation. An fsync covers the changes made before this call.
     pub(super) fn begin(&mut self, tree: &mut Tree) {
         match self {
-            Work::Sync { files, below } => {
+            DiskRequest::Sync { files, below } => {
                 *below = files.iter().map(|file| tree.file(file.inode).next_change()).collect();
             }
-            Work::SyncDir { path, below } => {
+            DiskRequest::SyncDir { path, below } => {
                 *below = tree.find_dir(path).ok().map(|inode| (inode, tree.dir(inode).next_change()));
             }
-            Work::SyncAll { below } => *below = tree.next_changes(),
+            DiskRequest::SyncAll { below } => *below = tree.next_changes(),
             _ => {}
         }
     }
 
     /// The part of the operation that takes effect if its process dies during it. A write may stop at any
     /// byte.
-    pub(super) fn interrupted(mut self, draws: &mut Stream) -> Work {
-        if let Work::Write { most, .. } = &mut self
-            && draws.chance(500_000)
+    pub(super) fn interrupted(mut self, rng: &mut Stream) -> DiskRequest {
+        if let DiskRequest::Write { max_bytes, .. } = &mut self
+            && rng.chance(500_000)
         {
-            *most = draws.between(0, *most);
+            *max_bytes = rng.between(0, *max_bytes);
         }
         self
     }
 
     /// Whether the operation creates a new file or directory.
-    fn names_something_new(&self, tree: &Tree) -> bool {
+    fn creates_name(&self, tree: &Tree) -> bool {
         match self {
-            Work::Open { path, mode: OpenMode::CreateNew | OpenMode::Truncate }
-            | Work::Lock { path }
-            | Work::CreateDir { path } => tree.find(path).is_err(),
+            DiskRequest::Open { path, mode: OpenMode::CreateNew | OpenMode::Truncate }
+            | DiskRequest::Lock { path }
+            | DiskRequest::CreateDir { path } => tree.find(path).is_err(),
             _ => false,
         }
     }
 
     fn name(&self) -> &'static str {
         match self {
-            Work::Read { .. } => "read",
-            Work::Write { .. } => "write",
-            Work::SetLen { .. } => "set_len",
-            Work::Len { .. } => "len",
-            Work::Modified { .. } => "stat",
-            Work::Free => "free",
-            Work::Sync { .. } => "sync",
-            Work::SyncDir { .. } => "sync_dir",
-            Work::SyncAll { .. } => "sync_all",
-            Work::Open { .. } => "open",
-            Work::Lock { .. } => "lock",
-            Work::CreateDir { .. } => "create_dir",
-            Work::List { .. } => "list",
-            Work::Rename { .. } => "rename",
-            Work::RemoveFile { .. } => "remove_file",
-            Work::RemoveDir { .. } => "remove_dir",
+            DiskRequest::Read { .. } => "read",
+            DiskRequest::Write { .. } => "write",
+            DiskRequest::SetLen { .. } => "set_len",
+            DiskRequest::Len { .. } => "len",
+            DiskRequest::Modified { .. } => "stat",
+            DiskRequest::Free => "free",
+            DiskRequest::Sync { .. } => "sync",
+            DiskRequest::SyncDir { .. } => "sync_dir",
+            DiskRequest::SyncAll { .. } => "sync_all",
+            DiskRequest::Open { .. } => "open",
+            DiskRequest::Lock { .. } => "lock",
+            DiskRequest::CreateDir { .. } => "create_dir",
+            DiskRequest::List { .. } => "list",
+            DiskRequest::Rename { .. } => "rename",
+            DiskRequest::RemoveFile { .. } => "remove_file",
+            DiskRequest::RemoveDir { .. } => "remove_dir",
         }
     }
 
     fn paths(&self) -> Vec<&Path> {
         match self {
-            Work::Read { file, .. } | Work::Write { file, .. } => vec![&file.path],
-            Work::SetLen { file, .. } | Work::Len { file } | Work::Modified { file } => vec![&file.path],
-            Work::Sync { files, .. } => files.iter().map(|file| &*file.path).collect(),
-            Work::SyncDir { path, .. } | Work::Open { path, .. } | Work::Lock { path } => vec![path],
-            Work::CreateDir { path } | Work::List { path } => vec![path],
-            Work::RemoveFile { path } | Work::RemoveDir { path } => vec![path],
-            Work::Rename { from, to } => vec![from, to],
-            Work::Free | Work::SyncAll { .. } => Vec::new(),
+            DiskRequest::Read { file, .. } | DiskRequest::Write { file, .. } => vec![&file.path],
+            DiskRequest::SetLen { file, .. } | DiskRequest::Len { file } | DiskRequest::Modified { file } => {
+                vec![&file.path]
+            }
+            DiskRequest::Sync { files, .. } => files.iter().map(|file| &*file.path).collect(),
+            DiskRequest::SyncDir { path, .. }
+            | DiskRequest::Open { path, .. }
+            | DiskRequest::Lock { path } => vec![path],
+            DiskRequest::CreateDir { path } | DiskRequest::List { path } => vec![path],
+            DiskRequest::RemoveFile { path } | DiskRequest::RemoveDir { path } => vec![path],
+            DiskRequest::Rename { from, to } => vec![from, to],
+            DiskRequest::Free | DiskRequest::SyncAll { .. } => Vec::new(),
         }
     }
 
@@ -196,94 +202,98 @@ impl Work {
 
 impl State {
     /// Executes an operation immediately.
-    pub(super) fn disk_perform(&mut self, node: NodeId, work: Work) -> Outcome {
-        let now = self.agenda.now();
-        self.roll.mix(now);
-        self.roll.mix(u64::from(node.0) << 8 ^ work.op() as u64);
-        let fails = self.disk_fails(node, &work);
+    pub(super) fn disk_perform(&mut self, node: NodeId, request: DiskRequest) -> Outcome {
+        let now = self.queue.now();
+        self.hasher.mix(now);
+        self.hasher.mix(u64::from(node.0) << 8 ^ request.op() as u64);
+        let fails = self.disk_fails(node, &request);
         let wall_ms = self.machine(node).clock.wall_ms(now);
         let disk = &mut self.machine_mut(node).disk;
-        let io = |work: &Work| Err(work.error(DiskErrorKind::Io, "injected input/output error"));
-        match &work {
-            Work::Read { .. } | Work::Len { .. } | Work::Modified { .. } if fails => {
-                Err(work.error(DiskErrorKind::Unreadable, "injected input/output error"))
+        let io = |request: &DiskRequest| Err(request.error(DiskErrorKind::Io, "injected input/output error"));
+        match &request {
+            DiskRequest::Read { .. } | DiskRequest::Len { .. } | DiskRequest::Modified { .. } if fails => {
+                Err(request.error(DiskErrorKind::Unreadable, "injected input/output error"))
             }
-            Work::Read { file, offset, len } => {
-                Ok(Done::Data(disk.tree.file(file.inode).live.read(*offset, *len as u64)))
+            DiskRequest::Read { file, offset, len } => {
+                Ok(DiskResponse::Data(disk.tree.file(file.inode).live.read(*offset, *len as u64)))
             }
-            Work::Len { file } => Ok(Done::Len(disk.tree.file(file.inode).live.len())),
-            Work::Modified { file } => Ok(Done::Modified(disk.tree.file(file.inode).modified_ms)),
-            Work::Free => Ok(Done::Free(disk.free().unwrap_or(u64::MAX))),
-            Work::Write { file, offset, parts, most } => {
-                let mut most = *most;
-                let mut result = Ok(Done::Nothing);
+            DiskRequest::Len { file } => Ok(DiskResponse::Len(disk.tree.file(file.inode).live.len())),
+            DiskRequest::Modified { file } => {
+                Ok(DiskResponse::Modified(disk.tree.file(file.inode).modified_ms))
+            }
+            DiskRequest::Free => Ok(DiskResponse::Free(disk.free().unwrap_or(u64::MAX))),
+            DiskRequest::Write { file, offset, parts, max_bytes } => {
+                let mut max_bytes = *max_bytes;
+                let mut result = Ok(DiskResponse::Nothing);
                 if fails {
-                    most = disk.faults.between(0, most);
-                    result = io(&work);
+                    max_bytes = disk.faults.between(0, max_bytes);
+                    result = io(&request);
                 }
-                if let Some(room) = disk.room(file.inode, *offset)
-                    && room < most
+                if let Some(available) = disk.writable_bytes(file.inode, *offset)
+                    && available < max_bytes
                 {
-                    most = disk.faults.between(0, room);
-                    result = Err(work.error(DiskErrorKind::NoSpace, "no space left on device"));
+                    max_bytes = disk.faults.between(0, available);
+                    result = Err(request.error(DiskErrorKind::NoSpace, "no space left on device"));
                 }
-                let dirty_bytes = disk.knobs.dirty_bytes;
+                let dirty_bytes = disk.params.dirty_bytes;
                 let file = disk.tree.file(file.inode);
-                file.write(*offset, parts, most, dirty_bytes);
+                file.write(*offset, parts, max_bytes, dirty_bytes);
                 file.modified_ms = wall_ms;
                 result
             }
-            Work::SetLen { .. } if fails => io(&work),
-            Work::SetLen { file, len } => {
+            DiskRequest::SetLen { .. } if fails => io(&request),
+            DiskRequest::SetLen { file, len } => {
                 let file = disk.tree.file(file.inode);
                 file.set_len(*len);
                 file.modified_ms = wall_ms;
-                Ok(Done::Nothing)
+                Ok(DiskResponse::Nothing)
             }
-            Work::Sync { files, .. } if fails => {
+            DiskRequest::Sync { files, .. } if fails => {
                 for file in files {
                     disk.tree.file(file.inode).sync_failed();
                 }
                 // With delayed allocation, a full disk is first reported at fsync. The writes are lost as
                 // with any failed fsync.
                 if disk.faults.chance(FULL_AT_SYNC_PPM) {
-                    return Err(work.error(DiskErrorKind::NoSpace, "no space left on device"));
+                    return Err(request.error(DiskErrorKind::NoSpace, "no space left on device"));
                 }
-                io(&work)
+                io(&request)
             }
-            Work::SyncAll { .. } if fails => {
+            DiskRequest::SyncAll { .. } if fails => {
                 disk.tree.all_failed();
-                Ok(Done::All(false))
+                Ok(DiskResponse::All(false))
             }
-            Work::SyncAll { below } => {
+            DiskRequest::SyncAll { below } => {
                 // Some platforms do not support this, and on others there is too much to write.
-                let can = disk.wholes.chance(500_000);
-                if can && !disk.knobs.lies {
+                let supported = disk.sync_all_rng.chance(500_000);
+                if supported && !disk.params.lies {
                     disk.tree.all_synced(below, &mut disk.faults);
                 }
-                Ok(Done::All(can))
+                Ok(DiskResponse::All(supported))
             }
-            Work::Sync { .. } | Work::SyncDir { .. } if !fails && disk.knobs.lies => Ok(Done::Nothing),
-            Work::Sync { files, below } => {
+            DiskRequest::Sync { .. } | DiskRequest::SyncDir { .. } if !fails && disk.params.lies => {
+                Ok(DiskResponse::Nothing)
+            }
+            DiskRequest::Sync { files, below } => {
                 for (file, below) in files.iter().zip(below) {
                     self.disk_sync_file(node, file, *below);
                 }
-                Ok(Done::Nothing)
+                Ok(DiskResponse::Nothing)
             }
-            _ if fails => io(&work),
-            _ => self.disk_names(node, &work).map_err(|(kind, detail)| work.error(kind, detail)),
+            _ if fails => io(&request),
+            _ => self.disk_names(node, &request).map_err(|(kind, detail)| request.error(kind, detail)),
         }
     }
 
-    fn disk_names(&mut self, node: NodeId, work: &Work) -> Result<Done, Refusal> {
-        let wall_ms = self.machine(node).clock.wall_ms(self.agenda.now());
+    fn disk_names(&mut self, node: NodeId, request: &DiskRequest) -> Result<DiskResponse, NameError> {
+        let wall_ms = self.machine(node).clock.wall_ms(self.queue.now());
         let disk = &mut self.machine_mut(node).disk;
-        if work.names_something_new(&disk.tree) && disk.is_out_of_names() {
+        if request.creates_name(&disk.tree) && disk.is_out_of_names() {
             return Err((DiskErrorKind::NoSpace, "no space left on device"));
         }
         let tree = &mut disk.tree;
-        match work {
-            Work::Open { path, mode } => {
+        match request {
+            DiskRequest::Open { path, mode } => {
                 let inode = match mode {
                     OpenMode::Read | OpenMode::Write => tree.find_file(path)?,
                     OpenMode::CreateNew => tree.create_file(path)?,
@@ -300,9 +310,9 @@ impl State {
                     file.modified_ms = wall_ms;
                 }
                 let open = file.handles.clone();
-                return Ok(Done::File(FileRef { inode, path: path.as_path().into(), _open: open }));
+                return Ok(DiskResponse::File(FileRef { inode, path: path.as_path().into(), _open: open }));
             }
-            Work::Lock { path } => {
+            DiskRequest::Lock { path } => {
                 let inode = match tree.find_file(path) {
                     Err((DiskErrorKind::NotFound, _)) => tree.create_file(path)?,
                     found => found?,
@@ -313,47 +323,47 @@ impl State {
                 let number = disk.next_lock;
                 disk.next_lock += 1;
                 disk.locks.insert(inode, number);
-                return Ok(Done::Lock { inode, number });
+                return Ok(DiskResponse::Lock { inode, number });
             }
-            Work::SyncDir { path, below } => {
+            DiskRequest::SyncDir { path, below } => {
                 // The directory may have been renamed or removed since the fsync started, so use its inode.
                 let (inode, below) = match below {
                     Some(covered) => *covered,
                     None => (tree.find_dir(path)?, 0),
                 };
                 if tree.is_dir(inode) {
-                    let tight = disk.knobs.capacity_bytes > 0;
+                    let tight = disk.params.capacity_bytes > 0;
                     tree.dir_synced(inode, below, tight);
                 }
             }
-            Work::List { path } => return Ok(Done::Entries(tree.list(path)?)),
-            Work::CreateDir { path } => {
+            DiskRequest::List { path } => return Ok(DiskResponse::Entries(tree.list(path)?)),
+            DiskRequest::CreateDir { path } => {
                 tree.create_dir(path)?;
             }
-            Work::Rename { from, to } => tree.rename(from, to)?,
-            Work::RemoveFile { path } => tree.remove_file(path)?,
-            Work::RemoveDir { path } => tree.remove_dir(path)?,
+            DiskRequest::Rename { from, to } => tree.rename(from, to)?,
+            DiskRequest::RemoveFile { path } => tree.remove_file(path)?,
+            DiskRequest::RemoveDir { path } => tree.remove_dir(path)?,
             _ => unreachable!("not about names"),
         }
-        Ok(Done::Nothing)
+        Ok(DiskResponse::Nothing)
     }
 
     /// Whether to inject a failure into the operation.
-    fn disk_fails(&mut self, node: NodeId, work: &Work) -> bool {
+    fn disk_fails(&mut self, node: NodeId, request: &DiskRequest) -> bool {
         let disk = &mut self.machine_mut(node).disk;
-        let op = work.op();
+        let op = request.op();
         let wanted = disk.failures.iter().position(|next| {
             let contains = |path: &&Path| path.to_string_lossy().contains(&next.path_contains);
-            next.op == op && work.paths().iter().any(contains)
+            next.op == op && request.paths().iter().any(contains)
         });
-        if let Some(place) = wanted {
-            disk.failures.remove(place);
+        if let Some(index) = wanted {
+            disk.failures.remove(index);
             return true;
         }
         let ppm = match op {
-            DiskOp::Read => disk.knobs.read_error_ppm,
-            DiskOp::Write => disk.knobs.write_error_ppm,
-            DiskOp::Sync => disk.knobs.sync_error_ppm,
+            DiskOp::Read => disk.params.read_error_ppm,
+            DiskOp::Write => disk.params.write_error_ppm,
+            DiskOp::Sync => disk.params.sync_error_ppm,
             DiskOp::Name => 0,
         };
         disk.faults.chance(ppm)
@@ -364,7 +374,7 @@ impl State {
         let disk = &mut self.machine_mut(node).disk;
         let node_file = disk.tree.file(file.inode);
         let written =
-            node_file.dirty.iter().filter(|dirty| !dirty.doomed).find_map(|dirty| match dirty.change {
+            node_file.dirty.iter().filter(|dirty| !dirty.sync_failed).find_map(|dirty| match dirty.change {
                 Change::Write { offset, .. } => Some(offset / SECTOR_BYTES * SECTOR_BYTES),
                 Change::SetLen { .. } => None,
             });
@@ -382,15 +392,15 @@ impl State {
         let victim = disk.tree.random_sector(&mut disk.faults);
         if let Some((inode, sector)) = victim {
             let victim = disk.tree.file(inode);
-            let room = (victim.durable.len() - sector).min(data.len() as u64);
-            victim.durable.write(sector, &data[..room as usize]);
+            let available = (victim.durable.len() - sector).min(data.len() as u64);
+            victim.durable.write(sector, &data[..available as usize]);
             // Readers may or may not still see the old bytes in the page cache.
             if disk.faults.chance(500_000) {
-                let room = victim.live.len().saturating_sub(sector).min(room);
-                victim.live.write(sector, &data[..room as usize]);
+                let available = victim.live.len().saturating_sub(sector).min(available);
+                victim.live.write(sector, &data[..available as usize]);
             }
         }
         let path = file.path.display();
-        self.record(node, What::Note(format!("misdirected write of {path} at {at}")));
+        self.record(node, RecordKind::Note(format!("misdirected write of {path} at {at}")));
     }
 }

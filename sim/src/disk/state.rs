@@ -1,14 +1,14 @@
 //! One machine's disk: its directory tree, parameters and in-flight operations.
 
 use super::SECTOR_BYTES;
-use super::knobs::{DiskKnobs, DiskOp, NextFailure};
-use super::names::Inode;
-use super::perform::{Done, Work};
+use super::directory::Inode;
+use super::params::{DiskOp, DiskParams, NextFailure};
+use super::perform::{DiskRequest, DiskResponse};
 use super::tree::Tree;
 use crate::net::Latency;
 use crate::random::Stream;
-use crate::runtime::{Due, NodeId, State};
-use crate::trace::Life;
+use crate::runtime::{NodeId, ScheduledEvent, State};
+use crate::trace::ProcessEvent;
 use ::runtime::DiskError;
 use std::collections::BTreeMap;
 use std::task::Waker;
@@ -16,11 +16,11 @@ use std::task::Waker;
 /// Free space below which creating a name may fail, in bytes.
 const NAME_BYTES: u64 = SECTOR_BYTES;
 /// The probability of that failure, in parts per million.
-const NAMELESS_PPM: u32 = 500_000;
+const CREATE_FAILS_PPM: u32 = 500_000;
 
 /// A disk.
 pub(crate) struct DiskState {
-    pub(super) knobs: DiskKnobs,
+    pub(super) params: DiskParams,
     pub(super) tree: Tree,
     /// Decides how long operations take.
     latencies: Stream,
@@ -29,7 +29,7 @@ pub(crate) struct DiskState {
     /// Decides what survives a kill or a power loss.
     pub(super) crashes: Stream,
     /// Decides whether `sync_all` succeeds.
-    pub(super) wholes: Stream,
+    pub(super) sync_all_rng: Stream,
     /// In-flight operations, in submission order.
     ops: BTreeMap<u64, Op>,
     next_op: u64,
@@ -44,23 +44,23 @@ pub(crate) struct DiskState {
 
 /// An in-flight operation.
 struct Op {
-    work: Option<Work>,
-    outcome: Option<Result<Done, DiskError>>,
+    request: Option<DiskRequest>,
+    outcome: Option<Result<DiskResponse, DiskError>>,
     waker: Option<Waker>,
     /// Whether the caller has dropped its future. The operation still completes.
-    forsaken: bool,
+    abandoned: bool,
 }
 
 impl DiskState {
-    pub(crate) fn new(seed: u64, name: &str, knobs: DiskKnobs) -> DiskState {
+    pub(crate) fn new(seed: u64, name: &str, params: DiskParams) -> DiskState {
         let stream = |what: &str| Stream::new(seed, &format!("disk/{name}/{what}"));
         DiskState {
-            knobs,
+            params,
             tree: Tree::new(),
             latencies: stream("latency"),
             faults: stream("fault"),
             crashes: stream("crash"),
-            wholes: stream("whole"),
+            sync_all_rng: stream("whole"),
             ops: BTreeMap::new(),
             next_op: 1,
             hung: Vec::new(),
@@ -72,7 +72,7 @@ impl DiskState {
     }
 
     /// Maximum bytes that can be written at `offset` of this file; `None` if the capacity is unlimited.
-    pub(super) fn room(&mut self, inode: Inode, offset: u64) -> Option<u64> {
+    pub(super) fn writable_bytes(&mut self, inode: Inode, offset: u64) -> Option<u64> {
         let free = self.free()?;
         let len = self.tree.file(inode).live.len();
         Some((len + free).saturating_sub(offset))
@@ -80,31 +80,31 @@ impl DiskState {
 
     /// Free bytes; `None` if the capacity is unlimited.
     pub(super) fn free(&self) -> Option<u64> {
-        let capacity = self.knobs.capacity_bytes;
+        let capacity = self.params.capacity_bytes;
         (capacity > 0).then(|| capacity.saturating_sub(self.tree.used_bytes()))
     }
 
     /// Whether creating a name fails for lack of space. This is random on a nearly full disk, because names
     /// share blocks.
     pub(super) fn is_out_of_names(&mut self) -> bool {
-        self.free().is_some_and(|free| free < NAME_BYTES) && self.faults.chance(NAMELESS_PPM)
+        self.free().is_some_and(|free| free < NAME_BYTES) && self.faults.chance(CREATE_FAILS_PPM)
     }
 
     /// How long an operation takes from now, in nanoseconds. `None` when it completes at once.
     fn latency(&mut self, op: DiskOp, files: usize) -> Option<u64> {
-        let knobs = &self.knobs;
+        let params = &self.params;
         let latency: &Latency = match op {
-            DiskOp::Read => &knobs.read,
-            DiskOp::Write => &knobs.write,
-            DiskOp::Sync => &knobs.sync,
-            DiskOp::Name => &knobs.name,
+            DiskOp::Read => &params.read,
+            DiskOp::Write => &params.write,
+            DiskOp::Sync => &params.sync,
+            DiskOp::Name => &params.name,
         };
-        if op != DiskOp::Sync && self.latencies.chance(knobs.instant_ppm) {
+        if op != DiskOp::Sync && self.latencies.chance(params.instant_ppm) {
             return None;
         }
         // Syncing several files costs one flush plus a small amount per file.
-        let drawn = latency.draw(&mut self.latencies) + files as u64 * 20_000;
-        Some(drawn.saturating_mul(u64::from(knobs.slow_percent)) / 100)
+        let sampled = latency.sample(&mut self.latencies) + files as u64 * 20_000;
+        Some(sampled.saturating_mul(u64::from(params.slow_percent)) / 100)
     }
 }
 
@@ -113,19 +113,19 @@ impl State {
     pub(super) fn disk_submit(
         &mut self,
         node: NodeId,
-        mut work: Work,
+        mut request: DiskRequest,
         waker: &Waker,
     ) -> Result<u64, Outcome> {
-        let now = self.agenda.now();
+        let now = self.queue.now();
         let disk = &mut self.machine_mut(node).disk;
-        work.begin(&mut disk.tree);
-        let (op, files) = (work.op(), work.files());
-        let Some(wait) = disk.latency(op, files) else { return Err(self.disk_perform(node, work)) };
+        request.begin(&mut disk.tree);
+        let (op, files) = (request.op(), request.files());
+        let Some(wait) = disk.latency(op, files) else { return Err(self.disk_perform(node, request)) };
         let number = disk.next_op;
         disk.next_op += 1;
-        let op = Op { work: Some(work), outcome: None, waker: Some(waker.clone()), forsaken: false };
+        let op = Op { request: Some(request), outcome: None, waker: Some(waker.clone()), abandoned: false };
         disk.ops.insert(number, op);
-        self.agenda.insert(now.saturating_add(wait), Due::Disk(node, number));
+        self.queue.insert(now.saturating_add(wait), ScheduledEvent::Disk(node, number));
         Ok(number)
     }
 
@@ -141,10 +141,10 @@ impl State {
     }
 
     /// Records that the caller no longer waits for this operation.
-    pub(super) fn disk_forsake(&mut self, node: NodeId, number: u64) {
+    pub(super) fn disk_abandon(&mut self, node: NodeId, number: u64) {
         let ops = &mut self.machine_mut(node).disk.ops;
         let Some(op) = ops.get_mut(&number) else { return };
-        op.forsaken = true;
+        op.abandoned = true;
         op.waker = None;
         if op.outcome.is_some() {
             ops.remove(&number);
@@ -154,17 +154,17 @@ impl State {
     pub(crate) fn disk_due(&mut self, node: NodeId, number: u64) {
         let disk = &mut self.machine_mut(node).disk;
         let Some(op) = disk.ops.get_mut(&number) else { return };
-        let work = op.work.take().expect("due once");
-        let kind = work.op();
-        if disk.knobs.hangs(kind) {
-            op.work = Some(work);
+        let request = op.request.take().expect("due once");
+        let kind = request.op();
+        if disk.params.hangs(kind) {
+            op.request = Some(request);
             disk.hung.push((kind, number));
             return;
         }
-        let outcome = self.disk_perform(node, work);
+        let outcome = self.disk_perform(node, request);
         let ops = &mut self.machine_mut(node).disk.ops;
         let op = ops.get_mut(&number).expect("still under way");
-        if op.forsaken {
+        if op.abandoned {
             ops.remove(&number);
             return;
         }
@@ -174,42 +174,42 @@ impl State {
     }
 
     /// Replaces the parameters and resumes operations that no longer hang.
-    pub(super) fn disk_set_knobs(&mut self, node: NodeId, knobs: DiskKnobs) {
-        let now = self.agenda.now();
+    pub(super) fn disk_set_params(&mut self, node: NodeId, params: DiskParams) {
+        let now = self.queue.now();
         let disk = &mut self.machine_mut(node).disk;
-        if disk.knobs.lies && !knobs.lies {
+        if disk.params.lies && !params.lies {
             // The drive flushes the data that it had acknowledged.
             disk.tree.store_all();
         }
-        disk.knobs = knobs;
-        let (hung, freed) = std::mem::take(&mut disk.hung).into_iter().partition(|(op, _)| knobs.hangs(*op));
+        disk.params = params;
+        let (hung, freed) = std::mem::take(&mut disk.hung).into_iter().partition(|(op, _)| params.hangs(*op));
         disk.hung = hung;
         for (op, number) in freed {
             let disk = &mut self.machine_mut(node).disk;
             let wait = disk.latency(op, 1).unwrap_or(0);
-            self.agenda.insert(now + wait, Due::Disk(node, number));
+            self.queue.insert(now + wait, ScheduledEvent::Disk(node, number));
         }
     }
 
     /// Handles the end of a process. Each in-flight operation takes effect fully, partly or not at all. A
     /// power loss then discards the page cache.
-    pub(crate) fn disk_process_ended(&mut self, node: NodeId, life: Life) {
+    pub(crate) fn disk_process_ended(&mut self, node: NodeId, life: ProcessEvent) {
         let disk = &mut self.machine_mut(node).disk;
         let ops = std::mem::take(&mut disk.ops);
         disk.hung.clear();
         disk.locks.clear();
-        for work in ops.into_values().filter_map(|op| op.work) {
+        for request in ops.into_values().filter_map(|op| op.request) {
             let disk = &mut self.machine_mut(node).disk;
-            let sync = work.op() == DiskOp::Sync;
-            let power = life == Life::PowerLost;
+            let sync = request.op() == DiskOp::Sync;
+            let power = life == ProcessEvent::PowerLost;
             if (sync && power) || !disk.crashes.chance(500_000) {
                 continue;
             }
-            let work = work.interrupted(&mut disk.crashes);
-            drop(self.disk_perform(node, work));
+            let request = request.interrupted(&mut disk.crashes);
+            drop(self.disk_perform(node, request));
         }
         let disk = &mut self.machine_mut(node).disk;
-        if life == Life::PowerLost {
+        if life == ProcessEvent::PowerLost {
             disk.tree.crash(&mut disk.crashes);
             disk.failures.clear();
         }
@@ -219,4 +219,4 @@ impl State {
 }
 
 /// The result of an operation.
-pub(super) type Outcome = Result<Done, DiskError>;
+pub(super) type Outcome = Result<DiskResponse, DiskError>;

@@ -1,9 +1,9 @@
 //! The directory tree: path lookup, name operations and removal of unreachable inodes.
 
 use super::SECTOR_BYTES;
+use super::directory::{DirNode, Inode, NameChange, Names};
 use super::file::FileNode;
 use super::image::Image;
-use super::names::{DirNode, Inode, NameChange, Names};
 use crate::random::Stream;
 use ::runtime::{DiskErrorKind, Entry, EntryKind};
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,25 +13,25 @@ use std::sync::Arc;
 const ROOT: Inode = 1;
 
 /// The kind and message of a failed name operation.
-pub(super) type Refusal = (DiskErrorKind, &'static str);
+pub(super) type NameError = (DiskErrorKind, &'static str);
 
-const NOT_FOUND: Refusal = (DiskErrorKind::NotFound, "no such file or directory");
-const EXISTS: Refusal = (DiskErrorKind::AlreadyExists, "file exists");
-const NOT_A_DIRECTORY: Refusal = (DiskErrorKind::WrongKind, "not a directory");
-const IS_A_DIRECTORY: Refusal = (DiskErrorKind::WrongKind, "is a directory");
-const NOT_EMPTY: Refusal = (DiskErrorKind::WrongKind, "directory not empty");
+const NOT_FOUND: NameError = (DiskErrorKind::NotFound, "no such file or directory");
+const EXISTS: NameError = (DiskErrorKind::AlreadyExists, "file exists");
+const NOT_A_DIRECTORY: NameError = (DiskErrorKind::WrongKind, "not a directory");
+const IS_A_DIRECTORY: NameError = (DiskErrorKind::WrongKind, "is a directory");
+const NOT_EMPTY: NameError = (DiskErrorKind::WrongKind, "directory not empty");
 
 /// Number of unlinked names tolerated before unreachable inodes are removed, which takes a full tree walk.
-const CEASED_MAX: usize = 64;
+const UNLINKED_MAX: usize = 64;
 
 /// A directory tree.
 pub(super) struct Tree {
     nodes: BTreeMap<Inode, Node>,
     next: Inode,
     /// Names unlinked since the last walk.
-    ceased: usize,
+    unlinked: usize,
     /// Whether the last walk found an unlinked file that was still open.
-    lingering: bool,
+    has_open_unlinked: bool,
 }
 
 enum Node {
@@ -42,7 +42,7 @@ enum Node {
 impl Tree {
     pub(super) fn new() -> Tree {
         let root = (ROOT, Node::Dir(DirNode::default()));
-        Tree { nodes: BTreeMap::from([root]), next: ROOT + 1, ceased: 0, lingering: false }
+        Tree { nodes: BTreeMap::from([root]), next: ROOT + 1, unlinked: 0, has_open_unlinked: false }
     }
 
     pub(super) fn file(&mut self, inode: Inode) -> &mut FileNode {
@@ -64,50 +64,50 @@ impl Tree {
     }
 
     /// A random sector of durable data, as an inode and a byte offset.
-    pub(super) fn random_sector(&self, draws: &mut Stream) -> Option<(Inode, u64)> {
+    pub(super) fn random_sector(&self, rng: &mut Stream) -> Option<(Inode, u64)> {
         let durable = |(inode, node): (&Inode, &Node)| match node {
             Node::File(file) if file.durable.len() > 0 => Some((*inode, file.durable.len())),
             _ => None,
         };
         let files: Vec<(Inode, u64)> = self.nodes.iter().filter_map(durable).collect();
-        let (inode, len) = *draws.pick(&files)?;
-        Some((inode, draws.below(len.div_ceil(SECTOR_BYTES)) * SECTOR_BYTES))
+        let (inode, len) = *rng.pick(&files)?;
+        Some((inode, rng.below(len.div_ceil(SECTOR_BYTES)) * SECTOR_BYTES))
     }
 
     /// The directory at `path`.
-    pub(super) fn find_dir(&self, path: &Path) -> Result<Inode, Refusal> {
+    pub(super) fn find_dir(&self, path: &Path) -> Result<Inode, NameError> {
         let inode = self.find(path)?;
         if self.as_dir(inode).is_some() { Ok(inode) } else { Err(NOT_A_DIRECTORY) }
     }
 
     /// The file at `path`.
-    pub(super) fn find_file(&self, path: &Path) -> Result<Inode, Refusal> {
+    pub(super) fn find_file(&self, path: &Path) -> Result<Inode, NameError> {
         let inode = self.find(path)?;
         if self.as_dir(inode).is_none() { Ok(inode) } else { Err(IS_A_DIRECTORY) }
     }
 
     /// Creates a file that must not exist.
-    pub(super) fn create_file(&mut self, path: &Path) -> Result<Inode, Refusal> {
+    pub(super) fn create_file(&mut self, path: &Path) -> Result<Inode, NameError> {
         self.create(path, Node::File(FileNode::new()))
     }
 
     /// Creates a directory that must not exist.
-    pub(super) fn create_dir(&mut self, path: &Path) -> Result<Inode, Refusal> {
+    pub(super) fn create_dir(&mut self, path: &Path) -> Result<Inode, NameError> {
         self.create(path, Node::Dir(DirNode::default()))
     }
 
     /// Creates a file with these contents. Its parent directory must exist.
-    pub(super) fn plant(&mut self, path: &Path, image: Image) {
+    pub(super) fn load_file(&mut self, path: &Path, image: Image) {
         self.create(path, Node::File(FileNode::from_image(image))).expect("planted once");
     }
 
     /// Creates a directory. Its parent must exist.
-    pub(super) fn plant_dir(&mut self, path: &Path) {
+    pub(super) fn load_dir(&mut self, path: &Path) {
         self.create_dir(path).expect("planted once, after its parent");
     }
 
     /// Makes every name durable.
-    pub(super) fn settle(&mut self) {
+    pub(super) fn sync_all_names(&mut self) {
         for node in self.nodes.values_mut() {
             if let Node::Dir(dir) = node {
                 dir.synced(dir.next_change());
@@ -117,7 +117,7 @@ impl Tree {
 
     /// Makes everything durable.
     pub(super) fn store_all(&mut self) {
-        self.settle();
+        self.sync_all_names();
         for node in self.nodes.values_mut() {
             if let Node::File(file) = node {
                 file.store_all();
@@ -126,7 +126,7 @@ impl Tree {
     }
 
     /// The live entries of a directory, by name.
-    pub(super) fn list(&self, path: &Path) -> Result<Vec<Entry>, Refusal> {
+    pub(super) fn list(&self, path: &Path) -> Result<Vec<Entry>, NameError> {
         let dir = self.as_dir(self.find_dir(path)?).expect("found as one");
         let entry = |(name, inode): (&String, &Inode)| {
             let kind = match &self.nodes[inode] {
@@ -139,10 +139,10 @@ impl Tree {
     }
 
     /// Renames a file or directory, replacing a file or an empty directory of its own kind.
-    pub(super) fn rename(&mut self, from: &Path, to: &Path) -> Result<(), Refusal> {
+    pub(super) fn rename(&mut self, from: &Path, to: &Path) -> Result<(), NameError> {
         let inode = self.find(from)?;
-        let (from_dir, from_name) = self.place(from)?;
-        let (to_dir, to_name) = self.place(to)?;
+        let (from_dir, from_name) = self.parent_and_name(from)?;
+        let (to_dir, to_name) = self.parent_and_name(to)?;
         if inode == ROOT || to.ancestors().skip(1).any(|above| above == from) {
             return Err((DiskErrorKind::Io, "a directory can't move into itself"));
         }
@@ -166,13 +166,13 @@ impl Tree {
     }
 
     /// Unlinks a file. The inode is kept while it is open or a crash could restore the name.
-    pub(super) fn remove_file(&mut self, path: &Path) -> Result<(), Refusal> {
+    pub(super) fn remove_file(&mut self, path: &Path) -> Result<(), NameError> {
         let inode = self.find_file(path)?;
         self.unlink(path, inode)
     }
 
     /// Removes an empty directory.
-    pub(super) fn remove_dir(&mut self, path: &Path) -> Result<(), Refusal> {
+    pub(super) fn remove_dir(&mut self, path: &Path) -> Result<(), NameError> {
         let inode = self.find_dir(path)?;
         if !self.as_dir(inode).expect("found as one").live.is_empty() {
             return Err(NOT_EMPTY);
@@ -183,8 +183,8 @@ impl Tree {
     /// Completes a directory fsync that started when its next change was `below`. If `tight`, frees the space
     /// of unlinked files immediately.
     pub(super) fn dir_synced(&mut self, dir: Inode, below: u64, tight: bool) {
-        self.ceased += self.dir(dir).synced(below);
-        if self.ceased > if tight { 0 } else { CEASED_MAX } {
+        self.unlinked += self.dir(dir).synced(below);
+        if self.unlinked > if tight { 0 } else { UNLINKED_MAX } {
             self.sweep();
         }
     }
@@ -199,11 +199,11 @@ impl Tree {
     }
 
     /// Completes a `sync_all` that started at these change numbers.
-    pub(super) fn all_synced(&mut self, below: &[(Inode, u64)], draws: &mut Stream) {
+    pub(super) fn all_synced(&mut self, below: &[(Inode, u64)], rng: &mut Stream) {
         for (inode, below) in below {
             match self.nodes.get_mut(inode) {
-                Some(Node::File(file)) => file.synced(*below, draws),
-                Some(Node::Dir(dir)) => self.ceased += dir.synced(*below),
+                Some(Node::File(file)) => file.synced(*below, rng),
+                Some(Node::Dir(dir)) => self.unlinked += dir.synced(*below),
                 // The inode has been removed since.
                 None => {}
             }
@@ -221,43 +221,43 @@ impl Tree {
     }
 
     /// Discards the page cache of every file and directory, then removes unreachable inodes.
-    pub(super) fn crash(&mut self, draws: &mut Stream) {
+    pub(super) fn crash(&mut self, rng: &mut Stream) {
         self.sweep();
         for node in self.nodes.values_mut() {
             match node {
-                Node::File(file) => file.crash(draws),
-                Node::Dir(dir) => dir.crash(draws),
+                Node::File(file) => file.crash(rng),
+                Node::Dir(dir) => dir.crash(rng),
             }
         }
         self.sweep();
     }
 
     /// Removes inodes that are unreachable and not open, if there may be any.
-    pub(super) fn tidy(&mut self) {
-        if self.ceased > 0 || self.lingering {
+    pub(super) fn collect_garbage(&mut self) {
+        if self.unlinked > 0 || self.has_open_unlinked {
             self.sweep();
         }
     }
 
     /// Walks the whole tree and removes inodes that are unreachable and not open.
     fn sweep(&mut self) {
-        self.ceased = 0;
+        self.unlinked = 0;
         let mut reached = BTreeSet::new();
-        let mut ahead = vec![ROOT];
-        while let Some(inode) = ahead.pop() {
+        let mut stack = vec![ROOT];
+        while let Some(inode) = stack.pop() {
             if reached.insert(inode)
                 && let Some(dir) = self.as_dir(inode)
             {
-                ahead.extend(dir.reachable());
+                stack.extend(dir.reachable());
             }
         }
-        let mut lingering = false;
+        let mut has_open_unlinked = false;
         self.nodes.retain(|inode, node| {
             let named = reached.contains(inode);
-            lingering |= !named && is_open(node);
+            has_open_unlinked |= !named && is_open(node);
             named || is_open(node)
         });
-        self.lingering = lingering;
+        self.has_open_unlinked = has_open_unlinked;
     }
 
     /// Bytes that live files hold, unlinked but open or unsynced ones included.
@@ -279,24 +279,24 @@ impl Tree {
     /// Every file by path, and every directory, in either the durable or the live view.
     pub(super) fn walk(&self, durable: bool) -> (BTreeMap<PathBuf, Inode>, BTreeSet<PathBuf>) {
         let (mut files, mut dirs) = (BTreeMap::new(), BTreeSet::new());
-        let mut ahead = vec![(PathBuf::new(), ROOT)];
-        while let Some((path, inode)) = ahead.pop() {
+        let mut stack = vec![(PathBuf::new(), ROOT)];
+        while let Some((path, inode)) = stack.pop() {
             let Some(dir) = self.as_dir(inode) else {
                 files.insert(path, inode);
                 continue;
             };
             let names: &Names = if durable { &dir.durable } else { &dir.live };
-            ahead.extend(names.iter().map(|(name, inode)| (path.join(name), *inode)));
+            stack.extend(names.iter().map(|(name, inode)| (path.join(name), *inode)));
             dirs.insert(path);
         }
         (files, dirs)
     }
 
-    fn create(&mut self, path: &Path, node: Node) -> Result<Inode, Refusal> {
+    fn create(&mut self, path: &Path, node: Node) -> Result<Inode, NameError> {
         if self.find(path).is_ok() {
             return Err(EXISTS);
         }
-        let (dir, name) = self.place(path)?;
+        let (dir, name) = self.parent_and_name(path)?;
         let inode = self.next;
         self.next += 1;
         self.nodes.insert(inode, node);
@@ -304,8 +304,8 @@ impl Tree {
         Ok(inode)
     }
 
-    fn unlink(&mut self, path: &Path, inode: Inode) -> Result<(), Refusal> {
-        let (dir, name) = self.place(path)?;
+    fn unlink(&mut self, path: &Path, inode: Inode) -> Result<(), NameError> {
+        let (dir, name) = self.parent_and_name(path)?;
         self.dir(dir).change(NameChange::Unlink { name, inode });
         Ok(())
     }
@@ -317,7 +317,7 @@ impl Tree {
         }
     }
 
-    pub(super) fn find(&self, path: &Path) -> Result<Inode, Refusal> {
+    pub(super) fn find(&self, path: &Path) -> Result<Inode, NameError> {
         let mut at = ROOT;
         for name in components(path) {
             let dir = self.as_dir(at).ok_or(NOT_A_DIRECTORY)?;
@@ -327,7 +327,7 @@ impl Tree {
     }
 
     /// The parent directory of `path` and its last component.
-    fn place(&self, path: &Path) -> Result<(Inode, String), Refusal> {
+    fn parent_and_name(&self, path: &Path) -> Result<(Inode, String), NameError> {
         let mut names: Vec<&str> = components(path).collect();
         let name = names.pop().ok_or((DiskErrorKind::WrongKind, "the root has no name"))?;
         let dir = self.find_dir(&names.iter().collect::<PathBuf>())?;

@@ -5,10 +5,9 @@ use crate::history::Note;
 use crate::oracle::data_dir::{Files, LOG_STARTS, is_of, replay, scrub, stored, unproven};
 use crate::oracle::metadata::DIR as METADATA_DIR;
 use crate::ports::PORT;
-use crate::recorder::Hub;
-use crate::recorder::Look;
+use crate::recorder::{MachineInspector, Recorder};
 use crate::runtime::{NodeHandle, SimRuntime, World};
-use crate::scenario::Knobs;
+use crate::scenario::BrokerParams;
 use model::PartitionKey;
 use model::time::Duration;
 use std::collections::BTreeMap;
@@ -63,8 +62,8 @@ pub struct Stop(watch::Receiver<bool>);
 
 impl Stop {
     /// Completes when a shutdown is requested.
-    pub async fn asked(&mut self) {
-        if self.0.wait_for(|asked| *asked).await.is_err() {
+    pub async fn requested(&mut self) {
+        if self.0.wait_for(|requested| *requested).await.is_err() {
             // The sender was dropped, so no shutdown will be requested.
             std::future::pending::<()>().await;
         }
@@ -83,7 +82,7 @@ pub struct Broker {
 
 struct Inner {
     world: World,
-    hub: Arc<Hub>,
+    recorder: Arc<Recorder>,
     spec: BrokerSpec,
     main: Main,
     state: Mutex<State>,
@@ -100,9 +99,9 @@ struct State {
     /// Whether the disk was replaced.
     wiped: bool,
     /// Whether power was lost while the disk ignored fsyncs.
-    deceived: bool,
+    disk_lied: bool,
     /// Whether the last process exited with an error.
-    gave_up: bool,
+    exited_with_error: bool,
     stop: Option<watch::Sender<bool>>,
 }
 
@@ -110,35 +109,37 @@ impl Broker {
     /// A broker on a machine of its own, not started yet.
     pub fn new(
         world: &World,
-        hub: &Arc<Hub>,
+        recorder: &Arc<Recorder>,
         id: i32,
         node: NodeHandle,
-        knobs: &Knobs,
+        params: &BrokerParams,
         budget: &Usage,
         main: Main,
     ) -> Broker {
-        let (at, of) = (node.clone(), node.clone());
-        let look = Look {
-            metadata: Arc::new(move || replay(&files(&at, is_metadata)).metadata),
-            log: Arc::new(move |partition| (stored(&log_of(&of, partition)), of.clock().wall_ms())),
+        let (metadata_node, log_node) = (node.clone(), node.clone());
+        let inspector = MachineInspector {
+            metadata: Arc::new(move || replay(&files(&metadata_node, is_metadata)).metadata),
+            log: Arc::new(move |partition| {
+                (stored(&log_of(&log_node, partition)), log_node.clock().wall_ms())
+            }),
         };
-        hub.name_broker(node.id(), id, look);
-        let format = knobs.formatted.then_some(Format::New);
+        recorder.name_broker(node.id(), id, inspector);
+        let format = params.formatted.then_some(Format::New);
         let listen = SocketAddr::new(node.ip(), PORT);
         let descriptors_max = DESCRIPTORS_MAX.max(4 * budget.descriptors);
-        let spec = BrokerSpec { id, listen, configs: knobs.configs.clone(), format, descriptors_max };
+        let spec = BrokerSpec { id, listen, configs: params.configs.clone(), format, descriptors_max };
         let state = State {
             up_at: None,
             down_ms: None,
             heals: Vec::new(),
             wiped: false,
-            deceived: false,
-            gave_up: false,
+            disk_lied: false,
+            exited_with_error: false,
             stop: None,
         };
         let inner = Inner {
             world: world.clone(),
-            hub: hub.clone(),
+            recorder: recorder.clone(),
             spec,
             main,
             state: Mutex::new(state),
@@ -166,7 +167,7 @@ impl Broker {
     pub fn kill(&self, down_ms: u64, fault: &str) {
         self.down(Some(down_ms), Some(fault));
         self.node.kill();
-        if self.node.disk().knobs().rots {
+        if self.node.disk().params().rots {
             self.node.disk().rot(&unproven(&self.files()));
         }
     }
@@ -175,21 +176,21 @@ impl Broker {
     pub fn power_loss(&self, down_ms: u64, fault: &str) {
         self.down(Some(down_ms), Some(fault));
         self.node.power_loss();
-        if self.node.disk().knobs().lies {
-            self.inner.hub.note(Note::DiskLied { broker: self.id });
-            self.lock().deceived = true;
+        if self.node.disk().params().lies {
+            self.inner.recorder.note(Note::DiskLied { broker: self.id });
+            self.lock().disk_lied = true;
         }
     }
 
     /// Replaces the disk, as an operator would, if it has ignored fsyncs and the broker has since exited with
     /// an error.
-    fn replace_rotten_disk(&self) {
+    fn replace_lying_disk(&self) {
         let mut state = self.lock();
-        if std::mem::take(&mut state.gave_up) && std::mem::take(&mut state.deceived) {
+        if std::mem::take(&mut state.exited_with_error) && std::mem::take(&mut state.disk_lied) {
             self.node.disk().wipe();
             state.wiped = true;
             drop(state);
-            self.inner.hub.note(Note::Wiped { broker: self.id });
+            self.inner.recorder.note(Note::Wiped { broker: self.id });
         }
     }
 
@@ -198,7 +199,7 @@ impl Broker {
         self.power_loss(down_ms, fault);
         self.node.disk().wipe();
         self.lock().wiped = true;
-        self.inner.hub.note(Note::Wiped { broker: self.id });
+        self.inner.recorder.note(Note::Wiped { broker: self.id });
     }
 
     /// Cuts the power until `start` is called.
@@ -209,12 +210,12 @@ impl Broker {
 
     /// Requests a shutdown and restarts the broker `down_ms` after it exits, which heals `fault`.
     pub fn stop(&self, down_ms: u64, fault: &str) {
-        self.ask_to_stop(Some(down_ms), Some(fault));
+        self.request_stop(Some(down_ms), Some(fault));
     }
 
     /// Shuts the process down without a restart and waits for it. Returns false if it had to be killed.
     pub async fn stopped(&self) -> bool {
-        self.ask_to_stop(None, None);
+        self.request_stop(None, None);
         let incarnation = self.node.incarnation();
         let limit = self.inner.world.now_nanos() + STOP_MS * 1_000_000;
         while self.node.is_up() && self.inner.world.now_nanos() < limit {
@@ -242,7 +243,7 @@ impl Broker {
         state.heals.extend(fault.map(str::to_string));
     }
 
-    fn ask_to_stop(&self, down_ms: Option<u64>, fault: Option<&str>) {
+    fn request_stop(&self, down_ms: Option<u64>, fault: Option<&str>) {
         let mut state = self.lock();
         state.heals.extend(fault.map(str::to_string));
         state.down_ms = down_ms;
@@ -258,7 +259,7 @@ impl Broker {
         self.inner.world.spawn(async move {
             broker.inner.world.sleep(Duration::from_millis(STOP_MS)).await;
             if broker.node.is_up() && broker.node.incarnation() == incarnation {
-                broker.inner.hub.remark(format!("b{} does not stop: killed", broker.id));
+                broker.inner.recorder.remark(format!("b{} does not stop: killed", broker.id));
                 broker.node.kill();
             }
         });
@@ -268,7 +269,7 @@ impl Broker {
     async fn supervise(&self) {
         loop {
             self.node.ended().await;
-            self.plan();
+            self.schedule_restart();
             loop {
                 let (up_at, now) = (self.lock().up_at, self.inner.world.now_nanos());
                 match up_at {
@@ -288,7 +289,7 @@ impl Broker {
     }
 
     /// Schedules the restart of a process that has ended.
-    fn plan(&self) {
+    fn schedule_restart(&self) {
         let now = self.inner.world.now_nanos();
         let mut state = self.lock();
         state.stop = None;
@@ -300,32 +301,32 @@ impl Broker {
     }
 
     fn boot(&self) {
-        self.replace_rotten_disk();
+        self.replace_lying_disk();
         let files = self.files();
         if files.contains_key(CLEAN_SHUTDOWN) {
             // After a clean shutdown, every file must be consistent.
-            self.inner.hub.scrubbed(self.id, &scrub(&files));
+            self.inner.recorder.scrubbed(self.id, &scrub(&files));
         }
-        self.inner.hub.replayed(self.id, &replay(&files));
-        let (stop, asked) = watch::channel(false);
+        self.inner.recorder.replayed(self.id, &replay(&files));
+        let (stop, stop_requested) = watch::channel(false);
         let (heals, wiped) = {
             let mut state = self.lock();
             state.stop = Some(stop);
             (std::mem::take(&mut state.heals), state.wiped)
         };
-        let Inner { spec, main, hub, .. } = &*self.inner;
+        let Inner { spec, main, recorder, .. } = &*self.inner;
         let (mut spec, main, broker) = (spec.clone(), *main, self.clone());
         if wiped && spec.format.is_some() {
             spec.format = Some(Format::Replacement);
         }
         self.node.boot(move |runtime| async move {
-            if let Err(why) = main(runtime, spec, Stop(asked)).await {
-                broker.inner.hub.remark(format!("b{} gave up: {why}", broker.id));
-                broker.lock().gave_up = true;
+            if let Err(why) = main(runtime, spec, Stop(stop_requested)).await {
+                broker.inner.recorder.remark(format!("b{} gave up: {why}", broker.id));
+                broker.lock().exited_with_error = true;
             }
         });
         for fault in heals {
-            hub.healed(&fault);
+            recorder.healed(&fault);
         }
     }
 

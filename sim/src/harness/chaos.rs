@@ -4,9 +4,9 @@
 //! ones plus all active faults, so faults can heal in any order.
 
 use super::broker::Broker;
-use crate::disk::DiskKnobs;
-use crate::net::LinkKnobs;
-use crate::recorder::Hub;
+use crate::disk::DiskParams;
+use crate::net::LinkParams;
+use crate::recorder::Recorder;
 use crate::runtime::{NodeId, World};
 use crate::scenario::{Action, ClockFault, DiskFault, Fault, LinkFault, Trigger};
 use model::time::Duration;
@@ -20,27 +20,27 @@ const DRIFT_PPM_MAX: i32 = 500_000;
 /// The fault injector.
 pub struct Chaos {
     world: World,
-    hub: Arc<Hub>,
+    recorder: Arc<Recorder>,
     brokers: Vec<Broker>,
     /// The machines of the clients.
     clients: Vec<NodeId>,
-    disk: DiskKnobs,
-    link: LinkKnobs,
-    active: Mutex<BTreeMap<String, Active>>,
+    disk: DiskParams,
+    link: LinkParams,
+    active: Mutex<BTreeMap<String, ActiveFault>>,
     /// Whether all faults have been healed and injection has ended.
-    over: AtomicBool,
+    finished: AtomicBool,
 }
 
 /// An active disk, clock or link fault, which heals after its duration.
 #[derive(Clone)]
-struct Active {
+struct ActiveFault {
     broker: i32,
     action: Action,
     /// For a full-disk fault: the capacity, in bytes.
     capacity_bytes: u64,
 }
 
-impl Active {
+impl ActiveFault {
     /// Applies the fault's one-time effect, if any: a clock jump or a pending disk failure.
     fn begin(&self, broker: &Broker) {
         match &self.action {
@@ -54,7 +54,7 @@ impl Active {
     fn end(&self, broker: &Broker) {
         match &self.action {
             Action::Clock { fault: ClockFault::Jump(by_ms), .. } => broker.node.clock().jump_wall_ms(-by_ms),
-            Action::Fail { next, .. } => broker.node.disk().spare(next),
+            Action::Fail { next, .. } => broker.node.disk().cancel_failure(next),
             _ => {}
         }
     }
@@ -64,21 +64,21 @@ impl Chaos {
     /// Creates an injector with no active faults. `disk` and `link` are the healthy parameters.
     pub fn new(
         world: &World,
-        hub: &Arc<Hub>,
+        recorder: &Arc<Recorder>,
         brokers: &[Broker],
         clients: Vec<NodeId>,
-        disk: DiskKnobs,
-        link: LinkKnobs,
+        disk: DiskParams,
+        link: LinkParams,
     ) -> Arc<Chaos> {
         Arc::new(Chaos {
             world: world.clone(),
-            hub: hub.clone(),
+            recorder: recorder.clone(),
             brokers: brokers.to_vec(),
             clients,
             disk,
             link,
             active: Mutex::new(BTreeMap::new()),
-            over: AtomicBool::new(false),
+            finished: AtomicBool::new(false),
         })
     }
 
@@ -89,21 +89,21 @@ impl Chaos {
                 let chaos = self.clone();
                 self.world.spawn(async move {
                     chaos.world.sleep(Duration::from_micros(after_us)).await;
-                    chaos.strike(&fault);
+                    chaos.inject(&fault);
                 });
             }
-            _ => self.strike(&fault),
+            _ => self.inject(&fault),
         }
     }
 
-    fn strike(self: &Arc<Chaos>, fault: &Fault) {
+    fn inject(self: &Arc<Chaos>, fault: &Fault) {
         // A delayed fault may become due after the fault phase has ended.
-        if self.over.load(Ordering::Relaxed) {
+        if self.finished.load(Ordering::Relaxed) {
             return;
         }
         let Some(broker) = self.brokers.iter().find(|b| b.id == fault.broker) else { return };
-        self.hub.remark(format!("fault {}: {:?} of b{}", fault.name, fault.action, fault.broker));
-        self.hub.struck(&fault.name, fault.broker);
+        self.recorder.remark(format!("fault {}: {:?} of b{}", fault.name, fault.action, fault.broker));
+        self.recorder.injected(&fault.name, fault.broker);
         match &fault.action {
             Action::Kill { down_ms } => broker.kill(*down_ms, &fault.name),
             Action::PowerLoss { down_ms } => broker.power_loss(*down_ms, &fault.name),
@@ -112,21 +112,21 @@ impl Chaos {
             Action::Pause { for_ms } => {
                 broker.node.pause();
                 let (chaos, name, node) = (self.clone(), fault.name.clone(), broker.node.clone());
-                let for_ = Duration::from_millis(*for_ms);
+                let duration = Duration::from_millis(*for_ms);
                 self.world.spawn(async move {
-                    chaos.world.sleep(for_).await;
+                    chaos.world.sleep(duration).await;
                     node.resume();
-                    chaos.hub.healed(&name);
+                    chaos.recorder.healed(&name);
                 });
             }
             Action::Link { fault: how @ (LinkFault::Reset | LinkFault::Forget), .. } => {
                 let others = self.clients.iter().copied().chain(self.peers_of(broker));
                 self.end_connections(broker, others.collect(), *how);
-                self.hub.healed(&fault.name);
+                self.recorder.healed(&fault.name);
             }
             Action::Peers { fault: how @ (LinkFault::Reset | LinkFault::Forget), .. } => {
                 self.end_connections(broker, self.peers_of(broker).collect(), *how);
-                self.hub.healed(&fault.name);
+                self.recorder.healed(&fault.name);
             }
             action @ (Action::Disk { for_ms, .. }
             | Action::Clock { for_ms, .. }
@@ -139,15 +139,15 @@ impl Chaos {
                     }
                     _ => 0,
                 };
-                let active = Active { broker: fault.broker, action: action.clone(), capacity_bytes };
+                let active = ActiveFault { broker: fault.broker, action: action.clone(), capacity_bytes };
                 self.set(&fault.name, Some(active), broker);
                 let (chaos, name, broker) = (self.clone(), fault.name.clone(), broker.clone());
-                let for_ = Duration::from_millis(*for_ms);
+                let duration = Duration::from_millis(*for_ms);
                 self.world.spawn(async move {
-                    chaos.world.sleep(for_).await;
-                    chaos.hub.remark(format!("fault {name} heals"));
+                    chaos.world.sleep(duration).await;
+                    chaos.recorder.remark(format!("fault {name} heals"));
                     chaos.set(&name, None, &broker);
-                    chaos.hub.healed(&name);
+                    chaos.recorder.healed(&name);
                 });
             }
         }
@@ -155,17 +155,17 @@ impl Chaos {
 
     /// Heals all faults and stops injecting new ones.
     pub fn heal(&self) {
-        self.over.store(true, Ordering::Relaxed);
+        self.finished.store(true, Ordering::Relaxed);
         let healed = std::mem::take(&mut *self.active.lock().unwrap_or_else(PoisonError::into_inner));
         for broker in &self.brokers {
             healed.values().filter(|active| active.broker == broker.id).for_each(|active| active.end(broker));
-            self.put_in_force(broker);
+            self.apply_active_faults(broker);
             broker.node.resume();
             broker.start();
         }
     }
 
-    fn set(&self, name: &str, active: Option<Active>, broker: &Broker) {
+    fn set(&self, name: &str, active: Option<ActiveFault>, broker: &Broker) {
         let mut all = self.active.lock().unwrap_or_else(PoisonError::into_inner);
         match active {
             Some(active) => {
@@ -179,7 +179,7 @@ impl Chaos {
             }
         };
         drop(all);
-        self.put_in_force(broker);
+        self.apply_active_faults(broker);
     }
 
     fn peers_of(&self, broker: &Broker) -> impl Iterator<Item = NodeId> + '_ {
@@ -197,43 +197,43 @@ impl Chaos {
         }
     }
 
-    fn put_in_force(&self, broker: &Broker) {
+    fn apply_active_faults(&self, broker: &Broker) {
         let (mut disk, mut drift_ppm) = (self.disk, 0);
-        for Active { action, capacity_bytes, .. } in self.active_at(broker) {
+        for ActiveFault { action, capacity_bytes, .. } in self.active_at(broker) {
             match action {
-                Action::Disk { fault, .. } => spoil_disk(&mut disk, fault, capacity_bytes),
+                Action::Disk { fault, .. } => apply_disk_fault(&mut disk, fault, capacity_bytes),
                 Action::Clock { fault: ClockFault::Drift(ppm), .. } => drift_ppm += ppm,
                 _ => {}
             }
         }
-        broker.node.disk().set_knobs(disk);
+        broker.node.disk().set_params(disk);
         broker.node.clock().set_drift_ppm(drift_ppm.clamp(-DRIFT_PPM_MAX, DRIFT_PPM_MAX));
-        let own = self.spoilt(broker);
+        let own = self.link_faults(broker);
         for client in &self.clients {
             self.set_links(broker.node.id(), *client, &own.all);
         }
         for other in self.brokers.iter().filter(|other| other.id != broker.id) {
-            let theirs = self.spoilt(other).brokers.mirrored();
+            let theirs = self.link_faults(other).brokers.mirrored();
             self.set_links(broker.node.id(), other.node.id(), &own.brokers.with(&theirs, &self.link));
         }
     }
 
-    fn active_at(&self, broker: &Broker) -> Vec<Active> {
+    fn active_at(&self, broker: &Broker) -> Vec<ActiveFault> {
         let all = self.active.lock().unwrap_or_else(PoisonError::into_inner);
         all.values().filter(|active| active.broker == broker.id).cloned().collect()
     }
 
     /// The combined faults on a broker's links.
-    fn spoilt(&self, broker: &Broker) -> Spoilt {
-        let healthy = Link { inbound: false, outbound: false, knobs: self.link };
-        let mut spoilt = Spoilt { all: healthy.clone(), brokers: healthy };
-        for Active { action, .. } in self.active_at(broker) {
+    fn link_faults(&self, broker: &Broker) -> BrokerLinks {
+        let healthy = Link { inbound: false, outbound: false, params: self.link };
+        let mut links = BrokerLinks { all: healthy.clone(), brokers: healthy };
+        for ActiveFault { action, .. } in self.active_at(broker) {
             match action {
                 Action::Link { fault, .. } => {
-                    spoilt.all.spoil(fault);
-                    spoilt.brokers.spoil(fault);
+                    links.all.apply_fault(fault);
+                    links.brokers.apply_fault(fault);
                 }
-                Action::Peers { fault, .. } => spoilt.brokers.spoil(fault),
+                Action::Peers { fault, .. } => links.brokers.apply_fault(fault),
                 Action::Disk { .. }
                 | Action::Clock { .. }
                 | Action::Fail { .. }
@@ -244,21 +244,21 @@ impl Chaos {
                 | Action::Pause { .. } => {}
             }
         }
-        spoilt
+        links
     }
 
     fn set_links(&self, own: NodeId, other: NodeId, link: &Link) {
         let net = self.world.net();
-        let knobs = (link.knobs != self.link).then_some(link.knobs);
+        let params = (link.params != self.link).then_some(link.params);
         for (from, to, blocked) in [(other, own, link.inbound), (own, other, link.outbound)] {
-            net.set_link(from, to, knobs);
+            net.set_link(from, to, params);
             if blocked { net.block(from, to) } else { net.unblock(from, to) }
         }
     }
 }
 
 /// The fault state of a broker's links to clients (`all`) and to other brokers.
-struct Spoilt {
+struct BrokerLinks {
     all: Link,
     brokers: Link,
 }
@@ -270,22 +270,22 @@ struct Link {
     inbound: bool,
     /// Whether outbound traffic is blocked.
     outbound: bool,
-    knobs: LinkKnobs,
+    params: LinkParams,
 }
 
 impl Link {
-    fn spoil(&mut self, fault: LinkFault) {
+    fn apply_fault(&mut self, fault: LinkFault) {
         match fault {
             LinkFault::Cut => (self.inbound, self.outbound) = (true, true),
             LinkFault::CutInbound => self.inbound = true,
             LinkFault::CutOutbound => self.outbound = true,
-            LinkFault::Loss(ppm) => self.knobs.loss_ppm = self.knobs.loss_ppm.max(ppm),
+            LinkFault::Loss(ppm) => self.params.loss_ppm = self.params.loss_ppm.max(ppm),
             LinkFault::Delay(ms) => {
-                self.knobs.latency.min_us += ms * 1000;
-                self.knobs.latency.max_us += ms * 1000;
-                self.knobs.latency.tail_us += ms * 1000;
+                self.params.latency.min_us += ms * 1000;
+                self.params.latency.max_us += ms * 1000;
+                self.params.latency.tail_us += ms * 1000;
             }
-            LinkFault::Breaks => self.knobs.breaks = true,
+            LinkFault::Breaks => self.params.breaks = true,
             LinkFault::Reset | LinkFault::Forget => {}
         }
     }
@@ -296,18 +296,18 @@ impl Link {
     }
 
     /// Adds the faults of the other end. `healthy` is the link's parameters without faults.
-    fn with(&self, other: &Link, healthy: &LinkKnobs) -> Link {
-        let mut knobs = self.knobs;
-        knobs.loss_ppm = knobs.loss_ppm.max(other.knobs.loss_ppm);
-        knobs.breaks |= other.knobs.breaks;
-        knobs.latency.min_us += other.knobs.latency.min_us - healthy.latency.min_us;
-        knobs.latency.max_us += other.knobs.latency.max_us - healthy.latency.max_us;
-        knobs.latency.tail_us += other.knobs.latency.tail_us - healthy.latency.tail_us;
-        Link { inbound: self.inbound || other.inbound, outbound: self.outbound || other.outbound, knobs }
+    fn with(&self, other: &Link, healthy: &LinkParams) -> Link {
+        let mut params = self.params;
+        params.loss_ppm = params.loss_ppm.max(other.params.loss_ppm);
+        params.breaks |= other.params.breaks;
+        params.latency.min_us += other.params.latency.min_us - healthy.latency.min_us;
+        params.latency.max_us += other.params.latency.max_us - healthy.latency.max_us;
+        params.latency.tail_us += other.params.latency.tail_us - healthy.latency.tail_us;
+        Link { inbound: self.inbound || other.inbound, outbound: self.outbound || other.outbound, params }
     }
 }
 
-fn spoil_disk(disk: &mut DiskKnobs, fault: DiskFault, capacity_bytes: u64) {
+fn apply_disk_fault(disk: &mut DiskParams, fault: DiskFault, capacity_bytes: u64) {
     match fault {
         DiskFault::SyncErrors(ppm) => disk.sync_error_ppm = disk.sync_error_ppm.max(ppm),
         DiskFault::WriteErrors(ppm) => disk.write_error_ppm = disk.write_error_ppm.max(ppm),

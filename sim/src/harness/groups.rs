@@ -6,10 +6,11 @@
 use crate::runtime::{NodeHandle, SimRuntime};
 use crate::scenario::{ClientKind, ClientSpec, Scenario};
 use crate::workload::{
-    Client, Reading, Session, Surroundings, ask_all, cluster, config, consumer_config, durable, group_name,
+    Client, ClientContext, MemberProgress, Session, cluster, config, consumer_config, durable,
+    fetch_all_committed, group_name,
 };
 use ::runtime::Runtime;
-use client::group::{Assignor, Change, GroupConfig, Member, Place, Polled};
+use client::group::{Assignor, Change, GroupConfig, Member, Polled, TopicPartition};
 use model::time::Duration;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -36,9 +37,9 @@ pub fn of(scenario: &Scenario) -> Vec<String> {
 
 /// Progress shared between the members of one group.
 #[derive(Default)]
-struct Board {
+struct GroupProgress {
     /// Each member's position in each of its partitions.
-    next: [BTreeMap<Place, i64>; MEMBERS],
+    next: [BTreeMap<TopicPartition, i64>; MEMBERS],
     /// Whether the members have read everything. It stays set when the first member leaves and its partitions
     /// move.
     done: bool,
@@ -48,17 +49,17 @@ struct Board {
 /// not finish before `around.until`.
 pub async fn settle(
     node: &NodeHandle,
-    around: &Surroundings,
+    context: &ClientContext,
     groups: Vec<String>,
     round: u32,
 ) -> Result<(), String> {
     let result = Arc::new(Mutex::new(Ok(())));
-    let (into, around) = (result.clone(), around.clone());
+    let (into, context) = (result.clone(), context.clone());
     node.boot(move |runtime| async move {
         let settle = |group: String| {
-            let (around, own) = (around.clone(), runtime.clone());
+            let (context, own) = (context.clone(), runtime.clone());
             runtime.spawn("settling", async move {
-                let settled = settle_one(&around, &own, &group, round).await;
+                let settled = settle_one(&context, &own, &group, round).await;
                 settled.map_err(|why| format!("{group}: {why}"))
             })
         };
@@ -74,31 +75,33 @@ pub async fn settle(
 }
 
 async fn settle_one(
-    around: &Surroundings,
+    context: &ClientContext,
     runtime: &SimRuntime,
     group: &str,
     round: u32,
 ) -> Result<(), String> {
     let named = |n: usize| {
         let name = format!("settler-{round}-{group}-{n}");
-        Client::of_harness(&name, around.clone(), runtime.clone())
+        Client::of_harness(&name, context.clone(), runtime.clone())
     };
     let ends = ends(&mut named(0)).await?;
-    let board = Arc::new(Mutex::new(Board::default()));
+    let progress = Arc::new(Mutex::new(GroupProgress::default()));
     let mut members = Vec::new();
     for n in 0..MEMBERS {
-        let (client, group, ends, board) = (named(n + 1), group.to_string(), ends.clone(), board.clone());
-        members.push(runtime.spawn("settler", async move { read(client, &group, n, &ends, &board).await }));
+        let (client, group, ends, progress) =
+            (named(n + 1), group.to_string(), ends.clone(), progress.clone());
+        members
+            .push(runtime.spawn("settler", async move { read(client, &group, n, &ends, &progress).await }));
     }
     for member in members {
         member.await.map_err(|_| "a member was stopped")??;
     }
-    let told = ask_all(&mut named(MEMBERS + 1), group).await;
-    if told { Ok(()) } else { Err("nobody tells what it has committed".to_string()) }
+    let fetched = fetch_all_committed(&mut named(MEMBERS + 1), group).await;
+    if fetched { Ok(()) } else { Err("nobody tells what it has committed".to_string()) }
 }
 
 /// The current end offsets of the partitions that groups read.
-async fn ends(client: &mut Client) -> Result<BTreeMap<Place, i64>, String> {
+async fn ends(client: &mut Client) -> Result<BTreeMap<TopicPartition, i64>, String> {
     let mut ends = BTreeMap::new();
     let mut session = Session::open(client).await.ok_or("no session with a broker")?;
     for spec in durable(client) {
@@ -128,8 +131,8 @@ async fn read(
     client: Client,
     group: &str,
     n: usize,
-    ends: &BTreeMap<Place, i64>,
-    board: &Mutex<Board>,
+    ends: &BTreeMap<TopicPartition, i64>,
+    progress: &Mutex<GroupProgress>,
 ) -> Result<(), String> {
     let group_config = GroupConfig {
         // `range` assigns several small topics to the same member, so it is only a fallback for when another
@@ -142,12 +145,12 @@ async fn read(
     };
     let member = Member::start(client.runtime(), cluster(&client), consumer_config(), group_config);
     let mut member = member.map_err(|error| error.to_string())?;
-    let mut reading = Reading::new(group);
-    while !is_done(ends, board) {
+    let mut reading = MemberProgress::new(group);
+    while !is_done(ends, progress) {
         if client.over() {
-            let mine: Vec<_> =
+            let positions: Vec<_> =
                 reading.next.iter().map(|((topic, at), next)| format!("{topic}-{at} at {next}")).collect();
-            return Err(format!("{} has read {}", client.name(), mine.join(", ")));
+            return Err(format!("{} has read {}", client.name(), positions.join(", ")));
         }
         match member.poll(client.after_ms(POLL_MS)).await {
             Ok(Polled::Records(records)) => reading.read(&client, records),
@@ -162,7 +165,7 @@ async fn read(
                 return Err(format!("{}: {error}", client.name()));
             }
         }
-        board.lock().unwrap_or_else(PoisonError::into_inner).next[n] = reading.next.clone();
+        progress.lock().unwrap_or_else(PoisonError::into_inner).next[n] = reading.next.clone();
     }
     reading.commit(&client, &mut member).await;
     member.leave(client.after_ms(LEAVE_MS)).await;
@@ -170,14 +173,14 @@ async fn read(
 }
 
 /// Whether every partition has been read to its end by exactly one member, and every member has a partition.
-fn is_done(ends: &BTreeMap<Place, i64>, board: &Mutex<Board>) -> bool {
-    let mut board = board.lock().unwrap_or_else(PoisonError::into_inner);
-    let Board { next, done } = &mut *board;
-    let shared = ends.len() < MEMBERS || next.iter().all(|of_one| !of_one.is_empty());
+fn is_done(ends: &BTreeMap<TopicPartition, i64>, progress: &Mutex<GroupProgress>) -> bool {
+    let mut progress = progress.lock().unwrap_or_else(PoisonError::into_inner);
+    let GroupProgress { next, done } = &mut *progress;
+    let shared = ends.len() < MEMBERS || next.iter().all(|positions| !positions.is_empty());
     let mut places = ends.iter();
     *done |= shared
         && places.all(|(place, end)| {
-            let mut readers = next.iter().filter_map(|of_one| of_one.get(place));
+            let mut readers = next.iter().filter_map(|positions| positions.get(place));
             readers.next().is_some_and(|next| next >= end) && readers.next().is_none()
         });
     *done

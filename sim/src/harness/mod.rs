@@ -15,18 +15,20 @@ mod readback;
 
 pub use crate::oracle::data_dir as replay;
 pub use crate::ports::{CONTROLLER_PORT, FORWARDED_PORT, PORT};
-pub use crate::recorder::{Completions, Hub};
+pub use crate::recorder::{Completions, Recorder};
 pub use broker::{BrokerSpec, Format, Main, Stop};
 
 use crate::checkers::{Checkers, Expected, Usage, Violation};
+#[doc(hidden)]
+pub use crate::deprecated::harness::*;
 use crate::history::Note;
 use crate::oracle::data_dir;
 use crate::recorder::triggers::Triggers;
-use crate::runtime::{NodeHandle, World, WorldKnobs};
+use crate::runtime::{NodeHandle, World, WorldParams};
 use crate::scenario::{ClientKind, ClientSpec, Fault, Scenario};
-use crate::story::Story;
+use crate::timeline::Timeline;
 use crate::trace::TraceHash;
-use crate::workload::{self, Batches, Client, Created, LAST_WORDS, Session, Surroundings};
+use crate::workload::{self, Batches, CLIENT_GRACE_PERIOD, Client, ClientContext, Created, Session};
 use broker::Broker;
 use chaos::Chaos;
 use model::time::Duration;
@@ -46,7 +48,7 @@ const USAGES: u32 = 10;
 /// Time allowed after healing for followers to time out on lost responses.
 const SETTLING: Duration = Duration::from_secs(10);
 /// Length of the idle phase: several times the timeout after which a leader without a majority resigns.
-const REST: Duration = Duration::from_secs(20);
+const IDLE_DURATION: Duration = Duration::from_secs(20);
 
 /// The result of a run.
 #[derive(Clone, Debug)]
@@ -62,12 +64,12 @@ pub struct Outcome {
 }
 
 /// The initial world parameters for a scenario.
-pub fn world_knobs(scenario: &Scenario) -> WorldKnobs {
-    WorldKnobs { net: scenario.net, disk: scenario.disk, limit_s: LIMIT_S, ..WorldKnobs::default() }
+pub fn world_params(scenario: &Scenario) -> WorldParams {
+    WorldParams { net: scenario.net, disk: scenario.disk, limit_s: LIMIT_S, ..WorldParams::default() }
 }
 
 /// Runs a scenario in a fresh world.
-pub async fn run(world: World, scenario: Scenario, main: Main, story: Option<Story>) -> Outcome {
+pub async fn run(world: World, scenario: Scenario, main: Main, timeline: Option<Timeline>) -> Outcome {
     let (triggers, timed) = Triggers::new(&scenario.faults);
     let checkers = Checkers::of_simulation(&Expected {
         budget: scenario.budget,
@@ -75,29 +77,29 @@ pub async fn run(world: World, scenario: Scenario, main: Main, story: Option<Sto
         calm: scenario.is_calm(),
         sound: scenario.has_sound_disks(),
     });
-    let hub = Hub::new(&world, checkers, triggers, story);
-    hub.learn(TopicId(Uuid::METADATA_TOPIC), "__cluster_metadata");
-    let run = Run::new(world, hub, scenario, main);
+    let recorder = Recorder::new(&world, checkers, triggers, timeline);
+    recorder.learn(TopicId(Uuid::METADATA_TOPIC), "__cluster_metadata");
+    let run = Run::new(world, recorder, scenario, main);
     if run.play(timed).await.is_err() {
         run.world.note("the run ends early");
     }
     Outcome {
-        violations: run.hub.violations(),
-        completions: run.hub.completions(),
-        peak: run.hub.peak(),
-        history: run.hub.hash(),
+        violations: run.recorder.violations(),
+        completions: run.recorder.completions(),
+        peak: run.recorder.peak(),
+        history: run.recorder.hash(),
     }
 }
 
 /// Timed faults, keyed by milliseconds since the fault phase began.
-type Timed = BTreeMap<u64, Vec<Fault>>;
+type TimedFaults = BTreeMap<u64, Vec<Fault>>;
 
 /// A phase failed. The reason has been reported to the recorder.
-struct Failed;
+struct PhaseFailed;
 
 struct Run {
     world: World,
-    hub: Arc<Hub>,
+    recorder: Arc<Recorder>,
     scenario: Scenario,
     brokers: Vec<Broker>,
     addrs: Arc<Vec<SocketAddr>>,
@@ -107,9 +109,9 @@ struct Run {
 }
 
 impl Run {
-    fn new(world: World, hub: Arc<Hub>, scenario: Scenario, main: Main) -> Run {
-        let mut knobs = scenario.knobs.clone();
-        let configs = &mut knobs.configs;
+    fn new(world: World, recorder: Arc<Recorder>, scenario: Scenario, main: Main) -> Run {
+        let mut params = scenario.knobs.clone();
+        let configs = &mut params.configs;
         configs.insert("tidemark.shards".into(), scenario.knobs.shards.to_string());
         let ids = &scenario.topology.brokers;
         let nodes: Vec<NodeHandle> = ids.iter().map(|id| world.node(&format!("b{id}"))).collect();
@@ -125,30 +127,30 @@ impl Run {
             .iter()
             .zip(nodes)
             .map(|(id, node)| {
-                let mut knobs = knobs.clone();
-                if knobs.unreachable.contains(id) {
+                let mut params = params.clone();
+                if params.unreachable.contains(id) {
                     let advertised = format!("PLAINTEXT://{}:{FORWARDED_PORT}", node.ip());
-                    knobs.configs.insert("advertised.listeners".into(), advertised);
+                    params.configs.insert("advertised.listeners".into(), advertised);
                 }
-                Broker::new(&world, &hub, *id, node, &knobs, &scenario.budget, main)
+                Broker::new(&world, &recorder, *id, node, &params, &scenario.budget, main)
             })
             .collect();
         let addrs = Arc::new(brokers.iter().map(Broker::addr).collect());
         let clients = scenario.clients.iter().map(|client| world.node(&client.name)).collect();
         let harness = world.node("harness");
-        hub.name_machines();
-        Run { world, hub, scenario, brokers, addrs, clients, harness, batches: Arc::default() }
+        recorder.name_machines();
+        Run { world, recorder, scenario, brokers, addrs, clients, harness, batches: Arc::default() }
     }
 
-    async fn play(&self, timed: Timed) -> Result<(), Failed> {
+    async fn play(&self, timed: TimedFaults) -> Result<(), PhaseFailed> {
         self.start_brokers();
         self.watch_usage();
         self.create_topics().await?;
         self.chaos(timed).await;
-        self.operate().await;
+        self.run_unclean_elections().await;
         self.read_all(1).await?;
-        self.all_arrived().await?;
-        self.rest().await;
+        self.wait_for_reassignments().await?;
+        self.idle().await;
         self.world.note("the power goes everywhere");
         self.brokers.iter().for_each(Broker::power_off);
         self.start_brokers();
@@ -165,10 +167,10 @@ impl Run {
     }
 
     /// The context for clients that run until `until`.
-    fn around(&self, until: u64) -> Surroundings {
-        Surroundings {
+    fn client_context(&self, until: u64) -> ClientContext {
+        ClientContext {
             world: self.world.clone(),
-            hub: self.hub.clone(),
+            hub: self.recorder.clone(),
             brokers: self.addrs.clone(),
             ids: Arc::new(self.scenario.topology.brokers.clone()),
             topics: Arc::new(self.scenario.topology.topics.clone()),
@@ -178,17 +180,17 @@ impl Run {
         }
     }
 
-    fn in_quiesce_time(&self) -> Surroundings {
-        self.around(self.world.now_nanos() + self.scenario.quiesce_ms * 1_000_000)
+    fn quiesce_context(&self) -> ClientContext {
+        self.client_context(self.world.now_nanos() + self.scenario.quiesce_ms * 1_000_000)
     }
 
-    async fn create_topics(&self) -> Result<(), Failed> {
+    async fn create_topics(&self) -> Result<(), PhaseFailed> {
         self.world.note("the topics are created");
-        let around = self.in_quiesce_time();
-        let until = around.until;
+        let context = self.quiesce_context();
+        let until = context.until;
         let topics = self.scenario.topology.topics.clone();
         self.harness.boot(move |runtime| async move {
-            let mut client = Client::of_harness("admin", around, runtime);
+            let mut client = Client::of_harness("admin", context, runtime);
             let mut left = topics.iter();
             let mut topic = left.next();
             while let (Some(spec), Some(mut session)) = (topic, Session::open(&mut client).await) {
@@ -202,36 +204,36 @@ impl Run {
         });
         self.harness.ended().await;
         if self.world.now_nanos() >= until {
-            self.hub.stuck("the topics could not be created");
-            return Err(Failed);
+            self.recorder.stuck("the topics could not be created");
+            return Err(PhaseFailed);
         }
         Ok(())
     }
 
-    async fn chaos(&self, timed: Timed) {
+    async fn chaos(&self, timed: TimedFaults) {
         self.world.note("chaos");
         let begin = self.world.now_nanos();
         let end = begin + self.scenario.duration_ms * 1_000_000;
-        let around = self.around(end);
+        let context = self.client_context(end);
         for (spec, node) in self.scenario.clients.iter().zip(&self.clients) {
-            let (spec, around) = (spec.clone(), around.clone());
-            node.boot(move |runtime| workload::run(spec, around, runtime));
+            let (spec, context) = (spec.clone(), context.clone());
+            node.boot(move |runtime| workload::run(spec, context, runtime));
         }
         let clients = self.clients.iter().map(NodeHandle::id).collect();
         let Scenario { disk, net, .. } = &self.scenario;
-        let chaos = Chaos::new(&self.world, &self.hub, &self.brokers, clients, *disk, net.link);
-        let striking = chaos.clone();
-        self.hub.arm(Arc::new(move |fault| striking.due(fault)));
+        let chaos = Chaos::new(&self.world, &self.recorder, &self.brokers, clients, *disk, net.link);
+        let injector = chaos.clone();
+        self.recorder.arm(Arc::new(move |fault| injector.due(fault)));
         for (ms, faults) in timed {
             self.world.sleep_until(end.min(begin + ms * 1_000_000)).await;
             faults.into_iter().for_each(|fault| chaos.due(fault));
         }
         self.world.sleep_until(end).await;
-        self.hub.disarm();
+        self.recorder.disarm();
         self.world.note("everything heals");
         chaos.heal();
-        let patience = self.world.now_nanos() + LAST_WORDS.as_nanos() as u64;
-        while self.clients.iter().any(NodeHandle::is_up) && self.world.now_nanos() < patience {
+        let deadline = self.world.now_nanos() + CLIENT_GRACE_PERIOD.as_nanos() as u64;
+        while self.clients.iter().any(NodeHandle::is_up) && self.world.now_nanos() < deadline {
             self.world.sleep(Duration::from_millis(100)).await;
         }
         self.clients.iter().for_each(NodeHandle::kill);
@@ -240,72 +242,72 @@ impl Run {
     }
 
     /// Runs unclean leader elections, if the scenario has an operator.
-    async fn operate(&self) {
+    async fn run_unclean_elections(&self) {
         if self.scenario.knobs.operated {
-            let around = self.in_quiesce_time();
-            let operator = move |runtime| Client::of_harness("operator", around, runtime);
-            self.harness.boot(move |runtime| workload::elect_who_is_left(operator(runtime)));
+            let context = self.quiesce_context();
+            let operator = move |runtime| Client::of_harness("operator", context, runtime);
+            self.harness.boot(move |runtime| workload::run_unclean_elections(operator(runtime)));
             self.harness.ended().await;
         }
     }
 
-    async fn read_all(&self, round: u32) -> Result<(), Failed> {
+    async fn read_all(&self, round: u32) -> Result<(), PhaseFailed> {
         self.world.note(format!("everything is read, round {round}"));
         let failed = |why| {
             let limit_s = self.scenario.quiesce_ms / 1000;
-            self.hub.stuck(&format!("not within {limit_s} s, round {round}: {why}"));
-            Failed
+            self.recorder.stuck(&format!("not within {limit_s} s, round {round}: {why}"));
+            PhaseFailed
         };
-        readback::read_all(&self.harness, &self.in_quiesce_time(), round).await.map_err(failed)?;
+        readback::read_all(&self.harness, &self.quiesce_context(), round).await.map_err(failed)?;
         let groups = groups::of(&self.scenario);
-        groups::settle(&self.harness, &self.in_quiesce_time(), groups, round).await.map_err(failed)
+        groups::settle(&self.harness, &self.quiesce_context(), groups, round).await.map_err(failed)
     }
 
     /// Waits until all reassignments have completed.
-    async fn all_arrived(&self) -> Result<(), Failed> {
+    async fn wait_for_reassignments(&self) -> Result<(), PhaseFailed> {
         let moves = |client: &ClientSpec| matches!(client.kind, ClientKind::Mover { .. });
         if !self.scenario.clients.iter().any(moves) {
             return Ok(());
         }
-        let (around, hub) = (self.in_quiesce_time(), self.hub.clone());
+        let (context, recorder) = (self.quiesce_context(), self.recorder.clone());
         let arrived = Arc::new(AtomicBool::new(false));
-        let told = arrived.clone();
+        let result = arrived.clone();
         self.harness.boot(move |runtime| async move {
-            let client = Client::of_harness("mover", around, runtime);
-            told.store(workload::all_arrived(client, &hub).await, Ordering::Relaxed);
+            let client = Client::of_harness("mover", context, runtime);
+            result.store(workload::wait_for_reassignments(client, &recorder).await, Ordering::Relaxed);
         });
         self.harness.ended().await;
-        if arrived.load(Ordering::Relaxed) { Ok(()) } else { Err(Failed) }
+        if arrived.load(Ordering::Relaxed) { Ok(()) } else { Err(PhaseFailed) }
     }
 
     /// Runs the idle phase. Skipped with a single broker or with permanent packet loss.
-    async fn rest(&self) {
+    async fn idle(&self) {
         let Scenario { topology, net, .. } = &self.scenario;
         if topology.brokers.len() > 1 && net.link.loss_ppm == 0 {
             self.world.sleep(SETTLING).await;
-            self.hub.note(Note::RestBegins);
-            self.world.sleep(REST).await;
-            self.hub.note(Note::RestEnds);
+            self.recorder.note(Note::RestBegins);
+            self.world.sleep(IDLE_DURATION).await;
+            self.recorder.note(Note::RestEnds);
         }
     }
 
-    async fn stop_and_scrub(&self) -> Result<(), Failed> {
+    async fn stop_and_scrub(&self) -> Result<(), PhaseFailed> {
         // Stop non-voters first, because a controlled shutdown needs an active controller.
         let voters = self.scenario.topology.voters();
         let (last, first): (Vec<_>, Vec<_>) =
             self.brokers.iter().partition(|broker| voters.contains(&broker.id));
         for broker in first.into_iter().chain(last) {
             if !broker.stopped().await {
-                self.hub.stuck(&format!("broker {} did not stop", broker.id));
-                return Err(Failed);
+                self.recorder.stuck(&format!("broker {} did not stop", broker.id));
+                return Err(PhaseFailed);
             }
-            self.hub.scrubbed(broker.id, &data_dir::scrub(&broker.files()));
+            self.recorder.scrubbed(broker.id, &data_dir::scrub(&broker.files()));
         }
         Ok(())
     }
 
     fn watch_usage(&self) {
-        let (world, hub, brokers) = (self.world.clone(), self.hub.clone(), self.brokers.clone());
+        let (world, recorder, brokers) = (self.world.clone(), self.recorder.clone(), self.brokers.clone());
         let every = USAGE_EVERY * (brokers.len() as u32 / USAGES).max(1);
         self.world.spawn(async move {
             loop {
@@ -321,7 +323,7 @@ impl Run {
                         tasks: tasks.get(&broker.node.name()).copied().unwrap_or(0) as u64,
                         disk_bytes: disk.used_bytes(),
                     };
-                    hub.usage(broker.id, &usage);
+                    recorder.usage(broker.id, &usage);
                 }
             }
         });

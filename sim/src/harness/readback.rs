@@ -8,7 +8,7 @@
 use crate::history::{Call, Note, Reply};
 use crate::runtime::{NodeHandle, SimRuntime};
 use crate::scenario::TopicSpec;
-use crate::workload::{Client, Created, Poll, Session, Surroundings, ask, create, topics};
+use crate::workload::{Client, ClientContext, Created, Poll, Session, create, describe_configs, topics};
 use ::runtime::Runtime;
 use client::single::FetchLimits;
 use protocol::messages::metadata::{MetadataResponse, MetadataResponsePartition, MetadataResponseTopic};
@@ -19,15 +19,15 @@ const LATEST: i64 = -1;
 const LIMITS: FetchLimits = FetchLimits { max_wait_ms: 0, min_bytes: 0, max_bytes: 1 << 20 };
 
 /// Partitions per reader. With more than this, the read-back uses parallel readers.
-const PLACES_PER_READER: usize = 200;
+const PARTITIONS_PER_READER: usize = 200;
 /// Maximum number of parallel readers.
 const READERS_MAX: usize = 50;
 
 /// Runs read-back `round` on machine `node`. Returns an error if it does not finish before `around.until`.
-pub async fn read_all(node: &NodeHandle, around: &Surroundings, round: u32) -> Result<(), String> {
-    around.hub.note(Note::ReadAll { round });
+pub async fn read_all(node: &NodeHandle, context: &ClientContext, round: u32) -> Result<(), String> {
+    context.hub.note(Note::ReadAll { round });
     let result = Arc::new(Mutex::new(Err("the reader never began".to_string())));
-    let (into, around_process) = (result.clone(), around.clone());
+    let (into, around_process) = (result.clone(), context.clone());
     node.boot(move |runtime| async move {
         let read = read_topics(&around_process, &runtime, round).await;
         *into.lock().unwrap_or_else(PoisonError::into_inner) = read;
@@ -35,26 +35,27 @@ pub async fn read_all(node: &NodeHandle, around: &Surroundings, round: u32) -> R
     node.ended().await;
     let read = std::mem::replace(&mut *result.lock().unwrap_or_else(PoisonError::into_inner), Ok(()));
     if read.is_ok() {
-        around.hub.note(Note::ReadDone { round });
+        context.hub.note(Note::ReadDone { round });
     }
     read
 }
 
-async fn read_topics(around: &Surroundings, runtime: &SimRuntime, round: u32) -> Result<(), String> {
+async fn read_topics(context: &ClientContext, runtime: &SimRuntime, round: u32) -> Result<(), String> {
     let reader = format!("reader-{round}");
-    let mut client = Client::of_harness(&reader, around.clone(), runtime.clone());
+    let mut client = Client::of_harness(&reader, context.clone(), runtime.clone());
     let (session, places) = once_available(&mut client, round).await?;
     let session = read_configs(&mut client, session, round).await?;
-    if places.len() <= PLACES_PER_READER {
-        return read_places(&mut client, session, places).await;
+    if places.len() <= PARTITIONS_PER_READER {
+        return read_partitions(&mut client, session, places).await;
     }
     let mut readers = Vec::new();
-    for (n, places) in shared_out(&session, places).into_iter().enumerate() {
-        let (name, around, runtime_of_it) = (format!("{reader}.{}", n + 1), around.clone(), runtime.clone());
+    for (n, places) in assign_to_readers(&session, places).into_iter().enumerate() {
+        let (name, context, reader_runtime) =
+            (format!("{reader}.{}", n + 1), context.clone(), runtime.clone());
         readers.push(runtime.spawn("reader", async move {
-            let mut client = Client::of_harness(&name, around, runtime_of_it);
+            let mut client = Client::of_harness(&name, context, reader_runtime);
             let session = Session::open(&mut client).await.ok_or("no session with a broker")?;
-            read_places(&mut client, session, places).await
+            read_partitions(&mut client, session, places).await
         }));
     }
     for reader in readers {
@@ -64,8 +65,8 @@ async fn read_topics(around: &Surroundings, runtime: &SimRuntime, round: u32) ->
 }
 
 /// Divides the partitions among readers, keeping those with the same leader together.
-fn shared_out(session: &Session, places: Vec<(String, i32)>) -> Vec<Vec<(String, i32)>> {
-    let each = PLACES_PER_READER.max(places.len().div_ceil(READERS_MAX));
+fn assign_to_readers(session: &Session, places: Vec<(String, i32)>) -> Vec<Vec<(String, i32)>> {
+    let each = PARTITIONS_PER_READER.max(places.len().div_ceil(READERS_MAX));
     let mut led: Vec<_> = places
         .into_iter()
         .map(|(name, partition)| (session.leader(&name, partition), (name, partition)))
@@ -84,13 +85,13 @@ async fn once_available(client: &mut Client, round: u32) -> Result<(Session, Vec
         let listed = session.refresh(client).await;
         let partitions =
             |response: &MetadataResponse| response.topics.iter().map(|t| t.partitions.len()).sum();
-        let many = listed.as_ref().map_or(0, partitions) > PLACES_PER_READER;
+        let many = listed.as_ref().map_or(0, partitions) > PARTITIONS_PER_READER;
         match listed {
             Ok(response) if response.brokers.len() < client.brokers() => {
                 why = "a broker is not available";
                 client.info(op, why);
             }
-            Ok(response) if response.topics.iter().any(is_short) => {
+            Ok(response) if response.topics.iter().any(is_under_replicated) => {
                 why = "a replica is not in sync";
                 client.info(op, why);
             }
@@ -109,15 +110,15 @@ async fn once_available(client: &mut Client, round: u32) -> Result<(Session, Vec
             // With many partitions, both the request and the catch-up are slow, so poll less often.
             client.rest_ms(1000).await;
         }
-        session = another(client, why).await?;
+        session = reconnect(client, why).await?;
     }
 }
 
 /// Describes the configs of every reconfigured topic, on a broker with up-to-date metadata.
 async fn read_configs(client: &mut Client, mut session: Session, round: u32) -> Result<Session, String> {
-    let topics = client.hub().tuned().into_iter().filter(|topic| !client.may_vanish(topic));
+    let topics = client.recorder().tuned().into_iter().filter(|topic| !client.may_vanish(topic));
     for topic in topics.collect::<Vec<_>>() {
-        while !ask(client, &mut session, &topic).await {
+        while !describe_configs(client, &mut session, &topic).await {
             client.rest_ms(100).await;
             (session, _) = once_available(client, round).await?;
         }
@@ -126,7 +127,7 @@ async fn read_configs(client: &mut Client, mut session: Session, round: u32) -> 
 }
 
 /// Reads the partitions sequentially.
-async fn read_places(
+async fn read_partitions(
     client: &mut Client,
     mut session: Session,
     mut places: Vec<(String, i32)>,
@@ -158,7 +159,7 @@ async fn marker(client: &mut Client, round: u32) -> Result<Option<String>, Strin
 }
 
 /// Whether the topic has an under-replicated partition that has a leader.
-fn is_short(topic: &MetadataResponseTopic) -> bool {
+fn is_under_replicated(topic: &MetadataResponseTopic) -> bool {
     let short = |partition: &MetadataResponsePartition| {
         partition.leader_id >= 0 && partition.isr_nodes.len() < partition.replica_nodes.len()
     };
@@ -189,7 +190,7 @@ async fn read_partition(
             if client.may_vanish(name) {
                 return Ok(session);
             }
-            session = another(client, &why).await?;
+            session = reconnect(client, &why).await?;
             continue;
         };
         // A new leader's high watermark may lag, so get the end offset from ListOffsets, which fails until
@@ -206,7 +207,7 @@ async fn read_partition(
             }
         }
         let (Some(end), Some(from)) = (end, next) else {
-            session = another(client, &why).await?;
+            session = reconnect(client, &why).await?;
             continue;
         };
         match session.poll(client, &topic, partition, from, LIMITS).await {
@@ -217,25 +218,25 @@ async fn read_partition(
                 if after == from {
                     // No records below the high watermark: retry until the deadline.
                     session =
-                        another(client, &format!("{why}, its high watermark is {high_watermark}")).await?;
+                        reconnect(client, &format!("{why}, its high watermark is {high_watermark}")).await?;
                 }
                 next = Some(after);
             }
             // The log start offset may have advanced, so look it up again.
             Poll::OutOfRange => {
                 (next, moved) = (None, true);
-                session = another(client, &why).await?;
+                session = reconnect(client, &why).await?;
             }
             Poll::Refused | Poll::Broken => {
                 next = Some(from);
-                session = another(client, &why).await?;
+                session = reconnect(client, &why).await?;
             }
         }
     }
 }
 
 /// Backs off briefly and opens a new session.
-async fn another(client: &mut Client, why: &str) -> Result<Session, String> {
+async fn reconnect(client: &mut Client, why: &str) -> Result<Session, String> {
     client.rest_ms(100).await;
     Session::open(client).await.ok_or_else(|| why.to_string())
 }

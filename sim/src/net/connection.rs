@@ -35,7 +35,7 @@ pub(super) struct End {
     /// The owning process; 0 until the connection is accepted.
     pub(super) incarnation: u32,
     pub(super) addr: SocketAddr,
-    pub(super) kernel: Kernel,
+    pub(super) kernel: SocketState,
     /// Whether a process or an accept queue holds this end.
     pub(super) owned: bool,
     pub(super) reader: Option<Waker>,
@@ -48,7 +48,7 @@ pub(super) struct End {
 
 /// The kernel's state of one end.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Kernel {
+pub(super) enum SocketState {
     /// A process owns it, or an accept queue.
     Open,
     /// Closed by the process, with written data still being sent. Incoming data causes a reset.
@@ -57,7 +57,7 @@ pub(super) enum Kernel {
     Closed,
     /// Unknown to the kernel: not yet opened, reset, or lost in a power loss. Any incoming segment causes a
     /// reset.
-    Gone,
+    Absent,
 }
 
 /// One direction of a connection.
@@ -104,7 +104,10 @@ pub(super) enum Segment {
 impl Connection {
     pub(super) fn new(from: (NodeId, u32, SocketAddr), to: (NodeId, SocketAddr)) -> Connection {
         Connection {
-            ends: [End::new(from.0, from.1, from.2, Kernel::Open), End::new(to.0, 0, to.1, Kernel::Gone)],
+            ends: [
+                End::new(from.0, from.1, from.2, SocketState::Open),
+                End::new(to.0, 0, to.1, SocketState::Absent),
+            ],
             pipes: [Pipe::default(), Pipe::default()],
             handshake: Handshake::Dialling { tries: 0, retry: None, waker: None },
             forgotten: false,
@@ -112,21 +115,23 @@ impl Connection {
     }
 
     /// Whether both kernels are done with the connection.
-    pub(super) fn is_over(&self) -> bool {
-        let ends =
-            self.ends.iter().all(|end| !end.owned && matches!(end.kernel, Kernel::Closed | Kernel::Gone));
+    pub(super) fn is_finished(&self) -> bool {
+        let ends = self
+            .ends
+            .iter()
+            .all(|end| !end.owned && matches!(end.kernel, SocketState::Closed | SocketState::Absent));
         ends && self.pipes.iter().all(|pipe| pipe.in_flight.is_empty() && pipe.unsent.is_empty())
     }
 }
 
 impl End {
-    fn new(node: NodeId, incarnation: u32, addr: SocketAddr, kernel: Kernel) -> End {
+    fn new(node: NodeId, incarnation: u32, addr: SocketAddr, kernel: SocketState) -> End {
         End {
             node,
             incarnation,
             addr,
             kernel,
-            owned: kernel == Kernel::Open,
+            owned: kernel == SocketState::Open,
             reader: None,
             writer: None,
             reader_dropped: false,
@@ -136,7 +141,7 @@ impl End {
     }
 
     /// Releases the end from its process.
-    pub(super) fn let_go(&mut self) {
+    pub(super) fn release(&mut self) {
         self.owned = false;
         self.reader = None;
         self.writer = None;
@@ -152,7 +157,7 @@ impl End {
 
 impl Pipe {
     /// Requeues the in-flight segments for retransmission, in order.
-    pub(super) fn take_back(&mut self) {
+    pub(super) fn requeue_in_flight(&mut self) {
         self.generation += 1;
         while let Some(segment) = self.in_flight.pop_back() {
             self.unsent.push_front(segment);

@@ -11,7 +11,7 @@ use std::ops::Index;
 pub(super) struct Connections {
     /// Connections by ID, starting at `first`. A removed connection leaves `None`; the front slot is always
     /// occupied.
-    row: VecDeque<Option<Box<Connection>>>,
+    slots: VecDeque<Option<Box<Connection>>>,
     first: u64,
     count: usize,
 }
@@ -19,46 +19,46 @@ pub(super) struct Connections {
 impl Connections {
     /// Creates an empty table.
     pub(super) fn new() -> Connections {
-        Connections { row: VecDeque::new(), first: 1, count: 0 }
+        Connections { slots: VecDeque::new(), first: 1, count: 0 }
     }
 
     /// Adds a connection and returns its ID.
-    pub(super) fn enter(&mut self, connection: Connection) -> u64 {
-        self.row.push_back(Some(Box::new(connection)));
+    pub(super) fn insert(&mut self, connection: Connection) -> u64 {
+        self.slots.push_back(Some(Box::new(connection)));
         self.count += 1;
-        self.first + self.row.len() as u64 - 1
+        self.first + self.slots.len() as u64 - 1
     }
 
     pub(super) fn get(&self, id: u64) -> Option<&Connection> {
-        self.row.get(self.place(id)?)?.as_deref()
+        self.slots.get(self.slot_index(id)?)?.as_deref()
     }
 
     pub(super) fn get_mut(&mut self, id: u64) -> Option<&mut Connection> {
-        let place = self.place(id)?;
-        self.row.get_mut(place)?.as_deref_mut()
+        let index = self.slot_index(id)?;
+        self.slots.get_mut(index)?.as_deref_mut()
     }
 
     /// Removes a finished connection.
     pub(super) fn remove(&mut self, id: u64) {
-        let Some(place) = self.place(id) else { return };
-        if self.row.get_mut(place).is_some_and(|connection| connection.take().is_some()) {
+        let Some(index) = self.slot_index(id) else { return };
+        if self.slots.get_mut(index).is_some_and(|connection| connection.take().is_some()) {
             self.count -= 1;
         }
-        while self.row.front().is_some_and(Option::is_none) {
-            self.row.pop_front();
+        while self.slots.front().is_some_and(Option::is_none) {
+            self.slots.pop_front();
             self.first += 1;
         }
     }
 
     /// Removes all connections and returns them for the caller to drop.
     pub(super) fn clear(&mut self) -> Connections {
-        let next = self.first + self.row.len() as u64;
+        let next = self.first + self.slots.len() as u64;
         std::mem::replace(self, Connections { first: next, ..Connections::new() })
     }
 
     /// All connections, in ID order.
     pub(super) fn iter(&self) -> impl Iterator<Item = (u64, &Connection)> {
-        (self.first..).zip(&self.row).filter_map(|(id, connection)| Some((id, connection.as_deref()?)))
+        (self.first..).zip(&self.slots).filter_map(|(id, connection)| Some((id, connection.as_deref()?)))
     }
 
     /// The number of connections.
@@ -66,8 +66,8 @@ impl Connections {
         self.count
     }
 
-    fn place(&self, id: u64) -> Option<usize> {
-        id.checked_sub(self.first).map(|place| place as usize)
+    fn slot_index(&self, id: u64) -> Option<usize> {
+        id.checked_sub(self.first).map(|index| index as usize)
     }
 }
 

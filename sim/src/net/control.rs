@@ -1,7 +1,7 @@
 //! Network fault injection for the harness.
 
 use super::connection::Handshake;
-use super::knobs::{LinkKnobs, NetKnobs};
+use super::params::{LinkParams, NetParams};
 use crate::runtime::{NodeId, World};
 
 /// A cheap handle that controls the network. Changes take effect immediately.
@@ -15,23 +15,23 @@ impl NetControl {
     }
 
     /// The current parameters.
-    pub fn knobs(&self) -> NetKnobs {
-        self.world.shared.lock().net.knobs
+    pub fn params(&self) -> NetParams {
+        self.world.shared.lock().net.params
     }
 
     /// Replaces the parameters.
-    pub fn set_knobs(&self, knobs: NetKnobs) {
-        self.world.shared.lock().net.knobs = knobs;
+    pub fn set_params(&self, params: NetParams) {
+        self.world.shared.lock().net.params = params;
     }
 
     /// Sets or clears the parameter override for one direction of a link.
-    pub fn set_link(&self, from: NodeId, to: NodeId, knobs: Option<LinkKnobs>) {
-        self.world.shared.lock().link(from, to).knobs = knobs;
+    pub fn set_link(&self, from: NodeId, to: NodeId, params: Option<LinkParams>) {
+        self.world.shared.lock().link(from, to).params = params;
     }
 
     /// The effective parameters of one direction of a link.
-    pub fn link(&self, from: NodeId, to: NodeId) -> LinkKnobs {
-        self.world.shared.lock().link_knobs(from, to)
+    pub fn link(&self, from: NodeId, to: NodeId) -> LinkParams {
+        self.world.shared.lock().link_params(from, to)
     }
 
     /// Blocks all traffic from `from` to `to`, including segments already in flight.
@@ -70,7 +70,7 @@ impl NetControl {
     pub fn reset(&self, a: NodeId, b: NodeId) -> usize {
         let ids = self.between(a, b);
         let mut state = self.world.shared.lock();
-        ids.iter().for_each(|id| state.tear(*id));
+        ids.iter().for_each(|id| state.reset_both_ends(*id));
         ids.len()
     }
 

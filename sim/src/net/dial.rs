@@ -1,9 +1,9 @@
 //! The client side of the TCP three-way handshake, with Linux's retry schedule.
 
-use super::connection::{Connection, Handshake, Kernel, Segment};
+use super::connection::{Connection, Handshake, Segment, SocketState};
 use super::fabric::NetDue;
 use super::stream::SimStream;
-use crate::runtime::{Due, Process, State};
+use crate::runtime::{Process, ScheduledEvent, State};
 use std::future::Future;
 use std::io::{self, ErrorKind};
 use std::net::{IpAddr, SocketAddr};
@@ -39,7 +39,7 @@ impl Future for Dial {
         let this = &mut *self;
         let process = this.process.clone();
         let mut state = process.shared.lock();
-        if !state.lives(process.node, process.incarnation) {
+        if !state.is_alive(process.node, process.incarnation) {
             return Poll::Pending;
         }
         let id = match this.progress {
@@ -79,7 +79,7 @@ impl Drop for Dial {
     fn drop(&mut self) {
         if let Progress::Waiting(id) = self.progress {
             let mut state = self.process.shared.lock();
-            if state.lives(self.process.node, self.process.incarnation) {
+            if state.is_alive(self.process.node, self.process.incarnation) {
                 state.close(id, 0);
             }
         }
@@ -93,14 +93,14 @@ impl State {
         let port = self.net.free_port(from);
         let own: IpAddr = if addr.ip().is_loopback() { addr.ip() } else { self.machine(from).ip };
         let own = SocketAddr::new(own, port);
-        let id = self.net.connections.enter(Connection::new((from, process.incarnation, own), (to, addr)));
+        let id = self.net.connections.insert(Connection::new((from, process.incarnation, own), (to, addr)));
         self.send_syn(id);
         Ok(id)
     }
 
     /// Sends the next SYN, or fails the connect with a timeout.
     pub(super) fn send_syn(&mut self, id: u64) {
-        let at = self.agenda.now();
+        let at = self.queue.now();
         let Some(connection) = self.net.connections.get_mut(id) else { return };
         let Handshake::Dialling { tries, retry, .. } = &mut connection.handshake else { return };
         if *tries == SYNS {
@@ -108,7 +108,7 @@ impl State {
         }
         let wait = 1_000_000_000u64 << *tries;
         *tries += 1;
-        *retry = self.agenda.insert(at + wait, Due::Net(NetDue::SynRetry { connection: id }));
+        *retry = self.queue.insert(at + wait, ScheduledEvent::Net(NetDue::SynRetry { connection: id }));
         let (from, to) = (connection.ends[0].node, connection.ends[1].node);
         self.send_once(from, to, NetDue::Syn { connection: id });
     }
@@ -120,26 +120,26 @@ impl State {
         }
         let (from, to) = (connection.ends[0].node, connection.ends[1].node);
         let port = connection.ends[1].addr.port();
-        if !self.machine(to).powered || self.is_cut(from, to) {
+        if !self.machine(to).powered || self.is_blocked(from, to) {
             return;
         }
-        let backlog = self.net.knobs.backlog;
+        let backlog = self.net.params.backlog;
         let listening = self.net.listeners.get(&(to, port));
         let accepted = match listening.filter(|listening| !listening.loopback_only || from == to) {
             Some(listening) if listening.queue.len() >= backlog => return,
             Some(_) => true,
             None => false,
         };
-        self.send_once(to, from, NetDue::SynAnswer { connection: id, accepted });
+        self.send_once(to, from, NetDue::SynResponse { connection: id, accepted });
     }
 
-    pub(super) fn syn_answer_arrives(&mut self, id: u64, accepted: bool) {
+    pub(super) fn syn_response_arrives(&mut self, id: u64, accepted: bool) {
         let Some(connection) = self.net.connections.get(id) else { return };
         if !matches!(connection.handshake, Handshake::Dialling { .. }) {
             return;
         }
         let (from, to) = (connection.ends[0].node, connection.ends[1].node);
-        if self.is_cut(to, from) {
+        if self.is_blocked(to, from) {
             return;
         }
         if !accepted {
@@ -155,7 +155,7 @@ impl State {
         let (node, port) = (connection.ends[1].node, connection.ends[1].addr.port());
         match self.net.listeners.get_mut(&(node, port)) {
             Some(listening) => {
-                connection.ends[1].kernel = Kernel::Open;
+                connection.ends[1].kernel = SocketState::Open;
                 connection.ends[1].owned = true;
                 listening.queue.push_back(id);
                 self.wakes.extend(listening.waker.take());
@@ -168,7 +168,7 @@ impl State {
     pub(super) fn end_dial(&mut self, id: u64, kind: ErrorKind) {
         self.conclude(id, Handshake::Failed(kind));
         if let Some(connection) = self.net.connections.get_mut(id) {
-            connection.ends[0].kernel = Kernel::Gone;
+            connection.ends[0].kernel = SocketState::Absent;
         }
     }
 
@@ -178,7 +178,7 @@ impl State {
         if let Handshake::Dialling { retry, waker, .. } = before {
             self.wakes.extend(waker);
             if let Some(key) = retry {
-                self.agenda.remove(key);
+                self.queue.remove(key);
             }
         }
     }

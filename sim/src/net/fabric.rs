@@ -1,10 +1,10 @@
 //! The network's state: links, listeners, connections, and what happens to them when a process or machine dies.
 
-use super::connection::{Connection, End, Handshake, Kernel, Segment, Side};
+use super::connection::{Connection, End, Handshake, Segment, Side, SocketState};
 use super::connections::Connections;
-use super::knobs::{LOOPBACK, LinkKnobs, NetKnobs};
+use super::params::{LOOPBACK, LinkParams, NetParams};
 use crate::random::Stream;
-use crate::runtime::{Due, NodeId, State};
+use crate::runtime::{NodeId, ScheduledEvent, State};
 use std::collections::{BTreeMap, VecDeque};
 use std::io::ErrorKind;
 use std::net::IpAddr;
@@ -13,7 +13,7 @@ use std::task::Waker;
 /// Links, listeners and connections.
 pub(crate) struct Fabric {
     seed: u64,
-    pub(super) knobs: NetKnobs,
+    pub(super) params: NetParams,
     /// Indexed by sender, then by receiver.
     links: Vec<Vec<Option<Box<Link>>>>,
     pub(super) listeners: BTreeMap<(NodeId, u16), Listening>,
@@ -23,7 +23,7 @@ pub(crate) struct Fabric {
 
 /// One direction between two machines.
 pub(super) struct Link {
-    pub(super) knobs: Option<LinkKnobs>,
+    pub(super) params: Option<LinkParams>,
     pub(super) blocked: bool,
     /// Decides latency and loss on this link, and nothing else.
     pub(super) wire: Stream,
@@ -48,7 +48,7 @@ pub(crate) enum NetDue {
     /// A SYN reaches the listener's machine.
     Syn { connection: u64 },
     /// The response to a SYN (SYN-ACK or RST) reaches the client.
-    SynAnswer { connection: u64, accepted: bool },
+    SynResponse { connection: u64, accepted: bool },
     /// The SYN timer fires.
     SynRetry { connection: u64 },
     /// The next segment in flight arrives.
@@ -62,10 +62,10 @@ pub(crate) enum NetDue {
 }
 
 impl Fabric {
-    pub(crate) fn new(seed: u64, knobs: NetKnobs) -> Fabric {
+    pub(crate) fn new(seed: u64, params: NetParams) -> Fabric {
         Fabric {
             seed,
-            knobs,
+            params,
             links: Vec::new(),
             listeners: BTreeMap::new(),
             connections: Connections::new(),
@@ -86,8 +86,8 @@ impl Fabric {
     }
 
     /// Removes the connection if both kernels are done with it.
-    pub(super) fn bury(&mut self, id: u64) {
-        if self.connections.get(id).is_some_and(Connection::is_over) {
+    pub(super) fn remove_if_finished(&mut self, id: u64) {
+        if self.connections.get(id).is_some_and(Connection::is_finished) {
             self.connections.remove(id);
         }
     }
@@ -98,12 +98,12 @@ impl State {
     pub(super) fn link(&mut self, from: NodeId, to: NodeId) -> &mut Link {
         let seed = self.net.seed;
         let (machines, links) = (&self.machines, &mut self.net.links);
-        let row = place(links, from);
-        place(row, to).get_or_insert_with(|| {
+        let row = entry_for(links, from);
+        entry_for(row, to).get_or_insert_with(|| {
             let name = |node: NodeId| machines[node.0 as usize - 1].name.as_str();
             let pair = format!("{}>{}", name(from), name(to));
             Box::new(Link {
-                knobs: None,
+                params: None,
                 blocked: false,
                 wire: Stream::new(seed, &format!("wire/{pair}")),
                 calls: Stream::new(seed, &format!("calls/{pair}")),
@@ -112,9 +112,9 @@ impl State {
         })
     }
 
-    pub(super) fn link_knobs(&mut self, from: NodeId, to: NodeId) -> LinkKnobs {
-        let default = if from == to { LOOPBACK } else { self.net.knobs.link };
-        self.link(from, to).knobs.unwrap_or(default)
+    pub(super) fn link_params(&mut self, from: NodeId, to: NodeId) -> LinkParams {
+        let default = if from == to { LOOPBACK } else { self.net.params.link };
+        self.link(from, to).params.unwrap_or(default)
     }
 
     pub(super) fn unblock_links(&mut self) {
@@ -131,7 +131,7 @@ impl State {
     pub(crate) fn net_due(&mut self, due: NetDue) {
         match due {
             NetDue::Syn { connection } => self.syn_arrives(connection),
-            NetDue::SynAnswer { connection, accepted } => self.syn_answer_arrives(connection, accepted),
+            NetDue::SynResponse { connection, accepted } => self.syn_response_arrives(connection, accepted),
             NetDue::SynRetry { connection } => self.send_syn(connection),
             NetDue::Arrival { connection, side, generation } => {
                 self.segment_arrives(connection, side, generation)
@@ -161,7 +161,7 @@ impl State {
 
     /// The machine lost power: its connection state is lost and nothing is sent to the peers.
     pub(crate) fn net_power_lost(&mut self, node: NodeId) {
-        for (id, side) in self.ends(node, |end| end.owned || end.kernel != Kernel::Gone) {
+        for (id, side) in self.ends(node, |end| end.owned || end.kernel != SocketState::Absent) {
             self.abandon(id, side, false);
         }
         self.net.listeners.retain(|(owner, _), _| *owner != node);
@@ -187,21 +187,21 @@ impl State {
 
     /// Aborts this end and discards its unsent data. The peer gets a reset if `send_reset` is set, and
     /// otherwise nothing.
-    pub(super) fn abandon(&mut self, id: u64, side: Side, say_so: bool) {
+    pub(super) fn abandon(&mut self, id: u64, side: Side, send_reset: bool) {
         let Some(connection) = self.net.connections.get_mut(id) else { return };
         let dialling = side == 0 && !matches!(connection.handshake, Handshake::Established);
         let (own, other) = (&mut connection.ends[side], side ^ 1);
         let before = own.kernel;
-        own.let_go();
-        own.kernel = Kernel::Gone;
+        own.release();
+        own.kernel = SocketState::Absent;
         connection.pipes[side].unsent.clear();
         connection.pipes[other].received.clear();
         if dialling {
             self.end_dial(id, ErrorKind::ConnectionAborted);
-        } else if say_so && matches!(before, Kernel::Open | Kernel::Closing) {
+        } else if send_reset && matches!(before, SocketState::Open | SocketState::Closing) {
             self.send(id, side, Segment::Reset);
         }
-        self.net.bury(id);
+        self.net.remove_if_finished(id);
     }
 
     /// Closes an end whose halves were both dropped: sends a FIN after the written data, or a reset if there
@@ -209,22 +209,22 @@ impl State {
     pub(super) fn close(&mut self, id: u64, side: Side) {
         let Some(connection) = self.net.connections.get_mut(id) else { return };
         let dialling = side == 0 && !matches!(connection.handshake, Handshake::Established);
-        let open = connection.ends[side].kernel == Kernel::Open;
+        let open = connection.ends[side].kernel == SocketState::Open;
         if dialling || (open && !connection.pipes[side ^ 1].received.is_empty()) {
             return self.abandon(id, side, true);
         }
-        connection.ends[side].let_go();
+        connection.ends[side].release();
         if open {
-            connection.ends[side].kernel = Kernel::Closing;
-            self.finish(id, side);
-            self.settle(id, side);
+            connection.ends[side].kernel = SocketState::Closing;
+            self.send_fin(id, side);
+            self.close_if_drained(id, side);
         } else {
-            self.net.bury(id);
+            self.net.remove_if_finished(id);
         }
     }
 
     /// Queues the FIN, once.
-    pub(super) fn finish(&mut self, id: u64, side: Side) {
+    pub(super) fn send_fin(&mut self, id: u64, side: Side) {
         let Some(connection) = self.net.connections.get_mut(id) else { return };
         let pipe = &mut connection.pipes[side];
         if !std::mem::replace(&mut pipe.fin_sent, true) {
@@ -233,50 +233,50 @@ impl State {
     }
 
     /// Moves a closing end to closed once all its data has arrived.
-    pub(super) fn settle(&mut self, id: u64, side: Side) {
+    pub(super) fn close_if_drained(&mut self, id: u64, side: Side) {
         let Some(connection) = self.net.connections.get_mut(id) else { return };
         let pipe = &connection.pipes[side];
         let drained = pipe.in_flight.is_empty() && pipe.unsent.is_empty();
-        if drained && connection.ends[side].kernel == Kernel::Closing {
-            connection.ends[side].kernel = Kernel::Closed;
+        if drained && connection.ends[side].kernel == SocketState::Closing {
+            connection.ends[side].kernel = SocketState::Closed;
         }
-        self.net.bury(id);
+        self.net.remove_if_finished(id);
     }
 
     /// Both ends fail at once, as when a middlebox injects resets.
-    pub(super) fn tear(&mut self, id: u64) {
+    pub(super) fn reset_both_ends(&mut self, id: u64) {
         for side in 0..2 {
-            self.lose_end(id, side, ErrorKind::ConnectionReset);
+            self.fail_end(id, side, ErrorKind::ConnectionReset);
         }
     }
 
     /// Aborts this end in its kernel. Its process gets the error `kind`.
-    pub(super) fn lose_end(&mut self, id: u64, side: Side, kind: ErrorKind) {
+    pub(super) fn fail_end(&mut self, id: u64, side: Side, kind: ErrorKind) {
         let (connections, wakes) = (&mut self.net.connections, &mut self.wakes);
         let Some(connection) = connections.get_mut(id) else { return };
         let dialling = side == 0 && matches!(connection.handshake, Handshake::Dialling { .. });
-        connection.ends[side].kernel = Kernel::Gone;
+        connection.ends[side].kernel = SocketState::Absent;
         connection.ends[side].fail(kind, wakes);
-        connection.pipes[side].take_back();
+        connection.pipes[side].requeue_in_flight();
         connection.pipes[side].unsent.clear();
         if dialling {
             self.end_dial(id, kind);
         }
-        self.net.bury(id);
+        self.net.remove_if_finished(id);
     }
 
     /// Schedules a network event `after` nanoseconds from now.
     pub(super) fn net_after(&mut self, after: u64, due: NetDue) {
-        let at = self.agenda.now() + after;
-        self.agenda.insert(at, Due::Net(due));
+        let at = self.queue.now() + after;
+        self.queue.insert(at, ScheduledEvent::Net(due));
     }
 }
 
 /// The entry for `machine` in a list indexed by machine ID, which grows as needed.
-fn place<T: Default>(of: &mut Vec<T>, machine: NodeId) -> &mut T {
+fn entry_for<T: Default>(list: &mut Vec<T>, machine: NodeId) -> &mut T {
     let at = machine.0 as usize;
-    if at >= of.len() {
-        of.resize_with(at + 1, T::default);
+    if at >= list.len() {
+        list.resize_with(at + 1, T::default);
     }
-    &mut of[at]
+    &mut list[at]
 }

@@ -15,7 +15,7 @@ use std::task::{Context, Poll};
 pub struct SimListener {
     process: Process,
     addr: SocketAddr,
-    draws: Draws,
+    rng: Draws,
 }
 
 impl SimListener {
@@ -24,7 +24,7 @@ impl SimListener {
     pub(crate) fn bind(process: Process, addr: SocketAddr) -> io::Result<SimListener> {
         let node = process.node;
         let mut state = process.shared.lock();
-        if !state.lives(node, process.incarnation) {
+        if !state.is_alive(node, process.incarnation) {
             return Err(ErrorKind::AddrNotAvailable.into());
         }
         if state.locate(node, addr.ip()) != Some(node) {
@@ -41,25 +41,25 @@ impl SimListener {
             waker: None,
         };
         state.net.listeners.insert((node, port), listening);
-        let draws = Draws::new(state.seed, &format!("accept/{}:{port}", state.machine(node).name));
+        let rng = Draws::new(state.seed, &format!("accept/{}:{port}", state.machine(node).name));
         drop(state);
-        Ok(SimListener { process, addr: SocketAddr::new(addr.ip(), port), draws })
+        Ok(SimListener { process, addr: SocketAddr::new(addr.ip(), port), rng })
     }
 
     fn poll_accept(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<(SimStream, SocketAddr)>> {
         let (node, incarnation) = (self.process.node, self.process.incarnation);
         let mut state = self.process.shared.lock();
-        if !state.lives(node, incarnation) {
+        if !state.is_alive(node, incarnation) {
             return Poll::Pending;
         }
-        let error_ppm = state.net.knobs.accept_error_ppm;
+        let error_ppm = state.net.params.accept_error_ppm;
         let listening = state.net.listeners.get_mut(&(node, self.addr.port())).expect("bound while it lives");
         assert_eq!(listening.incarnation, incarnation, "a listener of another process");
         let Some(id) = listening.queue.front().copied() else {
             listening.waker = Some(cx.waker().clone());
             return Poll::Pending;
         };
-        if self.draws.chance(error_ppm) {
+        if self.rng.chance(error_ppm) {
             return Poll::Ready(Err(io::Error::other("too many open files")));
         }
         listening.queue.pop_front();
@@ -86,7 +86,7 @@ impl Listener for SimListener {
 impl Drop for SimListener {
     fn drop(&mut self) {
         let mut state = self.process.shared.lock();
-        if !state.lives(self.process.node, self.process.incarnation) {
+        if !state.is_alive(self.process.node, self.process.incarnation) {
             return;
         }
         if let Some(listening) = state.net.listeners.remove(&(self.process.node, self.addr.port())) {

@@ -23,7 +23,7 @@ fn a_reset_on_demand_hits_both_ends() {
 #[test]
 fn where_connections_break_the_first_bytes_end_them() {
     with_pair(
-        |knobs| knobs.link.breaks = true,
+        |params| params.link.breaks = true,
         |pair| async move {
             let (mut near, mut far) = pair.connected().await;
             write(&mut near, b"x").await.unwrap();

@@ -5,20 +5,23 @@
 //! sends a reset, and one that lost power sends nothing. Loss and partitions delay data but never leave a gap
 //! in a stream.
 
+#[doc(hidden)]
+pub use crate::deprecated::net::*;
+
 mod connection;
 mod connections;
 mod control;
 mod dial;
 mod fabric;
-mod knobs;
 mod listener;
+mod params;
 mod stream;
 mod wire;
 
 pub use control::NetControl;
 pub use dial::Dial;
-pub use knobs::{Latency, LinkKnobs, NetKnobs};
 pub use listener::SimListener;
+pub use params::{Latency, LinkParams, NetParams};
 pub use stream::{SimReader, SimStream, SimWriter};
 
 pub(crate) use fabric::{Fabric, NetDue};

@@ -1,7 +1,7 @@
 //! Tests simulated TCP: handshakes, windows, closes, resets and partitions.
 
 use super::*;
-use crate::runtime::{NodeHandle, SimRuntime, World, WorldKnobs, run_seed};
+use crate::runtime::{NodeHandle, SimRuntime, World, WorldParams, run_seed};
 use ::runtime::{Listener, Runtime, Stream};
 use model::time::Duration;
 use std::future::poll_fn;
@@ -25,16 +25,16 @@ struct Pair {
     at_b: SimRuntime,
 }
 
-fn with_pair<F, Fut>(change: impl FnOnce(&mut NetKnobs), test: F)
+fn with_pair<F, Fut>(change: impl FnOnce(&mut NetParams), test: F)
 where
     F: FnOnce(Pair) -> Fut + Send + 'static,
     Fut: Future<Output = ()>,
 {
-    let mut knobs = WorldKnobs::default();
-    knobs.net.link.latency = Latency::fixed(TRIP_MS * 1000);
-    knobs.net.short_ppm = 0;
-    change(&mut knobs.net);
-    let finished = run_seed(1, knobs, |world| async move {
+    let mut params = WorldParams::default();
+    params.net.link.latency = Latency::fixed(TRIP_MS * 1000);
+    params.net.short_ppm = 0;
+    change(&mut params.net);
+    let finished = run_seed(1, params, |world| async move {
         let (a, b) = (world.node("a"), world.node("b"));
         let (at_a, at_b) = (process(&a), process(&b));
         test(Pair { world: world.clone(), a, b, at_a, at_b }).await;
@@ -85,7 +85,7 @@ impl Pair {
         self.at_a.connect(SocketAddr::new(self.b.ip(), port)).await.map_err(|error| error.kind())
     }
 
-    fn cut(&self) {
+    fn partition(&self) {
         self.world.net().partition(&[self.a.id()], &[self.b.id()]);
     }
 }
@@ -143,7 +143,7 @@ fn connecting_into_a_void_hangs_for_127_seconds() {
             for one_way in [false, true] {
                 pair.world.net().heal();
                 match one_way {
-                    false => pair.cut(),
+                    false => pair.partition(),
                     true => pair.world.net().block(pair.b.id(), pair.a.id()),
                 }
                 let start = pair.now();
@@ -166,7 +166,7 @@ fn a_connect_that_hangs_goes_through_with_the_first_syn_after_healing() {
         |_| {},
         |pair| async move {
             let _listener = pair.at_b.listen(SocketAddr::new(pair.b.ip(), 9092)).await.unwrap();
-            pair.cut();
+            pair.partition();
             let start = pair.now();
             let (world, healed) = (pair.world.clone(), start + 4 * SECOND);
             pair.world.spawn(async move {
@@ -183,7 +183,7 @@ fn a_connect_that_hangs_goes_through_with_the_first_syn_after_healing() {
 #[test]
 fn a_full_backlog_makes_connects_wait() {
     with_pair(
-        |knobs| knobs.backlog = 1,
+        |params| params.backlog = 1,
         |pair| async move {
             let mut listener = pair.at_b.listen(SocketAddr::new([0, 0, 0, 0].into(), 9092)).await.unwrap();
             let _first = pair.connect(9092).await.unwrap();
@@ -212,7 +212,7 @@ fn addresses_are_a_machines_own() {
 #[test]
 fn loss_delays_and_leaves_no_gap() {
     with_pair(
-        |knobs| knobs.link.loss_ppm = 300_000,
+        |params| params.link.loss_ppm = 300_000,
         |pair| async move {
             let (mut near, mut far) = pair.connected().await;
             let start = pair.now();
@@ -232,7 +232,7 @@ fn loss_delays_and_leaves_no_gap() {
 #[test]
 fn a_stream_keeps_its_order_whatever_the_latencies() {
     with_pair(
-        |knobs| knobs.link.latency = Latency::uniform(1, 50_000),
+        |params| params.link.latency = Latency::uniform(1, 50_000),
         |pair| async move {
             let (mut near, mut far) = pair.connected().await;
             for number in 0..1000u32 {
@@ -248,7 +248,7 @@ fn a_stream_keeps_its_order_whatever_the_latencies() {
 #[test]
 fn bandwidth_is_shared_by_a_link() {
     with_pair(
-        |knobs| knobs.link.bandwidth = 1_000_000,
+        |params| params.link.bandwidth = 1_000_000,
         |pair| async move {
             let (near, mut far) = pair.connected().await;
             let (_reader, mut writer) = near.into_split();
@@ -287,7 +287,7 @@ fn a_reader_that_waits_stops_the_writer_at_the_window() {
 #[test]
 fn reads_and_writes_may_be_partial() {
     with_pair(
-        |knobs| knobs.short_ppm = 1_000_000,
+        |params| params.short_ppm = 1_000_000,
         |pair| async move {
             let (mut near, mut far) = pair.connected().await;
             let parts = [IoSlice::new(&[1; 500]), IoSlice::new(&[2; 500])];
@@ -460,7 +460,7 @@ fn a_partition_hides_a_death_and_healing_reveals_it() {
         |_| {},
         |pair| async move {
             let (mut near, _far) = pair.connected().await;
-            pair.cut();
+            pair.partition();
             pair.b.kill();
             assert_eq!(pair.within(100, read(&mut near)).await, None);
             pair.world.net().heal();
@@ -478,7 +478,7 @@ fn what_a_dead_process_had_not_sent_is_never_sent() {
             |_| {},
             move |pair| async move {
                 let (mut near, mut far) = pair.connected().await;
-                pair.cut();
+                pair.partition();
                 write(&mut far, b"from the grave").await.unwrap();
                 pair.world.sleep(Duration::from_millis(300)).await;
                 if power {
@@ -538,7 +538,7 @@ fn a_given_up_connect_leaves_nothing_behind() {
         |_| {},
         |pair| async move {
             let mut listener = pair.at_b.listen(SocketAddr::new(pair.b.ip(), 9092)).await.unwrap();
-            pair.cut();
+            pair.partition();
             assert!(pair.within(2, pair.connect(9092)).await.is_none());
             pair.world.net().heal();
             assert!(pair.within(10, listener.accept()).await.is_none());
@@ -550,7 +550,7 @@ fn a_given_up_connect_leaves_nothing_behind() {
 #[test]
 fn accept_may_fail_and_loses_no_connection() {
     with_pair(
-        |knobs| knobs.accept_error_ppm = 500_000,
+        |params| params.accept_error_ppm = 500_000,
         |pair| async move {
             let mut listener = pair.at_b.listen(SocketAddr::new(pair.b.ip(), 9092)).await.unwrap();
             let mut errors = 0;

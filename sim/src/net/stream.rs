@@ -63,13 +63,13 @@ impl Socket {
     fn poll_read(&self, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         let (id, side, other) = (self.connection, self.side, self.side ^ 1);
         let mut state = self.process.shared.lock();
-        if !state.lives(self.process.node, self.process.incarnation) {
+        if !state.is_alive(self.process.node, self.process.incarnation) {
             return Poll::Pending;
         }
         if buf.remaining() == 0 {
             return Poll::Ready(Ok(()));
         }
-        let short_ppm = state.net.knobs.short_ppm;
+        let short_ppm = state.net.params.short_ppm;
         let connection = state.net.connections.get_mut(id).expect("owned by this stream");
         let (own, peer) = (connection.ends[side].node, connection.ends[other].node);
         let end = &mut connection.ends[side];
@@ -86,13 +86,14 @@ impl Socket {
         }
         let calls = &mut state.link(peer, own).calls;
         let short = calls.chance(short_ppm);
-        let most = if short { calls.between(1, buf.remaining() as u64) as usize } else { buf.remaining() };
+        let max_bytes =
+            if short { calls.between(1, buf.remaining() as u64) as usize } else { buf.remaining() };
         let connection = state.net.connections.get_mut(id).expect("owned by this stream");
         let received = &mut connection.pipes[other].received;
         let mut moved = 0;
-        while moved < most {
+        while moved < max_bytes {
             let Some(first) = received.front_mut() else { break };
-            let take = first.len().min(most - moved);
+            let take = first.len().min(max_bytes - moved);
             buf.put_slice(&first[..take]);
             first.advance(take);
             moved += take;
@@ -107,10 +108,10 @@ impl Socket {
     fn poll_write(&self, cx: &mut Context<'_>, parts: &[IoSlice<'_>]) -> Poll<io::Result<usize>> {
         let (id, side) = (self.connection, self.side);
         let mut state = self.process.shared.lock();
-        if !state.lives(self.process.node, self.process.incarnation) {
+        if !state.is_alive(self.process.node, self.process.incarnation) {
             return Poll::Pending;
         }
-        let (window, short_ppm) = (state.net.knobs.window_bytes, state.net.knobs.short_ppm);
+        let (window, short_ppm) = (state.net.params.window_bytes, state.net.params.short_ppm);
         let connection = state.net.connections.get_mut(id).expect("owned by this stream");
         let (own, peer) = (connection.ends[side].node, connection.ends[side ^ 1].node);
         let (end, pipe) = (&mut connection.ends[side], &mut connection.pipes[side]);
@@ -124,36 +125,36 @@ impl Socket {
         if wanted == 0 {
             return Poll::Ready(Ok(0));
         }
-        let room = window.saturating_sub(pipe.outstanding);
-        if room == 0 {
+        let free_window = window.saturating_sub(pipe.outstanding);
+        if free_window == 0 {
             end.writer = Some(cx.waker().clone());
             return Poll::Pending;
         }
-        let mut most = wanted.min(room);
+        let mut max_bytes = wanted.min(free_window);
         let calls = &mut state.link(own, peer).calls;
         if calls.chance(short_ppm) {
-            most = calls.between(1, most as u64) as usize;
+            max_bytes = calls.between(1, max_bytes as u64) as usize;
         }
-        let mut data = gather(parts, most);
+        let mut data = gather(parts, max_bytes);
         let connection = state.net.connections.get_mut(id).expect("owned by this stream");
-        connection.pipes[side].outstanding += most;
+        connection.pipes[side].outstanding += max_bytes;
         while !data.is_empty() {
             let segment = data.split_to(data.len().min(SEGMENT_BYTES));
             state.send(id, side, Segment::Data(segment));
         }
-        Poll::Ready(Ok(most))
+        Poll::Ready(Ok(max_bytes))
     }
 
     fn shut_down(&self) {
         let mut state = self.process.shared.lock();
-        if state.lives(self.process.node, self.process.incarnation) {
-            state.finish(self.connection, self.side);
+        if state.is_alive(self.process.node, self.process.incarnation) {
+            state.send_fin(self.connection, self.side);
         }
     }
 
     fn drop_half(&self, writer: bool) {
         let mut state = self.process.shared.lock();
-        if !state.lives(self.process.node, self.process.incarnation) {
+        if !state.is_alive(self.process.node, self.process.incarnation) {
             return;
         }
         let Some(connection) = state.net.connections.get_mut(self.connection) else { return };
@@ -166,7 +167,7 @@ impl Socket {
         if end.reader_dropped && end.writer_dropped {
             state.close(self.connection, self.side);
         } else if writer {
-            state.finish(self.connection, self.side);
+            state.send_fin(self.connection, self.side);
         }
     }
 }

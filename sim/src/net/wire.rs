@@ -5,10 +5,10 @@
 //! losses, the sender's kernel aborts the connection. Resets are not retransmitted, as in real TCP. Data that
 //! a dead process had only queued is never sent.
 
-use super::connection::{Kernel, Segment, Side};
+use super::connection::{Segment, Side, SocketState};
 use super::fabric::NetDue;
 use crate::runtime::{NodeId, State};
-use crate::trace::{Fate, What, Wire};
+use crate::trace::{RecordKind, SegmentStatus, Wire};
 use std::io::ErrorKind;
 
 impl State {
@@ -24,31 +24,31 @@ impl State {
     }
 
     /// The transit time of one packet in nanoseconds; `None` if it is lost.
-    pub(super) fn trip(&mut self, from: NodeId, to: NodeId, bytes: usize) -> Option<u64> {
-        let knobs = self.link_knobs(from, to);
-        let now = self.agenda.now();
+    pub(super) fn transit_time(&mut self, from: NodeId, to: NodeId, bytes: usize) -> Option<u64> {
+        let params = self.link_params(from, to);
+        let now = self.queue.now();
         let link = self.link(from, to);
-        if link.blocked || link.wire.chance(knobs.loss_ppm) {
+        if link.blocked || link.wire.chance(params.loss_ppm) {
             return None;
         }
-        let mut wait = knobs.latency.draw(&mut link.wire);
-        if knobs.bandwidth > 0 {
+        let mut wait = params.latency.sample(&mut link.wire);
+        if params.bandwidth > 0 {
             let start = link.busy_until.max(now);
-            let takes = u128::from(bytes as u64) * 1_000_000_000 / u128::from(knobs.bandwidth);
+            let takes = u128::from(bytes as u64) * 1_000_000_000 / u128::from(params.bandwidth);
             link.busy_until = start.saturating_add(takes as u64);
             wait += link.busy_until - now;
         }
         Some(wait)
     }
 
-    pub(super) fn is_cut(&mut self, from: NodeId, to: NodeId) -> bool {
+    pub(super) fn is_blocked(&mut self, from: NodeId, to: NodeId) -> bool {
         self.link(from, to).blocked
     }
 
     /// Sends a packet without retransmission: a SYN or its response (the client's SYN timer covers those), or
     /// a reset.
     pub(super) fn send_once(&mut self, from: NodeId, to: NodeId, due: NetDue) {
-        if let Some(wait) = self.trip(from, to, 0) {
+        if let Some(wait) = self.transit_time(from, to, 0) {
             self.net_after(wait, due);
         }
     }
@@ -56,14 +56,14 @@ impl State {
     fn transmit(&mut self, id: u64, side: Side, segment: Segment) {
         let connection = &self.net.connections[id];
         let (from, to) = (connection.ends[side].node, connection.ends[side ^ 1].node);
-        let trip = if connection.forgotten { None } else { self.trip(from, to, segment.bytes()) };
-        let fate = match (&segment, trip) {
-            (_, None) => Fate::Lost,
-            (Segment::Reset, _) => Fate::Reset,
-            _ => Fate::Sent,
+        let trip = if connection.forgotten { None } else { self.transit_time(from, to, segment.bytes()) };
+        let status = match (&segment, trip) {
+            (_, None) => SegmentStatus::Lost,
+            (Segment::Reset, _) => SegmentStatus::Reset,
+            _ => SegmentStatus::Sent,
         };
-        self.tell_wire(id, side, segment.bytes(), fate);
-        let now = self.agenda.now();
+        self.trace_segment(id, side, segment.bytes(), status);
+        let now = self.queue.now();
         let pipe = &mut self.net.connections.get_mut(id).expect("just looked at").pipes[side];
         match trip {
             Some(wait) => {
@@ -83,7 +83,7 @@ impl State {
 
     /// Handles a lost transmission: starts the retransmission timer, or aborts after too many tries.
     fn lost(&mut self, id: u64, side: Side) {
-        let knobs = self.net.knobs;
+        let params = self.net.params;
         let connection = self.net.connections.get_mut(id).expect("it lost a segment");
         let (from, to) = (connection.ends[side].node, connection.ends[side ^ 1].node);
         let pipe = &mut connection.pipes[side];
@@ -91,13 +91,13 @@ impl State {
             return;
         }
         pipe.tries += 1;
-        if pipe.tries > knobs.retransmissions {
-            self.lose_end(id, side, ErrorKind::TimedOut);
+        if pipe.tries > params.retransmissions {
+            self.fail_end(id, side, ErrorKind::TimedOut);
             return;
         }
         pipe.timer = true;
-        let doubled = knobs.rto_min_us.saturating_mul(1 << (pipe.tries - 1).min(40));
-        let mut wait = doubled.min(knobs.rto_max_us) * 1000;
+        let doubled = params.rto_min_us.saturating_mul(1 << (pipe.tries - 1).min(40));
+        let mut wait = doubled.min(params.rto_max_us) * 1000;
         if pipe.tries == 1 {
             // Duplicate acknowledgements often reveal a loss before the timer fires (fast retransmit).
             wait = self.link(from, to).wire.between(wait / 10, wait);
@@ -123,33 +123,33 @@ impl State {
         }
         let forgotten = connection.forgotten;
         let (from, to) = (connection.ends[side].node, connection.ends[side ^ 1].node);
-        let cut = forgotten || self.is_cut(from, to) || !self.machine(to).powered;
+        let blocked = forgotten || self.is_blocked(from, to) || !self.machine(to).powered;
         let connection = self.net.connections.get_mut(id).expect("just looked at");
-        if cut {
-            let dead = connection.ends[side].kernel == Kernel::Gone;
+        if blocked {
+            let dead = connection.ends[side].kernel == SocketState::Absent;
             let pipe = &mut connection.pipes[side];
-            pipe.take_back();
+            pipe.requeue_in_flight();
             pipe.unsent.retain(|segment| !dead && *segment != Segment::Reset);
             let waits = !pipe.unsent.is_empty();
-            self.tell_wire(id, side, 0, Fate::Lost);
+            self.trace_segment(id, side, 0, SegmentStatus::Lost);
             if waits {
                 self.lost(id, side);
             }
-            return self.settle(id, side);
+            return self.close_if_drained(id, side);
         }
-        if self.link_knobs(from, to).breaks
+        if self.link_params(from, to).breaks
             && matches!(self.net.connections[id].pipes[side].in_flight.front(), Some(Segment::Data(_)))
         {
-            self.tell_wire(id, side, 0, Fate::Reset);
-            return self.tear(id);
+            self.trace_segment(id, side, 0, SegmentStatus::Reset);
+            return self.reset_both_ends(id);
         }
         let connection = self.net.connections.get_mut(id).expect("just looked at");
         let pipe = &mut connection.pipes[side];
         pipe.tries = 0;
         let segment = pipe.in_flight.pop_front().expect("an arrival has a segment");
-        self.tell_wire(id, side, segment.bytes(), Fate::Delivered);
+        self.trace_segment(id, side, segment.bytes(), SegmentStatus::Delivered);
         self.deliver(id, side, segment);
-        self.settle(id, side);
+        self.close_if_drained(id, side);
     }
 
     /// A segment that `side` sent reaches the other end's kernel.
@@ -159,23 +159,23 @@ impl State {
         let kernel = connection.ends[other].kernel;
         match (segment, kernel) {
             (Segment::Open, _) => self.open_arrives(id),
-            (Segment::Data(data), Kernel::Open) => {
+            (Segment::Data(data), SocketState::Open) => {
                 connection.pipes[side].received.push_back(data);
                 self.wakes.extend(connection.ends[other].reader.take());
             }
-            (Segment::Data(_), Kernel::Closing | Kernel::Closed) => {
-                connection.ends[other].kernel = Kernel::Gone;
+            (Segment::Data(_), SocketState::Closing | SocketState::Closed) => {
+                connection.ends[other].kernel = SocketState::Absent;
                 connection.pipes[other].unsent.clear();
                 self.reply_reset(id, side);
             }
-            (Segment::Fin, Kernel::Open) => {
+            (Segment::Fin, SocketState::Open) => {
                 connection.pipes[side].fin_received = true;
                 self.wakes.extend(connection.ends[other].reader.take());
             }
-            (Segment::Fin, Kernel::Closing | Kernel::Closed) => {}
-            (Segment::Data(_) | Segment::Fin, Kernel::Gone) => self.reply_reset(id, side),
-            (Segment::Reset, Kernel::Gone) => {}
-            (Segment::Reset, _) => self.lose_end(id, other, ErrorKind::ConnectionReset),
+            (Segment::Fin, SocketState::Closing | SocketState::Closed) => {}
+            (Segment::Data(_) | Segment::Fin, SocketState::Absent) => self.reply_reset(id, side),
+            (Segment::Reset, SocketState::Absent) => {}
+            (Segment::Reset, _) => self.fail_end(id, other, ErrorKind::ConnectionReset),
         }
     }
 
@@ -183,16 +183,18 @@ impl State {
     pub(super) fn reply_reset(&mut self, id: u64, side: Side) {
         let ends = &self.net.connections[id].ends;
         let (from, to) = (ends[side ^ 1].node, ends[side].node);
-        self.tell_wire(id, side ^ 1, 0, Fate::Reset);
+        self.trace_segment(id, side ^ 1, 0, SegmentStatus::Reset);
         self.send_once(from, to, NetDue::Reset { connection: id, side });
     }
 
     pub(super) fn reset_arrives(&mut self, id: u64, side: Side) {
         let Some(connection) = self.net.connections.get(id) else { return };
         let (from, to) = (connection.ends[side ^ 1].node, connection.ends[side].node);
-        if connection.ends[side].kernel != Kernel::Gone && !self.is_cut(from, to) && self.machine(to).powered
+        if connection.ends[side].kernel != SocketState::Absent
+            && !self.is_blocked(from, to)
+            && self.machine(to).powered
         {
-            self.lose_end(id, side, ErrorKind::ConnectionReset);
+            self.fail_end(id, side, ErrorKind::ConnectionReset);
         }
     }
 
@@ -200,7 +202,7 @@ impl State {
     /// window is at least half open, since the sender cannot observe the difference. Otherwise it waits for
     /// the acknowledgement.
     pub(super) fn consumed(&mut self, id: u64, side: Side, bytes: usize) {
-        let window = self.net.knobs.window_bytes;
+        let window = self.net.params.window_bytes;
         let connection = self.net.connections.get_mut(id).expect("it was just read");
         let (from, to) = (connection.ends[side ^ 1].node, connection.ends[side].node);
         let pipe = &mut connection.pipes[side];
@@ -210,8 +212,8 @@ impl State {
         }
         pipe.returning += bytes;
         if pipe.returning == bytes {
-            let knobs = self.link_knobs(from, to);
-            let wait = knobs.latency.draw(&mut self.link(from, to).wire);
+            let params = self.link_params(from, to);
+            let wait = params.latency.sample(&mut self.link(from, to).wire);
             self.net_after(wait, NetDue::Window { connection: id, side });
         }
     }
@@ -219,9 +221,9 @@ impl State {
     pub(super) fn window_opens(&mut self, id: u64, side: Side) {
         let Some(connection) = self.net.connections.get(id) else { return };
         let (from, to) = (connection.ends[side ^ 1].node, connection.ends[side].node);
-        if self.is_cut(from, to) || self.net.connections[id].forgotten {
+        if self.is_blocked(from, to) || self.net.connections[id].forgotten {
             // The sender probes a closed window about this often.
-            let again = self.net.knobs.rto_min_us * 1000;
+            let again = self.net.params.rto_min_us * 1000;
             return self.net_after(again, NetDue::Window { connection: id, side });
         }
         let connection = self.net.connections.get_mut(id).expect("just looked at");
@@ -231,15 +233,15 @@ impl State {
     }
 
     /// Adds a segment's status to the hash, and records it if `watch_wire` is set.
-    pub(super) fn tell_wire(&mut self, id: u64, side: Side, bytes: usize, fate: Fate) {
-        let now = self.agenda.now();
-        self.roll.mix(now);
-        self.roll.mix(id << 24 ^ (bytes as u64) << 3 ^ (fate as u64) << 1 ^ side as u64);
+    pub(super) fn trace_segment(&mut self, id: u64, side: Side, bytes: usize, status: SegmentStatus) {
+        let now = self.queue.now();
+        self.hasher.mix(now);
+        self.hasher.mix(id << 24 ^ (bytes as u64) << 3 ^ (status as u64) << 1 ^ side as u64);
         if self.watch_wire {
             let ends = &self.net.connections[id].ends;
             let (from, to) = (ends[side].node, ends[side ^ 1].node);
-            let wire = Wire { from, to, connection: id, bytes: bytes as u32, fate };
-            self.record(from, What::Wire(wire));
+            let wire = Wire { from, to, connection: id, bytes: bytes as u32, fate: status };
+            self.record(from, RecordKind::Wire(wire));
         }
     }
 }

@@ -2,11 +2,10 @@
 //! broker's code. It computes what a broker should recover, and checks every derived file against the
 //! segments.
 
-use super::metadata;
 use super::metadata::DIR as METADATA;
-use super::producers;
-use super::producers::Signature;
-use crate::checkers::{Batch, Metadata, Replayed, Rubbish, Sequenced, Stored};
+use super::producers::ProducerEntry;
+use super::{metadata, producers};
+use crate::checkers::{Batch, InconsistentFile, Metadata, Replayed, Sequenced, Stored};
 use crate::history::COMPACTED;
 use bytes::Bytes;
 use model::{LeaderEpoch, LogEnd, Offset, PartitionIndex, PartitionKey, TopicId};
@@ -34,14 +33,14 @@ struct Segment<'a> {
     base: i64,
     /// Path without the extension.
     stem: &'a str,
-    batches: Vec<Placed>,
+    batches: Vec<SegmentBatch>,
     /// Bytes after the last valid batch.
     rest: usize,
 }
 
 /// A batch and its position in the segment.
 #[derive(Clone, Copy)]
-struct Placed {
+struct SegmentBatch {
     position: u64,
     len: u64,
     base: i64,
@@ -49,7 +48,7 @@ struct Placed {
     epoch: i32,
     crc: u32,
     max_timestamp: i64,
-    producer: Option<Signature>,
+    producer: Option<ProducerEntry>,
     sequenced: Option<Sequenced>,
 }
 
@@ -94,7 +93,7 @@ pub fn replay(files: &Files) -> Replay {
 pub fn stored(files: &Files) -> Vec<Stored> {
     let logs = logs(files, &BTreeMap::new());
     let batches = logs.iter().flat_map(|log| &log.segments).flat_map(|segment| &segment.batches);
-    let stored = |placed: &Placed| Stored {
+    let stored = |placed: &SegmentBatch| Stored {
         base: Offset(placed.base),
         len: placed.len,
         latest_ms: placed.max_timestamp,
@@ -109,8 +108,8 @@ pub fn unproven(files: &Files) -> Vec<(PathBuf, Range<u64>)> {
     let points = checkpoint(files, RECOVERY_POINTS);
     let mut found = Vec::new();
     for log in logs(files, &checkpoint(files, LOG_STARTS)) {
-        let aside = format!("{}.", log.dir);
-        if log.dir.starts_with(METADATA) || files.keys().any(|path| path.starts_with(&aside)) {
+        let quarantine_prefix = format!("{}.", log.dir);
+        if log.dir.starts_with(METADATA) || files.keys().any(|path| path.starts_with(&quarantine_prefix)) {
             continue;
         }
         let point = points.get(log.dir).copied().unwrap_or(0);
@@ -149,7 +148,7 @@ fn sequenced(header: &BatchHeader) -> Option<Sequenced> {
 fn batches(log: &Log<'_>) -> Vec<(Batch, String, u64)> {
     let of = |segment: &Segment<'_>| {
         let path = format!("{}.log", segment.stem);
-        let batch = move |placed: &Placed| {
+        let batch = move |placed: &SegmentBatch| {
             let (base, end) = (Offset(placed.base), Offset(placed.last + 1));
             let batch = Batch { base, end, epoch: LeaderEpoch(placed.epoch), crc: placed.crc };
             (batch, path.clone(), placed.position)
@@ -161,7 +160,7 @@ fn batches(log: &Log<'_>) -> Vec<(Batch, String, u64)> {
 }
 
 /// Finds the files that are inconsistent with the segments after a clean shutdown.
-pub fn scrub(files: &Files) -> Vec<Rubbish> {
+pub fn scrub(files: &Files) -> Vec<InconsistentFile> {
     let mut found = Vec::new();
     let starts = checkpoint(files, LOG_STARTS);
     let logs = logs(files, &starts);
@@ -169,13 +168,13 @@ pub fn scrub(files: &Files) -> Vec<Rubbish> {
         scrub_log(files, log, &mut found);
     }
     for (path, bytes) in files {
-        if mark(path).is_some() {
-            found.push(rubbish(path, "a log was to be replaced, and was not"));
+        if start_over_marker(path).is_some() {
+            found.push(inconsistent(path, "a log was to be replaced, and was not"));
         }
         if path.ends_with(".checkpoint")
             && let Err(why) = metadata::snapshot(bytes)
         {
-            found.push(rubbish(path, why));
+            found.push(inconsistent(path, why));
         }
     }
     for log in logs.iter().filter(|log| log.dir.starts_with(METADATA) && log.start > 0) {
@@ -183,7 +182,7 @@ pub fn scrub(files: &Files) -> Vec<Rubbish> {
         let first = ends.min();
         if first != Some(log.start) {
             let why = format!("the log begins at {}, the first snapshot ends at {first:?}", log.start);
-            found.push(rubbish(log.dir, why));
+            found.push(inconsistent(log.dir, why));
         }
     }
     let ends: BTreeMap<&str, i64> = logs.iter().map(|log| (log.dir, log.end)).collect();
@@ -192,9 +191,9 @@ pub fn scrub(files: &Files) -> Vec<Rubbish> {
             match ends.get(dir.as_str()) {
                 Some(end) if (0..=*end).contains(&offset) => {}
                 Some(end) => {
-                    found.push(rubbish(name, format!("{dir} is at {offset}, its log ends at {end}")))
+                    found.push(inconsistent(name, format!("{dir} is at {offset}, its log ends at {end}")))
                 }
-                None => found.push(rubbish(name, format!("{dir} is not there"))),
+                None => found.push(inconsistent(name, format!("{dir} is not there"))),
             }
         }
     }
@@ -207,8 +206,8 @@ fn snapshot_end(path: &str, dir: &str) -> Option<i64> {
     metadata::snapshot_id(name).map(|(end, _)| end.0)
 }
 
-fn rubbish(path: impl Into<String>, why: impl Into<String>) -> Rubbish {
-    Rubbish { path: path.into(), why: why.into() }
+fn inconsistent(path: impl Into<String>, why: impl Into<String>) -> InconsistentFile {
+    InconsistentFile { path: path.into(), why: why.into() }
 }
 
 /// The partition's id: topic id from its metadata file, number from its directory's name.
@@ -233,10 +232,10 @@ fn checkpoint(files: &Files, name: &str) -> BTreeMap<String, i64> {
 
 fn logs<'a>(files: &'a Files, starts: &BTreeMap<String, i64>) -> Vec<Log<'a>> {
     let mut dirs: BTreeMap<&str, Vec<(i64, &str, &Bytes)>> = BTreeMap::new();
-    let mut anew: BTreeMap<&str, i64> = BTreeMap::new();
+    let mut restarted_at: BTreeMap<&str, i64> = BTreeMap::new();
     for (path, bytes) in files {
-        if let Some((dir, at)) = mark(path) {
-            anew.insert(dir, at);
+        if let Some((dir, at)) = start_over_marker(path) {
+            restarted_at.insert(dir, at);
         }
         let Some((dir, stem, base)) = segment(path, "") else { continue };
         if !dir.ends_with("-delete") && !dir.ends_with("-stray") {
@@ -244,9 +243,9 @@ fn logs<'a>(files: &'a Files, starts: &BTreeMap<String, i64>) -> Vec<Log<'a>> {
         }
     }
     for (dir, parts) in &mut dirs {
-        swap(files, dir, parts);
+        apply_swaps(files, dir, parts);
     }
-    let replay = |(dir, parts)| match anew.get(dir) {
+    let replay = |(dir, parts)| match restarted_at.get(dir) {
         Some(&at) => Log { dir, segments: Vec::new(), start: at, end: at },
         None => replay_log(dir, parts, starts.get(dir).copied()),
     };
@@ -262,7 +261,7 @@ fn segment<'a>(path: &'a str, suffix: &str) -> Option<(&'a str, &'a str, i64)> {
 
 /// Completes a compaction that a crash interrupted, by replacing the source segments with the compacted ones.
 /// These count once the first of them, which is renamed last, has the `.swap` suffix.
-fn swap<'a>(files: &'a Files, dir: &str, parts: &mut Vec<(i64, &'a str, &'a Bytes)>) {
+fn apply_swaps<'a>(files: &'a Files, dir: &str, parts: &mut Vec<(i64, &'a str, &'a Bytes)>) {
     let inside = format!("{dir}/");
     let inside = || files.range(inside.clone()..).take_while(|(path, _)| path.starts_with(&inside));
     let unfinished = inside().filter_map(|(path, _)| path.strip_suffix(".cleaned"));
@@ -284,7 +283,7 @@ fn swap<'a>(files: &'a Files, dir: &str, parts: &mut Vec<(i64, &'a str, &'a Byte
 
 /// Parses the path of a `.start-over` marker into its directory and offset. The marker replaces the log with
 /// an empty one at that offset.
-fn mark(path: &str) -> Option<(&str, i64)> {
+fn start_over_marker(path: &str) -> Option<(&str, i64)> {
     let (dir, name) = path.strip_suffix(".start-over")?.rsplit_once('/')?;
     Some((dir, name.parse().ok()?))
 }
@@ -309,7 +308,7 @@ fn replay_log<'a>(dir: &'a str, mut parts: Vec<(i64, &'a str, &Bytes)>, checkpoi
             match batch_at(&bytes[position..]) {
                 Some((header, len)) if follows(header.base_offset.0, end) => {
                     let last = header.last_offset().0;
-                    segment.batches.push(Placed {
+                    segment.batches.push(SegmentBatch {
                         position: position as u64,
                         len: len as u64,
                         base: header.base_offset.0,
@@ -353,29 +352,29 @@ fn batch_at(bytes: &[u8]) -> Option<(BatchHeader, usize)> {
     Some((header, len))
 }
 
-fn scrub_log(files: &Files, log: &Log<'_>, found: &mut Vec<Rubbish>) {
+fn scrub_log(files: &Files, log: &Log<'_>, found: &mut Vec<InconsistentFile>) {
     for segment in &log.segments {
         if segment.rest > 0 {
             let why = format!("{} bytes are no part of the log, which ends at {}", segment.rest, log.end);
-            found.push(rubbish(format!("{}.log", segment.stem), why));
+            found.push(inconsistent(format!("{}.log", segment.stem), why));
         }
         let path = format!("{}.index", segment.stem);
-        if let Some(why) = files.get(&path).and_then(|bytes| offset_index(segment, bytes)) {
-            found.push(rubbish(path, why));
+        if let Some(why) = files.get(&path).and_then(|bytes| check_offset_index(segment, bytes)) {
+            found.push(inconsistent(path, why));
         }
         let path = format!("{}.timeindex", segment.stem);
-        if let Some(why) = files.get(&path).and_then(|bytes| time_index(segment, bytes)) {
-            found.push(rubbish(path, why));
+        if let Some(why) = files.get(&path).and_then(|bytes| check_time_index(segment, bytes)) {
+            found.push(inconsistent(path, why));
         }
     }
     let path = format!("{}/leader-epoch-checkpoint", log.dir);
-    if let Some(why) = files.get(&path).and_then(|bytes| epochs(log, bytes)) {
-        found.push(rubbish(path, why));
+    if let Some(why) = files.get(&path).and_then(|bytes| check_epoch_checkpoint(log, bytes)) {
+        found.push(inconsistent(path, why));
     }
     scrub_producers(files, log, found);
 }
 
-fn scrub_producers(files: &Files, log: &Log<'_>, found: &mut Vec<Rubbish>) {
+fn scrub_producers(files: &Files, log: &Log<'_>, found: &mut Vec<InconsistentFile>) {
     let inside = format!("{}/", log.dir);
     for (path, bytes) in files.range(inside.clone()..).take_while(|(path, _)| path.starts_with(&inside)) {
         let name = path.strip_prefix(&inside);
@@ -384,25 +383,26 @@ fn scrub_producers(files: &Files, log: &Log<'_>, found: &mut Vec<Rubbish>) {
         };
         let first = log.segments.first().map_or(log.end, |segment| segment.base);
         let batches = log.segments.iter().flat_map(|segment| &segment.batches);
-        let below: Vec<Signature> =
+        let below: Vec<ProducerEntry> =
             batches.filter(|batch| batch.last < at).filter_map(|batch| batch.producer).collect();
         if at > log.end {
-            found.push(rubbish(path, format!("of a log that ends beyond {}", log.end)));
+            found.push(inconsistent(path, format!("of a log that ends beyond {}", log.end)));
         } else if is_compacted(log.dir) {
             // Earlier snapshots may refer to batches that compaction removed. Each producer's last batch is
             // always kept.
-            if let Some(why) = (at == log.end).then(|| producers::behind(bytes, &below)).flatten() {
-                found.push(rubbish(path, why));
+            if let Some(why) = (at == log.end).then(|| producers::check_last_batches(bytes, &below)).flatten()
+            {
+                found.push(inconsistent(path, why));
             }
-        } else if let Some(why) = producers::wrong(bytes, first, &below) {
-            found.push(rubbish(path, why));
+        } else if let Some(why) = producers::check_snapshot(bytes, first, &below) {
+            found.push(inconsistent(path, why));
         }
     }
 }
 
 /// Checks an offset index. Each entry is a relative offset and a position (both u32), and the batch at that
 /// position must contain the offset.
-fn offset_index(segment: &Segment<'_>, bytes: &[u8]) -> Option<String> {
+fn check_offset_index(segment: &Segment<'_>, bytes: &[u8]) -> Option<String> {
     if !bytes.len().is_multiple_of(8) {
         return Some(format!("{} bytes are not entries of 8", bytes.len()));
     }
@@ -424,7 +424,7 @@ fn offset_index(segment: &Segment<'_>, bytes: &[u8]) -> Option<String> {
 
 /// Checks a time index. Each entry is a timestamp (i64) and a relative offset (u32). The batch at that offset
 /// must have that maximum timestamp, and no earlier batch may have a later one.
-fn time_index(segment: &Segment<'_>, bytes: &[u8]) -> Option<String> {
+fn check_time_index(segment: &Segment<'_>, bytes: &[u8]) -> Option<String> {
     if !bytes.len().is_multiple_of(12) {
         return Some(format!("{} bytes are not entries of 12", bytes.len()));
     }
@@ -439,10 +439,10 @@ fn time_index(segment: &Segment<'_>, bytes: &[u8]) -> Option<String> {
         let Some(at) = segment.batches.iter().position(|b| (b.base..=b.last).contains(&offset)) else {
             return Some(format!("offset {offset} is not in this segment"));
         };
-        let oldest = segment.batches[..=at].iter().map(|b| b.max_timestamp).max().unwrap_or(-1);
-        if segment.batches[at].max_timestamp != timestamp || oldest != timestamp {
+        let max_so_far = segment.batches[..=at].iter().map(|b| b.max_timestamp).max().unwrap_or(-1);
+        if segment.batches[at].max_timestamp != timestamp || max_so_far != timestamp {
             return Some(format!(
-                "offset {offset} is told to have timestamp {timestamp}; its batch has {}, the youngest so far {oldest}",
+                "offset {offset} is told to have timestamp {timestamp}; its batch has {}, the youngest so far {max_so_far}",
                 segment.batches[at].max_timestamp
             ));
         }
@@ -452,9 +452,9 @@ fn time_index(segment: &Segment<'_>, bytes: &[u8]) -> Option<String> {
 
 /// Checks a leader epoch checkpoint. It has one line (epoch, start offset) for each epoch change in the
 /// batches, and at most one more for an epoch without batches.
-fn epochs(log: &Log<'_>, bytes: &[u8]) -> Option<String> {
+fn check_epoch_checkpoint(log: &Log<'_>, bytes: &[u8]) -> Option<String> {
     let text = String::from_utf8_lossy(bytes);
-    let told: Vec<(i32, i64)> = text
+    let checkpointed: Vec<(i32, i64)> = text
         .lines()
         .skip(2)
         .filter_map(|line| line.split_once(' '))
@@ -466,18 +466,20 @@ fn epochs(log: &Log<'_>, bytes: &[u8]) -> Option<String> {
             derived.push((batch.epoch, batch.base.max(log.start)));
         }
     }
-    let written: Vec<(i32, i64)> = told.iter().copied().filter(|(_, start)| *start < log.end).collect();
-    let unwritten: Vec<(i32, i64)> = told.iter().copied().filter(|(_, start)| *start >= log.end).collect();
+    let written: Vec<(i32, i64)> =
+        checkpointed.iter().copied().filter(|(_, start)| *start < log.end).collect();
+    let unwritten: Vec<(i32, i64)> =
+        checkpointed.iter().copied().filter(|(_, start)| *start >= log.end).collect();
     let wrong = match is_compacted(log.dir) {
         // Compaction may have removed the first batches of an epoch, or all of them.
         true => derived.iter().any(|(epoch, from)| {
-            told.iter().rfind(|(_, start)| start <= from).is_none_or(|(known, _)| known != epoch)
+            checkpointed.iter().rfind(|(_, start)| start <= from).is_none_or(|(known, _)| known != epoch)
         }),
         false => written != derived,
     };
     if wrong || unwritten.iter().any(|(_, start)| *start > log.end) || unwritten.len() > 1 {
         return Some(format!(
-            "epochs {told:?} where the batches have {derived:?} and the log ends at {}",
+            "epochs {checkpointed:?} where the batches have {derived:?} and the log ends at {}",
             log.end
         ));
     }

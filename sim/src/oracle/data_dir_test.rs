@@ -15,7 +15,7 @@ fn batch(base: i64, records: i64, epoch: i32, timestamp: i64) -> Vec<u8> {
 }
 
 /// Two segments: offsets 0..4 in epoch 0, 4..7 in epoch 2.
-fn sound() -> Files {
+fn valid() -> Files {
     let first = [batch(0, 2, 0, 10), batch(2, 2, 0, 20)].concat();
     let second_at = batch(0, 2, 0, 10).len() as u32;
     let index: Vec<u8> = [3u32.to_be_bytes(), second_at.to_be_bytes()].concat();
@@ -45,14 +45,14 @@ fn end(files: &Files) -> i64 {
 
 #[test]
 fn a_sound_directory_is_replayed_whole_and_clean() {
-    let files = sound();
+    let files = valid();
     assert_eq!(end(&files), 7);
     assert_eq!(scrub(&files), []);
 }
 
 #[test]
 fn a_torn_batch_ends_the_log_and_everything_behind_it() {
-    let mut files = sound();
+    let mut files = valid();
     let path = "t-0/00000000000000000000.log";
     let mut bytes = files[path].to_vec();
     let last = bytes.len() - 1;
@@ -67,7 +67,7 @@ fn a_torn_batch_ends_the_log_and_everything_behind_it() {
 
 #[test]
 fn a_segment_ends_where_the_next_one_begins_and_what_it_has_beyond_is_rubbish() {
-    let mut files = sound();
+    let mut files = valid();
     let path = "t-0/00000000000000000000.log";
     // An interrupted recovery copied this batch to the next segment but did not truncate it here. It may be
     // torn.
@@ -87,7 +87,7 @@ fn a_segment_ends_where_the_next_one_begins_and_what_it_has_beyond_is_rubbish() 
 
 #[test]
 fn a_cut_that_a_power_cut_took_back_counts_where_the_log_went_on_elsewhere() {
-    let mut files = sound();
+    let mut files = valid();
     let bytes = [batch(0, 2, 0, 10), batch(2, 2, 0, 20), batch(4, 2, 1, 25)].concat();
     files.insert("t-0/00000000000000000000.log".into(), bytes.into());
     assert_eq!(end(&files), 7);
@@ -97,7 +97,7 @@ fn a_cut_that_a_power_cut_took_back_counts_where_the_log_went_on_elsewhere() {
 
 #[test]
 fn an_undone_truncation_counts_when_the_replacing_batch_has_a_lower_epoch() {
-    let mut files = sound();
+    let mut files = valid();
     let bytes = [batch(0, 2, 0, 10), batch(2, 2, 0, 20), batch(4, 2, 3, 25)].concat();
     files.insert("t-0/00000000000000000000.log".into(), bytes.into());
     assert_eq!(end(&files), 7);
@@ -105,14 +105,14 @@ fn an_undone_truncation_counts_when_the_replacing_batch_has_a_lower_epoch() {
 
 #[test]
 fn a_missing_segment_ends_the_log() {
-    let mut files = sound();
+    let mut files = valid();
     files.insert("t-0/00000000000000000000.log".into(), Bytes::from(batch(0, 2, 0, 10)));
     assert_eq!(end(&files), 2);
 }
 
 #[test]
 fn a_log_that_lost_its_beginning_starts_at_its_first_segment() {
-    let mut files = sound();
+    let mut files = valid();
     files.remove("t-0/00000000000000000000.log");
     let log = replay(&files).logs.pop_first().unwrap().1;
     assert_eq!((log.start.0, log.end.0.0), (4, 7));
@@ -121,21 +121,21 @@ fn a_log_that_lost_its_beginning_starts_at_its_first_segment() {
 #[test]
 fn the_metadata_logs_batches_are_told_from_its_start() {
     let metadata = |(path, bytes): (String, Bytes)| (path.replace("t-0/", "__cluster_metadata-0/"), bytes);
-    let mut files: Files = sound().into_iter().map(metadata).collect();
-    let told = |files: &Files| -> Vec<(i64, i64, i32)> {
+    let mut files: Files = valid().into_iter().map(metadata).collect();
+    let listed = |files: &Files| -> Vec<(i64, i64, i32)> {
         let batches = replay(files).metadata.batches;
         batches.iter().map(|batch| (batch.base.0, batch.end.0, batch.epoch.0)).collect()
     };
-    assert_eq!(told(&files), [(0, 2, 0), (2, 4, 0), (4, 7, 2)]);
+    assert_eq!(listed(&files), [(0, 2, 0), (2, 4, 0), (4, 7, 2)]);
     let trimmed = Bytes::from_static(b"0\n1\n__cluster_metadata 0 2\n");
     files.insert("log-start-offset-checkpoint".into(), trimmed);
-    assert_eq!(told(&files), [(2, 4, 0), (4, 7, 2)]);
-    assert_eq!(told(&sound()), []);
+    assert_eq!(listed(&files), [(2, 4, 0), (4, 7, 2)]);
+    assert_eq!(listed(&valid()), []);
 }
 
 #[test]
 fn what_was_written_since_the_recovery_point_may_rot_below_its_checksums() {
-    let mut files = sound();
+    let mut files = valid();
     assert!(unproven(&files).is_empty());
     files.insert("recovery-point-offset-checkpoint".into(), Bytes::from_static(b"0\n1\nt 0 2\n"));
     let (one, last) = (batch(0, 2, 0, 10).len() as u64, batch(4, 3, 2, 30).len() as u64);
@@ -149,8 +149,8 @@ fn what_was_written_since_the_recovery_point_may_rot_below_its_checksums() {
 }
 
 #[track_caller]
-fn spoilt(path: &str, bytes: Vec<u8>) {
-    let mut files = sound();
+fn corrupt(path: &str, bytes: Vec<u8>) {
+    let mut files = valid();
     files.insert(path.into(), bytes.into());
     let found = scrub(&files);
     assert!(found.len() == 1 && found[0].path == path, "{found:?}");
@@ -158,16 +158,16 @@ fn spoilt(path: &str, bytes: Vec<u8>) {
 
 #[test]
 fn derived_files_that_say_something_else_are_found() {
-    spoilt("t-0/00000000000000000000.index", [3u32.to_be_bytes(), 5u32.to_be_bytes()].concat());
-    spoilt("t-0/00000000000000000000.index", [9u32.to_be_bytes(), 0u32.to_be_bytes()].concat());
-    spoilt("t-0/00000000000000000000.index", vec![0; 7]);
+    corrupt("t-0/00000000000000000000.index", [3u32.to_be_bytes(), 5u32.to_be_bytes()].concat());
+    corrupt("t-0/00000000000000000000.index", [9u32.to_be_bytes(), 0u32.to_be_bytes()].concat());
+    corrupt("t-0/00000000000000000000.index", vec![0; 7]);
     let entry =
         |timestamp: i64, offset: u32| [&timestamp.to_be_bytes()[..], &offset.to_be_bytes()[..]].concat();
-    spoilt("t-0/00000000000000000000.timeindex", entry(19, 3));
-    spoilt("t-0/00000000000000000000.timeindex", entry(20, 9));
-    spoilt("t-0/leader-epoch-checkpoint", b"0\n3\n0 0\n2 4\n3 9\n".to_vec());
-    spoilt("t-0/leader-epoch-checkpoint", b"0\n1\n0 0\n".to_vec());
-    spoilt("recovery-point-offset-checkpoint", b"0\n1\nt 0 8\n".to_vec());
+    corrupt("t-0/00000000000000000000.timeindex", entry(19, 3));
+    corrupt("t-0/00000000000000000000.timeindex", entry(20, 9));
+    corrupt("t-0/leader-epoch-checkpoint", b"0\n3\n0 0\n2 4\n3 9\n".to_vec());
+    corrupt("t-0/leader-epoch-checkpoint", b"0\n1\n0 0\n".to_vec());
+    corrupt("recovery-point-offset-checkpoint", b"0\n1\nt 0 8\n".to_vec());
 }
 
 /// Builds a producer snapshot from entries of (ID, epoch, last sequence, last offset).
@@ -186,7 +186,7 @@ fn snapshot(entries: &[(i64, i16, i32, i64)]) -> Vec<u8> {
 #[test]
 fn snapshots_of_producers_that_say_something_else_are_found() {
     let path = |at: i64| format!("t-0/{at:020}.snapshot");
-    let mut files = sound();
+    let mut files = valid();
     // Append a batch from producer 5 that starts at sequence 2.
     let mut builder = BatchBuilder::new(Offset(7), LeaderEpoch(2)).producer(model::ProducerId(5), 1, 2);
     (0..3).for_each(|_| builder.push(Timestamp(40), None, Some(b"value")));
@@ -196,12 +196,12 @@ fn snapshots_of_producers_that_say_something_else_are_found() {
     let found = |at: i64, bytes: Vec<u8>| {
         let mut files = files.clone();
         files.insert(path(at), bytes.into());
-        scrub(&files).into_iter().map(|rubbish| rubbish.path).collect::<Vec<_>>()
+        scrub(&files).into_iter().map(|file| file.path).collect::<Vec<_>>()
     };
-    for (at, sound) in [(0, snapshot(&[])), (7, snapshot(&[])), (10, snapshot(&[(5, 1, 4, 9)]))] {
-        assert_eq!(found(at, sound), Vec::<String>::new(), "at {at}");
+    for (at, valid) in [(0, snapshot(&[])), (7, snapshot(&[])), (10, snapshot(&[(5, 1, 4, 9)]))] {
+        assert_eq!(found(at, valid), Vec::<String>::new(), "at {at}");
     }
-    for (at, spoilt) in [
+    for (at, corrupt) in [
         (10, snapshot(&[])),
         (10, snapshot(&[(5, 0, 4, 9)])),
         (10, snapshot(&[(5, 1, 4, 9), (6, 1, 0, 3)])),
@@ -211,7 +211,7 @@ fn snapshots_of_producers_that_say_something_else_are_found() {
         (10, vec![0; 56]),
         (10, snapshot(&[(5, 1, 4, 9)])[..55].to_vec()),
     ] {
-        assert_eq!(found(at, spoilt), [path(at)], "at {at}");
+        assert_eq!(found(at, corrupt), [path(at)], "at {at}");
     }
     // Entries for offsets below the first segment cannot be verified.
     files.remove("t-0/00000000000000000000.log");
@@ -224,14 +224,14 @@ fn snapshots_of_producers_that_say_something_else_are_found() {
 
 #[test]
 fn an_epoch_that_has_not_written_yet_is_fine() {
-    let mut files = sound();
+    let mut files = valid();
     files.insert("t-0/leader-epoch-checkpoint".into(), Bytes::from_static(b"0\n3\n0 0\n2 4\n3 7\n"));
     assert_eq!(scrub(&files), []);
 }
 
 /// The valid directory as a metadata log whose start offset has advanced to a snapshot.
 fn with_snapshot() -> Files {
-    let mut files: Files = sound()
+    let mut files: Files = valid()
         .into_iter()
         .filter(|(path, _)| {
             path != "recovery-point-offset-checkpoint" && !path.contains("/00000000000000000000")
@@ -276,18 +276,18 @@ fn a_metadata_log_begins_with_a_whole_snapshot() {
 
 #[test]
 fn a_log_that_is_to_be_replaced_is_empty_and_is_rubbish_when_it_stays() {
-    let mut files = sound();
+    let mut files = valid();
     let path = "t-0/00000000000000000009.start-over";
     files.insert(path.into(), Bytes::new());
     let log = replay(&files).logs.pop_first().unwrap().1;
     assert_eq!((log.start.0, log.end.0.0), (9, 9));
-    assert!(scrub(&files).iter().any(|rubbish| rubbish.path == path));
+    assert!(scrub(&files).iter().any(|file| file.path == path));
 }
 
 #[test]
 fn only_a_compacted_log_has_gaps_between_its_batches() {
     let path = "t-0/00000000000000000004.log";
-    let mut files = sound();
+    let mut files = valid();
     files.insert(path.into(), Bytes::from([batch(4, 1, 2, 30), batch(6, 1, 2, 30)].concat()));
     assert_eq!(end(&files), 5);
     let compacted = |(path, bytes): (String, Bytes)| (path.replace("t-0/", "__consumer_offsets-0/"), bytes);

@@ -14,9 +14,9 @@ pub(crate) const DIR: &str = "__cluster_metadata-";
 
 /// Reads the metadata in `dir`. Its log begins at `start`, and `located` lists each batch with its segment
 /// path and position.
-pub(crate) fn read(files: &Files, dir: &str, start: Offset, placed: Vec<(Batch, String, u64)>) -> Metadata {
+pub(crate) fn read(files: &Files, dir: &str, start: Offset, located: Vec<(Batch, String, u64)>) -> Metadata {
     let mut read = Metadata { epoch: epoch(files, dir), start, ..Metadata::default() };
-    for (batch, path, position) in placed {
+    for (batch, path, position) in located {
         let bytes = files.get(&path).map_or(Bytes::new(), |bytes| bytes.slice(position as usize..));
         read.records.push(records_of(bytes));
         read.batches.push(batch);

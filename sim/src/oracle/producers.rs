@@ -13,7 +13,7 @@ const ENTRY_LEN: usize = 46;
 
 /// The producer state that a batch or a snapshot entry records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Signature {
+pub(crate) struct ProducerEntry {
     id: i64,
     epoch: i16,
     last_sequence: i32,
@@ -21,8 +21,8 @@ pub(crate) struct Signature {
 }
 
 /// The producer state of a batch; `None` unless it is a data batch from an idempotent producer.
-pub(crate) fn signature(header: &BatchHeader) -> Option<Signature> {
-    (header.producer_id.0 >= 0 && !header.is_control()).then(|| Signature {
+pub(crate) fn signature(header: &BatchHeader) -> Option<ProducerEntry> {
+    (header.producer_id.0 >= 0 && !header.is_control()).then(|| ProducerEntry {
         id: header.producer_id.0,
         epoch: header.producer_epoch,
         last_sequence: header.last_sequence(),
@@ -30,31 +30,31 @@ pub(crate) fn signature(header: &BatchHeader) -> Option<Signature> {
     })
 }
 
-const NO_SNAPSHOT: &str = "not a snapshot of producers";
+const INVALID_SNAPSHOT: &str = "not a snapshot of producers";
 
 /// Describes the first producer whose entry does not match its last batch in `below`.
-pub(crate) fn behind(bytes: &[u8], below: &[Signature]) -> Option<String> {
-    let Some(entries) = entries(bytes) else { return Some(NO_SNAPSHOT.to_owned()) };
-    let last = |of: &[Signature]| of.iter().map(|one| (one.id, *one)).collect::<BTreeMap<_, _>>();
-    let (told, true_ones) = (last(&entries), last(below));
-    let wrong = true_ones.iter().find(|(id, signature)| told.get(id) != Some(signature));
-    wrong.map(|(id, signature)| {
-        format!("producer {id} is told to be at {:?}; it is at {signature:?}", told.get(id))
+pub(crate) fn check_last_batches(bytes: &[u8], below: &[ProducerEntry]) -> Option<String> {
+    let Some(entries) = entries(bytes) else { return Some(INVALID_SNAPSHOT.to_owned()) };
+    let last = |of: &[ProducerEntry]| of.iter().map(|one| (one.id, *one)).collect::<BTreeMap<_, _>>();
+    let (in_snapshot, in_log) = (last(&entries), last(below));
+    let mismatch = in_log.iter().find(|(id, signature)| in_snapshot.get(id) != Some(signature));
+    mismatch.map(|(id, signature)| {
+        format!("producer {id} is told to be at {:?}; it is at {signature:?}", in_snapshot.get(id))
     })
 }
 
 /// Describes the first inconsistency in a snapshot. `first` is the first offset on disk, and `below` has the
 /// producer state of each batch below the snapshot's offset, in order.
-pub(crate) fn wrong(bytes: &[u8], first: i64, below: &[Signature]) -> Option<String> {
-    let Some(entries) = entries(bytes) else { return Some(NO_SNAPSHOT.to_owned()) };
-    if let Some(why) = behind(bytes, below) {
+pub(crate) fn check_snapshot(bytes: &[u8], first: i64, below: &[ProducerEntry]) -> Option<String> {
+    let Some(entries) = entries(bytes) else { return Some(INVALID_SNAPSHOT.to_owned()) };
+    if let Some(why) = check_last_batches(bytes, below) {
         return Some(why);
     }
-    let invented = |entry: &&Signature| entry.last_offset >= first && !below.contains(entry);
-    entries.iter().find(invented).map(|entry| format!("there is no batch of {entry:?}"))
+    let unmatched = |entry: &&ProducerEntry| entry.last_offset >= first && !below.contains(entry);
+    entries.iter().find(unmatched).map(|entry| format!("there is no batch of {entry:?}"))
 }
 
-fn entries(bytes: &[u8]) -> Option<Vec<Signature>> {
+fn entries(bytes: &[u8]) -> Option<Vec<ProducerEntry>> {
     let entries = bytes.get(ENTRIES_AT..)?;
     let version = i16::from_be_bytes(field(bytes, 0));
     let crc = u32::from_be_bytes(field(bytes, 2));
@@ -62,7 +62,7 @@ fn entries(bytes: &[u8]) -> Option<Vec<Signature>> {
     let whole = version == 1
         && crc == crc32c(&bytes[6..])
         && entries.len() == usize::try_from(count).ok()? * ENTRY_LEN;
-    let entry = |entry: &[u8]| Signature {
+    let entry = |entry: &[u8]| ProducerEntry {
         id: i64::from_be_bytes(field(entry, 0)),
         epoch: i16::from_be_bytes(field(entry, 8)),
         last_sequence: i32::from_be_bytes(field(entry, 10)),

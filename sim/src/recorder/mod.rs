@@ -6,13 +6,13 @@
 
 pub(crate) mod triggers;
 
-use crate::checkers::{Checkers, Metadata, Probed, Rubbish, Seen, Stored, Usage, Violation};
+use crate::checkers::{Checkers, InconsistentFile, Metadata, Probed, Seen, Stored, Usage, Violation};
 use crate::history::{Call, Entry, Note, Step};
 use crate::oracle::data_dir::Replay;
 use crate::runtime::{NodeId, World};
 use crate::scenario::{EventKind, Fault};
-use crate::story::Story;
-use crate::trace::{Life, Record, Roll, TraceHash, What};
+use crate::timeline::Timeline;
+use crate::trace::{ProcessEvent, Record, RecordKind, TraceHash, TraceHasher};
 use ::runtime::Event;
 use model::{PartitionKey, TopicId, Uuid};
 use std::collections::{BTreeMap, BTreeSet};
@@ -21,7 +21,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use triggers::Triggers;
 
 /// See the file's header. Shared by everything in the harness.
-pub struct Hub {
+pub struct Recorder {
     world: World,
     inner: Mutex<Inner>,
 }
@@ -29,26 +29,26 @@ pub struct Hub {
 struct Inner {
     checkers: Checkers,
     triggers: Triggers,
-    roll: Roll,
-    story: Option<Story>,
+    hasher: TraceHasher,
+    timeline: Option<Timeline>,
     brokers: BTreeMap<NodeId, i32>,
-    looks: BTreeMap<NodeId, Look>,
+    inspectors: BTreeMap<NodeId, MachineInspector>,
     operations: u64,
     /// Topic deletions that are in flight or have an unknown outcome. These topics may disappear.
     deletions: BTreeMap<u64, String>,
     /// Topics whose configs a client has changed or tried to change.
-    tuned: BTreeSet<String>,
+    reconfigured: BTreeSet<String>,
     completions: Completions,
     peak: Usage,
     /// Called with the faults that an event triggers, outside the lock.
-    strike: Option<Strike>,
+    inject: Option<InjectFault>,
     /// Start of the fault phase, in true nanoseconds.
     chaos_began: u64,
 }
 
 /// Callbacks that inspect a broker's machine.
 #[derive(Clone)]
-pub struct Look {
+pub struct MachineInspector {
     /// Reads the cluster metadata from its disk.
     pub metadata: Arc<dyn Fn() -> Metadata + Send + Sync>,
     /// Reads a partition's batches from its disk, and its wall clock in milliseconds.
@@ -56,7 +56,7 @@ pub struct Look {
 }
 
 /// A callback that injects a triggered fault.
-pub type Strike = Arc<dyn Fn(Fault) + Send + Sync>;
+pub type InjectFault = Arc<dyn Fn(Fault) + Send + Sync>;
 
 /// Counts of completed operations, by outcome.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -69,70 +69,75 @@ pub struct Completions {
     pub info: u64,
 }
 
-impl Hub {
+impl Recorder {
     /// Creates a recorder and subscribes it to the world's records.
-    pub fn new(world: &World, checkers: Checkers, triggers: Triggers, story: Option<Story>) -> Arc<Hub> {
+    pub fn new(
+        world: &World,
+        checkers: Checkers,
+        triggers: Triggers,
+        timeline: Option<Timeline>,
+    ) -> Arc<Recorder> {
         let inner = Inner {
             checkers,
             triggers,
-            roll: Roll::default(),
-            story,
+            hasher: TraceHasher::default(),
+            timeline,
             brokers: BTreeMap::new(),
-            looks: BTreeMap::new(),
+            inspectors: BTreeMap::new(),
             operations: 0,
             deletions: BTreeMap::new(),
-            tuned: BTreeSet::new(),
+            reconfigured: BTreeSet::new(),
             completions: Completions::default(),
             peak: Usage::default(),
-            strike: None,
+            inject: None,
             chaos_began: 0,
         };
-        let hub = Arc::new(Hub { world: world.clone(), inner: Mutex::new(inner) });
+        let recorder = Arc::new(Recorder { world: world.clone(), inner: Mutex::new(inner) });
         // The world owns its subscribers, so use a weak reference to avoid a cycle.
-        let listener = Arc::downgrade(&hub);
+        let listener = Arc::downgrade(&recorder);
         world.subscribe(move |record| {
-            if !only_counts(&record.what)
-                && let Some(hub) = listener.upgrade()
+            if !is_counter_only(&record.what)
+                && let Some(recorder) = listener.upgrade()
             {
-                hub.record(record);
+                recorder.record(record);
             }
         });
-        hub
+        recorder
     }
 
     /// Registers a broker's machine and the callbacks that inspect it.
-    pub fn name_broker(&self, node: NodeId, broker: i32, look: Look) {
+    pub fn name_broker(&self, node: NodeId, broker: i32, inspector: MachineInspector) {
         let mut inner = self.lock();
         inner.brokers.insert(node, broker);
-        inner.looks.insert(node, look);
+        inner.inspectors.insert(node, inspector);
     }
 
     /// Passes the machines' names to the timeline.
     pub fn name_machines(&self) {
         for node in self.world.nodes() {
             let name = node.name();
-            if let Some(story) = &mut self.lock().story {
-                story.name(node.id(), &name);
+            if let Some(timeline) = &mut self.lock().timeline {
+                timeline.name(node.id(), &name);
             }
         }
     }
 
     /// Starts the fault phase. Triggered faults are passed to `inject`.
-    pub fn arm(&self, strike: Strike) {
+    pub fn arm(&self, inject: InjectFault) {
         let now = self.world.now_nanos();
         let mut inner = self.lock();
-        inner.strike = Some(strike);
+        inner.inject = Some(inject);
         inner.chaos_began = now;
     }
 
     /// Stops triggering faults.
     pub fn disarm(&self) {
-        self.lock().strike = None;
+        self.lock().inject = None;
     }
 
     /// Records that a fault was injected into `broker`, which arms the faults that wait for that.
-    pub fn struck(&self, fault: &str, broker: i32) {
-        self.lock().triggers.struck(fault, broker);
+    pub fn injected(&self, fault: &str, broker: i32) {
+        self.lock().triggers.injected(fault, broker);
     }
 
     /// Records that a fault has healed, which arms the faults that wait for that.
@@ -150,7 +155,7 @@ impl Hub {
             inner.deletions.insert(op, topic.clone());
         }
         if let Call::SetConfig { topic, .. } = &call {
-            inner.tuned.insert(topic.clone());
+            inner.reconfigured.insert(topic.clone());
         }
         inner.entry(Entry { time, client: client.to_string(), op, step: Step::Invoke { call } });
         op
@@ -182,7 +187,7 @@ impl Hub {
 
     /// The topics whose configs a client has changed or tried to change.
     pub fn tuned(&self) -> Vec<String> {
-        self.lock().tuned.iter().cloned().collect()
+        self.lock().reconfigured.iter().cloned().collect()
     }
 
     /// Adds a note to the history, for the checkers.
@@ -200,8 +205,8 @@ impl Hub {
     pub fn learn(&self, id: TopicId, name: &str) {
         let mut inner = self.lock();
         inner.checkers.learn(id, name);
-        if let Some(story) = &mut inner.story {
-            story.learn(id, name);
+        if let Some(timeline) = &mut inner.timeline {
+            timeline.learn(id, name);
         }
     }
 
@@ -211,8 +216,8 @@ impl Hub {
     }
 
     /// Reports a broker's inconsistent files.
-    pub fn scrubbed(&self, broker: i32, rubbish: &[Rubbish]) {
-        self.observe(&Seen::Scrubbed { broker, rubbish });
+    pub fn scrubbed(&self, broker: i32, inconsistent: &[InconsistentFile]) {
+        self.observe(&Seen::Scrubbed { broker, rubbish: inconsistent });
     }
 
     /// Reports a sample of a broker's resource usage.
@@ -251,7 +256,7 @@ impl Hub {
 
     /// The hash of the history. The world has a separate hash of the events.
     pub fn hash(&self) -> TraceHash {
-        self.lock().roll.value()
+        self.lock().hasher.value()
     }
 
     fn observe(&self, seen: &Seen<'_>) {
@@ -262,32 +267,34 @@ impl Hub {
     fn record(&self, record: &Record) {
         let mut inner = self.lock();
         let due = inner.record(record);
-        let looks = matches!(record.what, What::Event(Event::SnapshotTaken { .. } | Event::Trimmed { .. }));
-        if due.is_empty() && !looks {
+        let needs_inspection =
+            matches!(record.what, RecordKind::Event(Event::SnapshotTaken { .. } | Event::Trimmed { .. }));
+        if due.is_empty() && !needs_inspection {
             // The common case.
             return;
         }
-        let strike = inner.strike.clone();
-        let look = inner.brokers.get(&record.node).copied().zip(inner.looks.get(&record.node).cloned());
+        let inject = inner.inject.clone();
+        let inspector =
+            inner.brokers.get(&record.node).copied().zip(inner.inspectors.get(&record.node).cloned());
         // Release the lock first: injecting a fault or inspecting a disk calls the world, which calls back
         // into the recorder.
         drop(inner);
-        match (&record.what, look) {
-            (What::Event(Event::SnapshotTaken { .. }), Some((broker, look))) => {
-                self.observe(&Seen::Snapshotted { broker, metadata: &(look.metadata)() });
+        match (&record.what, inspector) {
+            (RecordKind::Event(Event::SnapshotTaken { .. }), Some((broker, inspector))) => {
+                self.observe(&Seen::Snapshotted { broker, metadata: &(inspector.metadata)() });
             }
-            (What::Event(Event::Trimmed { partition, start }), Some((broker, look)))
+            (RecordKind::Event(Event::Trimmed { partition, start }), Some((broker, inspector)))
                 if partition.topic != TopicId(Uuid::METADATA_TOPIC) =>
             {
-                let (stored, now_ms) = (look.log)(*partition);
+                let (stored, now_ms) = (inspector.log)(*partition);
                 let (partition, start, stored) = (*partition, *start, &stored[..]);
                 self.observe(&Seen::Trimmed { broker, partition, start, stored, now_ms });
             }
             _ => {}
         }
         for fault in due {
-            if let Some(strike) = &strike {
-                strike(fault);
+            if let Some(inject) = &inject {
+                inject(fault);
             }
         }
     }
@@ -299,9 +306,9 @@ impl Hub {
 
 impl Inner {
     fn entry(&mut self, entry: Entry) {
-        entry.hash(&mut self.roll);
-        if let Some(story) = &mut self.story {
-            story.entry(&entry);
+        entry.hash(&mut self.hasher);
+        if let Some(timeline) = &mut self.timeline {
+            timeline.entry(&entry);
         }
         self.checkers.entry(&entry);
     }
@@ -312,14 +319,14 @@ impl Inner {
 
     /// Processes a trace record and returns the faults that it triggers.
     fn record(&mut self, record: &Record) -> Vec<Fault> {
-        if let Some(story) = &mut self.story {
-            story.record(record);
+        if let Some(timeline) = &mut self.timeline {
+            timeline.record(record);
         }
         let Some(broker) = self.brokers.get(&record.node).copied() else { return Vec::new() };
         match &record.what {
-            What::Event(event) => {
+            RecordKind::Event(event) => {
                 self.checkers.observe(record.at_nanos, &Seen::Event { broker, event });
-                match (EventKind::of(event), &self.strike) {
+                match (EventKind::of(event), &self.inject) {
                     (Some(kind), Some(_)) => {
                         let at_ms = record.at_nanos.saturating_sub(self.chaos_began) / 1_000_000;
                         return self.triggers.event(broker, kind, at_ms);
@@ -327,17 +334,23 @@ impl Inner {
                     _ => return Vec::new(),
                 }
             }
-            What::Process(Life::Booted) => self.note(record.at_nanos, Note::Starting { broker }),
-            What::Process(Life::Exited) => self.note(record.at_nanos, Note::Stopped { broker }),
-            What::Process(Life::Killed) => self.note(record.at_nanos, Note::Killed { broker }),
-            What::Process(Life::PowerLost) => self.note(record.at_nanos, Note::PowerLost { broker }),
-            What::Process(Life::Paused | Life::Resumed) | What::Wire(_) | What::Note(_) => {}
+            RecordKind::Process(ProcessEvent::Booted) => {
+                self.note(record.at_nanos, Note::Starting { broker })
+            }
+            RecordKind::Process(ProcessEvent::Exited) => self.note(record.at_nanos, Note::Stopped { broker }),
+            RecordKind::Process(ProcessEvent::Killed) => self.note(record.at_nanos, Note::Killed { broker }),
+            RecordKind::Process(ProcessEvent::PowerLost) => {
+                self.note(record.at_nanos, Note::PowerLost { broker })
+            }
+            RecordKind::Process(ProcessEvent::Paused | ProcessEvent::Resumed)
+            | RecordKind::Wire(_)
+            | RecordKind::Note(_) => {}
         }
         Vec::new()
     }
 }
 
 /// Whether an event only feeds counters, and so is irrelevant to checkers, faults and the timeline.
-fn only_counts(what: &What) -> bool {
-    matches!(what, What::Event(Event::Connected | Event::Disconnected))
+fn is_counter_only(what: &RecordKind) -> bool {
+    matches!(what, RecordKind::Event(Event::Connected | Event::Disconnected))
 }

@@ -21,9 +21,9 @@ struct Waiting {
     /// When counting starts, in milliseconds since the fault phase began.
     from_ms: u64,
     /// Whether the fault targets whichever broker emits the event.
-    whoever: bool,
+    any_broker: bool,
     /// The broker whose events count, if it is not the target.
-    teller: Option<i32>,
+    source_broker: Option<i32>,
     kind: EventKind,
     /// Number of matching events left before the fault is due.
     left: u32,
@@ -38,18 +38,25 @@ impl Triggers {
         for fault in faults {
             match &fault.trigger {
                 Trigger::At(ms) => timed.entry(*ms).or_default().push(fault.clone()),
-                Trigger::Event { since, during, from_ms, whoever, teller, kind, nth, .. } => {
-                    waiting.push(Waiting {
-                        fault: fault.clone(),
-                        since: since.clone(),
-                        during: during.clone(),
-                        from_ms: *from_ms,
-                        whoever: *whoever,
-                        teller: *teller,
-                        kind: *kind,
-                        left: *nth,
-                    })
-                }
+                Trigger::Event {
+                    since,
+                    during,
+                    from_ms,
+                    whoever: any_broker,
+                    teller: source_broker,
+                    kind,
+                    nth,
+                    ..
+                } => waiting.push(Waiting {
+                    fault: fault.clone(),
+                    since: since.clone(),
+                    during: during.clone(),
+                    from_ms: *from_ms,
+                    any_broker: *any_broker,
+                    source_broker: *source_broker,
+                    kind: *kind,
+                    left: *nth,
+                }),
             }
         }
         (Triggers { waiting }, timed)
@@ -59,15 +66,16 @@ impl Triggers {
     pub fn event(&mut self, broker: i32, kind: EventKind, at_ms: u64) -> Vec<Fault> {
         let mut due = Vec::new();
         self.waiting.retain_mut(|waiting| {
-            let called = waiting.since.is_none() && waiting.during.is_none();
-            let counts = called && waiting.from_ms <= at_ms;
-            let its = waiting.whoever || waiting.teller.unwrap_or(waiting.fault.broker) == broker;
-            if !counts || waiting.kind != kind || !its {
+            let armed = waiting.since.is_none() && waiting.during.is_none();
+            let counts = armed && waiting.from_ms <= at_ms;
+            let broker_matches =
+                waiting.any_broker || waiting.source_broker.unwrap_or(waiting.fault.broker) == broker;
+            if !counts || waiting.kind != kind || !broker_matches {
                 return true;
             }
             waiting.left -= 1;
             if waiting.left == 0 {
-                let broker = if waiting.whoever { broker } else { waiting.fault.broker };
+                let broker = if waiting.any_broker { broker } else { waiting.fault.broker };
                 due.push(Fault { broker, ..waiting.fault.clone() });
             }
             waiting.left > 0
@@ -77,9 +85,12 @@ impl Triggers {
 
     /// Records that a fault was injected into `broker`. Dependent faults target the same broker, and those
     /// waiting for the injection start counting.
-    pub fn struck(&mut self, name: &str, broker: i32) {
+    pub fn injected(&mut self, name: &str, broker: i32) {
         for waiting in &mut self.waiting {
-            if [&waiting.since, &waiting.during].into_iter().any(|of| of.as_deref() == Some(name)) {
+            if [&waiting.since, &waiting.during]
+                .into_iter()
+                .any(|dependency| dependency.as_deref() == Some(name))
+            {
                 waiting.fault.broker = broker;
             }
             if waiting.during.as_deref() == Some(name) {

@@ -52,15 +52,15 @@ fn what_happens_meanwhile_counts_from_the_strike() {
     let (mut triggers, _) = Triggers::new(&[fault("a", None, 1), during]);
     assert_eq!(names(triggers.event(1, EventKind::Synced, 7)), ["a"]);
     assert!(triggers.event(1, EventKind::Synced, 7).is_empty(), "due is not yet struck");
-    triggers.struck("a", 1);
+    triggers.injected("a", 1);
     assert_eq!(names(triggers.event(1, EventKind::Synced, 7)), ["b"]);
 }
 
 #[test]
 fn whoever_tells_the_event_is_struck() {
     let mut any = fault("a", None, 3);
-    if let Trigger::Event { whoever, .. } = &mut any.trigger {
-        *whoever = true;
+    if let Trigger::Event { whoever: any_broker, .. } = &mut any.trigger {
+        *any_broker = true;
     }
     let (mut triggers, _) = Triggers::new(&[any]);
     assert!(triggers.event(1, EventKind::Synced, 7).is_empty());
@@ -72,14 +72,14 @@ fn whoever_tells_the_event_is_struck() {
 
 #[test]
 fn one_event_strikes_all_who_wait_for_its_teller() {
-    let of = |broker| {
+    let fault_for = |broker| {
         let mut fault = Fault { broker, ..fault("a", None, 1) };
         if let Trigger::Event { teller, .. } = &mut fault.trigger {
             *teller = Some(2);
         }
         fault
     };
-    let (mut triggers, _) = Triggers::new(&[of(1), of(2), of(3)]);
+    let (mut triggers, _) = Triggers::new(&[fault_for(1), fault_for(2), fault_for(3)]);
     assert!(triggers.event(1, EventKind::Synced, 7).is_empty());
     let due = triggers.event(2, EventKind::Synced, 7);
     assert_eq!(due.iter().map(|fault| fault.broker).collect::<Vec<_>>(), [1, 2, 3]);
@@ -88,12 +88,12 @@ fn one_event_strikes_all_who_wait_for_its_teller() {
 #[test]
 fn what_follows_strikes_whom_the_first_one_struck() {
     let mut any = fault("a", None, 1);
-    if let Trigger::Event { whoever, .. } = &mut any.trigger {
-        *whoever = true;
+    if let Trigger::Event { whoever: any_broker, .. } = &mut any.trigger {
+        *any_broker = true;
     }
     let (mut triggers, _) = Triggers::new(&[any, fault("b", Some("a"), 1)]);
     assert_eq!(triggers.event(2, EventKind::Synced, 7)[0].broker, 2);
-    triggers.struck("a", 2);
+    triggers.injected("a", 2);
     triggers.healed("a");
     assert!(triggers.event(1, EventKind::Synced, 7).is_empty());
     assert_eq!(triggers.event(2, EventKind::Synced, 7)[0].broker, 2);

@@ -1,9 +1,9 @@
 //! The command line of the simulator's binary, which `cargo xtask simulate` builds and calls.
 
-use super::many::{self, Plan, Sum};
+use super::many::{self, Plan, Totals};
 use super::{all, distribution, history, ledger, one, regressions, shrink, worker};
 use crate::scenario::Scenario;
-use crate::story::Story;
+use crate::timeline::Timeline;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
@@ -36,7 +36,7 @@ struct Arguments {
     keep: Option<String>,
     attempts: Option<u32>,
     file_name: Option<String>,
-    story: Option<String>,
+    description: Option<String>,
 }
 
 /// The entry point of the binary.
@@ -46,7 +46,7 @@ pub fn main() -> ExitCode {
         Some((command, rest)) => match (command.as_str(), rest) {
             ("run", rest) => Arguments::parse(rest).and_then(run),
             ("print", rest) => Arguments::parse(rest).and_then(print),
-            ("shrink", rest) => Arguments::parse(rest).and_then(shrunk),
+            ("shrink", rest) => Arguments::parse(rest).and_then(run_shrink),
             ("check-history", [path]) => history::check(path),
             ("worker", []) => worker::serve(),
             _ => Err(USAGE.to_string()),
@@ -82,7 +82,7 @@ impl Arguments {
                 "--keep" => arguments.keep = Some(value()?),
                 "--attempts" => arguments.attempts = Some(number(&value()?)?),
                 "--name" => arguments.file_name = Some(value()?),
-                "--story" => arguments.story = Some(value()?),
+                "--story" => arguments.description = Some(value()?),
                 "--twice" | "--hashes" | "--ledger" | "--until-failure" => arguments.flags.push(word.clone()),
                 name if !name.starts_with('-') && arguments.name.is_empty() => {
                     arguments.name = name.to_string()
@@ -107,7 +107,7 @@ fn run(arguments: Arguments) -> Result<(), String> {
         return replay(&regressions::read(Path::new(&arguments.name))?);
     }
     if let Some(seed) = arguments.seed {
-        return replay(&distribution(&arguments.name)?.draw(seed));
+        return replay(&distribution(&arguments.name)?.sample(seed));
     }
     let all = match arguments.name.as_str() {
         "all" => all()?,
@@ -150,7 +150,7 @@ fn plan(arguments: &Arguments) -> Plan {
     }
 }
 
-fn summary(name: &str, sum: &Sum) -> String {
+fn summary(name: &str, sum: &Totals) -> String {
     let (ok, fail, info) = sum.operations;
     let (cpu_s, sim_s) = (sum.cpu_nanos as f64 / 1e9, sum.sim_nanos as f64 / 1e9);
     format!(
@@ -180,30 +180,30 @@ fn replay(scenario: &Scenario) -> Result<(), String> {
         scenario.faults.len(),
         scenario.clients.len()
     );
-    let ran = one::run(scenario, Some(Story::new(|line| println!("{line}"))));
-    println!("hash {}", ran.hash);
+    let result = one::run(scenario, Some(Timeline::new(|line| println!("{line}"))));
+    println!("hash {}", result.hash);
     println!(
         "{:.1} simulated s in {:.2} s of a core; {} ok, {} fail, {} info",
-        ran.sim_nanos as f64 / 1e9,
-        ran.cpu_nanos as f64 / 1e9,
-        ran.ok,
-        ran.fail,
-        ran.info
+        result.sim_nanos as f64 / 1e9,
+        result.cpu_nanos as f64 / 1e9,
+        result.ok,
+        result.fail,
+        result.info
     );
-    for violation in &ran.violations {
+    for violation in &result.violations {
         let at = violation.time as f64 / 1e9;
         println!("VIOLATED {} ({}) at {at:.6}: {}", violation.invariant, violation.checker, violation.what);
     }
-    if ran.violations.is_empty() { Ok(()) } else { Err(format!("{} violations", ran.violations.len())) }
+    if result.violations.is_empty() { Ok(()) } else { Err(format!("{} violations", result.violations.len())) }
 }
 
 fn print(arguments: Arguments) -> Result<(), String> {
     let seed = arguments.seed.ok_or("which seed? --seed S")?;
-    println!("{}", distribution(&arguments.name)?.draw(seed).to_json());
+    println!("{}", distribution(&arguments.name)?.sample(seed).to_json());
     Ok(())
 }
 
-fn shrunk(arguments: Arguments) -> Result<(), String> {
+fn run_shrink(arguments: Arguments) -> Result<(), String> {
     let (scenario, stem) = match arguments.name.strip_suffix(".json") {
         Some(path) => {
             let stem = Path::new(path).file_name().unwrap_or_default().to_string_lossy();
@@ -211,7 +211,7 @@ fn shrunk(arguments: Arguments) -> Result<(), String> {
         }
         None => {
             let seed = arguments.seed.ok_or("which seed? --seed S")?;
-            (distribution(&arguments.name)?.draw(seed), format!("{}_{seed}", arguments.name))
+            (distribution(&arguments.name)?.sample(seed), format!("{}_{seed}", arguments.name))
         }
     };
     let ([] | [_]) = &arguments.invariants[..] else {
@@ -223,6 +223,6 @@ fn shrunk(arguments: Arguments) -> Result<(), String> {
         attempts: arguments.attempts.unwrap_or(shrink::ATTEMPTS),
         minutes: arguments.minutes.unwrap_or(shrink::MINUTES),
         name: arguments.file_name.unwrap_or(stem),
-        story: arguments.story,
+        description: arguments.description,
     })
 }

@@ -3,7 +3,7 @@
 //! Rows are only appended. The developer who fixes a bug describes it above the table, with the fixing
 //! commit.
 
-use super::many::Sum;
+use super::many::Totals;
 use std::fmt::Write as _;
 use std::path::Path;
 use std::process::Command;
@@ -19,14 +19,14 @@ Simulated work in core-minutes, by commit and scenario (`cargo xtask simulate â€
 ";
 
 /// Adds a row.
-pub fn add(name: &str, sum: &Sum) -> Result<(), String> {
+pub fn add(name: &str, sum: &Totals) -> Result<(), String> {
     let path = super::scenarios_dir().join("LEDGER.md");
     let mut text = std::fs::read_to_string(&path).unwrap_or_else(|_| HEAD.to_string());
     text.push_str(&row(&commit(&super::scenarios_dir()), name, sum));
     std::fs::write(&path, text).map_err(|e| format!("{}: {e}", path.display()))
 }
 
-fn row(commit: &str, name: &str, sum: &Sum) -> String {
+fn row(commit: &str, name: &str, sum: &Totals) -> String {
     let mut found = String::new();
     for (seed, invariant) in sum.failed.iter().take(5) {
         write!(found, "{invariant} at {seed} ").expect("a string takes anything");

@@ -1,6 +1,6 @@
 //! Runs many seeds in worker processes and aggregates the results.
 
-use super::one::Ran;
+use super::one::SeedResult;
 use super::worker::{HEAVY_SEED_MAX, SEED_MAX, Worker};
 use crate::checkers::Usage;
 use crate::scenario::Scenario;
@@ -34,7 +34,7 @@ pub struct Plan {
 
 /// The aggregated results of a scenario's seeds.
 #[derive(Clone, Debug, Default)]
-pub struct Sum {
+pub struct Totals {
     /// Seeds run.
     pub seeds: u64,
     /// The failed seeds, each with its first violated invariant.
@@ -54,18 +54,18 @@ pub struct Sum {
 struct Progress {
     next: u64,
     stop: bool,
-    sum: Sum,
+    totals: Totals,
     hashes: BTreeMap<u64, String>,
     printed: u64,
 }
 
 /// Runs a plan over a distribution. Failures are printed as they come.
-pub fn run(distribution: &Distribution, plan: &Plan) -> Result<Sum, String> {
+pub fn run(distribution: &Distribution, plan: &Plan) -> Result<Totals, String> {
     let began = Instant::now();
     let progress = Mutex::new(Progress {
         next: plan.seeds.start,
         stop: false,
-        sum: Sum::default(),
+        totals: Totals::default(),
         hashes: BTreeMap::new(),
         printed: plan.seeds.start,
     });
@@ -75,16 +75,17 @@ pub fn run(distribution: &Distribution, plan: &Plan) -> Result<Sum, String> {
         jobs.into_iter().map(|job| job.join().unwrap_or_else(|_| Err("a job panicked".into()))).collect()
     });
     results.into_iter().collect::<Result<(), String>>()?;
-    let mut sum = progress.into_inner().unwrap_or_else(PoisonError::into_inner).sum;
-    sum.failed.sort();
-    sum.wall_s = began.elapsed().as_secs_f64();
-    Ok(sum)
+    let mut totals = progress.into_inner().unwrap_or_else(PoisonError::into_inner).totals;
+    totals.failed.sort();
+    totals.wall_s = began.elapsed().as_secs_f64();
+    Ok(totals)
 }
 
 fn work(distribution: &Distribution, plan: &Plan, progress: &Mutex<Progress>) -> Result<(), String> {
     let lock = || progress.lock().unwrap_or_else(PoisonError::into_inner);
     let longest = if distribution.heavy { HEAVY_SEED_MAX } else { SEED_MAX };
-    let (mut worker, mut second) = (Worker::fresh().within(longest), Worker::lasting().within(longest));
+    let (mut worker, mut second) =
+        (Worker::fresh().with_timeout(longest), Worker::long_lived().with_timeout(longest));
     loop {
         let seed = {
             let mut progress = lock();
@@ -94,7 +95,7 @@ fn work(distribution: &Distribution, plan: &Plan, progress: &Mutex<Progress>) ->
             progress.next += 1;
             progress.next - 1
         };
-        let scenario = distribution.draw(seed);
+        let scenario = distribution.sample(seed);
         let mut ran = worker.run(&scenario)?;
         if plan.twice {
             let again = second.run(&scenario)?;
@@ -104,20 +105,20 @@ fn work(distribution: &Distribution, plan: &Plan, progress: &Mutex<Progress>) ->
             }
             ran.cpu_nanos += again.cpu_nanos;
         }
-        lock().take(&scenario, ran, plan)?;
+        lock().add_result(&scenario, ran, plan)?;
     }
 }
 
 impl Progress {
-    fn take(&mut self, scenario: &Scenario, ran: Ran, plan: &Plan) -> Result<(), String> {
-        let sum = &mut self.sum;
-        sum.seeds += 1;
-        sum.sim_nanos += ran.sim_nanos;
-        sum.cpu_nanos += ran.cpu_nanos;
-        sum.peak = sum.peak.max(&ran.peak);
-        sum.operations.0 += ran.ok;
-        sum.operations.1 += ran.fail;
-        sum.operations.2 += ran.info;
+    fn add_result(&mut self, scenario: &Scenario, ran: SeedResult, plan: &Plan) -> Result<(), String> {
+        let totals = &mut self.totals;
+        totals.seeds += 1;
+        totals.sim_nanos += ran.sim_nanos;
+        totals.cpu_nanos += ran.cpu_nanos;
+        totals.peak = totals.peak.max(&ran.peak);
+        totals.operations.0 += ran.ok;
+        totals.operations.1 += ran.fail;
+        totals.operations.2 += ran.info;
         let unexpected: Vec<_> =
             ran.violations.iter().filter(|v| !scenario.expected.contains(&v.invariant)).collect();
         if let Some(first) = unexpected.first() {
@@ -129,17 +130,17 @@ impl Progress {
             }
             println!("  replay: cargo xtask simulate {} --seed {}", ran.name, ran.seed);
             println!("  scenario: {}", path.display());
-            sum.failed.push((ran.seed, first.invariant.clone()));
+            totals.failed.push((ran.seed, first.invariant.clone()));
             let wanted = |v: &&crate::checkers::Violation| {
                 plan.until.is_empty() || plan.until.contains(&v.invariant) || plan.until.contains(&v.checker)
             };
             if plan.until_failure && unexpected.iter().any(wanted) {
-                println!("KILLED by seed {} after {} seeds", ran.seed, sum.seeds);
+                println!("KILLED by seed {} after {} seeds", ran.seed, totals.seeds);
                 self.stop = true;
             }
         }
-        let minutes = sum.cpu_nanos as f64 / 60e9;
-        self.stop |= plan.minutes.is_some_and(|most| minutes >= most);
+        let minutes = totals.cpu_nanos as f64 / 60e9;
+        self.stop |= plan.minutes.is_some_and(|limit| minutes >= limit);
         self.hashes.insert(ran.seed, ran.hash);
         while let Some(hash) = self.hashes.remove(&self.printed) {
             if plan.hashes {

@@ -1,18 +1,17 @@
 //! Runs one scenario on a fresh thread.
 
 use crate::checkers::{Usage, Violation};
-use crate::harness;
 use crate::recorder::Completions;
 use crate::runtime::run_seed;
 use crate::scenario::Scenario;
-use crate::story::Story;
-use crate::system;
+use crate::timeline::Timeline;
+use crate::{harness, system};
 use serde::{Deserialize, Serialize};
 use std::time::Instant;
 
 /// The result of one seed, as a worker reports it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Ran {
+pub struct SeedResult {
     /// The distribution's name.
     pub name: String,
     /// The seed.
@@ -36,11 +35,11 @@ pub struct Ran {
 }
 
 /// Runs a scenario. A panic becomes a violation if panics unwind; otherwise it aborts the process.
-pub fn run(scenario: &Scenario, story: Option<Story>) -> Ran {
+pub fn run(scenario: &Scenario, timeline: Option<Timeline>) -> SeedResult {
     let (cpu, wall) = (process_cpu_nanos(), Instant::now());
-    let (name, seed, knobs) = (scenario.name.clone(), scenario.seed, harness::world_knobs(scenario));
+    let (name, seed, params) = (scenario.name.clone(), scenario.seed, harness::world_params(scenario));
     let owned = scenario.clone();
-    let run = run_seed(seed, knobs, move |world| harness::run(world, owned, system::broker, story));
+    let run = run_seed(seed, params, move |world| harness::run(world, owned, system::broker, timeline));
     let cpu_nanos = match (cpu, process_cpu_nanos()) {
         (Some(before), Some(after)) => after.saturating_sub(before),
         _ => wall.elapsed().as_nanos() as u64,
@@ -48,7 +47,7 @@ pub fn run(scenario: &Scenario, story: Option<Story>) -> Ran {
     match run {
         Ok(finished) => {
             let Completions { ok, fail, info } = finished.value.completions;
-            Ran {
+            SeedResult {
                 hash: format!("{}-{}", finished.hash, finished.value.history),
                 violations: finished.value.violations,
                 sim_nanos: finished.sim_nanos,
@@ -57,20 +56,20 @@ pub fn run(scenario: &Scenario, story: Option<Story>) -> Ran {
                 ok,
                 fail,
                 info,
-                ..Ran::of(name, seed)
+                ..SeedResult::empty(name, seed)
             }
         }
         Err(failure) => {
             let violations = vec![panicked(failure.message)];
-            Ran { violations, cpu_nanos, ..Ran::of(name, seed) }
+            SeedResult { violations, cpu_nanos, ..SeedResult::empty(name, seed) }
         }
     }
 }
 
-impl Ran {
+impl SeedResult {
     /// An empty result for this seed.
-    pub fn of(name: String, seed: u64) -> Ran {
-        Ran {
+    pub fn empty(name: String, seed: u64) -> SeedResult {
+        SeedResult {
             name,
             seed,
             hash: String::new(),

@@ -5,7 +5,7 @@
 //! regression reproduces its bug only while the code runs in roughly the same order, so `cargo xtask mutants`
 //! reintroduces the bug and checks that it is still found.
 
-use super::one::{Ran, panicked};
+use super::one::{SeedResult, panicked};
 use super::worker::Worker;
 use crate::scenario::Scenario;
 use std::path::{Path, PathBuf};
@@ -13,14 +13,14 @@ use std::path::{Path, PathBuf};
 /// Reads a scenario from a file, skipping its description.
 pub fn read(path: &Path) -> Result<Scenario, String> {
     let text = std::fs::read_to_string(path).map_err(|e| format!("{}: {e}", path.display()))?;
-    Scenario::from_json(below_story(&text)).map_err(|e| format!("{}: {e}", path.display()))
+    Scenario::from_json(strip_description(&text)).map_err(|e| format!("{}: {e}", path.display()))
 }
 
 /// The text after the leading `//` lines.
-fn below_story(text: &str) -> &str {
-    let story: usize =
+fn strip_description(text: &str) -> &str {
+    let description_len: usize =
         text.split_inclusive('\n').take_while(|line| line.starts_with("//")).map(str::len).sum();
-    &text[story..]
+    &text[description_len..]
 }
 
 /// The project's regressions, sorted by name.
@@ -37,25 +37,25 @@ pub fn files() -> Vec<PathBuf> {
 /// Runs each regression in a fresh process and, with `twice`, again in one shared process. Returns the number
 /// of failures.
 pub fn run(twice: bool) -> Result<usize, String> {
-    let (mut fresh, mut lasting) = (Worker::fresh(), Worker::lasting());
+    let (mut fresh, mut lasting) = (Worker::fresh(), Worker::long_lived());
     let paths = files();
     let mut failed = 0;
     for path in &paths {
         let scenario = read(path)?;
-        let mut ran = fresh.run(&scenario)?;
+        let mut result = fresh.run(&scenario)?;
         if twice {
             let again = lasting.run(&scenario)?;
-            if again.hash != ran.hash {
-                let what = format!("two processes disagree: {} and {}", ran.hash, again.hash);
-                ran.violations.push(panicked(what));
+            if again.hash != result.hash {
+                let what = format!("two processes disagree: {} and {}", result.hash, again.hash);
+                result.violations.push(panicked(what));
             }
         }
-        let flaws = flaws(&scenario, &ran);
-        if !flaws.is_empty() {
+        let problems = problems(&scenario, &result);
+        if !problems.is_empty() {
             failed += 1;
             let name = path.file_name().unwrap_or_default().to_string_lossy();
             println!("FAILED regressions/{name}");
-            flaws.iter().for_each(|flaw| println!("  {flaw}"));
+            problems.iter().for_each(|problem| println!("  {problem}"));
             println!("  replay: cargo xtask simulate scenarios/regressions/{name}");
         }
     }
@@ -64,14 +64,14 @@ pub fn run(twice: bool) -> Result<usize, String> {
 }
 
 /// The unexpected violations, and the expected ones that did not occur.
-fn flaws(scenario: &Scenario, ran: &Ran) -> Vec<String> {
-    let unexpected = ran.violations.iter().filter(|v| !scenario.expected.contains(&v.invariant));
-    let mut flaws: Vec<String> = unexpected
+fn problems(scenario: &Scenario, result: &SeedResult) -> Vec<String> {
+    let unexpected = result.violations.iter().filter(|v| !scenario.expected.contains(&v.invariant));
+    let mut problems: Vec<String> = unexpected
         .map(|v| format!("{} ({}) at {:.6}: {}", v.invariant, v.checker, v.time as f64 / 1e9, v.what))
         .collect();
-    let mended = scenario.expected.iter().filter(|id| ran.violations.iter().all(|v| v.invariant != **id));
-    flaws.extend(mended.map(|id| format!("{id} is expected to break, and holds")));
-    flaws
+    let fixed = scenario.expected.iter().filter(|id| result.violations.iter().all(|v| v.invariant != **id));
+    problems.extend(fixed.map(|id| format!("{id} is expected to break, and holds")));
+    problems
 }
 
 #[cfg(test)]

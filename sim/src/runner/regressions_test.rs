@@ -5,16 +5,16 @@ use crate::checkers::Violation;
 use crate::runner::distribution;
 
 fn scenario() -> Scenario {
-    distribution("slow_disk").unwrap().draw(1)
+    distribution("slow_disk").unwrap().sample(1)
 }
 
 #[test]
 fn a_story_stands_above_the_scenario() {
     let json = scenario().to_json();
-    let told = format!("// Lost a name.\n//\n// I1, fixed since.\n{json}");
-    assert_eq!(Scenario::from_json(below_story(&told)), Ok(scenario()));
-    assert_eq!(below_story(&json), json);
-    assert!(Scenario::from_json(below_story(&format!("A story without marks.\n{json}"))).is_err());
+    let described = format!("// Lost a name.\n//\n// I1, fixed since.\n{json}");
+    assert_eq!(Scenario::from_json(strip_description(&described)), Ok(scenario()));
+    assert_eq!(strip_description(&json), json);
+    assert!(Scenario::from_json(strip_description(&format!("A story without marks.\n{json}"))).is_err());
 }
 
 #[test]
@@ -34,15 +34,15 @@ fn what_is_known_to_break_must_break_and_nothing_else_may() {
         time: 0,
         what: "it broke".into(),
     };
-    let ran = |ids: &[&str]| Ran {
+    let ran = |ids: &[&str]| SeedResult {
         violations: ids.iter().map(|id| violation(id)).collect(),
-        ..Ran::of("slow_disk".into(), 1)
+        ..SeedResult::empty("slow_disk".into(), 1)
     };
-    let mended = scenario();
-    assert_eq!(flaws(&mended, &ran(&[])), [""; 0]);
-    assert_eq!(flaws(&mended, &ran(&["I1"])), ["I1 (some_checker) at 0.000000: it broke"]);
+    let fixed = scenario();
+    assert_eq!(problems(&fixed, &ran(&[])), [""; 0]);
+    assert_eq!(problems(&fixed, &ran(&["I1"])), ["I1 (some_checker) at 0.000000: it broke"]);
     let known = Scenario { expected: vec!["I1".into()], ..scenario() };
-    assert_eq!(flaws(&known, &ran(&["I1"])), [""; 0]);
-    assert_eq!(flaws(&known, &ran(&[])), ["I1 is expected to break, and holds"]);
-    assert_eq!(flaws(&known, &ran(&["I1", "I2"])).len(), 1);
+    assert_eq!(problems(&known, &ran(&["I1"])), [""; 0]);
+    assert_eq!(problems(&known, &ran(&[])), ["I1 is expected to break, and holds"]);
+    assert_eq!(problems(&known, &ran(&["I1", "I2"])).len(), 1);
 }

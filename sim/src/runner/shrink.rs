@@ -1,6 +1,6 @@
 //! Shrinks a failing scenario: runs the candidates, each in a process of its own, and keeps the smallest as a regression.
 
-use super::one::Ran;
+use super::one::SeedResult;
 use super::regressions;
 use super::worker::{HANGS, SEED_MAX, Worker};
 use crate::checkers::Violation;
@@ -14,11 +14,11 @@ pub const ATTEMPTS: u32 = 2000;
 /// Default time limit, in minutes of real time.
 pub const MINUTES: f64 = 15.0;
 /// A candidate's timeout, as a multiple of the original's run time. It is at least [`MIN_TIMEOUT`].
-const LONGER_MAX: u32 = 4;
+const TIMEOUT_FACTOR: u32 = 4;
 /// Minimum timeout of a candidate.
-const PATIENCE: Duration = Duration::from_secs(10);
+const MIN_TIMEOUT: Duration = Duration::from_secs(10);
 /// Number of attempts between progress lines.
-const TELL_EVERY: u32 = 50;
+const PROGRESS_EVERY: u32 = 50;
 /// Line width of a regression's description.
 const COLUMNS: usize = 125;
 
@@ -35,47 +35,53 @@ pub struct Task {
     /// The regression's file name, without the extension.
     pub name: String,
     /// The regression's description; by default, the violation message.
-    pub story: Option<String>,
+    pub description: Option<String>,
 }
 
 /// Identifies a failure, so that a candidate's failure can be compared with the original's.
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct Broken {
+struct FailureSignature {
     invariant: String,
     checker: String,
     /// For an abnormal exit: the source location of the panic, or `HANGS`.
-    place: Option<String>,
+    location: Option<String>,
 }
 
-impl Broken {
-    fn of(violation: &Violation) -> Broken {
+impl FailureSignature {
+    fn of(violation: &Violation) -> FailureSignature {
         let Violation { invariant, checker, what, .. } = violation;
-        let place = (checker == "panic").then(|| match what.split_once("panicked at ") {
-            Some((_, place)) => place.split_whitespace().next().unwrap_or_default().trim_end_matches(':'),
+        let location = (checker == "panic").then(|| match what.split_once("panicked at ") {
+            Some((_, location)) => {
+                location.split_whitespace().next().unwrap_or_default().trim_end_matches(':')
+            }
             None if what.starts_with(HANGS) => HANGS,
             None => "",
         });
-        Broken { invariant: invariant.clone(), checker: checker.clone(), place: place.map(str::to_string) }
+        FailureSignature {
+            invariant: invariant.clone(),
+            checker: checker.clone(),
+            location: location.map(str::to_string),
+        }
     }
 
-    fn is_in(&self, ran: &Ran) -> bool {
-        ran.violations.iter().any(|violation| Broken::of(violation) == *self)
+    fn is_in(&self, ran: &SeedResult) -> bool {
+        ran.violations.iter().any(|violation| FailureSignature::of(violation) == *self)
     }
 }
 
-impl std::fmt::Display for Broken {
+impl std::fmt::Display for FailureSignature {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "{} ({})", self.invariant, self.checker)?;
-        self.place.as_ref().map_or(Ok(()), |place| write!(f, " at {place}"))
+        self.location.as_ref().map_or(Ok(()), |location| write!(f, " at {location}"))
     }
 }
 
 /// Shrinks the scenario, prints progress and writes the regression.
 pub fn run(task: &Task) -> Result<(), String> {
-    let path = place(&task.name)?;
+    let path = regression_path(&task.name)?;
     let began = Instant::now();
     let first = Worker::fresh().run(&task.scenario)?;
-    let patience = PATIENCE.max(began.elapsed() * LONGER_MAX);
+    let timeout = MIN_TIMEOUT.max(began.elapsed() * TIMEOUT_FACTOR);
     let broken = broken(task, &first)?;
     let again = Worker::fresh().run(&task.scenario)?;
     if again.hash != first.hash {
@@ -84,13 +90,14 @@ pub fn run(task: &Task) -> Result<(), String> {
     let size = Size::of(&task.scenario);
     println!("{} seed {} breaks {broken}: {size}", task.scenario.name, task.scenario.seed);
 
-    let (mut worker, mut attempts, mut error) = (Worker::fresh().within(patience.min(SEED_MAX)), 0, None);
-    let judge = |candidate: &Scenario| {
+    let (mut worker, mut attempts, mut error) =
+        (Worker::fresh().with_timeout(timeout.min(SEED_MAX)), 0, None);
+    let evaluate = |candidate: &Scenario| {
         if attempts >= task.attempts || began.elapsed().as_secs_f64() >= task.minutes * 60.0 {
             return Verdict::Stop;
         }
         attempts += 1;
-        if attempts % TELL_EVERY == 0 {
+        if attempts % PROGRESS_EVERY == 0 {
             println!("{attempts:>5} candidates, {} s", began.elapsed().as_secs());
         }
         match worker.run(candidate) {
@@ -102,7 +109,7 @@ pub fn run(task: &Task) -> Result<(), String> {
             }
         }
     };
-    let shrunk = shrink(&task.scenario, judge, |what, best, attempts| {
+    let shrunk = shrink(&task.scenario, evaluate, |what, best, attempts| {
         println!("{attempts:>5} {what}: {}", Size::of(best));
     });
     if let Some(why) = error {
@@ -111,11 +118,12 @@ pub fn run(task: &Task) -> Result<(), String> {
 
     let small = Size::of(&shrunk.scenario);
     let last = Worker::fresh().run(&shrunk.scenario)?;
-    let Some(violation) = last.violations.iter().find(|violation| Broken::of(violation) == broken) else {
+    let Some(violation) = last.violations.iter().find(|violation| FailureSignature::of(violation) == broken)
+    else {
         return Err(format!("the smallest does not break {broken} when it is run once more"));
     };
-    let story = story(task, violation, &format!("from {size} to {small}"));
-    let text = format!("{story}{}\n", shrunk.scenario.to_json());
+    let description = description(task, violation, &format!("from {size} to {small}"));
+    let text = format!("{description}{}\n", shrunk.scenario.to_json());
     std::fs::write(&path, text).map_err(|error| format!("{}: {error}", path.display()))?;
     // Check that the file parses as `simulate` would read it.
     if regressions::read(&path)? != shrunk.scenario {
@@ -132,7 +140,7 @@ pub fn run(task: &Task) -> Result<(), String> {
     Ok(())
 }
 
-fn place(name: &str) -> Result<PathBuf, String> {
+fn regression_path(name: &str) -> Result<PathBuf, String> {
     let plain = |c: char| c.is_ascii_alphanumeric() || c == '_' || c == '-';
     if name.is_empty() || !name.chars().all(plain) {
         return Err(format!("{name:?} is no name: letters, digits, - and _"));
@@ -142,30 +150,30 @@ fn place(name: &str) -> Result<PathBuf, String> {
 }
 
 /// The original's first unexpected failure that matches the task.
-fn broken(task: &Task, ran: &Ran) -> Result<Broken, String> {
+fn broken(task: &Task, ran: &SeedResult) -> Result<FailureSignature, String> {
     let unexpected = ran.violations.iter().filter(|v| !task.scenario.expected.contains(&v.invariant));
     let wanted = |v: &&Violation| match &task.invariant {
         Some(wanted) => v.invariant == *wanted || v.checker == *wanted,
         None => true,
     };
     let found = unexpected.into_iter().find(wanted);
-    found.map(Broken::of).ok_or_else(|| match &task.invariant {
+    found.map(FailureSignature::of).ok_or_else(|| match &task.invariant {
         Some(wanted) => format!("{wanted} holds in this scenario"),
         None => "nothing is broken in this scenario".to_string(),
     })
 }
 
 /// The `//` comment lines that precede the scenario.
-fn story(task: &Task, violation: &Violation, sizes: &str) -> String {
+fn description(task: &Task, violation: &Violation, sizes: &str) -> String {
     let Violation { invariant, checker, what, .. } = violation;
-    let about = task.story.as_ref().unwrap_or(what);
+    let about = task.description.as_ref().unwrap_or(what);
     let Scenario { name, seed, .. } = &task.scenario;
-    let told = [
+    let paragraphs = [
         format!("{} ({invariant}, the checker {checker}.)", about.trim()),
         format!("Found by {name}, seed {seed}, and shrunk {sizes}. Not mended yet."),
     ];
     let mut text = String::new();
-    for paragraph in told {
+    for paragraph in paragraphs {
         let mut line = String::from("//");
         for word in paragraph.split_whitespace() {
             if line.len() + 1 + word.len() > COLUMNS && line.len() > 2 {

@@ -13,19 +13,19 @@ fn violation(invariant: &str, checker: &str) -> Violation {
     }
 }
 
-fn task(invariant: Option<&str>, story: Option<&str>) -> Task {
+fn task(invariant: Option<&str>, text: Option<&str>) -> Task {
     Task {
-        scenario: distribution("slow_disk").unwrap().draw(1),
+        scenario: distribution("slow_disk").unwrap().sample(1),
         invariant: invariant.map(str::to_string),
         attempts: 1,
         minutes: 1.0,
         name: "slow".into(),
-        story: story.map(str::to_string),
+        description: text.map(str::to_string),
     }
 }
 
-fn ran(violations: &[Violation]) -> Ran {
-    Ran { violations: violations.to_vec(), ..Ran::of("slow_disk".into(), 1) }
+fn ran(violations: &[Violation]) -> SeedResult {
+    SeedResult { violations: violations.to_vec(), ..SeedResult::empty("slow_disk".into(), 1) }
 }
 
 #[test]
@@ -36,7 +36,7 @@ fn the_same_failure_is_the_same_checkers() {
     assert_eq!(broken(Some("I19")), Ok("I19 (recovered)".into()));
     assert_eq!(broken(Some("recovered")), Ok("I19 (recovered)".into()));
     assert!(broken(Some("I2")).is_err());
-    let first = Broken::of(&both.violations[0]);
+    let first = FailureSignature::of(&both.violations[0]);
     assert!(first.is_in(&both));
     assert!(!first.is_in(&ran(&[violation("I1", "acked_synced")])));
     assert!(!first.is_in(&ran(&[])));
@@ -56,11 +56,11 @@ fn panics_are_told_apart_by_where_they_are() {
     let died = |at: &str, why: &str| {
         let what =
             format!("the process died (signal: 6 (SIGABRT)): thread 'shard' panicked at {at}: | {why}");
-        Broken::of(&panicked(what))
+        FailureSignature::of(&panicked(what))
     };
     assert_eq!(died("broker/log/src/log.rs:10:5", "7 of 8"), died("broker/log/src/log.rs:10:5", "9 of 9"));
     assert_ne!(died("broker/log/src/log.rs:10:5", "7 of 8"), died("broker/log/src/log.rs:11:5", "7 of 8"));
-    let hangs = |seconds: u32| Broken::of(&panicked(format!("{HANGS}: more than {seconds} s")));
+    let hangs = |seconds: u32| FailureSignature::of(&panicked(format!("{HANGS}: more than {seconds} s")));
     assert_eq!(hangs(10), hangs(600));
     assert_ne!(hangs(10), died("broker/log/src/log.rs:10:5", "7 of 8"));
     assert_eq!(hangs(10).to_string(), "panic (panic) at hangs");
@@ -69,21 +69,22 @@ fn panics_are_told_apart_by_where_they_are() {
 #[test]
 fn the_story_is_above_the_scenario_and_reads_back() {
     let long = "A name that was never synced is gone. ".repeat(9);
-    let text = story(&task(None, Some(&long)), &violation("I1", "acked_durable"), "from much to little");
+    let text =
+        description(&task(None, Some(&long)), &violation("I1", "acked_durable"), "from much to little");
     assert!(text.lines().all(|line| line.starts_with("// ") && line.len() <= COLUMNS));
     assert!(text.lines().count() > 3);
     let text = text.replace("\n// ", " ");
     assert!(text.contains("(I1, the checker acked_durable.)"));
     assert!(text.contains("Found by slow_disk, seed 1, and shrunk from much to little."));
-    let told = story(&task(None, None), &violation("I1", "acked_durable"), "");
-    assert!(told.starts_with("// b1 lost 3 of t-0 "));
+    let default_text = description(&task(None, None), &violation("I1", "acked_durable"), "");
+    assert!(default_text.starts_with("// b1 lost 3 of t-0 "));
 }
 
 #[test]
 fn a_regression_is_not_written_over_or_elsewhere() {
-    assert!(place("torn_indexes_believed").is_err());
+    assert!(regression_path("torn_indexes_believed").is_err());
     for name in ["", "../elsewhere", "a b", "a.json"] {
-        assert!(place(name).is_err(), "{name}");
+        assert!(regression_path(name).is_err(), "{name}");
     }
-    assert!(place("found_today").is_ok());
+    assert!(regression_path("found_today").is_ok());
 }

@@ -3,13 +3,12 @@
 //! A broker panic aborts the process (see `main`), as in production. The parent knows which scenario the
 //! worker was running.
 
-use super::one::{self, Ran, panicked};
+use super::one::{self, SeedResult, panicked};
 use crate::scenario::Scenario;
 use std::collections::VecDeque;
 use std::io::{BufRead, BufReader, Write};
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
-use std::sync::mpsc;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError, mpsc};
 use std::time::Duration;
 
 /// Real-time limit after which a seed is considered hung.
@@ -22,7 +21,7 @@ pub const HANGS: &str = "hangs";
 /// and reallocates hundreds at a time. Other allocators ignore the variable.
 const ALLOCATOR: (&str, &str) = ("GLIBC_TUNABLES", "glibc.malloc.tcache_count=1000");
 /// Number of trailing lines of a worker's stderr that a report includes.
-const LAST_WORDS_MAX: usize = 12;
+const STDERR_LINES_MAX: usize = 12;
 
 /// The main loop of the `worker` command.
 pub fn serve() -> Result<(), String> {
@@ -43,36 +42,36 @@ pub struct Worker {
     /// Whether every scenario gets a process of its own.
     fresh: bool,
     /// The real-time limit of one scenario.
-    longest: Duration,
+    timeout: Duration,
 }
 
 struct Process {
     child: Child,
     stdin: ChildStdin,
     results: mpsc::Receiver<String>,
-    last_words: Arc<Mutex<VecDeque<String>>>,
+    stderr_tail: Arc<Mutex<VecDeque<String>>>,
 }
 
 impl Worker {
     /// A worker that starts a new process for each scenario, so that no state carries over.
     pub fn fresh() -> Worker {
-        Worker { process: None, fresh: true, longest: SEED_MAX }
+        Worker { process: None, fresh: true, timeout: SEED_MAX }
     }
 
     /// A worker that reuses one process, with a thread per scenario. State that leaks between scenarios
     /// changes the hash.
-    pub fn lasting() -> Worker {
-        Worker { process: None, fresh: false, longest: SEED_MAX }
+    pub fn long_lived() -> Worker {
+        Worker { process: None, fresh: false, timeout: SEED_MAX }
     }
 
     /// Sets the real-time limit of one scenario.
-    pub fn within(mut self, longest: Duration) -> Worker {
-        self.longest = longest;
+    pub fn with_timeout(mut self, timeout: Duration) -> Worker {
+        self.timeout = timeout;
         self
     }
 
     /// Runs a scenario in the worker. A crash or timeout of the worker becomes a violation.
-    pub fn run(&mut self, scenario: &Scenario) -> Result<Ran, String> {
+    pub fn run(&mut self, scenario: &Scenario) -> Result<SeedResult, String> {
         let mut process = match self.process.take() {
             Some(process) => process,
             None => Process::start()?,
@@ -80,7 +79,7 @@ impl Worker {
         let line = serde_json::to_string(scenario).expect("a scenario is plain data");
         let sent = writeln!(process.stdin, "{line}").and_then(|()| process.stdin.flush());
         let result = match sent {
-            Ok(()) => process.results.recv_timeout(self.longest),
+            Ok(()) => process.results.recv_timeout(self.timeout),
             Err(_) => Err(mpsc::RecvTimeoutError::Disconnected),
         };
         let what = match result {
@@ -93,13 +92,13 @@ impl Worker {
                 return serde_json::from_str(&line).map_err(|e| format!("a worker says {line:?}: {e}"));
             }
             Err(mpsc::RecvTimeoutError::Timeout) => {
-                format!("{HANGS}: more than {} s", self.longest.as_secs())
+                format!("{HANGS}: more than {} s", self.timeout.as_secs())
             }
-            Err(mpsc::RecvTimeoutError::Disconnected) => process.death(),
+            Err(mpsc::RecvTimeoutError::Disconnected) => process.describe_exit(),
         };
         process.end();
         let violations = vec![panicked(what)];
-        Ok(Ran { violations, ..Ran::of(scenario.name.clone(), scenario.seed) })
+        Ok(SeedResult { violations, ..SeedResult::empty(scenario.name.clone(), scenario.seed) })
     }
 }
 
@@ -125,26 +124,26 @@ impl Process {
         let stdin = child.stdin.take().expect("piped");
         let stdout = child.stdout.take().expect("piped");
         let stderr = child.stderr.take().expect("piped");
-        let last_words = Arc::new(Mutex::new(VecDeque::new()));
-        let heard = last_words.clone();
+        let stderr_tail = Arc::new(Mutex::new(VecDeque::new()));
+        let tail = stderr_tail.clone();
         std::thread::spawn(move || {
             for line in BufReader::new(stderr).lines().map_while(Result::ok) {
-                let mut heard = heard.lock().unwrap_or_else(PoisonError::into_inner);
-                heard.push_back(line);
-                if heard.len() > LAST_WORDS_MAX {
-                    heard.pop_front();
+                let mut tail = tail.lock().unwrap_or_else(PoisonError::into_inner);
+                tail.push_back(line);
+                if tail.len() > STDERR_LINES_MAX {
+                    tail.pop_front();
                 }
             }
         });
-        Ok(Process { child, stdin, results: lines(stdout), last_words })
+        Ok(Process { child, stdin, results: lines(stdout), stderr_tail })
     }
 
     /// Describes a dead worker: its exit status and last lines of stderr.
-    fn death(&mut self) -> String {
+    fn describe_exit(&mut self) -> String {
         let status = self.child.wait().map_or_else(|e| e.to_string(), |status| status.to_string());
         // Give the stderr thread time to read the last lines.
         std::thread::sleep(Duration::from_millis(50));
-        let words = self.last_words.lock().unwrap_or_else(PoisonError::into_inner);
+        let words = self.stderr_tail.lock().unwrap_or_else(PoisonError::into_inner);
         let words: Vec<&str> = words.iter().map(String::as_str).collect();
         format!("the process died ({status}): {}", words.join(" | "))
     }

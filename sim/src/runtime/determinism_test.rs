@@ -1,7 +1,7 @@
 //! Tests that a seed always gives the same run, on any thread and after any earlier run.
 
 use super::*;
-use crate::net::{LinkKnobs, NetKnobs};
+use crate::net::{LinkParams, NetParams};
 use crate::trace::TraceHash;
 use ::runtime::{Disk, Event, File, Listener, OpenMode, Runtime, Stream};
 use bytes::Bytes;
@@ -77,11 +77,11 @@ async fn chat(world: World) {
         nodes[at].boot(|rt| chatter(rt, peers));
     };
     (0..3).for_each(boot);
-    let mut draws = world.stream("nemesis");
+    let mut rng = world.stream("nemesis");
     for _ in 0..20 {
         world.sleep(Duration::from_millis(500)).await;
-        let at = draws.index(3);
-        match draws.index(6) {
+        let at = rng.index(3);
+        match rng.index(6) {
             0 => {
                 nodes[at].kill();
                 boot(at);
@@ -99,10 +99,10 @@ async fn chat(world: World) {
 }
 
 fn hash_of(seed: u64) -> TraceHash {
-    let default = NetKnobs::default();
-    let link = LinkKnobs { loss_ppm: 20_000, ..default.link };
-    let knobs = WorldKnobs { net: NetKnobs { link, ..default }, ..WorldKnobs::default() };
-    run_seed(seed, knobs, chat).unwrap_or_else(|failure| panic!("{failure}")).hash
+    let default = NetParams::default();
+    let link = LinkParams { loss_ppm: 20_000, ..default.link };
+    let params = WorldParams { net: NetParams { link, ..default }, ..WorldParams::default() };
+    run_seed(seed, params, chat).unwrap_or_else(|failure| panic!("{failure}")).hash
 }
 
 #[test]
@@ -125,16 +125,20 @@ fn neighbours_on_other_threads_change_nothing() {
 /// Runs this test again in a child process, which prints its hash.
 #[test]
 fn the_same_seed_gives_the_same_hash_in_another_process() {
-    const ASKED: &str = "TIDEMARK_SIM_PRINT_HASH";
-    if std::env::var_os(ASKED).is_some() {
+    const PRINT_HASH_VAR: &str = "TIDEMARK_SIM_PRINT_HASH";
+    if std::env::var_os(PRINT_HASH_VAR).is_some() {
         println!("hash {}", hash_of(3));
         return;
     }
     let exe = std::env::current_exe().unwrap();
     let name = "the_same_seed_gives_the_same_hash_in_another_process";
-    let other = std::process::Command::new(exe).args([name, "--nocapture"]).env(ASKED, "1").output().unwrap();
-    let said = String::from_utf8(other.stdout).unwrap();
-    assert!(said.contains(&format!("hash {}", hash_of(3))), "{said}");
+    let other = std::process::Command::new(exe)
+        .args([name, "--nocapture"])
+        .env(PRINT_HASH_VAR, "1")
+        .output()
+        .unwrap();
+    let stdout = String::from_utf8(other.stdout).unwrap();
+    assert!(stdout.contains(&format!("hash {}", hash_of(3))), "{stdout}");
 }
 
 /// In a seed's fresh thread, even the standard library's hash keys derive from the seed. This test fails if a
@@ -142,7 +146,7 @@ fn the_same_seed_gives_the_same_hash_in_another_process() {
 #[test]
 fn hash_maps_of_a_seed_are_in_the_same_order() {
     let order = |seed| {
-        let finished = run_seed(seed, WorldKnobs::default(), |_| async {
+        let finished = run_seed(seed, WorldParams::default(), |_| async {
             (0..100).map(|i| (i, ())).collect::<HashMap<_, _>>().into_keys().collect::<Vec<i32>>()
         });
         finished.unwrap().value
@@ -157,7 +161,7 @@ fn what_the_seed_does_not_decide_changes_the_hash() {
     use std::sync::atomic::{AtomicI32, Ordering};
     static LEAK: AtomicI32 = AtomicI32::new(0);
     let leaky = || {
-        run_seed(1, WorldKnobs::default(), |world| async move {
+        run_seed(1, WorldParams::default(), |world| async move {
             let node = world.node("b1");
             let seen = LEAK.fetch_add(1, Ordering::Relaxed);
             node.boot(move |rt| async move {
@@ -174,8 +178,8 @@ fn what_the_seed_does_not_decide_changes_the_hash() {
 #[test]
 fn randomness_of_one_machine_is_not_another_ones() {
     // An extra machine that uses its own disk does not change the other machines' random values.
-    let draws = |more: bool| {
-        let finished = run_seed(1, WorldKnobs::default(), move |world| async move {
+    let rng = |more: bool| {
+        let finished = run_seed(1, WorldParams::default(), move |world| async move {
             if more {
                 world.node("z").boot(|rt| async move {
                     let file = rt.disk().open(Path::new("f"), OpenMode::CreateNew).await.unwrap();
@@ -201,7 +205,7 @@ fn randomness_of_one_machine_is_not_another_ones() {
         });
         finished.unwrap().value
     };
-    for ((a, took), (b, took_too)) in draws(false).into_iter().zip(draws(true)) {
+    for ((a, took), (b, took_too)) in rng(false).into_iter().zip(rng(true)) {
         assert_eq!(a, b);
         assert!(took.abs_diff(took_too) <= 5, "{took} {took_too}");
     }

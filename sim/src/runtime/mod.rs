@@ -1,6 +1,9 @@
 //! The simulated world: one clock, one network, a disk per machine, and processes that start and die.
 
-mod agenda;
+#[doc(hidden)]
+pub use crate::deprecated::runtime::*;
+
+mod event_queue;
 mod process;
 mod seed;
 mod sleep;
@@ -9,11 +12,11 @@ mod world;
 
 pub use process::{SimRuntime, SimTask};
 pub use seed::{Finished, SeedFailure, run_seed};
-pub use world::{ClockControl, NodeHandle, NodeId, World, WorldKnobs};
+pub use world::{ClockControl, NodeHandle, NodeId, World, WorldParams};
 
-pub(crate) use agenda::{Agenda, Key};
+pub(crate) use event_queue::{EventQueue, Key};
 pub(crate) use process::Process;
-pub(crate) use state::{Due, State};
+pub(crate) use state::{ScheduledEvent, State};
 pub(crate) use world::Shared;
 
 #[cfg(test)]

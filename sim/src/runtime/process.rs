@@ -6,8 +6,8 @@ use super::world::NodeId;
 use crate::disk::SimDisk;
 use crate::net::{Dial, SimListener, SimStream};
 use crate::random::Stream;
-use crate::trace::What;
-use ::runtime::{Aborted, Event, Figures, Runtime, Task};
+use crate::trace::RecordKind;
+use ::runtime::{Aborted, Event, Runtime, RuntimeMetrics, Task};
 use madsim::task::JoinHandle;
 use model::time::Instant;
 use std::future::Future;
@@ -40,42 +40,42 @@ pub(crate) struct Process {
 
 impl Process {
     pub(crate) fn lives(&self) -> bool {
-        self.shared.lock().lives(self.node, self.incarnation)
+        self.shared.lock().is_alive(self.node, self.incarnation)
     }
 }
 
 /// The `Runtime` of one simulated process. It is a single `Arc`, because clients clone it for each call.
 #[derive(Clone)]
 pub struct SimRuntime {
-    own: Arc<Own>,
+    inner: Arc<RuntimeInner>,
 }
 
-struct Own {
+struct RuntimeInner {
     process: Process,
     spawner: madsim::runtime::NodeHandle,
     disk: SimDisk,
-    draws: Mutex<Stream>,
+    rng: Mutex<Stream>,
 }
 
 impl SimRuntime {
     pub(super) fn new(process: Process, spawner: madsim::runtime::NodeHandle) -> SimRuntime {
-        let draws = {
+        let rng = {
             let state = process.shared.lock();
             let name = &state.machine(process.node).name;
             Stream::new(state.seed, &format!("process/{name}/{}", process.incarnation))
         };
         let disk = SimDisk::new(process.clone());
-        SimRuntime { own: Arc::new(Own { process, spawner, disk, draws: Mutex::new(draws) }) }
+        SimRuntime { inner: Arc::new(RuntimeInner { process, spawner, disk, rng: Mutex::new(rng) }) }
     }
 
     /// The machine on which it runs.
     pub fn node(&self) -> NodeId {
-        self.own.process.node
+        self.inner.process.node
     }
 
     /// The process's number on its machine, starting at 1.
     pub fn incarnation(&self) -> u32 {
-        self.own.process.incarnation
+        self.inner.process.incarnation
     }
 }
 
@@ -86,23 +86,23 @@ impl Runtime for SimRuntime {
     type Task<T: Send + 'static> = SimTask<T>;
 
     fn now(&self) -> Instant {
-        let state = self.own.process.shared.lock();
-        state.machine(self.own.process.node).clock.now(state.agenda.now())
+        let state = self.inner.process.shared.lock();
+        state.machine(self.inner.process.node).clock.now(state.queue.now())
     }
 
     fn wall_ms(&self) -> i64 {
-        let state = self.own.process.shared.lock();
-        state.machine(self.own.process.node).clock.wall_ms(state.agenda.now())
+        let state = self.inner.process.shared.lock();
+        state.machine(self.inner.process.node).clock.wall_ms(state.queue.now())
     }
 
     fn boot(&self) -> Option<String> {
-        let state = self.own.process.shared.lock();
-        let machine = state.machine(self.own.process.node);
+        let state = self.inner.process.shared.lock();
+        let machine = state.machine(self.inner.process.node);
         Some(format!("{}-{}", machine.name, machine.power_cuts))
     }
 
     fn sleep_until(&self, deadline: Instant) -> impl Future<Output = ()> + Send {
-        Sleep::new(self.own.process.clone(), deadline)
+        Sleep::new(self.inner.process.clone(), deadline)
     }
 
     fn spawn<F>(&self, _name: &'static str, future: F) -> SimTask<F::Output>
@@ -112,26 +112,26 @@ impl Runtime for SimRuntime {
     {
         // Spawn on this process's node, whichever task is running. A dead process's `Drop` code may also
         // spawn, and those tasks must never run.
-        SimTask::new(self.own.spawner.spawn(boxed(future)))
+        SimTask::new(self.inner.spawner.spawn(boxed(future)))
     }
 
     fn spawn_detached<F>(&self, _name: &'static str, future: F)
     where
         F: Future<Output = ()> + Send + 'static,
     {
-        drop(self.own.spawner.spawn(boxed(future)));
+        drop(self.inner.spawner.spawn(boxed(future)));
     }
 
     fn draw(&self) -> u64 {
-        self.own.draws.lock().unwrap_or_else(PoisonError::into_inner).next_u64()
+        self.inner.rng.lock().unwrap_or_else(PoisonError::into_inner).next_u64()
     }
 
     async fn listen(&self, addr: SocketAddr) -> io::Result<SimListener> {
-        SimListener::bind(self.own.process.clone(), addr)
+        SimListener::bind(self.inner.process.clone(), addr)
     }
 
     fn connect(&self, addr: SocketAddr) -> impl Future<Output = io::Result<SimStream>> + Send {
-        Dial::new(self.own.process.clone(), addr)
+        Dial::new(self.inner.process.clone(), addr)
     }
 
     async fn resolve(&self, host: &str, port: u16) -> io::Result<Vec<SocketAddr>> {
@@ -141,19 +141,19 @@ impl Runtime for SimRuntime {
     }
 
     fn disk(&self) -> &SimDisk {
-        &self.own.disk
+        &self.inner.disk
     }
 
     fn observe(&self, event: Event) {
-        let mut state = self.own.process.shared.lock();
-        if state.lives(self.own.process.node, self.own.process.incarnation) {
-            state.record(self.own.process.node, What::Event(event));
+        let mut state = self.inner.process.shared.lock();
+        if state.is_alive(self.inner.process.node, self.inner.process.incarnation) {
+            state.record(self.inner.process.node, RecordKind::Event(event));
         }
     }
 
     /// No metrics are aggregated, because subscribers see each event individually.
-    fn figures(&self) -> Figures {
-        Figures::default()
+    fn figures(&self) -> RuntimeMetrics {
+        RuntimeMetrics::default()
     }
 }
 

@@ -1,7 +1,7 @@
 //! Tests the simulated runtime: the conformance suite, process lifecycle and clocks.
 
 use super::*;
-use crate::trace::{Life, What};
+use crate::trace::{ProcessEvent, RecordKind};
 use ::runtime::{Disk, Event, File, OpenMode, Runtime, Task, conformance};
 use bytes::Bytes;
 use model::time::{Duration, Instant};
@@ -17,7 +17,7 @@ where
     Fut: Future<Output = T>,
     T: Send + 'static,
 {
-    run_seed(seed, WorldKnobs::default(), main).unwrap_or_else(|failure| panic!("{failure}"))
+    run_seed(seed, WorldParams::default(), main).unwrap_or_else(|failure| panic!("{failure}"))
 }
 
 #[test]
@@ -33,7 +33,7 @@ fn every_check_of_the_conformance_suite_passes() {
 
 #[test]
 fn a_panic_is_a_failure_of_its_seed() {
-    let failure = run_seed(5, WorldKnobs::default(), |world| async move {
+    let failure = run_seed(5, WorldParams::default(), |world| async move {
         let node = world.node("b1");
         node.boot(|_| async { panic!("an invariant broke") });
         node.ended().await;
@@ -43,15 +43,15 @@ fn a_panic_is_a_failure_of_its_seed() {
 
 #[test]
 fn a_world_that_outlives_its_limit_fails() {
-    let knobs = WorldKnobs { limit_s: 10, ..WorldKnobs::default() };
-    let failure = run_seed(5, knobs, |world| async move { world.sleep(Duration::from_secs(20)).await });
+    let params = WorldParams { limit_s: 10, ..WorldParams::default() };
+    let failure = run_seed(5, params, |world| async move { world.sleep(Duration::from_secs(20)).await });
     assert!(failure.unwrap_err().message.contains("time limit exceeded"));
 }
 
 /// Emits events and creates a file when dropped. A dead process must not be able to do either.
-struct Testament(Option<SimRuntime>);
+struct ActOnDrop(Option<SimRuntime>);
 
-impl Drop for Testament {
+impl Drop for ActOnDrop {
     fn drop(&mut self) {
         let rt = self.0.take().expect("dropped once");
         rt.observe(Event::Connected);
@@ -67,20 +67,23 @@ impl Drop for Testament {
 #[test]
 fn a_killed_process_does_nothing_more() {
     run(1, |world| async move {
-        let heard = Arc::new(Mutex::new(Vec::new()));
-        let log = heard.clone();
+        let records = Arc::new(Mutex::new(Vec::new()));
+        let log = records.clone();
         world.subscribe(move |record| log.lock().unwrap().push(record.what.clone()));
         let node = world.node("b1");
         node.boot(|rt| async move {
-            let _testament = Testament(Some(rt.clone()));
+            let _testament = ActOnDrop(Some(rt.clone()));
             std::future::pending::<()>().await;
         });
         world.sleep(Duration::from_secs(1)).await;
         node.kill();
         world.sleep(Duration::from_secs(1)).await;
         assert!(node.disk().live().files().next().is_none());
-        let heard = heard.lock().unwrap().clone();
-        assert_eq!(heard, [What::Process(Life::Booted), What::Process(Life::Killed)]);
+        let records = records.lock().unwrap().clone();
+        assert_eq!(
+            records,
+            [RecordKind::Process(ProcessEvent::Booted), RecordKind::Process(ProcessEvent::Killed)]
+        );
     });
 }
 
@@ -91,7 +94,7 @@ fn a_subscriber_may_kill_whoever_speaks() {
         let (victim, count) = (node.clone(), Arc::new(Mutex::new(0)));
         let seen = count.clone();
         world.subscribe(move |record| {
-            if let What::Event(Event::Started { .. }) = record.what {
+            if let RecordKind::Event(Event::Started { .. }) = record.what {
                 *seen.lock().unwrap() += 1;
                 victim.kill();
             }
@@ -119,7 +122,7 @@ fn what_the_harness_does_upon_an_event_goes_on_without_the_process_that_it_is_ab
         let healed = Arc::new(Mutex::new(0));
         let count = healed.clone();
         world.subscribe(move |record| {
-            let What::Event(Event::Started { .. }) = record.what else { return };
+            let RecordKind::Event(Event::Started { .. }) = record.what else { return };
             let (victim, within, count) = (victim.clone(), within.clone(), count.clone());
             victim.pause();
             within.clone().spawn(async move {
@@ -241,7 +244,7 @@ fn a_sleep_that_is_given_up_leaves_nothing_behind() {
         });
         node.ended().await;
         world.sleep(Duration::from_millis(1)).await;
-        assert!(world.shared.lock().agenda.len() < 10);
+        assert!(world.shared.lock().queue.len() < 10);
     });
 }
 

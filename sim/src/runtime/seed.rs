@@ -1,7 +1,7 @@
 //! Runs each seed on a fresh thread, so that thread-local state (hash keys, generators) never leaks between
 //! seeds.
 
-use super::world::{World, WorldKnobs};
+use super::world::{World, WorldParams};
 use crate::trace::TraceHash;
 use std::any::Any;
 use std::fmt;
@@ -39,7 +39,7 @@ impl std::error::Error for SeedFailure {}
 
 /// Runs `main` in a new world on its own thread and waits for it. All machines are killed at the end. Any
 /// panic ends the seed and leaks the blocked tasks; running each seed in its own process frees them.
-pub fn run_seed<T, F, Fut>(seed: u64, knobs: WorldKnobs, main: F) -> Result<Finished<T>, SeedFailure>
+pub fn run_seed<T, F, Fut>(seed: u64, params: WorldParams, main: F) -> Result<Finished<T>, SeedFailure>
 where
     F: FnOnce(World) -> Fut + Send + 'static,
     Fut: Future<Output = T>,
@@ -47,12 +47,12 @@ where
 {
     let body = move || {
         let mut executor = madsim::runtime::Runtime::with_seed_and_config(seed, madsim::Config::default());
-        if knobs.limit_s > 0 {
-            executor.set_time_limit(Duration::from_secs(knobs.limit_s));
+        if params.limit_s > 0 {
+            executor.set_time_limit(Duration::from_secs(params.limit_s));
         }
         // Boxed, like `body`, so that the executor is compiled once per result type and not once per `main`.
         let run: Pin<Box<dyn Future<Output = Finished<T>> + '_>> = Box::pin(async move {
-            let world = World::new(seed, knobs);
+            let world = World::new(seed, params);
             let value = main(world.clone()).await;
             let (hash, sim_nanos) = (world.hash(), world.now_nanos());
             world.end().await;

@@ -2,7 +2,7 @@
 //!
 //! A sleep is added to the event queue once, however often it is polled, and is removed when dropped.
 
-use super::{Due, Key, Process, Shared, State};
+use super::{Key, Process, ScheduledEvent, Shared, State};
 use model::time::Instant;
 use std::future::Future;
 use std::pin::Pin;
@@ -35,10 +35,10 @@ impl Future for Sleep {
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<()> {
         let this = &mut *self;
         let mut state = this.process.shared.lock();
-        if !state.lives(this.process.node, this.process.incarnation) {
+        if !state.is_alive(this.process.node, this.process.incarnation) {
             return Poll::Pending;
         }
-        let now = state.agenda.now();
+        let now = state.queue.now();
         let clock = &state.machine(this.process.node).clock;
         let due = clock.now(now) >= this.deadline;
         // The wakeup may be early if the clock was slowed down in the meantime.
@@ -58,33 +58,33 @@ impl Future for TrueSleep {
 
 impl Drop for Sleep {
     fn drop(&mut self) {
-        forget(&self.process.shared, self.key);
+        cancel(&self.process.shared, self.key);
     }
 }
 
 impl Drop for TrueSleep {
     fn drop(&mut self) {
-        forget(&self.shared, self.key);
+        cancel(&self.shared, self.key);
     }
 }
 
 fn wait(state: &mut State, key: &mut Option<Key>, at: u64, cx: &mut Context<'_>) -> Poll<()> {
-    if at <= state.agenda.now() {
+    if at <= state.queue.now() {
         if let Some(key) = key.take() {
-            state.agenda.remove(key);
+            state.queue.remove(key);
         }
         return Poll::Ready(());
     }
-    match key.and_then(|key| state.agenda.get_mut(key)) {
-        Some(Due::Wake(waker)) => waker.clone_from(cx.waker()),
-        _ => *key = state.agenda.insert(at, Due::Wake(cx.waker().clone())),
+    match key.and_then(|key| state.queue.get_mut(key)) {
+        Some(ScheduledEvent::Wake(waker)) => waker.clone_from(cx.waker()),
+        _ => *key = state.queue.insert(at, ScheduledEvent::Wake(cx.waker().clone())),
     }
     Poll::Pending
 }
 
-fn forget(shared: &Shared, key: Option<Key>) {
+fn cancel(shared: &Shared, key: Option<Key>) {
     if let Some(key) = key {
-        let taken = shared.lock().agenda.remove(key);
+        let taken = shared.lock().queue.remove(key);
         drop(taken);
     }
 }

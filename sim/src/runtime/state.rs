@@ -3,12 +3,12 @@
 //! A seed runs on one thread, so the lock is never contended. It exists because the runtime traits require
 //! `Send + Sync`. Wakers and subscribers run after it is released (see `Locked`), so they may lock it again.
 
-use super::world::{NodeId, WorldKnobs};
-use super::{Agenda, Shared};
+use super::world::{NodeId, WorldParams};
+use super::{EventQueue, Shared};
 use crate::clock::Clock;
 use crate::disk::DiskState;
 use crate::net::{Fabric, NetDue};
-use crate::trace::{Life, Record, Roll, What};
+use crate::trace::{ProcessEvent, Record, RecordKind, TraceHasher};
 use ::runtime::Event;
 use std::collections::{BTreeMap, VecDeque};
 use std::net::IpAddr;
@@ -17,7 +17,7 @@ use std::sync::MutexGuard;
 use std::task::Waker;
 
 /// A scheduled event.
-pub(crate) enum Due {
+pub(crate) enum ScheduledEvent {
     /// A sleep ends.
     Wake(Waker),
     /// A network event is due.
@@ -42,19 +42,19 @@ pub(crate) struct Machine {
     /// madsim's id of the machine; none before the first boot.
     pub(crate) executor: Option<madsim::task::NodeId>,
     /// Tasks waiting for the process to end.
-    pub(crate) mourners: Vec<Waker>,
+    pub(crate) exit_waiters: Vec<Waker>,
 }
 
 /// The state of a world.
 pub(crate) struct State {
     pub(crate) seed: u64,
-    pub(crate) knobs: WorldKnobs,
-    pub(crate) agenda: Agenda<Due>,
+    pub(crate) params: WorldParams,
+    pub(crate) queue: EventQueue<ScheduledEvent>,
     pub(crate) net: Fabric,
     pub(crate) machines: Vec<Machine>,
     pub(crate) by_name: BTreeMap<String, NodeId>,
     pub(crate) by_ip: BTreeMap<IpAddr, NodeId>,
-    pub(crate) roll: Roll,
+    pub(crate) hasher: TraceHasher,
     pub(crate) watch_wire: bool,
     /// Records not yet delivered to subscribers.
     pub(crate) records: VecDeque<Record>,
@@ -72,42 +72,42 @@ impl State {
     }
 
     /// Whether this incarnation is still running. Every runtime operation checks this first.
-    pub(crate) fn lives(&self, node: NodeId, incarnation: u32) -> bool {
+    pub(crate) fn is_alive(&self, node: NodeId, incarnation: u32) -> bool {
         let machine = self.machine(node);
         machine.alive && machine.incarnation == incarnation
     }
 
     /// Adds a record to the hash and queues it for the subscribers. `Answered` events are only hashed,
     /// because they outnumber all others and only feed counters.
-    pub(crate) fn record(&mut self, node: NodeId, what: What) {
+    pub(crate) fn record(&mut self, node: NodeId, what: RecordKind) {
         let incarnation = if node == NodeId::WORLD { 0 } else { self.machine(node).incarnation };
-        let record = Record { at_nanos: self.agenda.now(), node, incarnation, what };
-        self.roll.add(&record);
-        if !matches!(record.what, What::Event(Event::Answered(_))) {
+        let record = Record { at_nanos: self.queue.now(), node, incarnation, what };
+        self.hasher.add(&record);
+        if !matches!(record.what, RecordKind::Event(Event::Answered(_))) {
             self.records.push_back(record);
         }
     }
 
     /// Ends the process of `node` in the manner of `life`. Nothing that it does afterwards has an effect.
-    pub(crate) fn end_process(&mut self, node: NodeId, life: Life) {
+    pub(crate) fn end_process(&mut self, node: NodeId, life: ProcessEvent) {
         let machine = self.machine_mut(node);
         machine.alive = false;
         machine.paused = false;
-        let mourners = std::mem::take(&mut machine.mourners);
-        self.wakes.extend(mourners);
+        let exit_waiters = std::mem::take(&mut machine.exit_waiters);
+        self.wakes.extend(exit_waiters);
         match life {
-            Life::Exited => self.net_process_exited(node),
-            Life::Killed => self.net_process_killed(node),
-            Life::PowerLost => self.net_power_lost(node),
-            Life::Booted | Life::Paused | Life::Resumed => unreachable!("not an end"),
+            ProcessEvent::Exited => self.net_process_exited(node),
+            ProcessEvent::Killed => self.net_process_killed(node),
+            ProcessEvent::PowerLost => self.net_power_lost(node),
+            ProcessEvent::Booted | ProcessEvent::Paused | ProcessEvent::Resumed => unreachable!("not an end"),
         }
         self.disk_process_ended(node, life);
-        if life == Life::PowerLost {
+        if life == ProcessEvent::PowerLost {
             let machine = self.machine_mut(node);
             machine.powered = false;
             machine.power_cuts += 1;
         }
-        self.record(node, What::Process(life));
+        self.record(node, RecordKind::Process(life));
     }
 }
 
@@ -134,8 +134,8 @@ impl DerefMut for Locked<'_> {
 impl Drop for Locked<'_> {
     fn drop(&mut self) {
         let Some(mut guard) = self.guard.take() else { return };
-        let news = !guard.records.is_empty();
-        if !news && guard.wakes.is_empty() {
+        let has_records = !guard.records.is_empty();
+        if !has_records && guard.wakes.is_empty() {
             // Fast path: most callers only read.
             return;
         }
@@ -143,8 +143,8 @@ impl Drop for Locked<'_> {
         let several = if guard.wakes.len() > 1 { std::mem::take(&mut guard.wakes) } else { Vec::new() };
         let one = guard.wakes.pop();
         drop(guard);
-        if news {
-            self.shared.tell();
+        if has_records {
+            self.shared.notify_subscribers();
         }
         for waker in several.into_iter().chain(one) {
             waker.wake();

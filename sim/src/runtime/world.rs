@@ -3,12 +3,12 @@
 use super::process::{Boxed, SimRuntime, SimTask, boxed};
 use super::sleep::TrueSleep;
 use super::state::{Locked, Machine};
-use super::{Agenda, Due, Process, State};
+use super::{EventQueue, Process, ScheduledEvent, State};
 use crate::clock::Clock;
-use crate::disk::{DiskControl, DiskKnobs, DiskState};
-use crate::net::{Fabric, NetControl, NetKnobs};
+use crate::disk::{DiskControl, DiskParams, DiskState};
+use crate::net::{Fabric, NetControl, NetParams};
 use crate::random::Stream;
-use crate::trace::{Life, Record, Roll, TraceHash, What};
+use crate::trace::{ProcessEvent, Record, RecordKind, TraceHash, TraceHasher};
 use madsim::runtime::Handle;
 use madsim::time::TimeHandle;
 use model::time::{Duration, Instant};
@@ -31,22 +31,22 @@ impl NodeId {
 /// The initial parameters of a world.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub struct WorldKnobs {
+pub struct WorldParams {
     /// Its network.
-    pub net: NetKnobs,
+    pub net: NetParams,
     /// The disk of every machine.
-    pub disk: DiskKnobs,
+    pub disk: DiskParams,
     /// The initial time of a wall clock without skew, in milliseconds since the epoch.
     pub wall_start_ms: i64,
     /// Simulated seconds after which the seed fails; 0 means never.
     pub limit_s: u64,
 }
 
-impl Default for WorldKnobs {
-    fn default() -> WorldKnobs {
-        WorldKnobs {
-            net: NetKnobs::default(),
-            disk: DiskKnobs::default(),
+impl Default for WorldParams {
+    fn default() -> WorldParams {
+        WorldParams {
+            net: NetParams::default(),
+            disk: DiskParams::default(),
             wall_start_ms: 1_767_225_600_000,
             limit_s: 0,
         }
@@ -85,7 +85,7 @@ impl Shared {
 
     /// Delivers pending records to the subscribers. Records that a subscriber causes are delivered after it
     /// returns.
-    pub(super) fn tell(&self) {
+    pub(super) fn notify_subscribers(&self) {
         let Ok(mut subscribers) = self.subscribers.try_lock() else { return };
         loop {
             let record = self.state.lock().unwrap_or_else(PoisonError::into_inner).records.pop_front();
@@ -99,18 +99,18 @@ impl Shared {
 
 impl World {
     /// A world without machines. Must be called on a madsim runtime: `run_seed` does it.
-    pub(crate) fn new(seed: u64, knobs: WorldKnobs) -> World {
+    pub(crate) fn new(seed: u64, params: WorldParams) -> World {
         let executor = Handle::current();
         let outside = executor.get_node(madsim::plugin::node()).expect("the node that this runs on");
         let state = State {
             seed,
-            knobs,
-            agenda: Agenda::new(TimeHandle::current()),
-            net: Fabric::new(seed, knobs.net),
+            params,
+            queue: EventQueue::new(TimeHandle::current()),
+            net: Fabric::new(seed, params.net),
             machines: Vec::new(),
             by_name: BTreeMap::new(),
             by_ip: BTreeMap::new(),
-            roll: Roll::default(),
+            hasher: TraceHasher::default(),
             watch_wire: false,
             records: VecDeque::new(),
             wakes: Vec::new(),
@@ -142,15 +142,15 @@ impl World {
         let machine = Machine {
             name: name.to_owned(),
             ip,
-            clock: Clock::new(Instant(up), state.knobs.wall_start_ms),
-            disk: DiskState::new(state.seed, name, state.knobs.disk),
+            clock: Clock::new(Instant(up), state.params.wall_start_ms),
+            disk: DiskState::new(state.seed, name, state.params.disk),
             incarnation: 0,
             alive: false,
             powered: false,
             power_cuts: 0,
             paused: false,
             executor: None,
-            mourners: Vec::new(),
+            exit_waiters: Vec::new(),
         };
         state.machines.push(machine);
         state.by_name.insert(name.to_owned(), id);
@@ -183,12 +183,12 @@ impl World {
 
     /// True time: nanoseconds since the world began.
     pub fn now_nanos(&self) -> u64 {
-        self.shared.lock().agenda.now()
+        self.shared.lock().queue.now()
     }
 
     /// Sleeps on the true clock.
-    pub async fn sleep(&self, for_: Duration) {
-        let at = self.now_nanos().saturating_add(u64::try_from(for_.as_nanos()).unwrap_or(u64::MAX));
+    pub async fn sleep(&self, duration: Duration) {
+        let at = self.now_nanos().saturating_add(u64::try_from(duration.as_nanos()).unwrap_or(u64::MAX));
         self.sleep_until(at).await;
     }
 
@@ -228,12 +228,12 @@ impl World {
 
     /// Adds a harness note to the trace.
     pub fn note(&self, text: impl Into<String>) {
-        self.shared.lock().record(NodeId::WORLD, What::Note(text.into()));
+        self.shared.lock().record(NodeId::WORLD, RecordKind::Note(text.into()));
     }
 
     /// The hash over everything so far.
     pub fn hash(&self) -> TraceHash {
-        self.shared.lock().roll.value()
+        self.shared.lock().hasher.value()
     }
 
     /// The network's controls.
@@ -253,7 +253,7 @@ impl World {
             task.abort();
         }
         self.shared.subscribers.lock().unwrap_or_else(PoisonError::into_inner).clear();
-        let items = self.shared.lock().agenda.clear();
+        let items = self.shared.lock().queue.clear();
         drop(items);
         let connections = self.shared.lock().net_clear();
         drop(connections);
@@ -275,14 +275,14 @@ impl World {
                 self.shared.executor.metrics().num_tasks();
             }
             let mut state = self.shared.lock();
-            while let Some(due) = state.agenda.pop_due() {
+            while let Some(due) = state.queue.pop_due() {
                 match due {
-                    Due::Wake(waker) => state.wakes.push(waker),
-                    Due::Net(due) => state.net_due(due),
-                    Due::Disk(node, op) => state.disk_due(node, op),
+                    ScheduledEvent::Wake(waker) => state.wakes.push(waker),
+                    ScheduledEvent::Net(due) => state.net_due(due),
+                    ScheduledEvent::Disk(node, op) => state.disk_due(node, op),
                 }
             }
-            state.agenda.sleep(cx.waker());
+            state.queue.sleep(cx.waker());
             Poll::Pending
         })
         .await;
@@ -349,7 +349,7 @@ impl NodeHandle {
                 spawner
             }
         };
-        state.record(self.id, What::Process(Life::Booted));
+        state.record(self.id, RecordKind::Process(ProcessEvent::Booted));
         drop(state);
         (Process { shared: self.world.shared.clone(), node: self.id, incarnation }, spawner)
     }
@@ -357,20 +357,20 @@ impl NodeHandle {
     async fn run(self, process: Process, main: Boxed<()>) {
         main.await;
         if process.lives() {
-            self.end(Life::Exited);
+            self.end(ProcessEvent::Exited);
         }
     }
 
     /// Kills the process as by SIGKILL: its connections are reset and the page cache survives. Does nothing
     /// if no process is running.
     pub fn kill(&self) {
-        self.end(Life::Killed);
+        self.end(ProcessEvent::Killed);
     }
 
     /// Cuts the machine's power. The process dies without notifying its peers, and the seed decides which
     /// unsynced data is kept, dropped or torn. The page cache is lost even if the process had already died.
     pub fn power_loss(&self) {
-        self.end(Life::PowerLost);
+        self.end(ProcessEvent::PowerLost);
     }
 
     /// Pauses the process. Its kernel keeps accepting connections and acknowledging data.
@@ -379,7 +379,7 @@ impl NodeHandle {
         let machine = state.machine_mut(self.id);
         if let (true, false, Some(id)) = (machine.alive, machine.paused, machine.executor) {
             machine.paused = true;
-            state.record(self.id, What::Process(Life::Paused));
+            state.record(self.id, RecordKind::Process(ProcessEvent::Paused));
             self.world.shared.executor.pause(id);
         }
     }
@@ -390,7 +390,7 @@ impl NodeHandle {
         let machine = state.machine_mut(self.id);
         if let (true, true, Some(id)) = (machine.alive, machine.paused, machine.executor) {
             machine.paused = false;
-            state.record(self.id, What::Process(Life::Resumed));
+            state.record(self.id, RecordKind::Process(ProcessEvent::Resumed));
             self.world.shared.executor.resume(id);
         }
     }
@@ -418,7 +418,7 @@ impl NodeHandle {
             if !machine.alive {
                 return Poll::Ready(());
             }
-            machine.mourners.push(cx.waker().clone());
+            machine.exit_waiters.push(cx.waker().clone());
             Poll::Pending
         })
         .await;
@@ -436,11 +436,11 @@ impl NodeHandle {
 
     /// Marks the process dead before killing it, because madsim drops its futures later, in random order, and
     /// their `Drop` code runs.
-    fn end(&self, life: Life) {
+    fn end(&self, life: ProcessEvent) {
         let mut state = self.world.shared.lock();
         let machine = state.machine(self.id);
         let (alive, powered, executor) = (machine.alive, machine.powered, machine.executor);
-        if !(alive || life == Life::PowerLost && powered) {
+        if !(alive || life == ProcessEvent::PowerLost && powered) {
             return;
         }
         state.end_process(self.id, life);
@@ -461,7 +461,7 @@ impl ClockControl {
     /// From now on the machine's clocks run faster by this many parts per million (slower when negative).
     pub fn set_drift_ppm(&self, drift_ppm: i32) {
         let mut state = self.world.shared.lock();
-        let now = state.agenda.now();
+        let now = state.queue.now();
         state.machine_mut(self.id).clock.set_drift(now, drift_ppm);
     }
 
@@ -473,12 +473,12 @@ impl ClockControl {
     /// The machine's wall clock, in milliseconds since the epoch.
     pub fn wall_ms(&self) -> i64 {
         let state = self.world.shared.lock();
-        state.machine(self.id).clock.wall_ms(state.agenda.now())
+        state.machine(self.id).clock.wall_ms(state.queue.now())
     }
 
     /// The machine's monotonic clock.
     pub fn now(&self) -> Instant {
         let state = self.world.shared.lock();
-        state.machine(self.id).clock.now(state.agenda.now())
+        state.machine(self.id).clock.now(state.queue.now())
     }
 }

@@ -5,10 +5,10 @@
 //! range `[low, high]` or a single value. Where both small and large values matter, it is sampled
 //! log-uniformly. Each part samples from its own named stream.
 
-use super::fault_draw::{FaultDraw, Whom};
+use super::fault_distribution::{FaultDistribution, TargetSampler};
 use super::rough::Rough;
 use super::stalls::Stalls;
-use super::{Knobs, Scenario, TopicSpec, Topology};
+use super::{BrokerParams, Scenario, TopicSpec, Topology};
 use crate::checkers::Usage;
 use crate::history::COMPACTED;
 use crate::random::Stream;
@@ -43,7 +43,7 @@ pub struct Distribution {
     #[serde(default)]
     rough: Rough,
     #[serde(default)]
-    faults: Vec<FaultDraw>,
+    faults: Vec<FaultDistribution>,
     #[serde(default = "budget")]
     budget: Usage,
 }
@@ -74,12 +74,12 @@ pub(super) const fn range<const LOW: u64, const HIGH: u64>() -> Range {
 }
 
 impl Range {
-    pub(super) fn draw(self, stream: &mut Stream) -> u64 {
+    pub(super) fn sample(self, stream: &mut Stream) -> u64 {
         stream.between(self.0, self.1)
     }
 
     /// Samples log-uniformly: each bit length is equally likely.
-    pub(super) fn draw_log(self, stream: &mut Stream) -> u64 {
+    pub(super) fn sample_log(self, stream: &mut Stream) -> u64 {
         let bits = |n: u64| u64::from(u64::BITS - n.leading_zeros());
         let width = stream.between(bits(self.0), bits(self.1));
         let (low, high) = match width {
@@ -139,7 +139,7 @@ struct Brokers {
     configs: BTreeMap<String, String>,
     /// Percentage of seeds in which other nodes cannot reach some brokers at their advertised addresses.
     unreachable_percent: u32,
-    /// See [`Knobs::operated`].
+    /// See [`BrokerParams::operated`].
     operated: bool,
 }
 
@@ -175,31 +175,37 @@ impl Distribution {
     }
 
     /// Samples the scenario of a seed. It depends only on the distribution and the seed.
-    pub fn draw(&self, seed: u64) -> Scenario {
+    pub fn sample(&self, seed: u64) -> Scenario {
         let stream = |part: &str| Stream::new(seed, &format!("scenario/{}/{part}", self.name));
-        let count = self.brokers.count.draw(&mut stream("brokers")).max(1);
+        let count = self.brokers.count.sample(&mut stream("brokers")).max(1);
         let brokers: Vec<i32> = (1..=count as i32).collect();
-        let duration_ms = 1000 * self.duration_s.draw(&mut stream("duration"));
+        let duration_ms = 1000 * self.duration_s.sample(&mut stream("duration"));
         let mut faults = Vec::new();
-        for (n, draw) in self.faults.iter().enumerate() {
+        for (n, fault) in self.faults.iter().enumerate() {
             let voters = self.brokers.voters.unwrap_or(brokers.len()).clamp(1, brokers.len());
-            let whom = Whom::new(&brokers, voters, stream(&format!("fault/{n}/brokers")));
-            draw.draw(&mut stream(&format!("fault/{n}")), &format!("f{n}"), whom, duration_ms, &mut faults);
+            let targets = TargetSampler::new(&brokers, voters, stream(&format!("fault/{n}/brokers")));
+            fault.sample(
+                &mut stream(&format!("fault/{n}")),
+                &format!("f{n}"),
+                targets,
+                duration_ms,
+                &mut faults,
+            );
         }
         let mut stream_of_shards = stream("shards");
         let formatted = brokers.len() > 1 && stream("formatted").chance(50 * PERCENT);
         let unreachable = self.brokers.unreachable(&brokers, &mut stream("unreachable"));
-        let stalls = self.stalls.iter().flat_map(|stalls| stalls.draw(&stream));
+        let stalls = self.stalls.iter().flat_map(|stalls| stalls.sample(&stream));
         let scenario = Scenario {
             name: self.name.clone(),
             seed,
             topology: Topology {
                 brokers,
                 voters: self.brokers.voters,
-                topics: self.topics.draw(&mut stream("topics")),
+                topics: self.topics.sample(&mut stream("topics")),
             },
-            knobs: Knobs {
-                shards: self.brokers.shards.draw(&mut stream_of_shards) as u32,
+            knobs: BrokerParams {
+                shards: self.brokers.shards.sample(&mut stream_of_shards) as u32,
                 configs: self.brokers.configs(&stream),
                 formatted,
                 unreachable,
@@ -207,7 +213,7 @@ impl Distribution {
             },
             net: self.rough.net(&mut stream("net")),
             disk: self.rough.disk(&mut stream("disk")),
-            clients: self.load.draw(&stream).into_iter().chain(stalls).collect(),
+            clients: self.load.sample(&stream).into_iter().chain(stalls).collect(),
             faults,
             duration_ms,
             quiesce_ms: 1000 * self.quiesce_s,
@@ -229,21 +235,21 @@ impl Brokers {
     /// * Frequent recovery points. Otherwise most runs would end before the first one is written.
     fn configs(&self, stream: &dyn Fn(&str) -> Stream) -> BTreeMap<String, String> {
         let mut configs = self.configs.clone();
-        let mut draw = |part: &str, keys: &[(&str, Range)]| {
+        let mut sample = |part: &str, keys: &[(&str, Range)]| {
             let mut stream = stream(part);
             if stream.chance(50 * PERCENT) {
                 for (key, range) in keys {
-                    let bytes = range.draw_log(&mut stream).to_string();
+                    let bytes = range.sample_log(&mut stream).to_string();
                     configs.entry(key.to_string()).or_insert(bytes);
                 }
             }
         };
-        draw("tail cache", &[("tidemark.tail.cache.bytes", Range(1 << 10, 1 << 20))]);
-        draw("recovery points", &[("tidemark.recovery.point.bytes", Range(1 << 12, 1 << 20))]);
+        sample("tail cache", &[("tidemark.tail.cache.bytes", Range(1 << 10, 1 << 20))]);
+        sample("recovery points", &[("tidemark.recovery.point.bytes", Range(1 << 12, 1 << 20))]);
         if self.count.1 > 1 {
             let log = ("controller.quorum.fetch.max.bytes", Range(1, 1 << 20));
             let snapshot = ("controller.quorum.fetch.snapshot.max.bytes", Range(1 << 10, 1 << 20));
-            draw("quorum fetches", &[log, snapshot]);
+            sample("quorum fetches", &[log, snapshot]);
         }
         configs
     }
@@ -255,38 +261,38 @@ impl Brokers {
 }
 
 impl Topics {
-    fn draw(&self, stream: &mut Stream) -> Vec<TopicSpec> {
-        (0..self.count.draw(stream))
+    fn sample(&self, stream: &mut Stream) -> Vec<TopicSpec> {
+        (0..self.count.sample(stream))
             .map(|n| {
                 let mut configs = self.configs.clone();
                 // The minimum of `segment.bytes` is 1 MiB, too large for a one-minute run.
                 let mut set = |key: &str, value: u64| configs.insert(key.to_string(), value.to_string());
-                set("internal.segment.bytes", self.segment_bytes.draw_log(stream));
-                set("index.interval.bytes", Range(1, 8192).draw_log(stream));
+                set("internal.segment.bytes", self.segment_bytes.sample_log(stream));
+                set("index.interval.bytes", Range(1, 8192).sample_log(stream));
                 if stream.chance(20 * PERCENT) {
-                    set("segment.index.bytes", 12 * Range(20, 500).draw_log(stream));
+                    set("segment.index.bytes", 12 * Range(20, 500).sample_log(stream));
                 }
                 if stream.chance(20 * PERCENT) {
-                    set("segment.ms", Range(1_000, 20_000).draw_log(stream));
+                    set("segment.ms", Range(1_000, 20_000).sample_log(stream));
                 }
                 let retention =
                     [("retention.bytes", self.retention_bytes), ("retention.ms", self.retention_ms)];
                 for (key, range) in retention {
                     if let Some(range) = range.filter(|_| stream.chance(50 * PERCENT)) {
-                        set(key, range.draw_log(stream));
+                        set(key, range.sample_log(stream));
                     }
                 }
                 let mut replicas = 1;
                 if self.replicas.1 > 1 {
-                    replicas = self.replicas.draw(stream) as i16;
-                    let min = self.min_insync.draw(stream).min(replicas as u64);
+                    replicas = self.replicas.sample(stream) as i16;
+                    let min = self.min_insync.sample(stream).min(replicas as u64);
                     configs.insert("min.insync.replicas".to_string(), min.to_string());
                 }
                 let is_compacted =
                     configs.get("cleanup.policy").is_some_and(|policy| policy.contains("compact"));
                 TopicSpec {
                     name: format!("{}{n}", if is_compacted { COMPACTED } else { "t" }),
-                    partitions: self.partitions.draw(stream) as i32,
+                    partitions: self.partitions.sample(stream) as i32,
                     replicas,
                     durable: stream.chance(self.durable_percent * PERCENT),
                     configs,

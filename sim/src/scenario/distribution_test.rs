@@ -1,6 +1,7 @@
 //! Tests that every file in `scenarios/` samples valid scenarios, deterministically.
 
 use super::*;
+use crate::scenario::ClientKind;
 
 fn files() -> Vec<(String, Distribution)> {
     let dir = concat!(env!("CARGO_MANIFEST_DIR"), "/../scenarios");
@@ -26,9 +27,9 @@ fn every_file_draws_sound_scenarios() {
     for (name, distribution) in files() {
         assert_eq!(distribution.name, name);
         for seed in 0..200 {
-            let scenario = distribution.draw(seed);
+            let scenario = distribution.sample(seed);
             assert_eq!(scenario.validate(), Ok(()), "{name} seed {seed}");
-            assert_eq!(scenario, distribution.draw(seed));
+            assert_eq!(scenario, distribution.sample(seed));
             assert_eq!(Scenario::from_json(&scenario.to_json()), Ok(scenario));
         }
     }
@@ -44,10 +45,10 @@ fn a_range_is_one_number_or_two_and_the_logarithm_reaches_its_ends() {
     let two: Two = toml::from_str("a = 3\nb = [0, 1000]").unwrap();
     assert_eq!((two.a, two.b), (Range(3, 3), Range(0, 1000)));
     let mut stream = Stream::new(1, "range");
-    let drawn: Vec<u64> = (0..20_000).map(|_| two.b.draw_log(&mut stream)).collect();
-    assert!(drawn.contains(&0) && drawn.contains(&1000) && drawn.iter().all(|n| *n <= 1000));
-    assert_eq!(two.a.draw_log(&mut stream), 3);
-    Range(0, u64::MAX).draw_log(&mut stream);
+    let samples: Vec<u64> = (0..20_000).map(|_| two.b.sample_log(&mut stream)).collect();
+    assert!(samples.contains(&0) && samples.contains(&1000) && samples.iter().all(|n| *n <= 1000));
+    assert_eq!(two.a.sample_log(&mut stream), 3);
+    Range(0, u64::MAX).sample_log(&mut stream);
 }
 
 #[test]
@@ -74,7 +75,7 @@ fn repeaters_leave_the_other_clients_as_they_were() {
     let clients = |more: &str| {
         let text =
             format!("name = \"any\"\nclaim = \"\"\n[load]\nwriters = [0, 2]\nreaders = [0, 2]\n{more}");
-        Distribution::from_toml(&text).unwrap().draw(7).clients
+        Distribution::from_toml(&text).unwrap().sample(7).clients
     };
     let mut more = clients("repeaters = 2");
     let count = more.len();

@@ -1,14 +1,8 @@
 //! The `[load]` table of a scenario file, and the sampling of clients from it.
 
 use crate::random::Stream;
-use crate::scenario::distribution::PERCENT;
-use crate::scenario::distribution::Range;
-use crate::scenario::distribution::some_of;
-use crate::scenario::workload::ClientKind;
-use crate::scenario::workload::ClientSpec;
-use crate::scenario::workload::Codec;
-use crate::scenario::workload::Hostility;
-use crate::scenario::workload::StartAt;
+use crate::scenario::distribution::{PERCENT, Range, some_of};
+use crate::scenario::workload::{ClientKind, ClientSpec, Codec, Hostility, StartAt};
 use serde::Deserialize;
 
 #[derive(Clone, Debug, Deserialize)]
@@ -101,29 +95,29 @@ impl Default for Load {
 }
 
 impl Load {
-    pub(super) fn draw(&self, stream: &dyn Fn(&str) -> Stream) -> Vec<ClientSpec> {
+    pub(super) fn sample(&self, stream: &dyn Fn(&str) -> Stream) -> Vec<ClientSpec> {
         let mut counts = stream("clients");
-        let per_s = self.per_s.draw(&mut counts).max(1);
+        let per_s = self.per_s.sample(&mut counts).max(1);
         let mut kinds = vec![
-            ("p", self.producers.draw(&mut counts)),
-            ("c", self.consumers.draw(&mut counts)),
-            ("l", self.listers.draw(&mut counts)),
-            ("n", self.creators.draw(&mut counts)),
-            ("h", self.hostile.draw(&mut counts)),
+            ("p", self.producers.sample(&mut counts)),
+            ("c", self.consumers.sample(&mut counts)),
+            ("l", self.listers.sample(&mut counts)),
+            ("n", self.creators.sample(&mut counts)),
+            ("h", self.hostile.sample(&mut counts)),
         ];
         let broken = counts.chance(self.broken_percent * PERCENT);
-        kinds.push(("w", self.writers.draw(&mut counts)));
-        kinds.push(("r", self.readers.draw(&mut counts)));
-        kinds.push(("a", self.repeaters.draw(&mut counts)));
-        kinds.push(("m", self.members.draw(&mut counts)));
-        kinds.push(("o", self.overseers.draw(&mut counts)));
-        kinds.push(("s", self.stragglers.draw(&mut counts)));
-        let groups = self.groups.draw(&mut counts).max(1) as u32;
-        kinds.push(("d", self.deleters.draw(&mut counts)));
-        kinds.push(("v", self.movers.draw(&mut counts)));
-        kinds.push(("g", self.tuners.draw(&mut counts)));
-        kinds.push(("e", self.witnesses.draw(&mut counts)));
-        kinds.push(("k", self.renewers.draw(&mut counts)));
+        kinds.push(("w", self.writers.sample(&mut counts)));
+        kinds.push(("r", self.readers.sample(&mut counts)));
+        kinds.push(("a", self.repeaters.sample(&mut counts)));
+        kinds.push(("m", self.members.sample(&mut counts)));
+        kinds.push(("o", self.overseers.sample(&mut counts)));
+        kinds.push(("s", self.stragglers.sample(&mut counts)));
+        let groups = self.groups.sample(&mut counts).max(1) as u32;
+        kinds.push(("d", self.deleters.sample(&mut counts)));
+        kinds.push(("v", self.movers.sample(&mut counts)));
+        kinds.push(("g", self.tuners.sample(&mut counts)));
+        kinds.push(("e", self.witnesses.sample(&mut counts)));
+        kinds.push(("k", self.renewers.sample(&mut counts)));
         // Producers and consumers share the configured load. The other clients are comparatively slow.
         let busy = (kinds[0].1 + kinds[1].1 + kinds[5].1 + kinds[6].1).max(1);
         let gap_us = 1_000_000 * busy / per_s;
@@ -141,7 +135,7 @@ impl Load {
                     "p" | "c" | "w" | "r" => gap_us,
                     "a" => own.between(5_000, 50_000),
                     "e" => own.between(50_000, 500_000),
-                    "m" => Range(1, 200_000).draw_log(&mut own),
+                    "m" => Range(1, 200_000).sample_log(&mut own),
                     "o" | "k" => own.between(20_000, 500_000),
                     "v" | "g" => own.between(100_000, 3_000_000),
                     "n" => own.between(1000 * self.creator_gap_ms.0, 1000 * self.creator_gap_ms.1),
@@ -162,49 +156,49 @@ impl Load {
                 acks: [-1, -1, -1, 1, 0][own.index(5)],
                 in_flight: one_of(own, &[1, 1, 2, 5]) as u32,
                 partitions: one_of(own, &[1, 1, 3]) as u32,
-                batch_records: self.batch_records.draw_log(own) as u32,
-                value_bytes: self.value_bytes.draw_log(own) as u32,
+                batch_records: self.batch_records.sample_log(own) as u32,
+                value_bytes: self.value_bytes.sample_log(own) as u32,
                 codecs: some_of(
                     own,
                     &[Codec::None, Codec::None, Codec::Gzip, Codec::Snappy, Codec::Lz4, Codec::Zstd],
                 ),
                 broken_ppm: if broken { own.between(1, 10 * u64::from(PERCENT)) as u32 } else { 0 },
-                timeout_ms: self.timeout_ms.draw_log(own),
+                timeout_ms: self.timeout_ms.sample_log(own),
             },
             "w" => ClientKind::Writer {
                 number: WRITERS_FROM + number,
                 in_flight: one_of(own, &[1, 2, 5, 5]) as u32,
-                unanswered: Range(1, 200).draw_log(own) as u32,
-                batch_bytes: Range(1, 16_384).draw_log(own) as u32,
+                unanswered: Range(1, 200).sample_log(own) as u32,
+                batch_bytes: Range(1, 16_384).sample_log(own) as u32,
                 linger_ms: one_of(own, &[0, 0, 5, 50]),
-                value_bytes: self.value_bytes.draw_log(own) as u32,
+                value_bytes: self.value_bytes.sample_log(own) as u32,
                 codec: [Codec::None, Codec::None, Codec::Gzip, Codec::Snappy, Codec::Lz4, Codec::Zstd]
                     [own.index(6)],
-                delivery_ms: self.delivery_ms.draw_log(own),
+                delivery_ms: self.delivery_ms.sample_log(own),
             },
             "a" => ClientKind::Repeater {
                 number: REPEATERS_FROM + number,
                 unanswered: one_of(own, &[1, 5, 12, 30]) as u32,
-                late_percent: Range(5, 50).draw(own) as u32,
-                batch_records: Range(1, 4).draw(own) as u32,
-                value_bytes: Range(1, 200).draw_log(own) as u32,
-                timeout_ms: self.timeout_ms.draw_log(own),
+                late_percent: Range(5, 50).sample(own) as u32,
+                batch_records: Range(1, 4).sample(own) as u32,
+                value_bytes: Range(1, 200).sample_log(own) as u32,
+                timeout_ms: self.timeout_ms.sample_log(own),
             },
             "r" => ClientKind::Reader {
-                partitions: Range(1, 6).draw(own) as u32,
-                max_bytes: Range(1, 1 << 20).draw_log(own) as u32,
+                partitions: Range(1, 6).sample(own) as u32,
+                max_bytes: Range(1, 1 << 20).sample_log(own) as u32,
                 max_wait_ms: one_of(own, &[0, 10, 500]) as u32,
-                poll_records: Range(1, 500).draw_log(own) as u32,
+                poll_records: Range(1, 500).sample_log(own) as u32,
             },
             "e" => ClientKind::Witness {
-                max_bytes: Range(1, 1 << 16).draw_log(own) as u32,
-                polls: Range(1, 50).draw_log(own) as u32,
+                max_bytes: Range(1, 1 << 16).sample_log(own) as u32,
+                polls: Range(1, 50).sample_log(own) as u32,
             },
             "c" => ClientKind::Consumer {
                 start: [StartAt::Any, StartAt::Earliest, StartAt::Latest, StartAt::Random][own.index(4)],
-                max_bytes: Range(1, 1 << 20).draw_log(own) as u32,
+                max_bytes: Range(1, 1 << 20).sample_log(own) as u32,
                 max_wait_ms: one_of(own, &[0, 10, 500, 2000]) as u32,
-                polls: Range(1, 200).draw_log(own) as u32,
+                polls: Range(1, 200).sample_log(own) as u32,
                 partitions: one_of(own, &[1, 1, 3]) as u32,
                 any_replica: own.chance(self.any_replica_percent * PERCENT),
             },
@@ -213,9 +207,9 @@ impl Load {
             "l" => ClientKind::Lister,
             "g" => ClientKind::Tuner,
             "d" => ClientKind::Deleter,
-            "v" => ClientKind::Mover { cancels_percent: Range(0, 30).draw(own) as u32 },
+            "v" => ClientKind::Mover { cancels_percent: Range(0, 30).sample(own) as u32 },
             "n" => ClientKind::Creator {
-                topics: self.creator_topics.draw(own) as u32,
+                topics: self.creator_topics.sample(own) as u32,
                 deletes_percent: self.creator_deletes_percent,
                 grows_percent: self.creator_grows_percent,
             },
@@ -239,16 +233,16 @@ impl Load {
 
 impl Load {
     fn member(&self, group: u32, own: &mut Stream) -> ClientKind {
-        let session_ms = Range(500, 6_000).draw_log(own);
+        let session_ms = Range(500, 6_000).sample_log(own);
         ClientKind::Member {
             group,
             cooperative: own.chance(50 * PERCENT),
             named: own.chance(20 * PERCENT),
             session_ms,
-            poll_interval_ms: Range(1_000, 6_000).draw_log(own),
-            poll_records: Range(1, 500).draw_log(own) as u32,
+            poll_interval_ms: Range(1_000, 6_000).sample_log(own),
+            poll_records: Range(1, 500).sample_log(own) as u32,
             commit_polls: [0, 1, 1, 3, 20][own.index(5)],
-            life_ms: self.member_life_ms.draw_log(own),
+            life_ms: self.member_life_ms.sample_log(own),
         }
     }
 }

@@ -10,7 +10,7 @@
 
 pub mod distribution;
 pub mod fault;
-mod fault_draw;
+mod fault_distribution;
 pub(crate) mod load;
 mod rough;
 mod stalls;
@@ -20,8 +20,10 @@ pub use fault::{Action, ClockFault, DiskFault, EventKind, Fault, LinkFault, Trig
 pub use workload::{ClientKind, ClientSpec, Codec, Hostility, Stall, StartAt};
 
 use crate::checkers::Usage;
-use crate::disk::DiskKnobs;
-use crate::net::NetKnobs;
+#[doc(hidden)]
+pub use crate::deprecated::scenario::*;
+use crate::disk::DiskParams;
+use crate::net::NetParams;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -36,11 +38,11 @@ pub struct Scenario {
     /// Brokers and topics.
     pub topology: Topology,
     /// How the brokers are configured and scheduled.
-    pub knobs: Knobs,
+    pub knobs: BrokerParams,
     /// The network parameters without faults.
-    pub net: NetKnobs,
+    pub net: NetParams,
     /// The parameters of every disk without faults.
-    pub disk: DiskKnobs,
+    pub disk: DiskParams,
     /// The workload.
     pub clients: Vec<ClientSpec>,
     /// The faults to inject.
@@ -89,7 +91,7 @@ impl Scenario {
     /// Whether no disk returns errors or corrupts data. Full, slow, wiped and hung disks do not count as
     /// failing.
     pub fn has_sound_disks(&self) -> bool {
-        let DiskKnobs { read_error_ppm, write_error_ppm, sync_error_ppm, lies, rots, .. } = self.disk;
+        let DiskParams { read_error_ppm, write_error_ppm, sync_error_ppm, lies, rots, .. } = self.disk;
         let healthy = read_error_ppm.max(write_error_ppm).max(sync_error_ppm) == 0 && !lies && !rots;
         healthy
             && self.faults.iter().all(|fault| match fault.action {
@@ -170,7 +172,7 @@ fn is_one(replicas: &i16) -> bool {
 /// How brokers are configured and scheduled.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Knobs {
+pub struct BrokerParams {
     /// Shards of each broker: how many tasks own its partitions.
     pub shards: u32,
     /// Broker configs, with Kafka's keys.
@@ -212,7 +214,7 @@ impl Scenario {
 
     /// Whether a fault's target is chosen at run time: it, or a fault that it transitively depends on,
     /// targets the emitting broker.
-    fn strikes_whoever(&self, fault: &Fault) -> bool {
+    fn has_dynamic_target(&self, fault: &Fault) -> bool {
         let mut fault = Some(fault);
         // Bound the walk by the number of faults. Faults in a dependency cycle never trigger.
         for _ in 0..self.faults.len() {
@@ -256,7 +258,7 @@ impl Scenario {
             if matches!(&fault.trigger, Trigger::Event { nth: 0, .. }) {
                 return Err(format!("{}: events are counted from 1", fault.name));
             }
-            if fault.empties() && self.strikes_whoever(fault) {
+            if fault.empties() && self.has_dynamic_target(fault) {
                 return Err(format!("{}: wipes of different brokers lose what was committed", fault.name));
             }
         }

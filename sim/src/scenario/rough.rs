@@ -1,8 +1,8 @@
 //! The `[rough]` table of a distribution: the network and the disks when no fault is active.
 
 use super::distribution::{PERCENT, Range};
-use crate::disk::DiskKnobs;
-use crate::net::{Latency, LinkKnobs, NetKnobs};
+use crate::disk::DiskParams;
+use crate::net::{Latency, LinkParams, NetParams};
 use crate::random::Stream;
 use serde::Deserialize;
 
@@ -27,8 +27,8 @@ impl Default for Rough {
 }
 
 impl Rough {
-    pub(super) fn net(&self, stream: &mut Stream) -> NetKnobs {
-        let usual = NetKnobs::default();
+    pub(super) fn net(&self, stream: &mut Stream) -> NetParams {
+        let usual = NetParams::default();
         let lossy = stream.chance(self.lossy_percent * PERCENT);
         let loss_ppm = if lossy { stream.between(1, 5 * u64::from(PERCENT)) as u32 } else { 0 };
         let mut latency = usual.link.latency;
@@ -36,17 +36,17 @@ impl Rough {
             let least_us = stream.between(2_000, 60_000);
             latency = Latency::uniform(least_us, least_us + least_us / 10);
         }
-        NetKnobs { link: LinkKnobs { latency, loss_ppm, ..usual.link }, ..usual }
+        NetParams { link: LinkParams { latency, loss_ppm, ..usual.link }, ..usual }
     }
 
-    pub(super) fn disk(&self, stream: &mut Stream) -> DiskKnobs {
-        let mut disk = DiskKnobs::default();
+    pub(super) fn disk(&self, stream: &mut Stream) -> DiskParams {
+        let mut disk = DiskParams::default();
         if stream.chance(self.slow_sync_percent * PERCENT) {
             disk.sync.max_us = stream.between(5_000, 40_000);
             disk.sync.tail_us = 2 * disk.sync.max_us;
         }
         if stream.chance(self.writeback_percent * PERCENT) {
-            disk.dirty_bytes = Range(4096, 1 << 20).draw_log(stream);
+            disk.dirty_bytes = Range(4096, 1 << 20).sample_log(stream);
         }
         disk
     }

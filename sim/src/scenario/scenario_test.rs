@@ -4,7 +4,7 @@ use super::distribution::Distribution;
 use super::*;
 
 fn any() -> Scenario {
-    Distribution::from_toml("name = \"any\"\nclaim = \"\"").unwrap().draw(7)
+    Distribution::from_toml("name = \"any\"\nclaim = \"\"").unwrap().sample(7)
 }
 
 #[test]
@@ -48,14 +48,14 @@ fn a_topic_is_placed_as_it_says() {
 
 #[test]
 fn a_disk_that_is_emptied_is_that_of_a_broker_known_beforehand() {
-    let fault = |name: &str, after: Option<&str>, whoever, action| Fault {
+    let fault = |name: &str, after: Option<&str>, any_broker, action| Fault {
         name: name.into(),
         broker: 1,
         trigger: Trigger::Event {
             since: after.map(str::to_string),
             during: None,
             from_ms: 0,
-            whoever,
+            whoever: any_broker,
             teller: None,
             kind: EventKind::Appended,
             nth: 1,
@@ -66,9 +66,9 @@ fn a_disk_that_is_emptied_is_that_of_a_broker_known_beforehand() {
     let kill = Action::Kill { down_ms: 1 };
     let empties = [Action::Wipe { down_ms: 1 }, Action::Disk { fault: DiskFault::Lies, for_ms: 1 }];
     for action in empties {
-        let chain = |whoever| {
+        let chain = |any_broker| {
             vec![
-                fault("x", None, whoever, kill.clone()),
+                fault("x", None, any_broker, kill.clone()),
                 fault("y", Some("x"), false, kill.clone()),
                 fault("z", Some("y"), false, action.clone()),
             ]

@@ -28,22 +28,22 @@ pub(super) struct Stalls {
 }
 
 impl Stalls {
-    pub(super) fn draw(&self, stream: &dyn Fn(&str) -> Stream) -> Vec<ClientSpec> {
+    pub(super) fn sample(&self, stream: &dyn Fn(&str) -> Stream) -> Vec<ClientSpec> {
         let mut counts = stream("stalls");
-        let (stallers, probes) = (self.stallers.draw(&mut counts), self.probes.draw(&mut counts));
+        let (stallers, probes) = (self.stallers.sample(&mut counts), self.probes.sample(&mut counts));
         let client = |name, gap_us, kind| ClientSpec { name, gap_us, burst: 1, operations_max: None, kind };
         let stallers = (1..=stallers).map(|n| {
             let own = &mut stream(&format!("client/x{n}"));
             let kind = ClientKind::Staller {
                 stall: STALLS[own.index(STALLS.len())],
-                connections: self.connections.draw(own) as u32,
-                request_bytes: self.request_bytes.draw(own) as u32,
+                connections: self.connections.sample(own) as u32,
+                request_bytes: self.request_bytes.sample(own) as u32,
                 reconnects: own.chance(50 * PERCENT),
             };
-            client(format!("x{n}"), Range(1_000, 3_000_000).draw_log(own), kind)
+            client(format!("x{n}"), Range(1_000, 3_000_000).sample_log(own), kind)
         });
         let probes = (1..=probes).map(|n| {
-            let value_bytes = self.request_bytes.draw(&mut stream(&format!("client/q{n}"))) as u32;
+            let value_bytes = self.request_bytes.sample(&mut stream(&format!("client/q{n}"))) as u32;
             let kind =
                 ClientKind::Probe { number: PROBES_FROM + n as u32, value_bytes, limit_ms: self.limit_ms };
             client(format!("q{n}"), 500_000, kind)

@@ -13,11 +13,11 @@ struct Bug {
 
 impl Bug {
     fn fails(&self, parts: &[u8]) -> bool {
-        let there = |part: &u8| parts.contains(part);
+        let is_present = |part: &u8| parts.contains(part);
         // The spoiler masks the failure unless another part is present, which makes the predicate
         // non-monotonic.
-        let spoilt = self.spoiler.is_some_and(|(part, unless)| there(&part) && !there(&unless));
-        !spoilt && self.causes.iter().any(|cause| cause.iter().all(there))
+        let masked = self.spoiler.is_some_and(|(part, unless)| is_present(&part) && !is_present(&unless));
+        !masked && self.causes.iter().any(|cause| cause.iter().all(is_present))
     }
 
     fn verdict(&self, parts: &[u8]) -> Verdict {
@@ -36,15 +36,15 @@ proptest! {
     fn what_is_left_fails_and_has_nothing_to_spare(bug in bugs(), len in 0u8..40) {
         let parts: Vec<u8> = (0..len).collect();
         prop_assume!(bug.fails(&parts));
-        let mut asked = 0usize;
-        let left = ddmin(&parts, |parts| { asked += 1; bug.verdict(parts) });
+        let mut tests = 0usize;
+        let left = ddmin(&parts, |parts| { tests += 1; bug.verdict(parts) });
         prop_assert!(bug.fails(&left));
-        for spared in 0..left.len() {
-            let rest = [&left[..spared], &left[spared + 1..]].concat();
-            prop_assert!(!bug.fails(&rest), "{left:?} can spare {}", left[spared]);
+        for removed in 0..left.len() {
+            let rest = [&left[..removed], &left[removed + 1..]].concat();
+            prop_assert!(!bug.fails(&rest), "{left:?} can spare {}", left[removed]);
         }
         prop_assert!(left.is_sorted() && left.iter().all(|part| parts.contains(part)));
-        prop_assert!(asked <= parts.len() * (parts.len() + 4), "{asked} for {} parts", parts.len());
+        prop_assert!(tests <= parts.len() * (parts.len() + 4), "{tests} for {} parts", parts.len());
         prop_assert_eq!(ddmin(&parts, |parts| bug.verdict(parts)), left);
     }
 
@@ -52,11 +52,11 @@ proptest! {
     fn a_budget_that_ends_leaves_what_fails(bug in bugs(), len in 0u8..40, budget in 0usize..30) {
         let parts: Vec<u8> = (0..len).collect();
         prop_assume!(bug.fails(&parts));
-        let (mut asked, mut stopped) = (0, false);
+        let (mut tests, mut stopped) = (0, false);
         let left = ddmin(&parts, |parts| {
             assert!(!stopped, "asked again after the budget was used up");
-            asked += 1;
-            stopped = asked > budget;
+            tests += 1;
+            stopped = tests > budget;
             if stopped { Verdict::Stop } else { bug.verdict(parts) }
         });
         prop_assert!(bug.fails(&left));
@@ -65,24 +65,24 @@ proptest! {
     #[test]
     fn the_least_number_is_found_in_few_questions(low in 0u64..50, least_failing in 0u64..5000, more in 0u64..5000) {
         let least_failing = low.max(least_failing);
-        let mut asked = 0u32;
+        let mut tests = 0u32;
         let found = least(low, least_failing + more, |number| {
-            asked += 1;
+            tests += 1;
             if number >= least_failing { Verdict::Fails } else { Verdict::Passes }
         });
         prop_assert_eq!(found, least_failing);
-        prop_assert!(asked <= 2 * (u64::BITS - (least_failing - low + 1).leading_zeros()) + 2, "{} questions", asked);
+        prop_assert!(tests <= 2 * (u64::BITS - (least_failing - low + 1).leading_zeros()) + 2, "{} questions", tests);
     }
 }
 
 #[test]
 fn few_causes_among_many_parts_take_few_questions() {
     let parts: Vec<u32> = (0..1000).collect();
-    let mut asked = 0;
+    let mut tests = 0;
     let left = ddmin(&parts, |parts| {
-        asked += 1;
+        tests += 1;
         if parts.contains(&17) && parts.contains(&600) { Verdict::Fails } else { Verdict::Passes }
     });
     assert_eq!(left, [17, 600]);
-    assert!(asked < 60, "{asked}");
+    assert!(tests < 60, "{tests}");
 }

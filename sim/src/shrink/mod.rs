@@ -11,7 +11,7 @@
 
 mod ddmin;
 mod parts;
-mod simpler;
+mod simplify;
 
 pub use ddmin::{Verdict, ddmin, least};
 pub use parts::{Kind, Part, Size};
@@ -37,12 +37,12 @@ pub struct Shrunk {
 /// `on_progress` is called after each successful step.
 pub fn shrink(
     scenario: &Scenario,
-    judge: impl FnMut(&Scenario) -> Verdict,
-    tell: impl FnMut(&str, &Scenario, u32),
+    evaluate: impl FnMut(&Scenario) -> Verdict,
+    on_progress: impl FnMut(&str, &Scenario, u32),
 ) -> Shrunk {
     let known = BTreeMap::from([(scenario.to_json(), true)]);
     let best = scenario.clone();
-    let mut search = Search { best, judge, tell, known, attempts: 0, stopped: false };
+    let mut search = Search { best, evaluate, on_progress, known, attempts: 0, stopped: false };
     loop {
         let before = search.best.clone();
         search.round();
@@ -56,8 +56,8 @@ pub fn shrink(
 struct Search<J, T> {
     /// The smallest failing scenario so far.
     best: Scenario,
-    judge: J,
-    tell: T,
+    evaluate: J,
+    on_progress: T,
     /// Candidates that were run, as JSON, and whether they fail.
     known: BTreeMap<String, bool>,
     attempts: u32,
@@ -77,7 +77,7 @@ impl<J: FnMut(&Scenario) -> Verdict, T: FnMut(&str, &Scenario, u32)> Search<J, T
         }
         // A success changes the list, which may skip some candidates. The next round tries them.
         let mut passed = 0;
-        while let Some((what, candidate)) = simpler::simpler(&self.best).into_iter().nth(passed) {
+        while let Some((what, candidate)) = simplify::simpler(&self.best).into_iter().nth(passed) {
             match self.attempt(&what, candidate) {
                 Verdict::Fails => {}
                 Verdict::Passes => passed += 1,
@@ -93,8 +93,8 @@ impl<J: FnMut(&Scenario) -> Verdict, T: FnMut(&str, &Scenario, u32)> Search<J, T
             candidate.clients[index].operations_max = Some(operations);
             candidate
         };
-        let most = whole.clients[index].operations_max.unwrap_or(OPERATIONS_MAX);
-        least(0, most, |operations| self.attempt("operations", limited(operations)));
+        let limit = whole.clients[index].operations_max.unwrap_or(OPERATIONS_MAX);
+        least(0, limit, |operations| self.attempt("operations", limited(operations)));
     }
 
     /// Runs a candidate unless its result is cached, and keeps it if it fails.
@@ -112,7 +112,7 @@ impl<J: FnMut(&Scenario) -> Verdict, T: FnMut(&str, &Scenario, u32)> Search<J, T
         let fails = match self.known.get(&json) {
             Some(fails) => *fails,
             None => {
-                let verdict = (self.judge)(&candidate);
+                let verdict = (self.evaluate)(&candidate);
                 if verdict == Verdict::Stop {
                     self.stopped = true;
                     return Verdict::Stop;
@@ -126,7 +126,7 @@ impl<J: FnMut(&Scenario) -> Verdict, T: FnMut(&str, &Scenario, u32)> Search<J, T
             return Verdict::Passes;
         }
         self.best = candidate;
-        (self.tell)(what, &self.best, self.attempts);
+        (self.on_progress)(what, &self.best, self.attempts);
         Verdict::Fails
     }
 }

@@ -5,7 +5,7 @@ use crate::scenario::distribution::Distribution;
 
 fn scenario(seed: u64) -> Scenario {
     let text = include_str!("../../../scenarios/disk_faults.toml");
-    Distribution::from_toml(text).expect("a distribution").draw(seed)
+    Distribution::from_toml(text).expect("a distribution").sample(seed)
 }
 
 #[test]

@@ -6,13 +6,13 @@ use crate::scenario::{Action, ClientKind};
 
 fn scenario(seed: u64) -> Scenario {
     let text = include_str!("../../../scenarios/power_loss_under_load.toml");
-    Distribution::from_toml(text).expect("a distribution").draw(seed)
+    Distribution::from_toml(text).expect("a distribution").sample(seed)
 }
 
 /// A synthetic bug that needs a power loss, and a producer with two requests in flight and at least 37
 /// operations.
 fn breaks(scenario: &Scenario) -> bool {
-    let cut = scenario
+    let has_power_loss = scenario
         .faults
         .iter()
         .any(|fault| matches!(fault.action, Action::PowerLoss { down_ms } if down_ms >= 2));
@@ -22,10 +22,10 @@ fn breaks(scenario: &Scenario) -> bool {
         }
         _ => false,
     });
-    cut && sends && scenario.duration_ms >= 300 && !scenario.topology.topics.is_empty()
+    has_power_loss && sends && scenario.duration_ms >= 300 && !scenario.topology.topics.is_empty()
 }
 
-fn judge(scenario: &Scenario) -> Verdict {
+fn evaluate(scenario: &Scenario) -> Verdict {
     if breaks(scenario) { Verdict::Fails } else { Verdict::Passes }
 }
 
@@ -33,10 +33,10 @@ fn judge(scenario: &Scenario) -> Verdict {
 fn nothing_is_left_that_the_bug_does_not_need() {
     for seed in (0..200).filter(|seed| breaks(&scenario(*seed))).take(10) {
         let whole = scenario(seed);
-        let mut told = Vec::new();
-        let shrunk = shrink(&whole, judge, |_, best, attempts| {
+        let mut progress = Vec::new();
+        let shrunk = shrink(&whole, evaluate, |_, best, attempts| {
             assert!(breaks(best), "told of what does not break");
-            told.push(attempts);
+            progress.push(attempts);
         });
         assert!(shrunk.finished && breaks(&shrunk.scenario));
         let small = Size::of(&shrunk.scenario);
@@ -47,9 +47,9 @@ fn nothing_is_left_that_the_bug_does_not_need() {
         assert!(matches!(shrunk.scenario.clients[0].kind, ClientKind::Producer { in_flight: 2, .. }));
         assert!(matches!(shrunk.scenario.faults[0].action, Action::PowerLoss { down_ms: 2 }));
         assert_eq!((shrunk.scenario.seed, shrunk.scenario.quiesce_ms), (whole.seed, whole.quiesce_ms));
-        assert!(told.is_sorted() && told.last() <= Some(&shrunk.attempts));
+        assert!(progress.is_sorted() && progress.last() <= Some(&shrunk.attempts));
         assert!(shrunk.attempts < 600, "{} attempts", shrunk.attempts);
-        assert_eq!(shrink(&whole, judge, |_, _, _| {}), shrunk, "another result from the same verdicts");
+        assert_eq!(shrink(&whole, evaluate, |_, _, _| {}), shrunk, "another result from the same verdicts");
     }
 }
 
@@ -57,12 +57,12 @@ fn nothing_is_left_that_the_bug_does_not_need() {
 fn nothing_is_run_twice_or_that_makes_no_sense() {
     let whole = (0..).map(scenario).find(breaks).expect("one of them breaks");
     let mut seen = std::collections::BTreeSet::from([whole.to_json()]);
-    let judge = |candidate: &Scenario| {
+    let evaluate = |candidate: &Scenario| {
         assert_eq!(candidate.validate(), Ok(()));
         assert!(seen.insert(candidate.to_json()), "run twice");
-        judge(candidate)
+        evaluate(candidate)
     };
-    shrink(&whole, judge, |_, _, _| {});
+    shrink(&whole, evaluate, |_, _, _| {});
 }
 
 #[test]
@@ -74,7 +74,7 @@ fn a_budget_ends_it_with_what_breaks() {
             0 => Verdict::Stop,
             _ => {
                 left -= 1;
-                judge(candidate)
+                evaluate(candidate)
             }
         };
         let shrunk = shrink(&whole, limited, |_, _, _| {});

@@ -21,11 +21,11 @@ type Record = (i64, Value);
 /// See the file's header.
 #[derive(Default)]
 pub struct Batches {
-    known: Mutex<Known>,
+    cache: Mutex<BatchCache>,
 }
 
 #[derive(Default)]
-struct Known {
+struct BatchCache {
     /// By first offset and checksum.
     batches: BTreeMap<(Offset, u32), Batch>,
     /// Total size of the batches and their records.
@@ -42,13 +42,13 @@ impl Batches {
     /// `from` on, and the next fetch offset. That is the end of the last batch, which compaction may have
     /// left empty.
     pub fn read_from(&self, from: i64, data: &PartitionData) -> Result<(Vec<Record>, i64), String> {
-        let mut known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut cache = self.cache.lock().unwrap_or_else(PoisonError::into_inner);
         let (mut read, mut next) = (Vec::new(), from);
         for batch in batch::split(data.records.clone().into_bytes()) {
             let batch = batch.map_err(|e| e.to_string())?;
             let header = BatchHeader::parse(&batch);
             let found = match &header {
-                Ok(header) => known.records(header, &batch),
+                Ok(header) => cache.records(header, &batch),
                 Err(_) => None,
             };
             match found {
@@ -65,7 +65,7 @@ impl Batches {
     }
 }
 
-impl Known {
+impl BatchCache {
     /// The records of a batch; `None` if any part of it is invalid.
     fn records(&mut self, header: &BatchHeader, batch: &Bytes) -> Option<&[Record]> {
         let key = (header.base_offset, header.crc);
@@ -73,7 +73,7 @@ impl Known {
             let records = records_from(0, batch).ok()?;
             let bytes = batch.len() + size_of_val(&records[..]);
             if self.bytes + bytes > BYTES_MAX {
-                *self = Known::default();
+                *self = BatchCache::default();
             }
             self.bytes += bytes;
             // Copy the batch, because a slice would keep its whole response in memory.

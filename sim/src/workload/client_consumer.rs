@@ -7,7 +7,7 @@
 use super::Client;
 use crate::history::{Call, Reply, Value};
 use crate::scenario::{ClientKind, TopicSpec};
-use client::consumer::{Consumed, Consumer, ConsumerConfig, Reset, Start, Trouble};
+use client::consumer::{ConsumeErrorKind, Consumed, Consumer, ConsumerConfig, Reset, Start};
 use client::{ClusterConfig, Endpoint};
 use model::time::Duration;
 use std::collections::BTreeMap;
@@ -19,9 +19,10 @@ pub(super) async fn run(mut client: Client, kind: &ClientKind) {
     let ClientKind::Reader { partitions, max_bytes, max_wait_ms, poll_records } = kind else {
         unreachable!("a reader's kind");
     };
-    let topics: Vec<TopicSpec> = client.around.topics.iter().filter(|topic| topic.durable).cloned().collect();
+    let topics: Vec<TopicSpec> =
+        client.context.topics.iter().filter(|topic| topic.durable).cloned().collect();
     let endpoint = |addr: &std::net::SocketAddr| Endpoint { host: addr.ip().to_string(), port: addr.port() };
-    let bootstrap = client.around.brokers.iter().map(endpoint).collect();
+    let bootstrap = client.context.brokers.iter().map(endpoint).collect();
     let cluster = ClusterConfig {
         setup_timeout: Duration::from_secs(3),
         request_timeout: Duration::from_secs(5),
@@ -55,17 +56,19 @@ pub(super) async fn run(mut client: Client, kind: &ClientKind) {
                     from,
                 });
                 match &error.trouble {
-                    Trouble::Corrupt(why) => client.ok(op, Reply::Corrupt { from, why: why.clone() }),
-                    Trouble::OutOfRange | Trouble::Truncated { .. } => {
+                    ConsumeErrorKind::Corrupt(why) => {
+                        client.ok(op, Reply::Corrupt { from, why: why.clone() })
+                    }
+                    ConsumeErrorKind::OutOfRange | ConsumeErrorKind::Truncated { .. } => {
                         let why = format!("what was there is gone: {error}");
                         client.ok(op, Reply::Corrupt { from, why });
                     }
-                    Trouble::Recreated
-                    | Trouble::NoTopic
-                    | Trouble::NothingCommitted
-                    | Trouble::Refused(_) => client.info(op, error.to_string()),
+                    ConsumeErrorKind::Recreated
+                    | ConsumeErrorKind::NoTopic
+                    | ConsumeErrorKind::NothingCommitted
+                    | ConsumeErrorKind::Refused(_) => client.info(op, error.to_string()),
                 }
-                if error.trouble == Trouble::Recreated {
+                if error.trouble == ConsumeErrorKind::Recreated {
                     next.remove(&(error.topic.clone(), error.partition));
                 }
                 // Resume from the previous position, because no record that was read may be missing.

@@ -20,7 +20,7 @@ const DYNAMIC_TOPIC_CONFIG: i8 = 1;
 const SET: i8 = 0;
 const DELETE: i8 = 1;
 /// Request timeout, in milliseconds.
-const ANSWER_MS: u64 = 5_000;
+const REQUEST_TIMEOUT_MS: u64 = 5_000;
 const COMPRESSION_TYPES: [&str; 6] = ["producer", "uncompressed", "gzip", "snappy", "lz4", "zstd"];
 
 pub(super) async fn run(mut client: Client) {
@@ -68,7 +68,7 @@ fn choice(stream: &mut Stream, topic: &TopicSpec) -> (&'static str, String) {
 
 /// Changes a random config. Returns whether the connection is still usable.
 async fn tune(client: &mut Client, session: &mut Session) -> bool {
-    let Some(topic) = client.stream.pick(&client.around.topics).cloned() else { return true };
+    let Some(topic) = client.stream.pick(&client.context.topics).cloned() else { return true };
     let (name, value) = choice(&mut client.stream, &topic);
     let value = Some(value).filter(|_| client.stream.chance(800_000));
     set(client, session, &topic.name, name, value).await.is_ok()
@@ -93,18 +93,18 @@ async fn set(
     let resource = AlterConfigsResource { resource_type: TOPIC, resource_name: topic, configs: vec![config] };
     let request = IncrementalAlterConfigsRequest { resources: vec![resource], validate_only: false };
     let version = session.version::<IncrementalAlterConfigsRequest>();
-    let answered = session.connection.call(version, &request, client.after_ms(ANSWER_MS)).await;
-    let answer = answered.inspect_err(|error| client.info(op, error.to_string()))?;
-    let told = answer.responses.first().map(|told| told.error_code);
-    match told {
+    let outcome = session.connection.call(version, &request, client.after_ms(REQUEST_TIMEOUT_MS)).await;
+    let response = outcome.inspect_err(|error| client.info(op, error.to_string()))?;
+    let result = response.responses.first().map(|result| result.error_code);
+    match result {
         Some(0) => client.ok(op, Reply::Done),
-        _ => client.info(op, told.map_or("nothing told".into(), code)),
+        _ => client.info(op, result.map_or("nothing told".into(), code)),
     }
-    Ok(told == Some(0))
+    Ok(result == Some(0))
 }
 
 /// Describes a topic's config overrides and records the operation. Returns whether it succeeded.
-pub(crate) async fn ask(client: &Client, session: &mut Session, topic: &str) -> bool {
+pub(crate) async fn describe_configs(client: &Client, session: &mut Session, topic: &str) -> bool {
     let op = client.invoke(Call::Configs { topic: topic.to_owned() });
     let resource = DescribeConfigsResource {
         resource_type: TOPIC,
@@ -113,16 +113,16 @@ pub(crate) async fn ask(client: &Client, session: &mut Session, topic: &str) -> 
     };
     let request = DescribeConfigsRequest { resources: vec![resource], ..DescribeConfigsRequest::default() };
     let version = session.version::<DescribeConfigsRequest>();
-    match session.connection.call(version, &request, client.after_ms(ANSWER_MS)).await {
-        Ok(answer) => match answer.results.into_iter().next() {
-            Some(told) if told.error_code == 0 => {
+    match session.connection.call(version, &request, client.after_ms(REQUEST_TIMEOUT_MS)).await {
+        Ok(response) => match response.results.into_iter().next() {
+            Some(result) if result.error_code == 0 => {
                 let own =
-                    told.configs.into_iter().filter(|config| config.config_source == DYNAMIC_TOPIC_CONFIG);
+                    result.configs.into_iter().filter(|config| config.config_source == DYNAMIC_TOPIC_CONFIG);
                 let configs = own.filter_map(|config| Some((config.name, config.value?))).collect();
                 client.ok(op, Reply::Configs { configs });
                 return true;
             }
-            told => client.info(op, told.map_or("nothing told".into(), |told| code(told.error_code))),
+            result => client.info(op, result.map_or("nothing told".into(), |result| code(result.error_code))),
         },
         Err(error) => client.info(op, error.to_string()),
     }

@@ -15,7 +15,7 @@ use protocol::messages::offset_fetch::{
 use std::net::SocketAddr;
 
 /// Request timeout.
-pub(super) const PATIENCE_MS: u64 = 3_000;
+pub(super) const REQUEST_TIMEOUT_MS: u64 = 3_000;
 /// The first FindCoordinator version that takes several groups.
 const MANY_FROM: i16 = 4;
 /// The first OffsetFetch version that takes several groups.
@@ -35,10 +35,11 @@ pub(super) async fn session(client: &mut Client, group: &str) -> Option<Session>
         true => request.coordinator_keys.push(group.to_string()),
         false => request.key = group.to_string(),
     }
-    let answer = session.connection.call(version, &request, client.after_ms(PATIENCE_MS)).await.ok()?;
-    let (code, host, port) = match answer.coordinators.into_iter().next() {
+    let response =
+        session.connection.call(version, &request, client.after_ms(REQUEST_TIMEOUT_MS)).await.ok()?;
+    let (code, host, port) = match response.coordinators.into_iter().next() {
         Some(found) => (found.error_code, found.host, found.port),
-        None => (answer.error_code, answer.host, answer.port),
+        None => (response.error_code, response.host, response.port),
     };
     if code != 0 {
         return None;
@@ -69,8 +70,8 @@ pub(super) async fn fetch_offsets(
             });
         }
         let group_id = group.to_string();
-        let of = OffsetFetchRequestGroup { group_id, topics: Some(named), ..Default::default() };
-        request.groups.push(of);
+        let request_group = OffsetFetchRequestGroup { group_id, topics: Some(named), ..Default::default() };
+        request.groups.push(request_group);
     } else {
         let named = |topic: &TopicSpec| OffsetFetchRequestTopic {
             name: topic.name.clone(),
@@ -79,12 +80,13 @@ pub(super) async fn fetch_offsets(
         request.group_id = group.to_string();
         request.topics = Some(topics.iter().map(named).collect());
     }
-    let answer = session.connection.call(version, &request, client.after_ms(PATIENCE_MS)).await.ok()?;
+    let response =
+        session.connection.call(version, &request, client.after_ms(REQUEST_TIMEOUT_MS)).await.ok()?;
     let name = |id: model::Uuid| {
         let same = |topic: &&TopicSpec| session.topic(&topic.name).is_some_and(|known| known.id.0 == id);
         topics.iter().find(same).map(|topic| topic.name.clone())
     };
-    offsets(answer, name)
+    offsets(response, name)
 }
 
 /// Fetches all of a group's stable offsets, for any topic. Returns `None` on any error.
@@ -93,32 +95,35 @@ pub(super) async fn fetch_all(
     session: &mut Session,
     group: &str,
 ) -> Option<Vec<(String, i32, i64)>> {
-    let of = OffsetFetchRequestGroup { group_id: group.to_string(), topics: None, ..Default::default() };
-    let request = OffsetFetchRequest { groups: vec![of], require_stable: true, ..Default::default() };
-    let answer = session.connection.call(NAMES_TO, &request, client.after_ms(PATIENCE_MS)).await.ok()?;
-    offsets(answer, |_| None)
+    let request_group =
+        OffsetFetchRequestGroup { group_id: group.to_string(), topics: None, ..Default::default() };
+    let request =
+        OffsetFetchRequest { groups: vec![request_group], require_stable: true, ..Default::default() };
+    let response =
+        session.connection.call(NAMES_TO, &request, client.after_ms(REQUEST_TIMEOUT_MS)).await.ok()?;
+    offsets(response, |_| None)
 }
 
 /// The offsets in a response; `None` if it contains any error.
 fn offsets(
-    answer: OffsetFetchResponse,
+    response: OffsetFetchResponse,
     name: impl Fn(model::Uuid) -> Option<String>,
 ) -> Option<Vec<(String, i32, i64)>> {
-    let mut code = answer.error_code;
+    let mut code = response.error_code;
     let mut offsets = Vec::new();
-    for topic in answer.topics {
-        for told in topic.partitions {
-            code = if code == 0 { told.error_code } else { code };
-            offsets.push((topic.name.clone(), told.partition_index, told.committed_offset));
+    for topic in response.topics {
+        for result in topic.partitions {
+            code = if code == 0 { result.error_code } else { code };
+            offsets.push((topic.name.clone(), result.partition_index, result.committed_offset));
         }
     }
-    for group in answer.groups {
+    for group in response.groups {
         code = if code == 0 { group.error_code } else { code };
         for topic in group.topics {
             let name = if topic.name.is_empty() { name(topic.topic_id)? } else { topic.name };
-            for told in topic.partitions {
-                code = if code == 0 { told.error_code } else { code };
-                offsets.push((name.clone(), told.partition_index, told.committed_offset));
+            for result in topic.partitions {
+                code = if code == 0 { result.error_code } else { code };
+                offsets.push((name.clone(), result.partition_index, result.committed_offset));
             }
         }
     }
@@ -154,6 +159,7 @@ pub(super) async fn commit_offset(
         topics: vec![topic],
         ..Default::default()
     };
-    let answer = session.connection.call(version, &request, client.after_ms(PATIENCE_MS)).await.ok()?;
-    answer.topics.first()?.partitions.first().map(|told| told.error_code)
+    let response =
+        session.connection.call(version, &request, client.after_ms(REQUEST_TIMEOUT_MS)).await.ok()?;
+    response.topics.first()?.partitions.first().map(|result| result.error_code)
 }

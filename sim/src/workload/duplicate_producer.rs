@@ -12,7 +12,7 @@ use crate::scenario::{ClientKind, TopicSpec};
 use ::runtime::Runtime;
 use bytes::Bytes;
 use client::CallError;
-use client::several::{self, Place};
+use client::several::{self, TopicPartition};
 use model::{PartitionIndex, ProducerId, Timestamp};
 use protocol::ErrorCode;
 use protocol::messages::init_producer_id::InitProducerIdRequest;
@@ -31,7 +31,7 @@ const FRESH_PPM: u32 = 200_000;
 const ACKS: i16 = -1;
 
 /// A repeater's settings.
-struct Manner {
+struct RepeaterSettings {
     number: u32,
     unanswered: usize,
     late_ppm: u32,
@@ -42,7 +42,7 @@ struct Manner {
 
 struct Repeater {
     client: Client,
-    manner: Manner,
+    settings: RepeaterSettings,
     topic: String,
     partition: i32,
     id: ProducerId,
@@ -57,13 +57,13 @@ struct Repeater {
     /// The session for duplicates.
     late: Option<Session>,
     /// Pending responses to duplicates, with the batch number and the broker.
-    owed: Vec<(u64, SocketAddr, SimTask<bool>)>,
+    pending_duplicates: Vec<(u64, SocketAddr, SimTask<bool>)>,
 }
 
 struct Sent {
     values: Vec<Value>,
     batch: Bytes,
-    taken: bool,
+    acked: bool,
 }
 
 pub(super) async fn run(mut client: Client, kind: &ClientKind) {
@@ -72,7 +72,7 @@ pub(super) async fn run(mut client: Client, kind: &ClientKind) {
     else {
         unreachable!("a repeater's kind");
     };
-    let manner = Manner {
+    let settings = RepeaterSettings {
         number: *number,
         unanswered: (*unanswered).max(1) as usize,
         late_ppm: late_percent * 10_000,
@@ -80,26 +80,38 @@ pub(super) async fn run(mut client: Client, kind: &ClientKind) {
         value_bytes: u64::from((*value_bytes).max(1)),
         timeout_ms: *timeout_ms,
     };
-    let topics: Vec<TopicSpec> = client.around.topics.iter().filter(|topic| topic.durable).cloned().collect();
+    let topics: Vec<TopicSpec> =
+        client.context.topics.iter().filter(|topic| topic.durable).cloned().collect();
     let Some(TopicSpec { name: topic, partitions, .. }) = client.stream.pick(&topics).cloned() else {
         return;
     };
     let partition = client.stream.below(partitions.max(1) as u64) as i32;
-    let Some(id) = identity(&mut client).await else { return };
-    let (sent, has, owed) = (VecDeque::new(), BTreeMap::new(), Vec::new());
-    let mut repeater =
-        Repeater { client, manner, topic, partition, id, sent, first: 0, has, next: 0, late: None, owed };
+    let Some(id) = init_producer_id(&mut client).await else { return };
+    let (sent, has, pending_duplicates) = (VecDeque::new(), BTreeMap::new(), Vec::new());
+    let mut repeater = Repeater {
+        client,
+        settings,
+        topic,
+        partition,
+        id,
+        sent,
+        first: 0,
+        has,
+        next: 0,
+        late: None,
+        pending_duplicates,
+    };
     while let Some(session) = repeater.session().await {
         repeater.one_session(session).await;
     }
-    for (_, _, answer) in repeater.owed {
+    for (_, _, reply) in repeater.pending_duplicates {
         // A task is aborted only when this machine is going down.
-        let _ = answer.await;
+        let _ = reply.await;
     }
 }
 
 /// Obtains a producer ID.
-async fn identity(client: &mut Client) -> Option<ProducerId> {
+async fn init_producer_id(client: &mut Client) -> Option<ProducerId> {
     let request = InitProducerIdRequest {
         transactional_id: None,
         transaction_timeout_ms: i32::MAX,
@@ -108,7 +120,7 @@ async fn identity(client: &mut Client) -> Option<ProducerId> {
     while let Some(mut session) = Session::open(client).await {
         let (version, deadline) = (session.version::<InitProducerIdRequest>(), client.after_ms(3_000));
         match session.connection.call(version, &request, deadline).await {
-            Ok(told) if told.error_code == 0 => return Some(ProducerId(told.producer_id)),
+            Ok(result) if result.error_code == 0 => return Some(ProducerId(result.producer_id)),
             _ => client.rest_ms(100).await,
         }
     }
@@ -124,11 +136,11 @@ impl Repeater {
 
     /// Resends unacknowledged batches, then sends new ones until a request fails or the deadline passes.
     async fn one_session(&mut self, mut session: Session) {
-        self.settle().await;
-        let mut answers: VecDeque<(u64, SimTask<bool>)> = VecDeque::new();
+        self.collect_duplicate_replies().await;
+        let mut replies: VecDeque<(u64, SimTask<bool>)> = VecDeque::new();
         let mut again: VecDeque<u64> = (self.first..)
             .zip(&self.sent)
-            .filter(|(_, sent)| !sent.taken)
+            .filter(|(_, sent)| !sent.acked)
             .map(|(number, _)| number)
             .collect();
         let leader = session.addr();
@@ -140,13 +152,13 @@ impl Repeater {
             if self.client.over() {
                 break;
             }
-            while answers.front().is_some_and(|(_, answer)| answer.is_finished())
-                || answers.len() >= self.manner.unanswered
+            while replies.front().is_some_and(|(_, reply)| reply.is_finished())
+                || replies.len() >= self.settings.unanswered
             {
-                let (number, answer) = answers.pop_front().expect("there is a first one");
-                good = good && answer.await == Ok(true);
+                let (number, reply) = replies.pop_front().expect("there is a first one");
+                good = good && reply.await == Ok(true);
                 if good {
-                    self.taken(number, leader);
+                    self.mark_acked(number, leader);
                 }
             }
             if !good {
@@ -154,14 +166,14 @@ impl Repeater {
             }
             let number = match again.pop_front() {
                 Some(number) => number,
-                None if self.client.stream.chance(self.manner.late_ppm) => {
+                None if self.client.stream.chance(self.settings.late_ppm) => {
                     self.repeat().await;
                     continue;
                 }
                 None => self.make(),
             };
             match self.send(&mut session, number).await {
-                Some(answer) => answers.push_back((number, answer)),
+                Some(reply) => replies.push_back((number, reply)),
                 None => good = false,
             }
         }
@@ -169,9 +181,9 @@ impl Repeater {
             // The outcome of the requests in flight is then unknown.
             drop(session);
         }
-        for (number, answer) in answers {
-            if answer.await == Ok(true) {
-                self.taken(number, leader);
+        for (number, reply) in replies {
+            if reply.await == Ok(true) {
+                self.mark_acked(number, leader);
             }
         }
         if !good {
@@ -181,7 +193,7 @@ impl Repeater {
 
     /// Resends an earlier batch on a separate connection.
     async fn repeat(&mut self) {
-        self.settle().await;
+        self.collect_duplicate_replies().await;
         let end = self.first + self.sent.len() as u64;
         let later = self.client.stream.between(LATER_MIN, LATER_MAX);
         let fresh = self.client.stream.chance(FRESH_PPM);
@@ -193,35 +205,36 @@ impl Repeater {
                 None => return,
             },
         };
-        if let Some(answer) = self.send(&mut session, number).await {
-            self.owed.push((number, session.addr(), answer));
+        if let Some(reply) = self.send(&mut session, number).await {
+            self.pending_duplicates.push((number, session.addr(), reply));
             self.late = Some(session);
         }
     }
 
     /// Processes the completed responses to duplicates, so that acknowledged batches are not retried.
-    async fn settle(&mut self) {
-        let owed = std::mem::take(&mut self.owed);
-        let (told, owed) = owed.into_iter().partition::<Vec<_>, _>(|(_, _, answer)| answer.is_finished());
-        self.owed = owed;
-        for (number, by, answer) in told {
-            if answer.await == Ok(true) {
-                self.taken(number, by);
+    async fn collect_duplicate_replies(&mut self) {
+        let pending_duplicates = std::mem::take(&mut self.pending_duplicates);
+        let (finished, pending_duplicates) =
+            pending_duplicates.into_iter().partition::<Vec<_>, _>(|(_, _, reply)| reply.is_finished());
+        self.pending_duplicates = pending_duplicates;
+        for (number, by, reply) in finished {
+            if reply.await == Ok(true) {
+                self.mark_acked(number, by);
             }
         }
     }
 
     /// Builds a new batch and returns its number.
     fn make(&mut self) -> u64 {
-        let count = self.client.stream.between(1, self.manner.batch_records);
+        let count = self.client.stream.between(1, self.settings.batch_records);
         let values: Vec<Value> = (self.next..self.next + count)
-            .map(|counter| Value { client: self.manner.number, counter })
+            .map(|counter| Value { client: self.settings.number, counter })
             .collect();
         let mut builder = BatchBuilder::produced().producer(self.id, 0, self.next as i32);
         let now = Timestamp(self.client.runtime.wall_ms());
         for value in &values {
             let mut bytes = value.to_string().into_bytes();
-            let length = self.client.stream.between(1, self.manner.value_bytes) as usize;
+            let length = self.client.stream.between(1, self.settings.value_bytes) as usize;
             if bytes.len() < length {
                 bytes.push(b' ');
                 bytes.resize(length.max(bytes.len()), b'r');
@@ -229,18 +242,18 @@ impl Repeater {
             builder.push(now, None, Some(&bytes));
         }
         self.next += count;
-        self.sent.push_back(Sent { values, batch: builder.build(), taken: false });
+        self.sent.push_back(Sent { values, batch: builder.build(), acked: false });
         self.first + self.sent.len() as u64 - 1
     }
 
     /// Records that a broker has written a batch, and therefore all earlier ones.
-    fn taken(&mut self, number: u64, by: SocketAddr) {
+    fn mark_acked(&mut self, number: u64, by: SocketAddr) {
         let has = self.has.entry(by).or_default();
         *has = (*has).max(number + 1);
         if let Some(sent) = number.checked_sub(self.first).and_then(|at| self.sent.get_mut(at as usize)) {
-            sent.taken = true;
+            sent.acked = true;
         }
-        while self.sent.len() as u64 > LATER_MAX + 1 && self.sent.front().is_some_and(|sent| sent.taken) {
+        while self.sent.len() as u64 > LATER_MAX + 1 && self.sent.front().is_some_and(|sent| sent.acked) {
             self.sent.pop_front();
             self.first += 1;
         }
@@ -249,13 +262,15 @@ impl Repeater {
     /// Sends one attempt. The returned task yields whether the batch was written.
     async fn send(&self, session: &mut Session, number: u64) -> Option<SimTask<bool>> {
         let sent = &self.sent[(number - self.first) as usize];
-        let place =
-            Place { topic: session.topic(&self.topic)?.clone(), partition: PartitionIndex(self.partition) };
+        let place = TopicPartition {
+            topic: session.topic(&self.topic)?.clone(),
+            partition: PartitionIndex(self.partition),
+        };
         let has = self.has.get(&session.addr()).is_some_and(|has| number < *has);
         let (topic, partition, values) = (self.topic.clone(), self.partition, sent.values.clone());
         let op = self.client.invoke(Call::Produce { topic, partition, acks: ACKS, values });
         let batches = [(place.clone(), sent.batch.clone())];
-        let request = several::produce(&batches, ACKS, self.manner.timeout_ms as i32);
+        let request = several::produce(&batches, ACKS, self.settings.timeout_ms as i32);
         let version = session.version::<ProduceRequest>();
         let pending = match session.connection.send(version, &request).await {
             Ok(pending) => pending,
@@ -264,27 +279,27 @@ impl Repeater {
                 return None;
             }
         };
-        let deadline = self.client.after_ms(self.manner.timeout_ms + 500);
-        let (hub, name) = (self.client.around.hub.clone(), self.client.name.clone());
+        let deadline = self.client.after_ms(self.settings.timeout_ms + 500);
+        let (recorder, name) = (self.client.context.hub.clone(), self.client.name.clone());
         Some(self.client.runtime.spawn("repeater-answer", async move {
-            let step = outcome(&pending.answer(deadline).await, &place, has);
+            let step = outcome(&pending.response(deadline).await, &place, has);
             let written = matches!(step, Step::Ok { .. });
-            hub.finish(&name, op, step);
+            recorder.finish(&name, op, step);
             written
         }))
     }
 }
 
 /// The outcome of an attempt. `has` is whether the broker is known to have the batch.
-fn outcome(answer: &Result<ProduceResponse, CallError>, place: &Place, has: bool) -> Step {
-    let told = match answer {
+fn outcome(reply: &Result<ProduceResponse, CallError>, place: &TopicPartition, has: bool) -> Step {
+    let result = match reply {
         Err(e) => return Step::Info { error: e.to_string() },
         Ok(response) => several::produced(response, place),
     };
-    let Some(told) = told else { return Step::Info { error: "nothing about it".into() } };
-    let error = || code(told.error_code);
-    match ErrorCode::from_code(told.error_code) {
-        ErrorCode::None => Step::Ok { reply: Reply::Produced { base: told.base_offset } },
+    let Some(result) = result else { return Step::Info { error: "nothing about it".into() } };
+    let error = || code(result.error_code);
+    match ErrorCode::from_code(result.error_code) {
+        ErrorCode::None => Step::Ok { reply: Reply::Produced { base: result.base_offset } },
         // The broker recognized the duplicate but no longer knows its offset.
         ErrorCode::DuplicateSequenceNumber => Step::Ok { reply: Reply::Produced { base: -1 } },
         ErrorCode::OutOfOrderSequenceNumber

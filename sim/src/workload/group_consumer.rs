@@ -9,9 +9,10 @@ use super::Client;
 use crate::history::{Call, Reply, Value, definite_of_commit};
 use crate::scenario::{ClientKind, TopicSpec};
 use ::runtime::Runtime;
-use client::consumer::{Consumed, ConsumerConfig, Progress, Reset, Trouble};
+use client::consumer::{ConsumeErrorKind, Consumed, ConsumerConfig, Progress, Reset};
 use client::group::{
-    Assignment, Assignor, Change, CommitError, GroupConfig, Member, MemberError, Offsets, Place, Polled,
+    Assignment, Assignor, Change, CommitError, GroupConfig, Member, MemberError, Offsets, Polled,
+    TopicPartition,
 };
 use client::{ClusterConfig, Endpoint};
 use model::time::Duration;
@@ -25,10 +26,10 @@ const COMMIT_MS: u64 = 1_000;
 const LEAVE_MS: u64 = 2_000;
 
 /// Recorded in place of the high watermark, which `Member` does not expose.
-const NOT_TOLD: i64 = -1;
+const UNKNOWN_HIGH_WATERMARK: i64 = -1;
 
 /// A member's settings.
-struct Manner {
+struct MemberSettings {
     group: GroupConfig,
     consumer: ConsumerConfig,
     commit_polls: u32,
@@ -58,7 +59,7 @@ pub(super) async fn run(mut client: Client, kind: &ClientKind) {
         true => vec![Assignor::CooperativeSticky],
         false => vec![Assignor::Range, Assignor::CooperativeSticky],
     };
-    let manner = Manner {
+    let settings = MemberSettings {
         group: GroupConfig {
             assignors,
             instance: named.then(|| client.name.clone()),
@@ -72,8 +73,8 @@ pub(super) async fn run(mut client: Client, kind: &ClientKind) {
         commit_polls: *commit_polls,
         life_ms: *life_ms,
     };
-    while !client.over() && !manner.group.topics.is_empty() {
-        live(&mut client, &manner).await;
+    while !client.over() && !settings.group.topics.is_empty() {
+        run_incarnation(&mut client, &settings).await;
         client.rest_ms(200).await;
     }
 }
@@ -92,7 +93,7 @@ pub(crate) fn consumer_config() -> ConsumerConfig {
 /// The cluster config of a member.
 pub(crate) fn cluster(client: &Client) -> ClusterConfig {
     let endpoint = |addr: &std::net::SocketAddr| Endpoint { host: addr.ip().to_string(), port: addr.port() };
-    let bootstrap = client.around.brokers.iter().map(endpoint).collect();
+    let bootstrap = client.context.brokers.iter().map(endpoint).collect();
     ClusterConfig {
         setup_timeout: Duration::from_secs(3),
         request_timeout: Duration::from_secs(5),
@@ -103,76 +104,76 @@ pub(crate) fn cluster(client: &Client) -> ClusterConfig {
 
 /// The durable topics.
 pub(crate) fn durable(client: &Client) -> Vec<TopicSpec> {
-    client.around.topics.iter().filter(|topic| topic.durable).cloned().collect()
+    client.context.topics.iter().filter(|topic| topic.durable).cloned().collect()
 }
 
-async fn live(client: &mut Client, manner: &Manner) {
+async fn run_incarnation(client: &mut Client, settings: &MemberSettings) {
     let member =
-        Member::start(&client.runtime, cluster(client), manner.consumer.clone(), manner.group.clone());
+        Member::start(&client.runtime, cluster(client), settings.consumer.clone(), settings.group.clone());
     let mut member = member.expect("rules that make sense");
-    let mut reading = Reading::new(&manner.group.group);
+    let mut progress = MemberProgress::new(&settings.group.group);
     let mut polls = 0;
-    let mut well_until = client.runtime.now() + manner.life(client);
+    let mut healthy_until = client.runtime.now() + settings.life(client);
     while !client.over() {
-        if client.runtime.now() >= well_until {
-            if manner.commit_polls == 0 {
+        if client.runtime.now() >= healthy_until {
+            if settings.commit_polls == 0 {
                 // Auto-commit may also run when the member leaves.
-                reading.may_commit(client);
+                progress.may_commit(client);
             }
             match client.stream.below(8) {
                 0 | 1 => return member.leave(client.after_ms(LEAVE_MS)).await,
                 2 | 3 => return,
-                4 | 5 => stand_still(client, manner.group.session_timeout).await,
-                _ => hang(client, manner.group.poll_interval_max).await,
+                4 | 5 => pause_machine(client, settings.group.session_timeout).await,
+                _ => hang(client, settings.group.poll_interval_max).await,
             }
-            reading.commit(client, &mut member).await;
-            well_until = client.runtime.now() + manner.life(client);
+            progress.commit(client, &mut member).await;
+            healthy_until = client.runtime.now() + settings.life(client);
         }
         client.next_operation().await;
-        if manner.commit_polls == 0 {
-            reading.may_commit(client);
+        if settings.commit_polls == 0 {
+            progress.may_commit(client);
         }
         match member.poll(client.after_ms(POLL_MS)).await {
             Ok(Polled::Change(change)) => {
-                if let (Change::Revoked(_), 1..) = (&change, manner.commit_polls) {
-                    reading.commit(client, &mut member).await;
+                if let (Change::Revoked(_), 1..) = (&change, settings.commit_polls) {
+                    progress.commit(client, &mut member).await;
                 }
-                reading.change(client, change);
+                progress.change(client, change);
             }
             Ok(Polled::Records(records)) => {
                 polls += u32::from(!records.is_empty());
-                reading.read(client, records);
-                if manner.commit_polls > 0 && polls >= manner.commit_polls {
+                progress.read(client, records);
+                if settings.commit_polls > 0 && polls >= settings.commit_polls {
                     polls = 0;
-                    reading.commit(client, &mut member).await;
+                    progress.commit(client, &mut member).await;
                 }
             }
-            Err(error) => return reading.fail(client, &error),
+            Err(error) => return progress.fail(client, &error),
         }
     }
     if client.stream.chance(500_000) {
-        if manner.commit_polls == 0 {
-            reading.may_commit(client);
+        if settings.commit_polls == 0 {
+            progress.may_commit(client);
         }
         member.leave(client.after_ms(LEAVE_MS)).await;
     }
 }
 
-impl Manner {
+impl MemberSettings {
     fn life(&self, client: &mut Client) -> Duration {
         Duration::from_millis(client.stream.between(0, 2 * self.life_ms))
     }
 }
 
 /// Pauses the client's machine for 0.5 to 3 times the session timeout.
-async fn stand_still(client: &mut Client, session: Duration) {
-    let world = client.around.world.clone();
+async fn pause_machine(client: &mut Client, session: Duration) {
+    let world = client.context.world.clone();
     let own = world.nodes().into_iter().find(|node| node.name() == client.name);
     let own = own.expect("a client has a machine of its name");
-    let for_ = session * client.stream.between(5, 30) as u32 / 10;
+    let duration = session * client.stream.between(5, 30) as u32 / 10;
     let (until, woken) = (world.clone(), own.clone());
     world.spawn(async move {
-        until.sleep(for_).await;
+        until.sleep(duration).await;
         woken.resume();
     });
     own.pause();
@@ -181,30 +182,30 @@ async fn stand_still(client: &mut Client, session: Duration) {
 
 /// Stops polling for a while. Heartbeats continue.
 async fn hang(client: &mut Client, poll_interval: Duration) {
-    let for_ = poll_interval * client.stream.between(5, 20) as u32 / 10;
-    client.runtime.sleep_until(client.runtime.now() + for_).await;
+    let duration = poll_interval * client.stream.between(5, 20) as u32 / 10;
+    client.runtime.sleep_until(client.runtime.now() + duration).await;
 }
 
 /// Tracks a member's assignment and positions, and records its operations in the history.
-pub(crate) struct Reading {
+pub(crate) struct MemberProgress {
     group: String,
     generation: i32,
     /// The position in each assigned partition.
-    pub(crate) next: BTreeMap<Place, i64>,
+    pub(crate) next: BTreeMap<TopicPartition, i64>,
     /// Offsets that are processed but not committed.
-    dealt_with: Offsets,
+    processed: Offsets,
     /// Offsets already recorded as possibly auto-committed.
-    told: BTreeMap<Place, i64>,
+    auto_committed: BTreeMap<TopicPartition, i64>,
 }
 
-impl Reading {
-    pub(crate) fn new(group: &str) -> Reading {
-        Reading {
+impl MemberProgress {
+    pub(crate) fn new(group: &str) -> MemberProgress {
+        MemberProgress {
             group: group.to_string(),
             generation: -1,
             next: BTreeMap::new(),
-            dealt_with: Offsets::new(),
-            told: BTreeMap::new(),
+            processed: Offsets::new(),
+            auto_committed: BTreeMap::new(),
         }
     }
 
@@ -212,10 +213,10 @@ impl Reading {
     pub(crate) fn change(&mut self, client: &Client, change: Change) {
         match change {
             Change::Assigned(assignment) => self.assigned(client, assignment),
-            Change::Revoked(gone) | Change::Lost(gone) => {
-                for place in &gone {
+            Change::Revoked(removed) | Change::Lost(removed) => {
+                for place in &removed {
                     self.next.remove(place);
-                    self.dealt_with.remove(place);
+                    self.processed.remove(place);
                 }
             }
         }
@@ -241,7 +242,7 @@ impl Reading {
 
     /// Records and processes the result of a poll.
     pub(crate) fn read(&mut self, client: &Client, polled: Vec<Consumed>) {
-        let mut by_partition: BTreeMap<Place, Vec<Consumed>> = BTreeMap::new();
+        let mut by_partition: BTreeMap<TopicPartition, Vec<Consumed>> = BTreeMap::new();
         for record in polled {
             by_partition.entry((record.topic.clone(), record.partition)).or_default().push(record);
         }
@@ -256,27 +257,26 @@ impl Reading {
             };
             let last = polled.last().expect("a partition without records is not there").progress();
             match polled.iter().map(value).collect() {
-                Ok(records) => {
-                    client.ok(op, Reply::Fetched { high_watermark: NOT_TOLD, log_start: 0, records })
-                }
+                Ok(records) => client
+                    .ok(op, Reply::Fetched { high_watermark: UNKNOWN_HIGH_WATERMARK, log_start: 0, records }),
                 Err(why) => client.ok(op, Reply::Corrupt { from, why }),
             }
             self.next.insert(place.clone(), last.offset);
-            self.dealt_with.insert(place, last);
+            self.processed.insert(place, last);
         }
     }
 
     /// Makes one attempt to commit the processed offsets.
     pub(crate) async fn commit(&mut self, client: &Client, member: &mut Member) {
-        if self.dealt_with.is_empty() {
+        if self.processed.is_empty() {
             return;
         }
-        let offsets = self.dealt_with.iter();
+        let offsets = self.processed.iter();
         let offsets = offsets.map(|((topic, index), read)| (topic.clone(), *index, read.offset)).collect();
         let op = client.invoke(self.commit_of(offsets));
-        match member.commit_once(&self.dealt_with, client.after_ms(COMMIT_MS)).await {
+        match member.commit_once(&self.processed, client.after_ms(COMMIT_MS)).await {
             Ok(()) => {
-                self.dealt_with.clear();
+                self.processed.clear();
                 client.ok(op, Reply::Done);
             }
             Err(error @ (CommitError::Rebalancing | CommitError::NotOwned | CommitError::Unsent)) => {
@@ -291,8 +291,8 @@ impl Reading {
 
     /// Records the offsets that auto-commit may commit from now on.
     fn may_commit(&mut self, client: &Client) {
-        if self.told != self.next {
-            self.told = self.next.clone();
+        if self.auto_committed != self.next {
+            self.auto_committed = self.next.clone();
             let offsets = self.next.iter().map(|((topic, index), next)| (topic.clone(), *index, *next));
             let op = client.invoke(self.commit_of(offsets.collect()));
             client.info(op, "the client commits by itself");
@@ -313,7 +313,7 @@ impl Reading {
         let (topic, partition, from) = (error.topic.clone(), error.partition, error.offset);
         let op = client.invoke(Call::Fetch { topic, partition, from });
         match &error.trouble {
-            Trouble::Corrupt(why) => client.ok(op, Reply::Corrupt { from, why: why.clone() }),
+            ConsumeErrorKind::Corrupt(why) => client.ok(op, Reply::Corrupt { from, why: why.clone() }),
             _ => client.info(op, error.to_string()),
         }
     }

@@ -18,7 +18,7 @@ pub(super) async fn run(mut client: Client, tricks: &[Hostility]) {
     while !client.over() {
         client.next_operation().await;
         let Some(trick) = client.stream.pick(tricks).copied() else { return };
-        let Some(addr) = client.stream.pick(&client.around.brokers).copied() else { return };
+        let Some(addr) = client.stream.pick(&client.context.brokers).copied() else { return };
         let deadline = client.after_ms(3_000);
         let stream = tokio::select! {
             biased;
@@ -26,13 +26,13 @@ pub(super) async fn run(mut client: Client, tricks: &[Hostility]) {
             () = client.runtime.sleep_until(deadline) => continue,
         };
         let Ok(mut stream) = stream else { continue };
-        let bytes = words(&mut client, trick);
+        let bytes = payload(&mut client, trick);
         write(&client, &mut stream, &bytes).await;
         if matches!(trick, Hostility::HangUp) {
             continue;
         }
         if matches!(trick, Hostility::Noise | Hostility::RandomBody) {
-            listen(&client, &mut stream).await;
+            drain(&client, &mut stream).await;
         } else {
             // Keep the connection open and idle for a while.
             client.rest_ms(3_000).await;
@@ -41,7 +41,7 @@ pub(super) async fn run(mut client: Client, tricks: &[Hostility]) {
 }
 
 /// The bytes to send for a misbehavior.
-fn words(client: &mut Client, trick: Hostility) -> Vec<u8> {
+fn payload(client: &mut Client, trick: Hostility) -> Vec<u8> {
     match trick {
         Hostility::Silence => Vec::new(),
         Hostility::Noise => random(client, 300),
@@ -88,8 +88,8 @@ fn random_body(client: &mut Client) -> Vec<u8> {
     frame
 }
 
-fn random(client: &mut Client, most: u64) -> Vec<u8> {
-    let count = client.stream.between(0, most);
+fn random(client: &mut Client, max_len: u64) -> Vec<u8> {
+    let count = client.stream.between(0, max_len);
     (0..count).map(|_| client.stream.next_u64() as u8).collect()
 }
 
@@ -114,7 +114,7 @@ async fn write(client: &Client, stream: &mut Stream, bytes: &[u8]) {
 }
 
 /// Reads and discards the broker's output for up to two seconds.
-async fn listen(client: &Client, stream: &mut Stream) {
+async fn drain(client: &Client, stream: &mut Stream) {
     let deadline = client.runtime.now() + Duration::from_secs(2);
     let mut buffer = [0; 1024];
     loop {

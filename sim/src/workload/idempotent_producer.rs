@@ -31,9 +31,10 @@ pub(super) async fn run(mut client: Client, kind: &ClientKind) {
     else {
         unreachable!("a writer's kind");
     };
-    let topics: Vec<TopicSpec> = client.around.topics.iter().filter(|topic| topic.durable).cloned().collect();
+    let topics: Vec<TopicSpec> =
+        client.context.topics.iter().filter(|topic| topic.durable).cloned().collect();
     let endpoint = |addr: &std::net::SocketAddr| Endpoint { host: addr.ip().to_string(), port: addr.port() };
-    let bootstrap = client.around.brokers.iter().map(endpoint).collect();
+    let bootstrap = client.context.brokers.iter().map(endpoint).collect();
     let request_timeout = Duration::from_millis(delivery_ms / REQUEST_SHARE);
     let cluster = ClusterConfig {
         setup_timeout: Duration::from_secs(3),
@@ -59,28 +60,28 @@ pub(super) async fn run(mut client: Client, kind: &ClientKind) {
         ..ProducerConfig::default()
     };
     let producer = Producer::start(&client.runtime, cluster, config).expect("rules that make sense");
-    let mut under_way: VecDeque<SimTask<()>> = VecDeque::new();
+    let mut pending: VecDeque<SimTask<()>> = VecDeque::new();
     let mut counter = 0;
     loop {
         client.next_operation().await;
         let Some(topic) = client.stream.pick(&topics).cloned().filter(|_| !client.over()) else { break };
-        while under_way.len() >= (*unanswered).max(1) as usize {
-            let oldest = under_way.pop_front().expect("there is a first one");
+        while pending.len() >= (*unanswered).max(1) as usize {
+            let oldest = pending.pop_front().expect("there is a first one");
             // A task is aborted only when this machine is going down.
             let _ = oldest.await;
         }
         let partitions = topic.partitions.max(1) as u64;
-        let (drawn, value) = (client.stream.below(partitions), Value { client: *number, counter });
+        let (sampled, value) = (client.stream.below(partitions), Value { client: *number, counter });
         // A tombstone must go to the same partition as its key.
         let deleted = value.tombstone().filter(|_| topic.name.starts_with(COMPACTED));
-        let partition = deleted.map_or(drawn, |tombstone| tombstone.counter / 32 % partitions) as i32;
+        let partition = deleted.map_or(sampled, |tombstone| tombstone.counter / 32 % partitions) as i32;
         counter += 1;
         let length = client.stream.between(1, u64::from((*value_bytes).max(1))) as usize;
-        under_way.push_back(send(&client, &producer, &topic.name, partition, value, length).await);
+        pending.push_back(send(&client, &producer, &topic.name, partition, value, length).await);
     }
     producer.flush().await;
-    for told in under_way {
-        let _ = told.await;
+    for task in pending {
+        let _ = task.await;
     }
 }
 
@@ -111,19 +112,19 @@ async fn send(
         ..Record::default()
     };
     let delivery = producer.send(record).await;
-    let (hub, name) = (client.around.hub.clone(), client.name.clone());
+    let (recorder, name) = (client.context.hub.clone(), client.name.clone());
     client.runtime.spawn("writer-delivery", async move {
-        hub.finish(&name, op, outcome(delivery.await));
+        recorder.finish(&name, op, outcome(delivery.await));
     })
 }
 
-fn outcome(fate: Result<Delivered, Undelivered>) -> Step {
-    match fate {
+fn outcome(result: Result<Delivered, Undelivered>) -> Step {
+    match result {
         // No offset means that the broker recognized a duplicate but no longer knew its offset.
         Ok(Delivered { offset, .. }) => Step::Ok { reply: Reply::Produced { base: offset.unwrap_or(-1) } },
         Err(Undelivered { cause, definite }) => {
             let error = match cause {
-                Cause::Refused { code: refused, .. } => code(refused as i16),
+                Cause::Refused { code: error_code, .. } => code(error_code as i16),
                 cause => cause.to_string(),
             };
             if definite { Step::Fail { error } } else { Step::Info { error } }

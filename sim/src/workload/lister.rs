@@ -58,7 +58,7 @@ async fn list_topics(client: &Client, session: &mut Session) -> bool {
 fn learn(client: &Client, response: &MetadataResponse) {
     let known = |topic: &&MetadataResponseTopic| topic.error_code == 0 && topic.topic_id != Uuid::ZERO;
     for topic in response.topics.iter().filter(known) {
-        client.hub().learn(TopicId(topic.topic_id), topic.name.as_deref().unwrap_or_default());
+        client.recorder().learn(TopicId(topic.topic_id), topic.name.as_deref().unwrap_or_default());
     }
 }
 

@@ -29,19 +29,21 @@ mod unclean_elector;
 mod zombie_committer;
 
 pub(crate) use batches::Batches;
-pub(crate) use config_admin::ask;
-pub(crate) use group_consumer::{Reading, cluster, config, consumer_config, durable, group_name};
+pub(crate) use config_admin::describe_configs;
+pub(crate) use group_consumer::{MemberProgress, cluster, config, consumer_config, durable, group_name};
 pub(crate) use lister::topics;
-pub(crate) use offset_monitor::ask_all;
-pub(crate) use raw_producer::LAST_WORDS;
-pub(crate) use reassigner::all_arrived;
+pub(crate) use offset_monitor::fetch_all_committed;
+pub(crate) use raw_producer::CLIENT_GRACE_PERIOD;
+pub(crate) use reassigner::wait_for_reassignments;
 pub(crate) use session::{Poll, Session};
 pub(crate) use topic_admin::{Created, create};
-pub(crate) use unclean_elector::elect_who_is_left;
+pub(crate) use unclean_elector::run_unclean_elections;
 
+#[doc(hidden)]
+pub use crate::deprecated::workload::*;
 use crate::history::{Call, Reply, Step};
 use crate::random::Stream;
-use crate::recorder::Hub;
+use crate::recorder::Recorder;
 use crate::runtime::{SimRuntime, World};
 use crate::scenario::{ClientKind, ClientSpec, TopicSpec};
 use ::runtime::Runtime;
@@ -50,15 +52,15 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 /// Number of random partitions that a client tries before it looks for another broker.
-const LOOKS_MAX: u32 = 16;
+const PICKS_MAX: u32 = 16;
 
 /// The context that all clients share.
 #[derive(Clone)]
-pub struct Surroundings {
+pub struct ClientContext {
     /// The world, for its true clock.
     pub world: World,
     /// The recorder of the history.
-    pub hub: Arc<Hub>,
+    pub hub: Arc<Recorder>,
     /// Where the brokers listen.
     pub brokers: Arc<Vec<SocketAddr>>,
     /// The brokers' IDs.
@@ -75,7 +77,7 @@ pub struct Surroundings {
 
 /// A running client.
 pub struct Client {
-    around: Surroundings,
+    context: ClientContext,
     runtime: SimRuntime,
     name: String,
     stream: Stream,
@@ -87,18 +89,24 @@ pub struct Client {
 }
 
 /// Runs a client until its deadline. This is the main function of a client's machine.
-pub async fn run(spec: ClientSpec, around: Surroundings, runtime: SimRuntime) {
-    let stream = around.world.stream(&format!("client/{}", spec.name));
+pub async fn run(spec: ClientSpec, context: ClientContext, runtime: SimRuntime) {
+    let stream = context.world.stream(&format!("client/{}", spec.name));
     let operations_left = spec.operations_max.unwrap_or(u64::MAX);
     let (gap_us, burst) = (spec.gap_us, spec.burst);
     let client =
-        Client { around, runtime, name: spec.name, stream, gap_us, burst, burst_left: 0, operations_left };
+        Client { context, runtime, name: spec.name, stream, gap_us, burst, burst_left: 0, operations_left };
     match spec.kind {
         ClientKind::Producer { .. } => raw_producer::run(client, &spec.kind).await,
         ClientKind::Consumer { start, max_bytes, max_wait_ms, polls, partitions, any_replica } => {
-            let manner =
-                raw_consumer::Manner { start, max_bytes, max_wait_ms, polls, partitions, any_replica };
-            raw_consumer::run(client, manner).await;
+            let settings = raw_consumer::ConsumerSettings {
+                start,
+                max_bytes,
+                max_wait_ms,
+                polls,
+                partitions,
+                any_replica,
+            };
+            raw_consumer::run(client, settings).await;
         }
         ClientKind::Reader { .. } => client_consumer::run(client, &spec.kind).await,
         ClientKind::Witness { max_bytes, polls } => truncation_detector::run(client, max_bytes, polls).await,
@@ -116,7 +124,8 @@ pub async fn run(spec: ClientSpec, around: Surroundings, runtime: SimRuntime) {
         }
         ClientKind::Mover { cancels_percent } => reassigner::run(client, cancels_percent).await,
         ClientKind::Creator { topics, deletes_percent, grows_percent } => {
-            topic_admin::run(client, topic_admin::Manner { topics, deletes_percent, grows_percent }).await;
+            topic_admin::run(client, topic_admin::CreatorSettings { topics, deletes_percent, grows_percent })
+                .await;
         }
         ClientKind::Hostile { tricks } => hostile::run(client, &tricks).await,
         ClientKind::Staller { stall, connections, request_bytes, reconnects } => {
@@ -130,11 +139,11 @@ pub async fn run(spec: ClientSpec, around: Surroundings, runtime: SimRuntime) {
 
 impl Client {
     /// Creates a client for the harness's own use, outside the workload.
-    pub fn of_harness(name: &str, around: Surroundings, runtime: SimRuntime) -> Client {
-        let stream = around.world.stream(&format!("client/{name}"));
+    pub fn of_harness(name: &str, context: ClientContext, runtime: SimRuntime) -> Client {
+        let stream = context.world.stream(&format!("client/{name}"));
         let name = name.to_string();
         let operations_left = u64::MAX;
-        Client { around, runtime, name, stream, gap_us: 0, burst: 1, burst_left: 0, operations_left }
+        Client { context, runtime, name, stream, gap_us: 0, burst: 1, burst_left: 0, operations_left }
     }
 
     /// The client's name.
@@ -149,7 +158,7 @@ impl Client {
 
     /// Whether the client has reached its deadline or operation limit.
     pub fn over(&self) -> bool {
-        self.operations_left == 0 || self.around.world.now_nanos() >= self.around.until
+        self.operations_left == 0 || self.context.world.now_nanos() >= self.context.until
     }
 
     /// The instant `ms` milliseconds from now, on the client's clock.
@@ -178,21 +187,21 @@ impl Client {
 
     /// The number of brokers.
     pub fn brokers(&self) -> usize {
-        self.around.brokers.len()
+        self.context.brokers.len()
     }
 
     /// A random partition of the initial topics that the broker of `session` leads; `None` if none is found.
     pub fn any_partition_led(&mut self, session: &Session) -> Option<(String, i32)> {
-        if self.brokers() > LOOKS_MAX as usize {
+        if self.brokers() > PICKS_MAX as usize {
             // With many brokers, most random picks would miss.
-            let topics = self.around.topics.iter();
+            let topics = self.context.topics.iter();
             let led: Vec<(&str, i32)> = topics
                 .flat_map(|topic| session.led_here(&topic.name).into_iter().map(|led| (&*topic.name, led)))
                 .collect();
             return self.stream.pick(&led).map(|(name, partition)| (name.to_string(), *partition));
         }
-        for _ in 0..LOOKS_MAX {
-            let (topic, partition) = any_of(&self.around.topics, &mut self.stream)?;
+        for _ in 0..PICKS_MAX {
+            let (topic, partition) = any_of(&self.context.topics, &mut self.stream)?;
             if self.brokers() == 1 || session.is_with_leader(topic, partition) {
                 return Some((topic.to_string(), partition));
             }
@@ -202,38 +211,38 @@ impl Client {
 
     /// A random partition of the initial topics.
     fn any_partition(&mut self) -> Option<(String, i32)> {
-        let (topic, partition) = any_of(&self.around.topics, &mut self.stream)?;
+        let (topic, partition) = any_of(&self.context.topics, &mut self.stream)?;
         Some((topic.to_string(), partition))
     }
 
     /// The recorder of the history.
-    pub fn hub(&self) -> &Hub {
-        &self.around.hub
+    pub fn recorder(&self) -> &Recorder {
+        &self.context.hub
     }
 
     /// Whether a requested deletion of the topic may still take effect.
     pub fn may_vanish(&self, topic: &str) -> bool {
-        self.around.hub.may_vanish(topic)
+        self.context.hub.may_vanish(topic)
     }
 
     /// Records the start of an operation and returns its ID.
     pub fn invoke(&self, call: Call) -> u64 {
-        self.around.hub.invoke(&self.name, call)
+        self.context.hub.invoke(&self.name, call)
     }
 
     /// Records that an operation succeeded.
     pub fn ok(&self, op: u64, reply: Reply) {
-        self.around.hub.finish(&self.name, op, Step::Ok { reply });
+        self.context.hub.finish(&self.name, op, Step::Ok { reply });
     }
 
     /// Records that an operation definitely had no effect.
     pub fn fail(&self, op: u64, error: impl Into<String>) {
-        self.around.hub.finish(&self.name, op, Step::Fail { error: error.into() });
+        self.context.hub.finish(&self.name, op, Step::Fail { error: error.into() });
     }
 
     /// Records that an operation's outcome is unknown.
     pub fn info(&self, op: u64, error: impl Into<String>) {
-        self.around.hub.finish(&self.name, op, Step::Info { error: error.into() });
+        self.context.hub.finish(&self.name, op, Step::Info { error: error.into() });
     }
 }
 

@@ -24,14 +24,14 @@ pub(super) async fn run(mut client: Client, number: u32, value_bytes: u32, limit
         let Some(topic) = session.topic(&name).cloned() else { continue };
 
         let value = Value { client: number, counter };
-        let began = client.around.world.now_nanos();
+        let began = client.context.world.now_nanos();
         let base = produce(&client, &mut session, (&topic, partition), value, value_bytes as usize).await;
         report(&client, "produce", began, limit_ms, base.is_some());
         let Some(base) = base else { continue };
         let assign = client.invoke(Call::Assign { topic: name, partition, from: base, in_epochs: false });
         client.ok(assign, Reply::Done);
 
-        let began = client.around.world.now_nanos();
+        let began = client.context.world.now_nanos();
         let poll = session.poll(&client, &topic, partition, base, LIMITS).await;
         report(&client, "fetch", began, limit_ms, matches!(poll, Poll::Read { next, .. } if next > base));
     }
@@ -39,8 +39,8 @@ pub(super) async fn run(mut client: Client, number: u32, value_bytes: u32, limit
 
 /// Reports to the checkers a request that started at `began`, in nanoseconds, and has just ended.
 fn report(client: &Client, request: &str, began: u64, limit_ms: u64, served: bool) {
-    let took_ms = (client.around.world.now_nanos() - began) / 1_000_000;
-    client.hub().probed(&Probed { client: client.name(), request, took_ms, limit_ms, served });
+    let took_ms = (client.context.world.now_nanos() - began) / 1_000_000;
+    client.recorder().probed(&Probed { client: client.name(), request, took_ms, limit_ms, served });
 }
 
 /// Produces one record, and returns its offset if the broker acknowledges it.

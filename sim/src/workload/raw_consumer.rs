@@ -5,7 +5,7 @@ use super::session::Poll;
 use super::{Client, Session};
 use crate::history::{Call, Reply};
 use crate::scenario::StartAt;
-use client::several::Place;
+use client::several::TopicPartition;
 use client::single::{FetchLimits, Topic};
 use model::{Offset, PartitionIndex};
 use protocol::messages::fetch::FetchRequest;
@@ -16,19 +16,19 @@ const EARLIEST: i64 = -2;
 /// The first Fetch version that lets consumers fetch from followers (KIP-392).
 const ANY_REPLICA_FROM: i16 = 11;
 
-pub(super) async fn run(mut client: Client, manner: Manner) {
+pub(super) async fn run(mut client: Client, settings: ConsumerSettings) {
     while let Some(mut session) = Session::open(&mut client).await {
         while !client.over() {
             let limits = FetchLimits {
-                max_wait_ms: manner.max_wait_ms as i32,
+                max_wait_ms: settings.max_wait_ms as i32,
                 min_bytes: client.stream.between(0, 1) as i32,
-                max_bytes: client.stream.between(1, u64::from(manner.max_bytes.max(1))) as i32,
+                max_bytes: client.stream.between(1, u64::from(settings.max_bytes.max(1))) as i32,
             };
-            let Some(places) = places(&mut client, &session, manner.partitions) else {
+            let Some(places) = places(&mut client, &session, settings.partitions) else {
                 client.rest_ms(20).await;
                 break;
             };
-            if !assignment(&mut client, &mut session, places, &manner, limits).await {
+            if !assignment(&mut client, &mut session, places, &settings, limits).await {
                 break;
             }
         }
@@ -37,7 +37,7 @@ pub(super) async fn run(mut client: Client, manner: Manner) {
 
 /// A consumer's settings.
 #[derive(Clone, Copy)]
-pub(super) struct Manner {
+pub(super) struct ConsumerSettings {
     pub(super) start: StartAt,
     pub(super) max_bytes: u32,
     pub(super) max_wait_ms: u32,
@@ -48,12 +48,12 @@ pub(super) struct Manner {
 
 /// Picks up to `max_count` distinct partitions. Returns `None` if there are none or the session does not know
 /// a topic.
-fn places(client: &mut Client, session: &Session, most: u32) -> Option<Vec<Place>> {
-    let mut places: Vec<Place> = Vec::new();
-    for _ in 0..client.stream.between(1, u64::from(most.max(1))) {
+fn places(client: &mut Client, session: &Session, max_count: u32) -> Option<Vec<TopicPartition>> {
+    let mut places: Vec<TopicPartition> = Vec::new();
+    for _ in 0..client.stream.between(1, u64::from(max_count.max(1))) {
         let (name, partition) = client.any_partition_led(session)?;
         let topic = session.topic(&name)?.clone();
-        let place = Place { topic, partition: PartitionIndex(partition) };
+        let place = TopicPartition { topic, partition: PartitionIndex(partition) };
         if !places.contains(&place) {
             places.push(place);
         }
@@ -65,15 +65,15 @@ fn places(client: &mut Client, session: &Session, most: u32) -> Option<Vec<Place
 async fn assignment(
     client: &mut Client,
     session: &mut Session,
-    places: Vec<Place>,
-    manner: &Manner,
+    places: Vec<TopicPartition>,
+    settings: &ConsumerSettings,
     limits: FetchLimits,
 ) -> bool {
     client.next_operation().await;
     let mut wanted = Vec::new();
     for place in places {
-        let Place { topic, partition } = &place;
-        let Some(from) = position(client, session, topic, partition.0, manner.start).await else {
+        let TopicPartition { topic, partition } = &place;
+        let Some(from) = position(client, session, topic, partition.0, settings.start).await else {
             // The request was rejected or the connection failed, so open a new session.
             client.rest_ms(50).await;
             return false;
@@ -83,24 +83,24 @@ async fn assignment(
         client.ok(op, Reply::Done);
         wanted.push((place, Offset(from)));
     }
-    let mut elsewhere = if manner.any_replica { any_replica(client).await } else { None };
+    let mut elsewhere = if settings.any_replica { any_replica(client).await } else { None };
     let session = elsewhere.as_mut().unwrap_or(session);
-    for _ in 0..client.stream.between(1, u64::from(manner.polls.max(1))) {
+    for _ in 0..client.stream.between(1, u64::from(settings.polls.max(1))) {
         client.next_operation().await;
         if client.over() {
             return true;
         }
         let polls = session.poll_many(client, &wanted, limits).await;
-        let mut refused = false;
+        let mut rejected = false;
         for ((_, from), poll) in wanted.iter_mut().zip(polls) {
             match poll {
                 Poll::Read { next, .. } => *from = Offset(next),
                 // A page-cache topic may have lost its tail. A new assignment picks a valid offset.
-                Poll::OutOfRange | Poll::Refused => refused = true,
+                Poll::OutOfRange | Poll::Refused => rejected = true,
                 Poll::Broken => return false,
             }
         }
-        if refused {
+        if rejected {
             client.rest_ms(50).await;
             return client.brokers() == 1;
         }
@@ -113,7 +113,7 @@ async fn assignment(
 /// A session with a random broker, which may not have a replica. Returns `None` if it cannot be opened or its
 /// Fetch version predates KIP-392.
 async fn any_replica(client: &mut Client) -> Option<Session> {
-    let addr = *client.stream.pick(&client.around.brokers)?;
+    let addr = *client.stream.pick(&client.context.brokers)?;
     let session = Session::open_at(client, addr).await?;
     (session.version::<FetchRequest>() >= ANY_REPLICA_FROM).then_some(session)
 }

@@ -7,7 +7,7 @@ use crate::runtime::{SimRuntime, SimTask};
 use crate::scenario::{ClientKind, Codec};
 use ::runtime::Runtime;
 use bytes::Bytes;
-use client::several::{self, Place};
+use client::several::{self, TopicPartition};
 use client::{CallError, Pending};
 use model::time::{Duration, Instant};
 use model::{PartitionIndex, Timestamp};
@@ -17,7 +17,7 @@ use records::batch::{BatchBuilder, Compression, HEADER_LEN};
 use std::collections::VecDeque;
 
 /// A producer's settings.
-struct Manner<'a> {
+struct ProducerSettings<'a> {
     number: u32,
     acks: i16,
     in_flight: usize,
@@ -31,7 +31,7 @@ struct Manner<'a> {
 
 /// The defect of a batch that the broker must reject.
 #[derive(Clone, Copy)]
-enum Broken {
+enum Defect {
     /// A flipped bit in the records.
     Checksum,
     /// An invalid format version.
@@ -59,7 +59,7 @@ pub(super) async fn run(mut client: Client, kind: &ClientKind) {
     else {
         unreachable!("a producer's kind");
     };
-    let manner = Manner {
+    let settings = ProducerSettings {
         number: *number,
         acks: *acks,
         in_flight: (*in_flight).max(1) as usize,
@@ -72,46 +72,51 @@ pub(super) async fn run(mut client: Client, kind: &ClientKind) {
     };
     let mut counter = 0;
     while let Some(session) = Session::open(&mut client).await {
-        one_session(&mut client, session, &manner, &mut counter).await;
+        one_session(&mut client, session, &settings, &mut counter).await;
     }
 }
 
 /// Sends until the connection fails or the deadline passes, then waits for the requests in flight.
-async fn one_session(client: &mut Client, mut session: Session, manner: &Manner<'_>, counter: &mut u64) {
-    let mut under_way: VecDeque<SimTask<bool>> = VecDeque::new();
+async fn one_session(
+    client: &mut Client,
+    mut session: Session,
+    settings: &ProducerSettings<'_>,
+    counter: &mut u64,
+) {
+    let mut in_flight: VecDeque<SimTask<bool>> = VecDeque::new();
     loop {
         client.next_operation().await;
         if client.over() {
             break;
         }
-        while under_way.front().is_some_and(SimTask::is_finished) || under_way.len() >= manner.in_flight {
-            let oldest = under_way.pop_front().expect("there is a first one");
+        while in_flight.front().is_some_and(SimTask::is_finished) || in_flight.len() >= settings.in_flight {
+            let oldest = in_flight.pop_front().expect("there is a first one");
             if oldest.await != Ok(true) {
                 // Dropping the session fails the other requests, whose outcome is then unknown.
                 drop(session);
-                return drain(under_way).await;
+                return drain(in_flight).await;
             }
         }
-        match send(client, &mut session, manner, counter).await {
-            Ok(Some(answer)) => under_way.push_back(answer),
+        match send(client, &mut session, settings, counter).await {
+            Ok(Some(reply)) => in_flight.push_back(reply),
             Ok(None) => {}
             Err(()) => break,
         }
     }
-    drain(under_way).await;
+    drain(in_flight).await;
 }
 
-async fn drain(under_way: VecDeque<SimTask<bool>>) {
-    for answer in under_way {
+async fn drain(in_flight: VecDeque<SimTask<bool>>) {
+    for reply in in_flight {
         // A task is aborted only when this machine is going down.
-        let _ = answer.await;
+        let _ = reply.await;
     }
 }
 
 /// A batch in flight, recorded as its own operation.
 struct Sent {
     op: u64,
-    place: Place,
+    place: TopicPartition,
     broken: bool,
 }
 
@@ -119,32 +124,32 @@ struct Sent {
 async fn send(
     client: &mut Client,
     session: &mut Session,
-    manner: &Manner<'_>,
+    settings: &ProducerSettings<'_>,
     counter: &mut u64,
 ) -> Result<Option<SimTask<bool>>, ()> {
-    let mut batches: Vec<(Place, Bytes)> = Vec::new();
+    let mut batches: Vec<(TopicPartition, Bytes)> = Vec::new();
     let mut sent = Vec::new();
-    for _ in 0..client.stream.between(1, manner.partitions) {
+    for _ in 0..client.stream.between(1, settings.partitions) {
         let Some((name, partition)) = client.any_partition_led(session) else { break };
         // Topics that exist from the start are never deleted.
         let Some(topic) = session.topic(&name).cloned() else { return Err(()) };
-        let mut place = Place { topic, partition: PartitionIndex(partition) };
+        let mut place = TopicPartition { topic, partition: PartitionIndex(partition) };
         if batches.iter().any(|(other, _)| *other == place) {
             continue;
         }
-        let count = client.stream.between(1, manner.batch_records);
+        let count = client.stream.between(1, settings.batch_records);
         let values: Vec<Value> =
-            (0..count).map(|n| Value { client: manner.number, counter: *counter + n }).collect();
+            (0..count).map(|n| Value { client: settings.number, counter: *counter + n }).collect();
         *counter += count;
-        let mut batch = batch(client, manner, &values);
-        let broken = client.stream.chance(manner.broken_ppm);
+        let mut batch = batch(client, settings, &values);
+        let broken = client.stream.chance(settings.broken_ppm);
         if broken {
-            (batch, place) = spoil(client, batch, place);
-        } else if manner.broken_ppm > 0 {
+            (batch, place) = make_invalid(client, batch, place);
+        } else if settings.broken_ppm > 0 {
             batch = odd_batches::repairable(batch);
         }
         let (topic, partition) = (place.topic.name.clone(), place.partition.0);
-        let op = client.invoke(Call::Produce { topic, partition, acks: manner.acks, values });
+        let op = client.invoke(Call::Produce { topic, partition, acks: settings.acks, values });
         sent.push(Sent { op, place: place.clone(), broken });
         batches.push((place, batch));
     }
@@ -154,8 +159,8 @@ async fn send(
         return if client.brokers() == 1 { Ok(None) } else { Err(()) };
     }
     let version = session.version::<ProduceRequest>();
-    let request = several::produce(&batches, manner.acks, manner.timeout_ms as i32);
-    if manner.acks == 0 {
+    let request = several::produce(&batches, settings.acks, settings.timeout_ms as i32);
+    if settings.acks == 0 {
         let result = session.connection.send_unanswered(version, &request).await;
         for Sent { op, broken, .. } in sent {
             match &result {
@@ -169,7 +174,7 @@ async fn send(
     }
     match session.connection.send(version, &request).await {
         Ok(pending) => {
-            let deadline = client.after_ms(manner.timeout_ms + 500);
+            let deadline = client.after_ms(settings.timeout_ms + 500);
             Ok(Some(wait(client, sent, pending, deadline)))
         }
         Err(e) => {
@@ -186,38 +191,38 @@ fn wait(
     pending: Pending<SimRuntime, ProduceRequest>,
     deadline: Instant,
 ) -> SimTask<bool> {
-    let (hub, name) = (client.around.hub.clone(), client.name.clone());
+    let (recorder, name) = (client.context.hub.clone(), client.name.clone());
     client.runtime.spawn("producer-answer", async move {
-        let answer = pending.answer(deadline).await;
-        let mut usable = !matches!(&answer, Err(CallError::Closed(_) | CallError::TimedOut));
+        let reply = pending.response(deadline).await;
+        let mut usable = !matches!(&reply, Err(CallError::Closed(_) | CallError::TimedOut));
         for Sent { op, place, .. } in sent {
             // After a leader change, end the session. The next one refreshes the metadata.
-            let told = answer.as_ref().ok().and_then(|answer| several::produced(answer, &place));
-            usable &= told.is_none_or(|told| told.error_code != ErrorCode::NotLeaderOrFollower as i16);
-            hub.finish(&name, op, outcome(&answer, &place));
+            let result = reply.as_ref().ok().and_then(|reply| several::produced(reply, &place));
+            usable &= result.is_none_or(|result| result.error_code != ErrorCode::NotLeaderOrFollower as i16);
+            recorder.finish(&name, op, outcome(&reply, &place));
         }
         usable
     })
 }
 
 /// The outcome of one batch, according to the response.
-fn outcome(answer: &Result<ProduceResponse, CallError>, place: &Place) -> Step {
+fn outcome(reply: &Result<ProduceResponse, CallError>, place: &TopicPartition) -> Step {
     let info = |error: String| Step::Info { error };
-    match answer {
+    match reply {
         Err(e) => info(e.to_string()),
         Ok(response) => match several::produced(response, place) {
             None => info("nothing about it".into()),
-            Some(told) if told.error_code == 0 => {
-                Step::Ok { reply: Reply::Produced { base: told.base_offset } }
+            Some(result) if result.error_code == 0 => {
+                Step::Ok { reply: Reply::Produced { base: result.base_offset } }
             }
-            Some(told) if definite(told.error_code) => Step::Fail { error: code(told.error_code) },
-            Some(told) => info(code(told.error_code)),
+            Some(result) if definite(result.error_code) => Step::Fail { error: code(result.error_code) },
+            Some(result) => info(code(result.error_code)),
         },
     }
 }
 
-fn batch(client: &mut Client, manner: &Manner<'_>, values: &[Value]) -> Bytes {
-    let codec = client.stream.pick(manner.codecs).copied().unwrap_or(Codec::None);
+fn batch(client: &mut Client, settings: &ProducerSettings<'_>, values: &[Value]) -> Bytes {
+    let codec = client.stream.pick(settings.codecs).copied().unwrap_or(Codec::None);
     let mut builder = BatchBuilder::produced().compression(match codec {
         Codec::None => Compression::None,
         Codec::Gzip => Compression::Gzip,
@@ -228,7 +233,7 @@ fn batch(client: &mut Client, manner: &Manner<'_>, values: &[Value]) -> Bytes {
     let now = client.runtime.wall_ms();
     for value in values {
         let mut bytes = value.to_string().into_bytes();
-        let length = client.stream.between(1, manner.value_bytes) as usize;
+        let length = client.stream.between(1, settings.value_bytes) as usize;
         if bytes.len() < length {
             bytes.push(b' ');
             let filler = b'a' + (value.counter % 26) as u8;
@@ -242,26 +247,26 @@ fn batch(client: &mut Client, manner: &Manner<'_>, values: &[Value]) -> Bytes {
 }
 
 /// Makes a batch or its target partition invalid.
-fn spoil(client: &mut Client, batch: Bytes, mut place: Place) -> (Bytes, Place) {
-    let kinds = [Broken::Checksum, Broken::Magic, Broken::Partition, Broken::Count, Broken::Nothing];
+fn make_invalid(client: &mut Client, batch: Bytes, mut place: TopicPartition) -> (Bytes, TopicPartition) {
+    let kinds = [Defect::Checksum, Defect::Magic, Defect::Partition, Defect::Count, Defect::Nothing];
     let mut bytes = batch.to_vec();
     match kinds[client.stream.index(kinds.len())] {
-        Broken::Count | Broken::Partition | Broken::Nothing
+        Defect::Count | Defect::Partition | Defect::Nothing
             if let Some(invalid) = odd_batches::invalid(&batch) =>
         {
             return (invalid, place);
         }
-        Broken::Checksum => {
+        Defect::Checksum => {
             let at = client.stream.between(HEADER_LEN as u64, bytes.len() as u64 - 1) as usize;
             bytes[at] ^= 1 << client.stream.below(8);
         }
-        Broken::Magic => bytes[16] = client.stream.between(3, 127) as u8,
-        Broken::Partition => place.partition.0 += 1000,
-        Broken::Count => bytes[60] ^= 1,
-        Broken::Nothing => bytes.clear(),
+        Defect::Magic => bytes[16] = client.stream.between(3, 127) as u8,
+        Defect::Partition => place.partition.0 += 1000,
+        Defect::Count => bytes[60] ^= 1,
+        Defect::Nothing => bytes.clear(),
     }
     (bytes.into(), place)
 }
 
 /// How long the harness waits for clients to finish after the fault phase before it kills them.
-pub const LAST_WORDS: Duration = Duration::from_secs(15);
+pub const CLIENT_GRACE_PERIOD: Duration = Duration::from_secs(15);

@@ -2,7 +2,7 @@
 
 use super::{Client, Session, code};
 use crate::history::{Call, Reply};
-use crate::recorder::Hub;
+use crate::recorder::Recorder;
 use protocol::messages::alter_partition_reassignments::{
     AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse, ReassignablePartition,
     ReassignableTopic,
@@ -25,7 +25,7 @@ pub(super) async fn run(mut client: Client, cancels_percent: u32) {
 
 /// Performs one operation. Returns whether the connection is still usable.
 async fn operate(client: &mut Client, session: &mut Session, cancels_percent: u32) -> bool {
-    let Some(topic) = client.stream.pick(&client.around.topics).cloned() else { return true };
+    let Some(topic) = client.stream.pick(&client.context.topics).cloned() else { return true };
     let partition = client.stream.below(topic.partitions.max(1) as u64) as i32;
     let cancels = client.stream.chance(10_000 * cancels_percent);
     let replicas = (!cancels).then(|| some_brokers(client, topic.replicas as usize));
@@ -39,20 +39,20 @@ async fn operate(client: &mut Client, session: &mut Session, cancels_percent: u3
         timeout_ms: BEGIN_MS as i32,
         allow_replication_factor_change: version == 0,
     };
-    let told = session.connection.call(version, &request, client.after_ms(BEGIN_MS + 500)).await;
-    match &told {
-        Ok(response) => match answered(response) {
+    let result = session.connection.call(version, &request, client.after_ms(BEGIN_MS + 500)).await;
+    match &result {
+        Ok(response) => match error_code(response) {
             0 => client.ok(op, Reply::Done),
             error => client.info(op, code(error)),
         },
         Err(e) => client.info(op, e.to_string()),
     }
-    told.is_ok()
+    result.is_ok()
 }
 
 /// Picks `count` distinct brokers in random order.
 fn some_brokers(client: &mut Client, count: usize) -> Vec<i32> {
-    let mut left = client.around.ids.to_vec();
+    let mut left = client.context.ids.to_vec();
     let mut brokers = Vec::new();
     while brokers.len() < count && !left.is_empty() {
         brokers.push(left.swap_remove(client.stream.index(left.len())));
@@ -61,21 +61,21 @@ fn some_brokers(client: &mut Client, count: usize) -> Vec<i32> {
 }
 
 /// The error code for the single requested partition.
-fn answered(response: &AlterPartitionReassignmentsResponse) -> i16 {
+fn error_code(response: &AlterPartitionReassignmentsResponse) -> i16 {
     let of_partition = response.responses.first().and_then(|topic| topic.partitions.first());
     of_partition.map_or(response.error_code, |partition| partition.error_code)
 }
 
 /// Waits until no reassignment is in progress. Returns false if the client's deadline passes first.
-pub(crate) async fn all_arrived(mut client: Client, hub: &Hub) -> bool {
+pub(crate) async fn wait_for_reassignments(mut client: Client, recorder: &Recorder) -> bool {
     while let Some(mut session) = Session::open(&mut client).await {
         loop {
             let request = ListPartitionReassignmentsRequest { topics: None, ..Default::default() };
-            let told = session.connection.call(0, &request, client.after_ms(BEGIN_MS)).await;
-            match told {
+            let result = session.connection.call(0, &request, client.after_ms(BEGIN_MS)).await;
+            match result {
                 Ok(response) if response.error_code == 0 && response.topics.is_empty() => return true,
                 Ok(response) if client.over() => {
-                    hub.stuck(&format!("partitions have not arrived: {:?}", response.topics));
+                    recorder.stuck(&format!("partitions have not arrived: {:?}", response.topics));
                     return false;
                 }
                 Ok(_) => client.rest_ms(200).await,

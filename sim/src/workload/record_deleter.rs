@@ -27,9 +27,9 @@ async fn delete(client: &mut Client, session: &mut Session) -> Option<()> {
     let topic = session.topic(&name)?.clone();
     let first = session.offset(client, &topic, partition, EARLIEST).await?;
     let end = session.offset(client, &topic, partition, LATEST).await?;
-    let most = u64::try_from(end - first).unwrap_or(0);
+    let available = u64::try_from(end - first).unwrap_or(0);
     // Usually delete only a little, so that records remain for consumers.
-    let share = if client.stream.chance(200_000) { most } else { most / 4 };
+    let share = if client.stream.chance(200_000) { available } else { available / 4 };
     let to = first + client.stream.between(0, share) as i64;
     let op = client.invoke(Call::DeleteRecords { topic: name.clone(), partition, to });
     let partitions = vec![DeleteRecordsPartition { partition_index: partition, offset: to }];
@@ -37,13 +37,13 @@ async fn delete(client: &mut Client, session: &mut Session) -> Option<()> {
     let request = DeleteRecordsRequest { topics, timeout_ms: DELETE_MS as i32 };
     let version = session.version::<DeleteRecordsRequest>();
     match session.connection.call(version, &request, client.after_ms(DELETE_MS + 500)).await {
-        Ok(answer) => match answer.topics.first().and_then(|topic| topic.partitions.first()) {
-            Some(told) if told.error_code == 0 => {
-                client.ok(op, Reply::Offset { offset: told.low_watermark });
+        Ok(response) => match response.topics.first().and_then(|topic| topic.partitions.first()) {
+            Some(result) if result.error_code == 0 => {
+                client.ok(op, Reply::Offset { offset: result.low_watermark });
                 Some(())
             }
-            told => {
-                client.info(op, told.map_or("nothing told".into(), |told| code(told.error_code)));
+            result => {
+                client.info(op, result.map_or("nothing told".into(), |result| code(result.error_code)));
                 None
             }
         },

@@ -7,7 +7,7 @@ use super::{Client, code};
 use crate::history::{Call, Reply};
 use crate::ports::{FORWARDED_PORT, PORT};
 use crate::runtime::SimRuntime;
-use client::several::{self, Place};
+use client::several::{self, TopicPartition};
 use client::single::{self, FetchLimits, Topic};
 use client::{CallError, Connection};
 use model::{Offset, PartitionIndex, TopicId};
@@ -71,7 +71,7 @@ impl Session {
     }
 
     async fn try_open(client: &mut Client) -> Option<Session> {
-        let addr = *client.stream.pick(&client.around.brokers)?;
+        let addr = *client.stream.pick(&client.context.brokers)?;
         Session::open_at(client, addr).await
     }
 
@@ -120,7 +120,7 @@ impl Session {
         let deadline = client.after_ms(OPEN_MS);
         let mut connection = Connection::open(&client.runtime, addr, &client.name, deadline).await.ok()?;
         let version = client.stream.between(0, ApiVersionsRequest::SCHEMA.versions.max as u64) as i16;
-        let offer = connection.call(version, &hello(), deadline).await.ok()?;
+        let offer = connection.call(version, &api_versions_request(), deadline).await.ok()?;
         let offered = offered(&offer);
         let versions = offered
             .iter()
@@ -153,14 +153,14 @@ impl Session {
         for topic in &response.topics {
             let (Some(name), 0) = (&topic.name, topic.error_code) else { continue };
             let id = TopicId(topic.topic_id);
-            client.around.hub.learn(id, name);
+            client.context.hub.learn(id, name);
             self.topics.insert(name.clone(), Topic { name: name.clone(), id });
             let leaders = self.leaders.entry(name.clone()).or_default();
             let lost = self.lost.entry(name.clone()).or_default();
             for partition in &topic.partitions {
                 let leader = brokers.get(&partition.leader_id).copied();
                 let index = partition.partition_index;
-                let wiped = partition.replica_nodes.iter().all(|id| client.around.wiped.contains(id));
+                let wiped = partition.replica_nodes.iter().all(|id| client.context.wiped.contains(id));
                 match leader.is_none() && wiped {
                     true => lost.insert(index),
                     false => lost.remove(&index),
@@ -198,7 +198,7 @@ impl Session {
         from: i64,
         limits: FetchLimits,
     ) -> Poll {
-        let place = Place { topic: topic.clone(), partition: PartitionIndex(partition) };
+        let place = TopicPartition { topic: topic.clone(), partition: PartitionIndex(partition) };
         let polls = self.poll_many(client, &[(place, Offset(from))], limits).await;
         polls.into_iter().next().expect("as many as places")
     }
@@ -207,10 +207,10 @@ impl Session {
     pub async fn poll_many(
         &mut self,
         client: &Client,
-        wanted: &[(Place, Offset)],
+        wanted: &[(TopicPartition, Offset)],
         limits: FetchLimits,
     ) -> Vec<Poll> {
-        let invoke = |(place, from): &(Place, Offset)| {
+        let invoke = |(place, from): &(TopicPartition, Offset)| {
             let (topic, partition) = (place.topic.name.clone(), place.partition.0);
             client.invoke(Call::Fetch { topic, partition, from: from.0 })
         };
@@ -218,17 +218,17 @@ impl Session {
         let version = self.version::<FetchRequest>();
         let deadline = client.after_ms(OPEN_MS + limits.max_wait_ms.max(0) as u64);
         let response = self.connection.call(version, &several::fetch(wanted, limits), deadline).await;
-        let asked = ops.into_iter().zip(wanted);
+        let requested = ops.into_iter().zip(wanted);
         match response {
             Ok(response) if response.error_code == 0 => {
-                asked.map(|(op, (place, from))| polled(client, op, place, from.0, &response)).collect()
+                requested.map(|(op, (place, from))| polled(client, op, place, from.0, &response)).collect()
             }
             Ok(response) => {
-                asked.for_each(|(op, _)| client.info(op, code(response.error_code)));
+                requested.for_each(|(op, _)| client.info(op, code(response.error_code)));
                 wanted.iter().map(|_| Poll::Refused).collect()
             }
             Err(e) => {
-                asked.for_each(|(op, _)| client.info(op, e.to_string()));
+                requested.for_each(|(op, _)| client.info(op, e.to_string()));
                 wanted.iter().map(|_| Poll::Broken).collect()
             }
         }
@@ -265,7 +265,7 @@ impl Session {
 }
 
 /// Records the result for one partition of a fetch response.
-fn polled(client: &Client, op: u64, place: &Place, from: i64, response: &FetchResponse) -> Poll {
+fn polled(client: &Client, op: u64, place: &TopicPartition, from: i64, response: &FetchResponse) -> Poll {
     let Some(data) = several::fetched(response, place) else {
         client.info(op, "nothing about it");
         return Poll::Refused;
@@ -278,7 +278,7 @@ fn polled(client: &Client, op: u64, place: &Place, from: i64, response: &FetchRe
         client.info(op, code(data.error_code));
         return Poll::Refused;
     }
-    match client.around.batches.read_from(from, data) {
+    match client.context.batches.read_from(from, data) {
         Ok((records, next)) => {
             let high_watermark = data.high_watermark;
             client.ok(op, Reply::Fetched { high_watermark, log_start: data.log_start_offset, records });
@@ -291,7 +291,7 @@ fn polled(client: &Client, op: u64, place: &Place, from: i64, response: &FetchRe
     }
 }
 
-fn hello() -> ApiVersionsRequest {
+fn api_versions_request() -> ApiVersionsRequest {
     ApiVersionsRequest {
         client_software_name: "tidemark-simulator".into(),
         client_software_version: "1".into(),

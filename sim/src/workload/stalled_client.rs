@@ -41,7 +41,7 @@ pub(super) async fn run(
     partial.resize(4 + (request_bytes as usize).saturating_sub(WITHHELD_BYTES), 0);
     let partial: Arc<[u8]> = partial.into();
     for _ in 0..connections {
-        let Some(addr) = client.stream.pick(&client.around.brokers).copied() else { return };
+        let Some(addr) = client.stream.pick(&client.context.brokers).copied() else { return };
         let sent = match stall {
             Stall::PartialRequest | Stall::TricklingRequest => partial.clone(),
             Stall::UnreadResponses | Stall::TricklingResponses => fetches(&mut client).into(),

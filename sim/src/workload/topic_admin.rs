@@ -17,7 +17,7 @@ const CREATE_MS: u64 = 5_000;
 const PARTITIONS_MAX: i32 = 6;
 
 /// A creator's settings.
-pub(super) struct Manner {
+pub(super) struct CreatorSettings {
     /// Number of topic names after which the client stops.
     pub(super) topics: u32,
     /// Percentage of operations that delete a topic.
@@ -29,24 +29,24 @@ pub(super) struct Manner {
 /// The topics that should exist, with their partition counts, and the names that should be free.
 #[derive(Default)]
 struct Topics {
-    here: Vec<(String, i32)>,
-    gone: Vec<String>,
+    existing: Vec<(String, i32)>,
+    deleted: Vec<String>,
     /// Number of names used so far.
     names: u32,
 }
 
-pub(super) async fn run(mut client: Client, manner: Manner) {
+pub(super) async fn run(mut client: Client, settings: CreatorSettings) {
     let mut topics = Topics::default();
     while let Some(mut session) = Session::open(&mut client).await {
         loop {
-            if topics.names >= manner.topics {
+            if topics.names >= settings.topics {
                 return;
             }
             client.next_operation().await;
             if client.over() {
                 return;
             }
-            if !operate(&mut client, &mut session, &manner, &mut topics).await {
+            if !operate(&mut client, &mut session, &settings, &mut topics).await {
                 break;
             }
         }
@@ -54,27 +54,32 @@ pub(super) async fn run(mut client: Client, manner: Manner) {
 }
 
 /// Performs one operation. Returns whether the connection is still usable.
-async fn operate(client: &mut Client, session: &mut Session, manner: &Manner, topics: &mut Topics) -> bool {
-    let Topics { here, gone, names } = topics;
+async fn operate(
+    client: &mut Client,
+    session: &mut Session,
+    settings: &CreatorSettings,
+    topics: &mut Topics,
+) -> bool {
+    let Topics { existing, deleted, names } = topics;
     let mut wants = |percent: u32| percent > 0 && client.stream.chance(10_000 * percent);
-    let (deletes, grows) = (wants(manner.deletes_percent), wants(manner.grows_percent));
-    if deletes && !here.is_empty() {
-        let (name, _) = here.remove(client.stream.index(here.len()));
-        let told = delete(client, session, &name).await;
-        gone.push(name);
-        return told;
+    let (deletes, grows) = (wants(settings.deletes_percent), wants(settings.grows_percent));
+    if deletes && !existing.is_empty() {
+        let (name, _) = existing.remove(client.stream.index(existing.len()));
+        let result = delete(client, session, &name).await;
+        deleted.push(name);
+        return result;
     }
-    if grows && !here.is_empty() {
-        let at = client.stream.index(here.len());
-        let (name, partitions) = &mut here[at];
+    if grows && !existing.is_empty() {
+        let at = client.stream.index(existing.len());
+        let (name, partitions) = &mut existing[at];
         if *partitions < PARTITIONS_MAX {
             *partitions += 1;
             return grow(client, session, name, *partitions).await;
         }
     }
-    let again = !gone.is_empty() && client.stream.chance(500_000);
+    let again = !deleted.is_empty() && client.stream.chance(500_000);
     let name = match again {
-        true => gone.remove(client.stream.index(gone.len())),
+        true => deleted.remove(client.stream.index(deleted.len())),
         false => format!("{}-{names}", client.name),
     };
     let partitions = client.stream.between(1, 3) as i32;
@@ -82,7 +87,7 @@ async fn operate(client: &mut Client, session: &mut Session, manner: &Manner, to
     *names += u32::from(!again);
     let spec = TopicSpec::plain(&name, partitions, durable);
     let created = create(client, session, &spec).await;
-    here.push((name, partitions));
+    existing.push((name, partitions));
     created != Created::Broken
 }
 
@@ -101,8 +106,8 @@ async fn grow(client: &Client, session: &mut Session, name: &str, partitions: i3
         ..CreatePartitionsRequest::default()
     };
     let version = session.version::<CreatePartitionsRequest>();
-    let told = session.connection.call(version, &request, client.after_ms(CREATE_MS + 500)).await;
-    ended(client, op, told.map(|told| told.results.first().map(|told| told.error_code)))
+    let result = session.connection.call(version, &request, client.after_ms(CREATE_MS + 500)).await;
+    record_result(client, op, result.map(|result| result.results.first().map(|result| result.error_code)))
 }
 
 /// Deletes a topic and records the operation. Returns whether the connection is still usable.
@@ -118,20 +123,20 @@ pub(super) async fn delete(client: &Client, session: &mut Session, name: &str) -
             ..Default::default()
         },
     };
-    let told = session.connection.call(version, &request, client.after_ms(CREATE_MS + 500)).await;
-    ended(client, op, told.map(|told| told.responses.first().map(|told| told.error_code)))
+    let result = session.connection.call(version, &request, client.after_ms(CREATE_MS + 500)).await;
+    record_result(client, op, result.map(|result| result.responses.first().map(|result| result.error_code)))
 }
 
 /// Records the result of a single-topic operation, given the topic's error code if the response has one.
 /// Returns whether the connection is still usable.
-fn ended<E: fmt::Display>(client: &Client, op: u64, told: Result<Option<i16>, E>) -> bool {
-    match &told {
+fn record_result<E: fmt::Display>(client: &Client, op: u64, result: Result<Option<i16>, E>) -> bool {
+    match &result {
         Ok(Some(0)) => client.ok(op, Reply::Done),
         Ok(Some(error)) => client.info(op, code(*error)),
         Ok(None) => client.info(op, "an answer about nothing"),
         Err(e) => client.info(op, e.to_string()),
     }
-    told.is_ok()
+    result.is_ok()
 }
 
 /// The result of creating a topic.
@@ -185,17 +190,17 @@ pub async fn create(client: &Client, session: &mut Session, spec: &TopicSpec) ->
         }
     };
     match single::created(&response) {
-        Some(told) if told.error_code == 0 => {
+        Some(result) if result.error_code == 0 => {
             client.ok(op, Reply::Done);
             Created::Yes
         }
-        Some(told) if told.error_code == ErrorCode::TopicAlreadyExists as i16 => {
-            client.fail(op, code(told.error_code));
+        Some(result) if result.error_code == ErrorCode::TopicAlreadyExists as i16 => {
+            client.fail(op, code(result.error_code));
             Created::Exists
         }
-        Some(told) => {
-            let words = told.error_message.clone().unwrap_or_default();
-            client.info(op, format!("{} {words}", code(told.error_code)));
+        Some(result) => {
+            let words = result.error_message.clone().unwrap_or_default();
+            client.info(op, format!("{} {words}", code(result.error_code)));
             Created::No
         }
         None => {

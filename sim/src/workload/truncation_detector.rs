@@ -7,7 +7,7 @@
 
 use super::{Client, Session, code};
 use crate::history::{Call, Reply};
-use client::several::{self, Place};
+use client::several::{self, TopicPartition};
 use client::single::FetchLimits;
 use model::{Offset, PartitionIndex};
 use protocol::ErrorCode;
@@ -27,16 +27,16 @@ const UNKNOWN: i32 = -1;
 const CONSUMER: i32 = -1;
 /// `max.wait.ms` of a fetch, and the timeout of every request.
 const MAX_WAIT_MS: i32 = 100;
-const ANSWER_MS: u64 = 3_000;
+const REQUEST_TIMEOUT_MS: u64 = 3_000;
 
-struct Witness {
+struct TruncationDetector {
     client: Client,
     topic: String,
     partition: i32,
     /// The latest leader epoch that the consumer knows.
     epoch: i32,
     /// Whether `epoch` is stale or not known yet.
-    refused: bool,
+    needs_epoch: bool,
     /// The next fetch offset, if known.
     next: Option<i64>,
     /// The epoch of the last record read, or `UNKNOWN`.
@@ -45,19 +45,19 @@ struct Witness {
 
 pub(super) async fn run(mut client: Client, max_bytes: u32, polls: u32) {
     let Some((topic, partition)) = client.any_partition() else { return };
-    let (epoch, refused, next, last) = (UNKNOWN, true, None, UNKNOWN);
-    let mut witness = Witness { client, topic, partition, epoch, refused, next, last };
-    while let Some(session) = Session::open(&mut witness.client).await {
-        let session = session.with_leader(&mut witness.client, &witness.topic, partition).await;
+    let (epoch, needs_epoch, next, last) = (UNKNOWN, true, None, UNKNOWN);
+    let mut detector = TruncationDetector { client, topic, partition, epoch, needs_epoch, next, last };
+    while let Some(session) = Session::open(&mut detector.client).await {
+        let session = session.with_leader(&mut detector.client, &detector.topic, partition).await;
         let Some(mut session) = session else { return };
-        if witness.is_ready(&mut session).await {
-            witness.read(&mut session, max_bytes, polls).await;
+        if detector.is_ready(&mut session).await {
+            detector.read(&mut session, max_bytes, polls).await;
         }
-        witness.client.rest_ms(50).await;
+        detector.client.rest_ms(50).await;
     }
 }
 
-impl Witness {
+impl TruncationDetector {
     /// Polls a random number of times, stopping at the first error.
     async fn read(&mut self, session: &mut Session, max_bytes: u32, polls: u32) {
         for _ in 0..self.client.stream.between(1, u64::from(polls.max(1))) {
@@ -70,7 +70,7 @@ impl Witness {
 
     /// Obtains a leader epoch and a position if either is missing. Returns whether the consumer has both.
     async fn is_ready(&mut self, session: &mut Session) -> bool {
-        if self.refused && !self.learn(session).await {
+        if self.needs_epoch && !self.refresh_epoch(session).await {
             return false;
         }
         if self.next.is_none() {
@@ -83,36 +83,36 @@ impl Witness {
     }
 
     /// Looks for a newer leader epoch and validates the position against that leader's log.
-    async fn learn(&mut self, session: &mut Session) -> bool {
-        let Ok(told) = session.refresh(&self.client).await else { return false };
-        let epoch = epoch_of(&told, &self.topic, self.partition).unwrap_or(UNKNOWN);
+    async fn refresh_epoch(&mut self, session: &mut Session) -> bool {
+        let Ok(result) = session.refresh(&self.client).await else { return false };
+        let epoch = epoch_of(&result, &self.topic, self.partition).unwrap_or(UNKNOWN);
         if epoch <= self.epoch {
             return false;
         }
         if let Some(next) = self.next.filter(|_| self.last != UNKNOWN) {
-            match self.end_of_last(session, epoch).await {
+            match self.last_epoch_end(session, epoch).await {
                 None => return false,
                 Some((last, end)) if last == self.last && end >= next => {}
                 Some((0.., end)) => self.assign(end.min(next)),
                 Some(_) => self.next = None,
             }
         }
-        (self.epoch, self.refused) = (epoch, false);
+        (self.epoch, self.needs_epoch) = (epoch, false);
         true
     }
 
     /// Sends OffsetForLeaderEpoch to the leader of `epoch`. Returns the largest epoch at or below the last
     /// one read, and its end offset; -1 if there is none.
-    async fn end_of_last(&self, session: &mut Session, epoch: i32) -> Option<(i32, i64)> {
+    async fn last_epoch_end(&self, session: &mut Session, epoch: i32) -> Option<(i32, i64)> {
         let (partition, leader_epoch) = (self.partition, self.last);
         let wanted = OffsetForLeaderPartition { partition, current_leader_epoch: epoch, leader_epoch };
         let topic = OffsetForLeaderTopic { topic: self.topic.clone(), partitions: vec![wanted] };
         let request = OffsetForLeaderEpochRequest { replica_id: CONSUMER, topics: vec![topic] };
         let version = session.highest::<OffsetForLeaderEpochRequest>();
-        let deadline = self.client.after_ms(ANSWER_MS);
-        let answer = session.connection.call(version, &request, deadline).await.ok()?;
-        let told = answer.topics.first()?.partitions.first()?;
-        (told.error_code == 0).then_some((told.leader_epoch, told.end_offset))
+        let deadline = self.client.after_ms(REQUEST_TIMEOUT_MS);
+        let response = session.connection.call(version, &request, deadline).await.ok()?;
+        let result = response.topics.first()?.partitions.first()?;
+        (result.error_code == 0).then_some((result.leader_epoch, result.end_offset))
     }
 
     /// Seeks to `from` and discards the epoch of the last record.
@@ -128,7 +128,7 @@ impl Witness {
         let (Some(from), Some(topic)) = (self.next, session.topic(&self.topic).cloned()) else {
             return false;
         };
-        let place = Place { topic, partition: PartitionIndex(self.partition) };
+        let place = TopicPartition { topic, partition: PartitionIndex(self.partition) };
         let max_bytes = max_bytes.max(1) as i32;
         let limits = FetchLimits { max_wait_ms: MAX_WAIT_MS, min_bytes: 1, max_bytes };
         let mut request = several::fetch(&[(place.clone(), Offset(from))], limits);
@@ -136,7 +136,7 @@ impl Witness {
         let (topic, partition) = (self.topic.clone(), self.partition);
         let op = self.client.invoke(Call::Fetch { topic, partition, from });
         let version = session.highest::<FetchRequest>().min(FETCH);
-        let deadline = self.client.after_ms(ANSWER_MS);
+        let deadline = self.client.after_ms(REQUEST_TIMEOUT_MS);
         match session.connection.call(version, &request, deadline).await {
             Ok(response) => match several::fetched(&response, &place) {
                 Some(data) => self.polled(op, from, data),
@@ -156,7 +156,7 @@ impl Witness {
     fn polled(&mut self, op: u64, from: i64, data: &PartitionData) -> bool {
         if data.error_code != 0 {
             match ErrorCode::from_code(data.error_code) {
-                ErrorCode::FencedLeaderEpoch => self.refused = true,
+                ErrorCode::FencedLeaderEpoch => self.needs_epoch = true,
                 // Reset the position, as any consumer does.
                 ErrorCode::OffsetOutOfRange => self.next = None,
                 _ => {}
@@ -164,7 +164,7 @@ impl Witness {
             self.client.info(op, code(data.error_code));
             return false;
         }
-        match self.client.around.batches.read_from(from, data) {
+        match self.client.context.batches.read_from(from, data) {
             Ok((records, next)) => {
                 (self.next, self.last) = (Some(next), last_epoch(data).unwrap_or(self.last));
                 let log_start = data.log_start_offset;
@@ -182,9 +182,9 @@ impl Witness {
 }
 
 /// A partition's leader epoch in a metadata response.
-fn epoch_of(told: &MetadataResponse, name: &str, partition: i32) -> Option<i32> {
-    let topic = told.topics.iter().find(|topic| topic.name.as_deref() == Some(name))?;
-    let partition = topic.partitions.iter().find(|told| told.partition_index == partition)?;
+fn epoch_of(result: &MetadataResponse, name: &str, partition: i32) -> Option<i32> {
+    let topic = result.topics.iter().find(|topic| topic.name.as_deref() == Some(name))?;
+    let partition = topic.partitions.iter().find(|result| result.partition_index == partition)?;
     Some(partition.leader_epoch)
 }
 

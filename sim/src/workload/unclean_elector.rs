@@ -14,7 +14,7 @@ const UNCLEAN: i8 = 1;
 
 /// Requests unclean elections once all brokers are available, until none is rejected. The read-back checks
 /// the result.
-pub(crate) async fn elect_who_is_left(mut client: Client) {
+pub(crate) async fn run_unclean_elections(mut client: Client) {
     client.runtime().sleep_until(client.after_ms(WATCH_MS)).await;
     while let Some(mut session) = Session::open(&mut client).await {
         let shown = session.refresh(&client).await.map_or(0, |metadata| metadata.brokers.len());
@@ -25,8 +25,8 @@ pub(crate) async fn elect_who_is_left(mut client: Client) {
                 timeout_ms: ELECT_MS as i32,
             };
             let version = session.highest::<ElectLeadersRequest>();
-            let told = session.connection.call(version, &request, client.after_ms(ELECT_MS + 500)).await;
-            if told.is_ok_and(|response| all_are_led(&response)) {
+            let result = session.connection.call(version, &request, client.after_ms(ELECT_MS + 500)).await;
+            if result.is_ok_and(|response| all_are_led(&response)) {
                 return;
             }
         }

@@ -1,10 +1,9 @@
 //! Clients that join their own group, leave it, often delete it, and then commit as the former member. The
 //! commit must be rejected, whatever has happened to the group and its coordinator.
 
-use super::coordinators;
-use super::coordinators::PATIENCE_MS;
+use super::coordinators::REQUEST_TIMEOUT_MS;
 use super::group_consumer::durable;
-use super::{Client, Session, code};
+use super::{Client, Session, code, coordinators};
 use crate::history::{Call, Reply, definite_of_commit};
 use crate::scenario::TopicSpec;
 use bytes::Bytes;
@@ -23,7 +22,7 @@ const MANY_FROM: i16 = 3;
 const COMMITS_MAX: u64 = 3;
 
 /// A member's identity in its group.
-pub(super) struct Was {
+pub(super) struct Membership {
     pub(super) group: String,
     pub(super) member: String,
     pub(super) generation: i32,
@@ -31,40 +30,40 @@ pub(super) struct Was {
 
 pub(super) async fn run(mut client: Client) {
     let topics = durable(&client);
-    let mut lives = 0;
+    let mut groups = 0;
     while let Some(topic) = client.stream.pick(&topics).cloned().filter(|_| !client.over()) {
         client.next_operation().await;
-        lives += 1;
-        let group = format!("{}-{lives}", client.name);
+        groups += 1;
+        let group = format!("{}-{groups}", client.name);
         // Ignore failures and try again with the next group.
-        let _ = straggle(&mut client, group, &topic).await;
+        let _ = join_leave_commit(&mut client, group, &topic).await;
     }
 }
 
-async fn straggle(client: &mut Client, group: String, topic: &TopicSpec) -> Option<()> {
+async fn join_leave_commit(client: &mut Client, group: String, topic: &TopicSpec) -> Option<()> {
     let mut session = coordinators::session(client, &group).await?;
-    let was = join(client, &mut session, group).await?;
+    let membership = join(client, &mut session, group).await?;
     if client.stream.chance(500_000) {
-        commit(client, &mut session, &was, topic).await?;
+        commit(client, &mut session, &membership, topic).await?;
     }
-    leave(client, &mut session, &was).await?;
+    leave(client, &mut session, &membership).await?;
     if client.stream.chance(700_000) {
-        let request = DeleteGroupsRequest { groups_names: vec![was.group.clone()] };
+        let request = DeleteGroupsRequest { groups_names: vec![membership.group.clone()] };
         let version = session.version::<DeleteGroupsRequest>();
-        session.connection.call(version, &request, client.after_ms(PATIENCE_MS)).await.ok()?;
+        session.connection.call(version, &request, client.after_ms(REQUEST_TIMEOUT_MS)).await.ok()?;
     }
     for _ in 0..client.stream.between(1, COMMITS_MAX) {
         if client.stream.chance(500_000) {
             client.rest_ms(500).await;
-            session = coordinators::session(client, &was.group).await?;
+            session = coordinators::session(client, &membership.group).await?;
         }
-        commit(client, &mut session, &was, topic).await?;
+        commit(client, &mut session, &membership, topic).await?;
     }
     Some(())
 }
 
 /// Joins as the only member and completes the assignment.
-async fn join(client: &Client, session: &mut Session, group: String) -> Option<Was> {
+async fn join(client: &Client, session: &mut Session, group: String) -> Option<Membership> {
     let mut member = String::new();
     let generation = loop {
         let protocol = JoinGroupRequestProtocol { name: KIND.into(), metadata: Bytes::new() };
@@ -78,7 +77,7 @@ async fn join(client: &Client, session: &mut Session, group: String) -> Option<W
             ..JoinGroupRequest::default()
         };
         let version = session.version::<JoinGroupRequest>();
-        let deadline = client.after_ms(PATIENCE_MS + SESSION_MS as u64);
+        let deadline = client.after_ms(REQUEST_TIMEOUT_MS + SESSION_MS as u64);
         let joined = session.connection.call(version, &request, deadline).await.ok()?;
         member = joined.member_id;
         match ErrorCode::from_code(joined.error_code) {
@@ -99,27 +98,30 @@ async fn join(client: &Client, session: &mut Session, group: String) -> Option<W
         ..SyncGroupRequest::default()
     };
     let version = session.version::<SyncGroupRequest>();
-    let synced = session.connection.call(version, &request, client.after_ms(PATIENCE_MS)).await.ok()?;
-    (synced.error_code == 0).then_some(Was { group, member, generation })
+    let synced =
+        session.connection.call(version, &request, client.after_ms(REQUEST_TIMEOUT_MS)).await.ok()?;
+    (synced.error_code == 0).then_some(Membership { group, member, generation })
 }
 
-async fn leave(client: &Client, session: &mut Session, was: &Was) -> Option<()> {
+async fn leave(client: &Client, session: &mut Session, membership: &Membership) -> Option<()> {
     let version = session.version::<LeaveGroupRequest>();
-    let mut request = LeaveGroupRequest { group_id: was.group.clone(), ..LeaveGroupRequest::default() };
+    let mut request =
+        LeaveGroupRequest { group_id: membership.group.clone(), ..LeaveGroupRequest::default() };
     match version >= MANY_FROM {
         true => {
-            let member = MemberIdentity { member_id: was.member.clone(), ..MemberIdentity::default() };
+            let member = MemberIdentity { member_id: membership.member.clone(), ..MemberIdentity::default() };
             request.members.push(member);
         }
-        false => request.member_id = was.member.clone(),
+        false => request.member_id = membership.member.clone(),
     }
-    let op = client.invoke(Call::LeaveGroup { group: was.group.clone(), generation: was.generation });
-    let left = session.connection.call(version, &request, client.after_ms(PATIENCE_MS)).await;
-    let refused = |code: &i16| *code != 0;
+    let op = client
+        .invoke(Call::LeaveGroup { group: membership.group.clone(), generation: membership.generation });
+    let left = session.connection.call(version, &request, client.after_ms(REQUEST_TIMEOUT_MS)).await;
+    let is_error = |code: &i16| *code != 0;
     match left {
         Ok(left) => {
             let codes = [left.error_code].into_iter().chain(left.members.iter().map(|left| left.error_code));
-            match codes.into_iter().find(refused) {
+            match codes.into_iter().find(is_error) {
                 None => client.ok(op, Reply::Done),
                 Some(number) => {
                     client.info(op, code(number));
@@ -140,19 +142,19 @@ async fn leave(client: &Client, session: &mut Session, was: &Was) -> Option<()> 
 pub(super) async fn commit(
     client: &mut Client,
     session: &mut Session,
-    was: &Was,
+    membership: &Membership,
     topic: &TopicSpec,
 ) -> Option<()> {
     let offset = client.stream.between(0, 1_000) as i64;
     let partition = client.stream.below(topic.partitions.max(1) as u64) as i32;
     let op = client.invoke(Call::CommitOffsets {
-        group: was.group.clone(),
-        generation: was.generation,
+        group: membership.group.clone(),
+        generation: membership.generation,
         offsets: vec![(topic.name.clone(), partition, offset)],
     });
-    let who = (was.member.as_str(), was.generation);
+    let who = (membership.member.as_str(), membership.generation);
     let place = (topic.name.as_str(), partition, offset);
-    match coordinators::commit_offset(client, session, &was.group, who, place).await {
+    match coordinators::commit_offset(client, session, &membership.group, who, place).await {
         Some(0) => client.ok(op, Reply::Done),
         Some(number) if definite_of_commit(number) => client.fail(op, code(number)),
         Some(number) => client.info(op, code(number)),

@@ -1,7 +1,7 @@
 //! Tests the group coordinator when it cannot commit (too few in-sync replicas, or a full disk), and when a
 //! topic is deleted during a coordinator failover.
 
-use super::retention::{SMALL, Scene, run, topic};
+use super::retention::{Fixture, SMALL, run, topic};
 use ::runtime::Runtime;
 use model::time::Duration;
 use protocol::ErrorCode;
@@ -24,12 +24,12 @@ const FETCH: i16 = 7;
 /// Maximum number of attempts to reach the coordinator.
 const TRIES: usize = 600;
 
-impl Scene {
+impl Fixture {
     pub(super) async fn create_topic(&self, topic: CreatableTopic) {
         let request = CreateTopicsRequest { topics: vec![topic], timeout_ms: 10_000, ..Default::default() };
         let soon = self.client.now() + Duration::from_secs(60);
-        let answer = self.connect(0).await.call(CREATE, &request, soon).await.unwrap();
-        assert_eq!(ErrorCode::from_code(answer.topics[0].error_code), ErrorCode::None);
+        let response = self.connect(0).await.call(CREATE, &request, soon).await.unwrap();
+        assert_eq!(ErrorCode::from_code(response.topics[0].error_code), ErrorCode::None);
     }
 
     /// Deletes the topic for which the groups commit offsets.
@@ -37,13 +37,13 @@ impl Scene {
         let topic_names = vec![topic().name];
         let request = DeleteTopicsRequest { topic_names, timeout_ms: 10_000, ..Default::default() };
         let soon = self.client.now() + Duration::from_secs(60);
-        let answer = self.connect(0).await.call(DELETE, &request, soon).await.unwrap();
-        assert_eq!(ErrorCode::from_code(answer.responses[0].error_code), ErrorCode::None);
+        let response = self.connect(0).await.call(DELETE, &request, soon).await.unwrap();
+        assert_eq!(ErrorCode::from_code(response.responses[0].error_code), ErrorCode::None);
     }
 
     /// Sends the request to each of `nodes` repeatedly, until one is the coordinator and has loaded the
     /// groups.
-    pub(super) async fn ask_coordinator<Q: protocol::Request>(
+    pub(super) async fn call_coordinator<Q: protocol::Request>(
         &self,
         nodes: &[usize],
         version: i16,
@@ -52,10 +52,10 @@ impl Scene {
     ) -> (Q::Response, ErrorCode) {
         for node in nodes.iter().cycle().take(TRIES) {
             let soon = self.client.now() + Duration::from_secs(60);
-            if let Ok(answer) = self.connect(*node).await.call(version, request, soon).await {
-                match ErrorCode::from_code(code(&answer)) {
+            if let Ok(response) = self.connect(*node).await.call(version, request, soon).await {
+                match ErrorCode::from_code(code(&response)) {
                     ErrorCode::NotCoordinator | ErrorCode::CoordinatorLoadInProgress => {}
-                    code => return (answer, code),
+                    code => return (response, code),
                 }
             }
             self.world.sleep(Duration::from_millis(100)).await;
@@ -65,24 +65,28 @@ impl Scene {
 
     /// Commits an offset for a group without members.
     pub(super) async fn commit(&self, nodes: &[usize], group: &str, offset: i64) -> ErrorCode {
-        self.ask_coordinator(nodes, COMMIT, &commit(group, offset), code).await.1
+        self.call_coordinator(nodes, COMMIT, &commit(group, offset), code).await.1
     }
 
     /// Like `commit`, but sends one request to one node.
     async fn commit_once(&self, node: usize, group: &str, offset: i64) -> ErrorCode {
         let soon = self.client.now() + Duration::from_secs(60);
-        let answer = self.connect(node).await.call(COMMIT, &commit(group, offset), soon).await.unwrap();
-        ErrorCode::from_code(code(&answer))
+        let response = self.connect(node).await.call(COMMIT, &commit(group, offset), soon).await.unwrap();
+        ErrorCode::from_code(code(&response))
     }
 
     /// Fetches a group's committed offset.
     pub(super) async fn committed(&self, nodes: &[usize], group: &str) -> i64 {
-        let of = OffsetFetchRequestTopic { name: topic().name, partition_indexes: vec![0] };
-        let request =
-            OffsetFetchRequest { group_id: group.to_owned(), topics: Some(vec![of]), ..Default::default() };
-        let (answer, code) = self.ask_coordinator(nodes, FETCH, &request, |answer| answer.error_code).await;
+        let request_topic = OffsetFetchRequestTopic { name: topic().name, partition_indexes: vec![0] };
+        let request = OffsetFetchRequest {
+            group_id: group.to_owned(),
+            topics: Some(vec![request_topic]),
+            ..Default::default()
+        };
+        let (response, code) =
+            self.call_coordinator(nodes, FETCH, &request, |response| response.error_code).await;
         assert_eq!(code, ErrorCode::None);
-        answer.topics[0].partitions[0].committed_offset
+        response.topics[0].partitions[0].committed_offset
     }
 }
 
@@ -104,70 +108,70 @@ pub(super) fn commit(group: &str, offset: i64) -> OffsetCommitRequest {
         committed_metadata: Some(String::new()),
         ..Default::default()
     };
-    let of =
+    let request_topic =
         OffsetCommitRequestTopic { name: topic().name, partitions: vec![partition], ..Default::default() };
-    OffsetCommitRequest { group_id: group.to_owned(), topics: vec![of], ..Default::default() }
+    OffsetCommitRequest { group_id: group.to_owned(), topics: vec![request_topic], ..Default::default() }
 }
 
-pub(super) fn code(answer: &OffsetCommitResponse) -> i16 {
-    answer.topics[0].partitions[0].error_code
+pub(super) fn code(response: &OffsetCommitResponse) -> i16 {
+    response.topics[0].partitions[0].error_code
 }
 
 #[test]
 fn a_coordinator_takes_over_though_it_can_commit_nothing() {
-    run(60, &[], |scene| async move {
-        scene.in_sync(3).await;
-        scene.create_topic(offsets("2")).await;
+    run(60, &[], |fixture| async move {
+        fixture.in_sync(3).await;
+        fixture.create_topic(offsets("2")).await;
         for group in ["g", "h"] {
-            assert_eq!(scene.commit(&[0, 1, 2], group, 5).await, ErrorCode::None);
+            assert_eq!(fixture.commit(&[0, 1, 2], group, 5).await, ErrorCode::None);
         }
         // Wait until all replicas have learned and checkpointed the high watermark.
-        scene.seconds(10).await;
-        (1..3).for_each(|node| scene.nodes[node].kill());
-        scene.in_sync(1).await;
-        assert_eq!(scene.commit(&[0], "g", 6).await, ErrorCode::CoordinatorNotAvailable);
-        assert_eq!(scene.committed(&[0], "g").await, 5, "6 may be lost");
-        scene.nodes[0].kill();
-        scene.boot(0);
+        fixture.seconds(10).await;
+        (1..3).for_each(|node| fixture.nodes[node].kill());
+        fixture.in_sync(1).await;
+        assert_eq!(fixture.commit(&[0], "g", 6).await, ErrorCode::CoordinatorNotAvailable);
+        assert_eq!(fixture.committed(&[0], "g").await, 5, "6 may be lost");
+        fixture.nodes[0].kill();
+        fixture.boot(0);
         // The restarted coordinator cannot know whether offset 6 of `g` was acknowledged, so use `h`.
-        assert_eq!(scene.committed(&[0], "h").await, 5);
-        assert_eq!(scene.commit(&[0], "h", 7).await, ErrorCode::CoordinatorNotAvailable);
-        (1..3).for_each(|node| scene.boot(node));
-        scene.in_sync(3).await;
-        scene.seconds(5).await;
+        assert_eq!(fixture.committed(&[0], "h").await, 5);
+        assert_eq!(fixture.commit(&[0], "h", 7).await, ErrorCode::CoordinatorNotAvailable);
+        (1..3).for_each(|node| fixture.boot(node));
+        fixture.in_sync(3).await;
+        fixture.seconds(5).await;
         for (group, offset) in [("g", 6), ("h", 7)] {
-            assert_eq!(scene.committed(&[0, 1, 2], group).await, offset);
+            assert_eq!(fixture.committed(&[0, 1, 2], group).await, offset);
         }
     });
 }
 
 #[test]
 fn a_coordinator_without_space_serves_and_does_not_try_with_each_commit() {
-    run(61, &[], |scene| async move {
-        scene.in_sync(3).await;
-        scene.create_topic(offsets("1")).await;
-        assert_eq!(scene.commit(&[0, 1, 2], "g", 5).await, ErrorCode::None);
-        scene.seconds(5).await;
-        (1..3).for_each(|node| scene.nodes[node].kill());
-        scene.in_sync(1).await;
-        assert_eq!(scene.committed(&[0], "g").await, 5);
-        let disk = scene.nodes[0].disk();
-        disk.adjust(|knobs| knobs.capacity_bytes = 1);
+    run(61, &[], |fixture| async move {
+        fixture.in_sync(3).await;
+        fixture.create_topic(offsets("1")).await;
+        assert_eq!(fixture.commit(&[0, 1, 2], "g", 5).await, ErrorCode::None);
+        fixture.seconds(5).await;
+        (1..3).for_each(|node| fixture.nodes[node].kill());
+        fixture.in_sync(1).await;
+        assert_eq!(fixture.committed(&[0], "g").await, 5);
+        let disk = fixture.nodes[0].disk();
+        disk.adjust(|params| params.capacity_bytes = 1);
         let mut tried = 0;
         for _ in 0..100 {
-            scene.world.sleep(Duration::from_millis(200)).await;
-            match scene.commit_once(0, "g", 6).await {
+            fixture.world.sleep(Duration::from_millis(200)).await;
+            match fixture.commit_once(0, "g", 6).await {
                 // A failed write makes the coordinator reload its groups.
                 ErrorCode::NotCoordinator => tried += 1,
                 code => assert_eq!(code, ErrorCode::CoordinatorNotAvailable),
             }
-            assert_eq!(scene.committed(&[0], "g").await, 5);
+            assert_eq!(fixture.committed(&[0], "g").await, 5);
         }
         assert!((2..15).contains(&tried), "it has tried {tried} times in 20 s");
-        disk.adjust(|knobs| knobs.capacity_bytes = 0);
-        scene.seconds(6).await;
-        assert_eq!(scene.commit(&[0], "g", 7).await, ErrorCode::None);
-        assert_eq!(scene.committed(&[0], "g").await, 7);
+        disk.adjust(|params| params.capacity_bytes = 0);
+        fixture.seconds(6).await;
+        assert_eq!(fixture.commit(&[0], "g", 7).await, ErrorCode::None);
+        assert_eq!(fixture.committed(&[0], "g").await, 7);
     });
 }
 
@@ -175,37 +179,37 @@ fn a_coordinator_without_space_serves_and_does_not_try_with_each_commit() {
 /// the groups.
 #[test]
 fn what_is_committed_for_a_topic_goes_with_it_also_when_the_coordinator_changes() {
-    run(62, &[], |scene| async move {
-        scene.in_sync(3).await;
+    run(62, &[], |fixture| async move {
+        fixture.in_sync(3).await;
         let assignments = vec![CreatableReplicaAssignment { partition_index: 0, broker_ids: vec![2, 3] }];
         let offsets =
             CreatableTopic { num_partitions: -1, replication_factor: -1, assignments, ..offsets("1") };
-        scene.create_topic(offsets).await;
-        assert_eq!(scene.commit(&[1], "g", 5).await, ErrorCode::None);
-        scene.nodes[1].pause();
-        scene.delete_topic().await;
+        fixture.create_topic(offsets).await;
+        assert_eq!(fixture.commit(&[1], "g", 5).await, ErrorCode::None);
+        fixture.nodes[1].pause();
+        fixture.delete_topic().await;
         // Wait until the new coordinator has loaded the groups and written the tombstones.
-        scene.committed(&[2], "g").await;
-        scene.seconds(5).await;
-        assert_eq!(scene.committed(&[2], "g").await, -1);
+        fixture.committed(&[2], "g").await;
+        fixture.seconds(5).await;
+        assert_eq!(fixture.committed(&[2], "g").await, -1);
     });
 }
 
 #[test]
 fn groups_are_loaded_from_a_log_that_was_compacted() {
-    run(63, &[], |scene| async move {
-        scene.in_sync(3).await;
+    run(63, &[], |fixture| async move {
+        fixture.in_sync(3).await;
         let mut offsets = offsets("2");
         for (name, value) in [SMALL, ("cleanup.policy", "compact"), ("min.cleanable.dirty.ratio", "0.01")] {
             offsets.configs.push(CreatableTopicConfig { name: name.into(), value: Some(value.into()) });
         }
-        scene.create_topic(offsets).await;
-        assert_eq!(scene.commit(&[0, 1, 2], "once", 7).await, ErrorCode::None);
+        fixture.create_topic(offsets).await;
+        assert_eq!(fixture.commit(&[0, 1, 2], "once", 7).await, ErrorCode::None);
         for offset in 0..400 {
-            assert_eq!(scene.commit(&[0, 1, 2], "often", offset).await, ErrorCode::None);
+            assert_eq!(fixture.commit(&[0, 1, 2], "often", offset).await, ErrorCode::None);
         }
-        scene.seconds(10).await;
-        for node in &scene.nodes {
+        fixture.seconds(10).await;
+        for node in &fixture.nodes {
             let live = node.disk().live();
             let is_log = |path: &Path| {
                 path.starts_with("__consumer_offsets-0") && path.extension() == Some("log".as_ref())
@@ -214,8 +218,8 @@ fn groups_are_loaded_from_a_log_that_was_compacted() {
             assert!(bytes < 12_000, "{bytes} bytes of more than 40,000");
             node.power_loss();
         }
-        (0..3).for_each(|node| scene.boot(node));
-        assert_eq!(scene.committed(&[0, 1, 2], "once").await, 7);
-        assert_eq!(scene.committed(&[0, 1, 2], "often").await, 399);
+        (0..3).for_each(|node| fixture.boot(node));
+        assert_eq!(fixture.committed(&[0, 1, 2], "once").await, 7);
+        assert_eq!(fixture.committed(&[0, 1, 2], "often").await, 399);
     });
 }

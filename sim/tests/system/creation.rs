@@ -1,6 +1,6 @@
 //! Tests a new topic whose leader takes longer to open the log than another broker takes to respond.
 
-use super::retention::{PARTITION, PRODUCE, Scene, run};
+use super::retention::{Fixture, PARTITION, PRODUCE, run};
 use crate::net::Latency;
 use ::client::single::{self, Topic};
 use ::runtime::Runtime;
@@ -21,23 +21,23 @@ const TRIP_US: u64 = 200;
 /// Fsync latency on the leader, in microseconds. It is longer than the client needs to reach the leader.
 const SYNC_US: u64 = 10_000;
 
-impl Scene {
+impl Fixture {
     async fn slow_down(&self) {
         self.in_sync(3).await;
         // Let the earlier writes finish on all nodes, so that they are idle.
         self.seconds(1).await;
-        let mut net = self.world.net().knobs();
+        let mut net = self.world.net().params();
         net.link.latency = Latency::fixed(TRIP_US);
-        self.world.net().set_knobs(net);
-        self.nodes[LEADER.0].disk().adjust(|knobs| knobs.sync = Latency::fixed(SYNC_US));
+        self.world.net().set_params(net);
+        self.nodes[LEADER.0].disk().adjust(|params| params.sync = Latency::fixed(SYNC_US));
     }
 
-    fn in_time(&self) -> Instant {
+    fn deadline(&self) -> Instant {
         self.client.now() + Duration::from_secs(60)
     }
 
     /// Creates, through another broker, a topic whose only replica is on `LEADER`.
-    async fn create_there(&self, name: &str) {
+    async fn create_on_slow_leader(&self, name: &str) {
         let replicas = CreatableReplicaAssignment { partition_index: 0, broker_ids: vec![LEADER.1] };
         let topic = CreatableTopic {
             name: name.to_owned(),
@@ -47,25 +47,25 @@ impl Scene {
             ..CreatableTopic::default()
         };
         let request = CreateTopicsRequest { topics: vec![topic], timeout_ms: 10_000, ..Default::default() };
-        let answer = self.connect(0).await.call(CREATE, &request, self.in_time()).await.unwrap();
-        assert_eq!(ErrorCode::from_code(answer.topics[0].error_code), ErrorCode::None);
+        let response = self.connect(0).await.call(CREATE, &request, self.deadline()).await.unwrap();
+        assert_eq!(ErrorCode::from_code(response.topics[0].error_code), ErrorCode::None);
     }
 }
 
 #[test]
 fn whoever_hears_of_a_new_topic_can_produce_to_it_at_once() {
     for seed in 70..74 {
-        run(seed, &[], |scene| async move {
-            scene.slow_down().await;
+        run(seed, &[], |fixture| async move {
+            fixture.slow_down().await;
             for name in ["a", "b", "c"] {
-                scene.create_there(name).await;
+                fixture.create_on_slow_leader(name).await;
                 let mut batch = BatchBuilder::produced();
-                batch.push(Timestamp(scene.client.wall_ms()), None, Some(b"value"));
+                batch.push(Timestamp(fixture.client.wall_ms()), None, Some(b"value"));
                 let topic = Topic { name: name.to_owned(), id: TopicId(Uuid::ZERO) };
                 let request = single::produce(&topic, PARTITION, -1, 30_000, batch.build());
-                let mut leader = scene.connect(LEADER.0).await;
-                let answer = leader.call(PRODUCE, &request, scene.in_time()).await.unwrap();
-                let code = ErrorCode::from_code(single::produced(&answer).unwrap().error_code);
+                let mut leader = fixture.connect(LEADER.0).await;
+                let response = leader.call(PRODUCE, &request, fixture.deadline()).await.unwrap();
+                let code = ErrorCode::from_code(single::produced(&response).unwrap().error_code);
                 assert_eq!(code, ErrorCode::None, "topic {name}");
             }
         });
@@ -75,13 +75,14 @@ fn whoever_hears_of_a_new_topic_can_produce_to_it_at_once() {
 #[test]
 fn whoever_has_created_a_topic_is_told_of_it_by_its_leader() {
     for seed in 74..78 {
-        run(seed, &[], |scene| async move {
-            scene.slow_down().await;
+        run(seed, &[], |fixture| async move {
+            fixture.slow_down().await;
             for name in ["a", "b", "c"] {
-                scene.create_there(name).await;
-                let mut leader = scene.connect(LEADER.0).await;
-                let answer = leader.call(METADATA, &single::one_topic(name), scene.in_time()).await.unwrap();
-                let topic = &answer.topics[0];
+                fixture.create_on_slow_leader(name).await;
+                let mut leader = fixture.connect(LEADER.0).await;
+                let response =
+                    leader.call(METADATA, &single::one_topic(name), fixture.deadline()).await.unwrap();
+                let topic = &response.topics[0];
                 assert_eq!(ErrorCode::from_code(topic.error_code), ErrorCode::None, "topic {name}");
                 assert_eq!(topic.partitions[0].leader_id, LEADER.1);
             }

@@ -4,7 +4,7 @@
 
 use super::*;
 use crate::random::Stream;
-use crate::runtime::{NodeHandle, World, WorldKnobs, run_seed};
+use crate::runtime::{NodeHandle, World, WorldParams, run_seed};
 use ::client::single::{self, FetchLimits, Topic};
 use ::client::{Connection, Pending};
 use ::runtime::Runtime;
@@ -31,7 +31,7 @@ const PARTITIONS: i32 = 3;
 const LIMITS: FetchLimits = FetchLimits { max_wait_ms: 0, min_bytes: 0, max_bytes: 1 << 20 };
 
 /// A broker, a client, and what the client knows.
-struct Scene {
+struct Fixture {
     world: World,
     broker: NodeHandle,
     addr: SocketAddr,
@@ -53,10 +53,10 @@ struct Unknown;
 
 fn run<F, Fut>(seed: u64, main: F)
 where
-    F: FnOnce(Scene) -> Fut + Send + 'static,
+    F: FnOnce(Fixture) -> Fut + Send + 'static,
     Fut: Future<Output = ()>,
 {
-    let finished = run_seed(seed, WorldKnobs::default(), |world| async move {
+    let finished = run_seed(seed, WorldParams::default(), |world| async move {
         let (broker, node) = (world.node("b1"), world.node("client"));
         let addr = SocketAddr::new(broker.ip(), 9092);
         let mut client = None;
@@ -65,7 +65,7 @@ where
             std::future::pending()
         });
         let stream = world.stream("deletions");
-        let scene = Scene {
+        let fixture = Fixture {
             world,
             broker,
             addr,
@@ -78,14 +78,14 @@ where
             crashes: 0,
             stop: Arc::new(Mutex::new(watch::Sender::new(false))),
         };
-        boot(&scene.broker, addr, &scene.stop);
-        main(scene).await
+        boot(&fixture.broker, addr, &fixture.stop);
+        main(fixture).await
     });
     finished.unwrap_or_else(|failure| panic!("seed {seed}: {failure}"));
 }
 
 fn boot(broker: &NodeHandle, addr: SocketAddr, stop: &Mutex<watch::Sender<bool>>) {
-    let (sender, mut asked) = watch::channel(false);
+    let (sender, mut stop_requested) = watch::channel(false);
     *stop.lock().unwrap() = sender;
     broker.boot(move |runtime| async move {
         let pairs = [("node.id", "1".to_string()), ("tidemark.shards", "3".to_string())];
@@ -95,7 +95,7 @@ fn boot(broker: &NodeHandle, addr: SocketAddr, stop: &Mutex<watch::Sender<bool>>
         let broker = Broker::start(runtime, settings, 1024).await.unwrap();
         tokio::select! { biased;
             stopped = broker.stopped() => panic!("the broker has stopped by itself: {stopped:?}"),
-            _ = asked.wait_for(|asked| *asked) => {}
+            _ = stop_requested.wait_for(|stop_requested| *stop_requested) => {}
         }
         assert_eq!(broker.stop().await, Stopped::Clean);
     });
@@ -103,7 +103,7 @@ fn boot(broker: &NodeHandle, addr: SocketAddr, stop: &Mutex<watch::Sender<bool>>
 
 /// Accepts the errors of a topic that is being deleted. A deletion sent before a crash may take effect after
 /// the restart.
-fn going(code: i16) -> Result<(), Unknown> {
+fn check_code(code: i16) -> Result<(), Unknown> {
     match ErrorCode::from_code(code) {
         ErrorCode::None => Ok(()),
         ErrorCode::NotLeaderOrFollower | ErrorCode::UnknownTopicId => Err(Unknown),
@@ -111,7 +111,7 @@ fn going(code: i16) -> Result<(), Unknown> {
     }
 }
 
-impl Scene {
+impl Fixture {
     fn soon(&self) -> Instant {
         self.client.now() + Duration::from_secs(30)
     }
@@ -125,9 +125,9 @@ impl Scene {
             Some(connection) => connection,
             None => self.connect().await,
         };
-        let answer = connection.call(version, request, self.soon()).await.map_err(|_| Unknown)?;
+        let response = connection.call(version, request, self.soon()).await.map_err(|_| Unknown)?;
         self.connection = Some(connection);
-        Ok(answer)
+        Ok(response)
     }
 
     async fn connect(&self) -> Connection<SimRuntime> {
@@ -142,8 +142,8 @@ impl Scene {
     /// The current topic with this name, if any.
     async fn current(&mut self) -> Option<Topic> {
         loop {
-            if let Ok(answer) = self.call(METADATA, &single::one_topic(NAME)).await {
-                let topic = answer.topics.first().expect("asked for one");
+            if let Ok(response) = self.call(METADATA, &single::one_topic(NAME)).await {
+                let topic = response.topics.first().expect("asked for one");
                 let id = TopicId(topic.topic_id);
                 if topic.error_code != 0 {
                     assert_eq!(ErrorCode::from_code(topic.error_code), ErrorCode::UnknownTopicOrPartition);
@@ -156,8 +156,8 @@ impl Scene {
     }
 
     async fn create(&mut self) -> Result<(), Unknown> {
-        let answer = self.call(CREATE, &single::create_topic(NAME, PARTITIONS, &[], 30_000)).await?;
-        assert_eq!(single::created(&answer).unwrap().error_code, 0);
+        let response = self.call(CREATE, &single::create_topic(NAME, PARTITIONS, &[], 30_000)).await?;
+        assert_eq!(single::created(&response).unwrap().error_code, 0);
         Ok(())
     }
 
@@ -175,8 +175,8 @@ impl Scene {
         let _waiting = self.send(topic).await?;
         let topics = vec![DeleteTopicState { name: None, topic_id: topic.id.0 }];
         let request = DeleteTopicsRequest { topics, timeout_ms: 30_000, ..Default::default() };
-        let answer = self.call(DELETE, &request).await?;
-        going(answer.responses[0].error_code)?;
+        let response = self.call(DELETE, &request).await?;
+        check_code(response.responses[0].error_code)?;
         self.deleted.insert(topic.id);
         Ok(())
     }
@@ -189,16 +189,16 @@ impl Scene {
         let mut other = self.connect().await;
         let deleting = other.send(DELETE, &request).await.map_err(|_| Unknown)?;
         loop {
-            let answer = self.call(CREATE, &single::create_topic(NAME, PARTITIONS, &[], 30_000)).await?;
-            match ErrorCode::from_code(single::created(&answer).unwrap().error_code) {
+            let response = self.call(CREATE, &single::create_topic(NAME, PARTITIONS, &[], 30_000)).await?;
+            match ErrorCode::from_code(single::created(&response).unwrap().error_code) {
                 ErrorCode::None => break,
                 // The creation overtook the deletion.
                 code => assert_eq!(code, ErrorCode::TopicAlreadyExists),
             }
         }
         self.deleted.insert(topic.id);
-        let answer = deleting.answer(self.soon()).await.map_err(|_| Unknown)?;
-        going(answer.responses[0].error_code)?;
+        let response = deleting.response(self.soon()).await.map_err(|_| Unknown)?;
+        check_code(response.responses[0].error_code)?;
         Ok(())
     }
 
@@ -209,8 +209,8 @@ impl Scene {
         let mut batch = BatchBuilder::produced();
         batch.push(model::Timestamp(self.client.wall_ms()), None, Some(value.as_bytes()));
         let request = single::produce(topic, PartitionIndex(partition), -1, 30_000, batch.build());
-        let answer = self.call(PRODUCE, &request).await?;
-        going(single::produced(&answer).unwrap().error_code)?;
+        let response = self.call(PRODUCE, &request).await?;
+        check_code(single::produced(&response).unwrap().error_code)?;
         self.acknowledged.entry(topic.id).or_default().insert((partition, value));
         Ok(())
     }
@@ -223,9 +223,9 @@ impl Scene {
             let mut from = Offset(0);
             loop {
                 let request = single::fetch(&topic, PartitionIndex(partition), from, LIMITS);
-                let answer = self.call(FETCH, &request).await?;
-                let data = single::fetched(&answer).unwrap();
-                going(data.error_code)?;
+                let response = self.call(FETCH, &request).await?;
+                let data = single::fetched(&response).unwrap();
+                check_code(data.error_code)?;
                 let bytes = data.records.clone().into_bytes();
                 if bytes.is_empty() {
                     break;
@@ -295,66 +295,66 @@ impl Scene {
 
 #[test]
 fn a_deleted_topic_leaves_nothing_to_the_next_one_of_its_name() {
-    run(1, |mut scene| async move {
+    run(1, |mut fixture| async move {
         for _ in 0..20 {
-            scene.create().await.ok().unwrap();
-            let topic = scene.current().await.unwrap();
+            fixture.create().await.ok().unwrap();
+            let topic = fixture.current().await.unwrap();
             for _ in 0..5 {
-                scene.produce(&topic).await.ok().unwrap();
+                fixture.produce(&topic).await.ok().unwrap();
             }
-            scene.check().await.ok().unwrap();
-            scene.replace(&topic).await.ok().unwrap();
-            let topic = scene.current().await.unwrap();
-            scene.check().await.ok().unwrap();
-            scene.produce(&topic).await.ok().unwrap();
-            scene.check().await.ok().unwrap();
-            scene.delete(&topic).await.ok().unwrap();
-            assert!(scene.current().await.is_none());
+            fixture.check().await.ok().unwrap();
+            fixture.replace(&topic).await.ok().unwrap();
+            let topic = fixture.current().await.unwrap();
+            fixture.check().await.ok().unwrap();
+            fixture.produce(&topic).await.ok().unwrap();
+            fixture.check().await.ok().unwrap();
+            fixture.delete(&topic).await.ok().unwrap();
+            assert!(fixture.current().await.is_none());
         }
-        scene.world.sleep(Duration::from_secs(1)).await;
-        assert_eq!(scene.dirs(), Vec::<String>::new());
-        assert!(scene.broker.disk().open_files() < 20, "the descriptors of deleted topics are not free");
+        fixture.world.sleep(Duration::from_secs(1)).await;
+        assert_eq!(fixture.dirs(), Vec::<String>::new());
+        assert!(fixture.broker.disk().open_files() < 20, "the descriptors of deleted topics are not free");
     });
 }
 
 #[test]
 fn deleted_and_created_again_through_crashes() {
     for seed in 0..60 {
-        run(seed, |mut scene| async move {
+        run(seed, |mut fixture| async move {
             for _ in 0..12 {
-                scene.crash_soon();
+                fixture.crash_soon();
                 // Keep going until shortly after the broker has gone down.
-                let end = scene.world.now_nanos() + 150_000_000;
-                while scene.world.now_nanos() < end {
-                    let _ = scene.step().await;
+                let end = fixture.world.now_nanos() + 150_000_000;
+                while fixture.world.now_nanos() < end {
+                    let _ = fixture.step().await;
                 }
-                while scene.check().await.is_err() {}
+                while fixture.check().await.is_err() {}
             }
-            scene.world.sleep(Duration::from_secs(2)).await;
-            let here = scene.current().await.is_some();
+            fixture.world.sleep(Duration::from_secs(2)).await;
+            let exists = fixture.current().await.is_some();
             let (strays, dirs): (Vec<String>, Vec<String>) =
-                scene.dirs().into_iter().partition(|dir| dir.ends_with("-stray"));
-            assert!(strays.len() as u64 <= scene.crashes * PARTITIONS as u64, "{strays:?}");
-            assert_eq!(dirs.len(), if here { PARTITIONS as usize } else { 0 }, "{dirs:?}");
+                fixture.dirs().into_iter().partition(|dir| dir.ends_with("-stray"));
+            assert!(strays.len() as u64 <= fixture.crashes * PARTITIONS as u64, "{strays:?}");
+            assert_eq!(dirs.len(), if exists { PARTITIONS as usize } else { 0 }, "{dirs:?}");
         });
     }
 }
 
 #[test]
 fn whoever_waits_for_a_deleted_topic_is_told_at_once() {
-    run(1, |mut scene| async move {
-        scene.create().await.ok().unwrap();
-        let topic = scene.current().await.unwrap();
-        let mut other = scene.connect().await;
+    run(1, |mut fixture| async move {
+        fixture.create().await.ok().unwrap();
+        let topic = fixture.current().await.unwrap();
+        let mut other = fixture.connect().await;
         let limits = FetchLimits { max_wait_ms: 20_000, min_bytes: 1, max_bytes: 1000 };
         let request = single::fetch(&topic, PartitionIndex(0), Offset(0), limits);
         let waiting = other.send(FETCH, &request).await.unwrap();
-        scene.world.sleep(Duration::from_millis(100)).await;
-        let began = scene.client.now();
-        scene.delete(&topic).await.ok().unwrap();
-        let answer = waiting.answer(scene.soon()).await.unwrap();
-        let code = ErrorCode::from_code(single::fetched(&answer).unwrap().error_code);
+        fixture.world.sleep(Duration::from_millis(100)).await;
+        let began = fixture.client.now();
+        fixture.delete(&topic).await.ok().unwrap();
+        let response = waiting.response(fixture.soon()).await.unwrap();
+        let code = ErrorCode::from_code(single::fetched(&response).unwrap().error_code);
         assert!(matches!(code, ErrorCode::NotLeaderOrFollower | ErrorCode::UnknownTopicId), "{code:?}");
-        assert!(scene.client.now().since(began) < Duration::from_secs(1));
+        assert!(fixture.client.now().since(began) < Duration::from_secs(1));
     });
 }

@@ -2,11 +2,11 @@
 //! unreachable addresses.
 
 use super::*;
-use crate::runtime::{NodeHandle, World, WorldKnobs, run_seed};
-use crate::trace::What;
+use crate::runtime::{NodeHandle, World, WorldParams, run_seed};
+use crate::trace::RecordKind;
 use ::client::Connection;
 use ::client::single::{self, FetchLimits, Topic};
-use ::runtime::{Event, Runtime, Sign};
+use ::runtime::{Event, FencingReason, Runtime};
 use model::time::Duration;
 use model::{LeaderEpoch, Offset, PartitionIndex, Timestamp, TopicId, Uuid};
 use protocol::ErrorCode;
@@ -26,60 +26,60 @@ const FETCH: i16 = 12;
 /// Number of requests in flight when the controller is paused.
 const REQUESTS: usize = 8;
 /// Time limit for all responses after a new controller is elected, in nanoseconds.
-const ANSWERED_WITHIN: u64 = 1_000_000_000;
+const RESPONSES_WITHIN: u64 = 1_000_000_000;
 /// Time limit for the new controller to fence its dead predecessor's broker, in nanoseconds, if that was
 /// reachable.
-const FOUND_WITHIN: u64 = 500_000_000;
+const FENCED_WITHIN: u64 = 500_000_000;
 /// Time limit for fencing a dead broker that was never reachable, in nanoseconds. It is shorter than the
 /// session timeout.
-const MISSED_WITHIN: u64 = 5_000_000_000;
+const UNREACHABLE_FENCED_WITHIN: u64 = 5_000_000_000;
 /// Time limit for leadership to move away from a full disk, in milliseconds.
-const GIVEN_WAY_WITHIN_MS: u64 = 2_000;
+const FAILOVER_WITHIN_MS: u64 = 2_000;
 /// Maximum number of connection attempts in seven seconds while one broker is dead.
 const CONNECTIONS_MAX: u64 = 100;
 
 /// Three brokers, some or all of them controllers too.
-pub(super) struct Scene {
+pub(super) struct Fixture {
     pub(super) world: World,
     pub(super) nodes: Vec<NodeHandle>,
     pub(super) client: SimRuntime,
     /// Each controller election: the node, and the time in true nanoseconds.
     elected: Arc<Mutex<Vec<(usize, u64)>>>,
     /// Each fencing: the node, the reason and the time.
-    fenced: Arc<Mutex<Vec<(usize, Sign, u64)>>>,
+    fenced: Arc<Mutex<Vec<(usize, FencingReason, u64)>>>,
 }
 
 /// The cluster's layout.
 #[derive(Clone, Copy)]
-pub(super) struct Kind {
+pub(super) struct ClusterLayout {
     /// Number of nodes that are controllers.
     controllers: usize,
     /// Whether the brokers advertise addresses on which nothing listens.
     unreachable: bool,
 }
 
-pub(super) const USUAL: Kind = Kind { controllers: 3, unreachable: false };
+pub(super) const DEFAULT_LAYOUT: ClusterLayout = ClusterLayout { controllers: 3, unreachable: false };
 
-pub(super) fn run<T, F, Fut>(seed: u64, kind: Kind, main: F) -> T
+pub(super) fn run<T, F, Fut>(seed: u64, layout: ClusterLayout, main: F) -> T
 where
-    F: FnOnce(Scene) -> Fut + Send + 'static,
+    F: FnOnce(Fixture) -> Fut + Send + 'static,
     Fut: Future<Output = T>,
     T: Send + 'static,
 {
-    let finished = run_seed(seed, WorldKnobs::default(), move |world| async move {
+    let finished = run_seed(seed, WorldParams::default(), move |world| async move {
         let nodes: Vec<NodeHandle> = (1..=3).map(|id| world.node(&format!("b{id}"))).collect();
         let elected = Arc::new(Mutex::new(Vec::new()));
         let fenced = Arc::new(Mutex::new(Vec::new()));
         let ids: Vec<_> = nodes.iter().map(NodeHandle::id).collect();
         let (elections, fencings) = (elected.clone(), fenced.clone());
         world.subscribe(move |record| match &record.what {
-            What::Event(Event::BecameLeader { partition, .. })
+            RecordKind::Event(Event::BecameLeader { partition, .. })
                 if partition.topic == TopicId(Uuid::METADATA_TOPIC) =>
             {
                 let at = ids.iter().position(|id| *id == record.node).expect("a node of the cluster");
                 elections.lock().unwrap().push((at, record.at_nanos));
             }
-            What::Event(Event::BrokerFenced { broker, sign, .. }) => {
+            RecordKind::Event(Event::BrokerFenced { broker, sign, .. }) => {
                 fencings.lock().unwrap().push((broker.0 as usize - 1, *sign, record.at_nanos));
             }
             _ => {}
@@ -89,21 +89,21 @@ where
             client = Some(runtime);
             std::future::pending()
         });
-        let scene = Scene { world, nodes, client: client.unwrap(), elected, fenced };
-        (0..3).for_each(|node| scene.boot(node, kind));
-        main(scene).await
+        let fixture = Fixture { world, nodes, client: client.unwrap(), elected, fenced };
+        (0..3).for_each(|node| fixture.boot(node, layout));
+        main(fixture).await
     });
     finished.unwrap_or_else(|failure| panic!("seed {seed}: {failure}")).value
 }
 
-impl Scene {
-    fn boot(&self, node: usize, kind: Kind) {
+impl Fixture {
+    fn boot(&self, node: usize, layout: ClusterLayout) {
         let ip = self.nodes[node].ip();
         let voter = |(at, node): (usize, &NodeHandle)| format!("{}@{}:{CONTROLLER_PORT}", at + 1, node.ip());
-        let voters: Vec<String> = self.nodes.iter().enumerate().take(kind.controllers).map(voter).collect();
-        let advertised = if kind.unreachable { 19092 } else { 9092 };
+        let voters: Vec<String> = self.nodes.iter().enumerate().take(layout.controllers).map(voter).collect();
+        let advertised = if layout.unreachable { 19092 } else { 9092 };
         let (mut listeners, mut roles) = (format!("PLAINTEXT://{ip}:9092"), "broker");
-        if node < kind.controllers {
+        if node < layout.controllers {
             listeners += &format!(",CONTROLLER://{ip}:{CONTROLLER_PORT}");
             roles = "broker,controller";
         }
@@ -141,10 +141,10 @@ impl Scene {
         mut connection: Connection<SimRuntime>,
         name: String,
     ) -> impl Future<Output = (ErrorCode, u64)> + use<> {
-        let (world, patient) = (self.world.clone(), self.client.now() + Duration::from_secs(60));
+        let (world, deadline) = (self.world.clone(), self.client.now() + Duration::from_secs(60));
         async move {
             let request = single::create_topic(&name, 1, &[], 60_000);
-            let response = connection.call(CREATE, &request, patient).await.unwrap();
+            let response = connection.call(CREATE, &request, deadline).await.unwrap();
             let code = single::created(&response).unwrap().error_code;
             (ErrorCode::from_code(code), world.now_nanos())
         }
@@ -152,7 +152,7 @@ impl Scene {
 
     /// The brokers in the first node's metadata response.
     async fn brokers(&self) -> Vec<i32> {
-        self.ask_leader(&mut self.connect(0).await, "none").await.1
+        self.leader_and_brokers(&mut self.connect(0).await, "none").await.1
     }
 
     /// Creates a topic of one partition with three replicas.
@@ -176,8 +176,8 @@ impl Scene {
         let mut batch = BatchBuilder::new(Offset(0), LeaderEpoch(-1));
         batch.push(Timestamp(1), None, Some(b"x"));
         let request = single::produce(&topic, PartitionIndex(0), -1, 30_000, batch.build());
-        let patient = self.client.now() + Duration::from_secs(60);
-        let response = connection.call(PRODUCE, &request, patient).await.unwrap();
+        let deadline = self.client.now() + Duration::from_secs(60);
+        let response = connection.call(PRODUCE, &request, deadline).await.unwrap();
         ErrorCode::from_code(single::produced(&response).unwrap().error_code)
     }
 
@@ -186,18 +186,22 @@ impl Scene {
         let topic = Topic { name: topic.to_owned(), id: TopicId(Uuid::ZERO) };
         let limits = FetchLimits { max_wait_ms: 500, min_bytes: 1, max_bytes: 1000 };
         let request = single::fetch(&topic, PartitionIndex(0), Offset(from), limits);
-        let patient = self.client.now() + Duration::from_secs(60);
-        let response = connection.call(FETCH, &request, patient).await.unwrap();
+        let deadline = self.client.now() + Duration::from_secs(60);
+        let response = connection.call(FETCH, &request, deadline).await.unwrap();
         ErrorCode::from_code(single::fetched(&response).unwrap().error_code)
     }
 
     /// The leader of a topic's partition, according to `node`.
     async fn leader_of(&self, node: usize, topic: &str) -> usize {
-        self.ask_leader(&mut self.connect(node).await, topic).await.0
+        self.leader_and_brokers(&mut self.connect(node).await, topic).await.0
     }
 
     /// The leader of a topic's partition (0 if there is no such topic) and the listed broker IDs.
-    async fn ask_leader(&self, connection: &mut Connection<SimRuntime>, topic: &str) -> (usize, Vec<i32>) {
+    async fn leader_and_brokers(
+        &self,
+        connection: &mut Connection<SimRuntime>,
+        topic: &str,
+    ) -> (usize, Vec<i32>) {
         let topic = MetadataRequestTopic { name: Some(topic.to_owned()), ..MetadataRequestTopic::default() };
         let request = MetadataRequest {
             topics: Some(vec![topic]),
@@ -224,7 +228,7 @@ impl Scene {
         self.world.sleep(Duration::from_secs(seconds)).await;
     }
 
-    fn fenced(&self) -> Vec<(usize, Sign, u64)> {
+    fn fenced(&self) -> Vec<(usize, FencingReason, u64)> {
         self.fenced.lock().unwrap().clone()
     }
 
@@ -238,23 +242,24 @@ impl Scene {
 #[test]
 fn whoever_asks_as_a_leader_dies_is_told_of_the_next_one() {
     for seed in 0..6 {
-        run(seed, USUAL, move |scene| async move {
-            scene.ready().await;
-            scene.seconds(3).await;
+        run(seed, DEFAULT_LAYOUT, move |fixture| async move {
+            fixture.ready().await;
+            fixture.seconds(3).await;
             for name in ["a", "b", "c", "d", "e", "f"] {
-                scene.create_replicated(name).await;
-                scene.seconds(3).await;
-                let (leader, active) = (scene.leader_of(0, name).await, scene.active().0);
+                fixture.create_replicated(name).await;
+                fixture.seconds(3).await;
+                let (leader, active) = (fixture.leader_of(0, name).await, fixture.active().0);
                 if leader == active {
                     continue;
                 }
-                let mut connection = scene.connect(active).await;
+                let mut connection = fixture.connect(active).await;
                 let dies = async {
-                    scene.world.sleep(Duration::from_millis(3)).await;
-                    scene.nodes[leader].kill();
+                    fixture.world.sleep(Duration::from_millis(3)).await;
+                    fixture.nodes[leader].kill();
                 };
-                let ((told, _), ()) = tokio::join!(biased; scene.ask_leader(&mut connection, name), dies);
-                return assert_ne!(told, leader, "seed {seed}");
+                let ((result, _), ()) =
+                    tokio::join!(biased; fixture.leader_and_brokers(&mut connection, name), dies);
+                return assert_ne!(result, leader, "seed {seed}");
             }
             panic!("seed {seed}: the active controller leads everything");
         });
@@ -263,71 +268,71 @@ fn whoever_asks_as_a_leader_dies_is_told_of_the_next_one() {
 
 #[test]
 fn a_paused_controller_holds_nobody_up() {
-    let mut asked_was_elected = [false; 2];
+    let mut contacted_was_elected = [false; 2];
     for seed in 0..6 {
-        let itself = run(seed, USUAL, move |scene| async move {
-            scene.ready().await;
-            let (active, _) = scene.active();
-            let asked = (active + 1) % 3;
+        let itself = run(seed, DEFAULT_LAYOUT, move |fixture| async move {
+            fixture.ready().await;
+            let (active, _) = fixture.active();
+            let contacted = (active + 1) % 3;
             let mut requests = Vec::new();
             for n in 0..REQUESTS {
-                let connection = scene.connect(asked).await;
-                requests.push(scene.create(connection, format!("during-{n}")));
+                let connection = fixture.connect(contacted).await;
+                requests.push(fixture.create(connection, format!("during-{n}")));
             }
-            let paused = scene.world.now_nanos();
-            scene.nodes[active].pause();
-            let requests: Vec<_> = requests.into_iter().map(|request| scene.world.spawn(request)).collect();
-            let mut answers = Vec::new();
+            let paused = fixture.world.now_nanos();
+            fixture.nodes[active].pause();
+            let requests: Vec<_> = requests.into_iter().map(|request| fixture.world.spawn(request)).collect();
+            let mut responses = Vec::new();
             for request in requests {
-                answers.push(request.await.expect("nobody aborts it"));
+                responses.push(request.await.expect("nobody aborts it"));
             }
-            let (next, elected) = scene.active();
+            let (next, elected) = fixture.active();
             assert!(next != active && elected > paused, "another one leads");
             // One request was in flight when the controller was paused, so its outcome is unknown. The others
             // were queued.
-            let unknown = answers.iter().filter(|(code, _)| *code == ErrorCode::NotController).count();
-            assert!(unknown <= 1, "seed {seed}: {answers:?}");
-            for (code, at) in answers {
+            let unknown = responses.iter().filter(|(code, _)| *code == ErrorCode::NotController).count();
+            assert!(unknown <= 1, "seed {seed}: {responses:?}");
+            for (code, at) in responses {
                 assert!(matches!(code, ErrorCode::None | ErrorCode::NotController), "seed {seed}: {code:?}");
                 let after_ms = at.saturating_sub(elected) / 1_000_000;
-                assert!(at < elected + ANSWERED_WITHIN, "seed {seed}: {after_ms} ms after the election");
+                assert!(at < elected + RESPONSES_WITHIN, "seed {seed}: {after_ms} ms after the election");
             }
-            next == asked
+            next == contacted
         });
-        asked_was_elected[usize::from(itself)] = true;
+        contacted_was_elected[usize::from(itself)] = true;
     }
-    assert_eq!(asked_was_elected, [true; 2], "both the node asked and another one were elected");
+    assert_eq!(contacted_was_elected, [true; 2], "both the node asked and another one were elected");
 }
 
 #[test]
 fn a_controller_whose_disk_is_full_gives_way_to_one_that_has_space() {
     for seed in 0..6 {
-        run(seed, USUAL, move |scene| async move {
-            let ready = scene.connect(0).await;
-            assert_eq!(scene.create(ready, "before".to_string()).await.0, ErrorCode::None);
-            let (full, _) = scene.active();
-            scene.nodes[full].disk().adjust(|knobs| knobs.capacity_bytes = 1);
+        run(seed, DEFAULT_LAYOUT, move |fixture| async move {
+            let ready = fixture.connect(0).await;
+            assert_eq!(fixture.create(ready, "before".to_string()).await.0, ErrorCode::None);
+            let (full, _) = fixture.active();
+            fixture.nodes[full].disk().adjust(|knobs| knobs.capacity_bytes = 1);
             let other = (full + 1) % 3;
             // The controller notices only when it has to write, and one more request may reach it meanwhile.
-            let mut refused = Vec::new();
+            let mut rejected = Vec::new();
             loop {
-                let name = format!("after-{}", refused.len());
-                let (code, _) = scene.create(scene.connect(other).await, name).await;
+                let name = format!("after-{}", rejected.len());
+                let (code, _) = fixture.create(fixture.connect(other).await, name).await;
                 if code == ErrorCode::None {
                     break;
                 }
-                refused.push((code, scene.active().0));
+                rejected.push((code, fixture.active().0));
                 assert!(
-                    refused.len() <= 2,
-                    "seed {seed}: nobody who has space leads: {refused:?}, full {full}"
+                    rejected.len() <= 2,
+                    "seed {seed}: nobody who has space leads: {rejected:?}, full {full}"
                 );
             }
-            assert_ne!(scene.active().0, full, "seed {seed}");
+            assert_ne!(fixture.active().0, full, "seed {seed}");
             // Later writes need two of the three nodes, and dead brokers are still detected.
-            let dies = (0..3).find(|node| *node != full && *node != scene.active().0).expect("a third");
-            scene.nodes[dies].kill();
-            scene.boot(dies, USUAL);
-            let again = scene.create(scene.connect(dies).await, "again".to_string()).await;
+            let dies = (0..3).find(|node| *node != full && *node != fixture.active().0).expect("a third");
+            fixture.nodes[dies].kill();
+            fixture.boot(dies, DEFAULT_LAYOUT);
+            let again = fixture.create(fixture.connect(dies).await, "again".to_string()).await;
             assert_eq!(again.0, ErrorCode::None, "seed {seed}");
         });
     }
@@ -336,18 +341,18 @@ fn a_controller_whose_disk_is_full_gives_way_to_one_that_has_space() {
 #[test]
 fn a_controller_that_dies_is_found_dead_by_the_next_one() {
     for seed in 0..4 {
-        run(seed, USUAL, move |scene| async move {
-            scene.ready().await;
-            scene.seconds(3).await;
-            let (dead, _) = scene.active();
-            scene.nodes[dead].kill();
-            scene.seconds(5).await;
-            let (next, elected) = scene.active();
+        run(seed, DEFAULT_LAYOUT, move |fixture| async move {
+            fixture.ready().await;
+            fixture.seconds(3).await;
+            let (dead, _) = fixture.active();
+            fixture.nodes[dead].kill();
+            fixture.seconds(5).await;
+            let (next, elected) = fixture.active();
             assert_ne!(next, dead);
-            let fenced = scene.fenced();
-            let [(id, Sign::Refused, at)] = fenced[..] else { panic!("seed {seed}: {fenced:?}") };
+            let fenced = fixture.fenced();
+            let [(id, FencingReason::Refused, at)] = fenced[..] else { panic!("seed {seed}: {fenced:?}") };
             let after_ms = at.saturating_sub(elected) / 1_000_000;
-            assert!(id == dead && at < elected + FOUND_WITHIN, "seed {seed}: {id} after {after_ms} ms");
+            assert!(id == dead && at < elected + FENCED_WITHIN, "seed {seed}: {id} after {after_ms} ms");
         });
     }
 }
@@ -355,18 +360,18 @@ fn a_controller_that_dies_is_found_dead_by_the_next_one() {
 #[test]
 fn a_broker_that_has_no_space_for_metadata_is_fenced_until_it_has() {
     for seed in 0..4 {
-        run(seed, Kind { controllers: 1, ..USUAL }, move |scene| async move {
-            scene.ready().await;
-            assert_eq!(scene.brokers().await, [1, 2, 3]);
-            let disk = scene.nodes[2].disk();
+        run(seed, ClusterLayout { controllers: 1, ..DEFAULT_LAYOUT }, move |fixture| async move {
+            fixture.ready().await;
+            assert_eq!(fixture.brokers().await, [1, 2, 3]);
+            let disk = fixture.nodes[2].disk();
             disk.adjust(|knobs| knobs.capacity_bytes = 1);
-            let (code, _) = scene.create(scene.connect(0).await, "unheard-of".to_string()).await;
+            let (code, _) = fixture.create(fixture.connect(0).await, "unheard-of".to_string()).await;
             assert_eq!(code, ErrorCode::None);
-            scene.seconds(5).await;
-            assert_eq!(scene.brokers().await, [1, 2], "seed {seed}");
+            fixture.seconds(5).await;
+            assert_eq!(fixture.brokers().await, [1, 2], "seed {seed}");
             disk.adjust(|knobs| knobs.capacity_bytes = u64::MAX);
-            scene.seconds(5).await;
-            assert_eq!(scene.brokers().await, [1, 2, 3], "seed {seed}");
+            fixture.seconds(5).await;
+            assert_eq!(fixture.brokers().await, [1, 2, 3], "seed {seed}");
         });
     }
 }
@@ -374,38 +379,39 @@ fn a_broker_that_has_no_space_for_metadata_is_fenced_until_it_has() {
 #[test]
 fn a_leader_whose_disk_is_full_gives_way_to_one_that_has_space() {
     for seed in 0..8 {
-        run(seed, USUAL, move |scene| async move {
-            scene.ready().await;
-            scene.create_replicated("t").await;
-            scene.seconds(3).await;
-            let full = scene.leader_of(0, "t").await;
-            let disk = scene.nodes[full].disk();
+        run(seed, DEFAULT_LAYOUT, move |fixture| async move {
+            fixture.ready().await;
+            fixture.create_replicated("t").await;
+            fixture.seconds(3).await;
+            let full = fixture.leader_of(0, "t").await;
+            let disk = fixture.nodes[full].disk();
             // In half of the seeds there is still space for metadata records.
             let left = seed % 2 * 10_000;
             disk.adjust(|knobs| knobs.capacity_bytes = disk.used_bytes() + left);
             let mut at = full;
-            let mut refused = None;
+            let mut rejected = None;
             let after_ms = loop {
-                let code = scene.produce(&mut scene.connect(at).await, "t").await;
-                let now = scene.world.now_nanos();
-                let since = *refused.get_or_insert(now);
+                let code = fixture.produce(&mut fixture.connect(at).await, "t").await;
+                let now = fixture.world.now_nanos();
+                let since = *rejected.get_or_insert(now);
                 match code {
                     ErrorCode::None if at != full => break (now - since) / 1_000_000,
                     // The disk still has some space.
-                    ErrorCode::None => refused = None,
+                    ErrorCode::None => rejected = None,
                     ErrorCode::KafkaStorageError | ErrorCode::NotLeaderOrFollower => {}
                     other => panic!("seed {seed}: {other:?}"),
                 }
-                at = scene.leader_of((full + 1) % 3, "t").await;
+                at = fixture.leader_of((full + 1) % 3, "t").await;
             };
-            assert!(after_ms < GIVEN_WAY_WITHIN_MS, "seed {seed}: after {after_ms} ms");
+            assert!(after_ms < FAILOVER_WITHIN_MS, "seed {seed}: after {after_ms} ms");
             // A fenced broker stays in metadata responses for a short time.
-            scene.seconds(3).await;
-            let (_, shown) = scene.ask_leader(&mut scene.connect((full + 1) % 3).await, "t").await;
+            fixture.seconds(3).await;
+            let (_, shown) =
+                fixture.leader_and_brokers(&mut fixture.connect((full + 1) % 3).await, "t").await;
             assert!(!shown.contains(&(full as i32 + 1)), "seed {seed}: it is fenced");
             disk.adjust(|knobs| knobs.capacity_bytes = 0);
-            scene.seconds(3).await;
-            assert_eq!(scene.brokers().await, [1, 2, 3], "seed {seed}");
+            fixture.seconds(3).await;
+            assert_eq!(fixture.brokers().await, [1, 2, 3], "seed {seed}");
         });
     }
 }
@@ -413,33 +419,33 @@ fn a_leader_whose_disk_is_full_gives_way_to_one_that_has_space() {
 #[test]
 fn a_leader_whose_disk_does_not_answer_gives_way_to_one_whose_disk_does() {
     for seed in 0..4 {
-        run(seed, Kind { controllers: 1, ..USUAL }, move |scene| async move {
-            scene.ready().await;
+        run(seed, ClusterLayout { controllers: 1, ..DEFAULT_LAYOUT }, move |fixture| async move {
+            fixture.ready().await;
             // Find a leader other than the controller, because a sole controller has no peer to detect that
             // it hangs.
             let (mut hangs, mut topic) = (0, String::new());
             for number in 0..50 {
                 topic = format!("t{number}");
-                scene.create_replicated(&topic).await;
-                hangs = scene.leader_of(0, &topic).await;
+                fixture.create_replicated(&topic).await;
+                hangs = fixture.leader_of(0, &topic).await;
                 if hangs != 0 {
                     break;
                 }
             }
             assert_ne!(hangs, 0, "seed {seed}");
-            scene.seconds(3).await;
-            let disk = scene.nodes[hangs].disk();
+            fixture.seconds(3).await;
+            let disk = fixture.nodes[hangs].disk();
             disk.adjust(|knobs| knobs.hung_sync = true);
-            let code = scene.produce(&mut scene.connect(hangs).await, &topic).await;
+            let code = fixture.produce(&mut fixture.connect(hangs).await, &topic).await;
             assert_eq!(code, ErrorCode::RequestTimedOut, "seed {seed}");
-            scene.seconds(5).await;
-            let next = scene.leader_of(0, &topic).await;
+            fixture.seconds(5).await;
+            let next = fixture.leader_of(0, &topic).await;
             assert_ne!(next, hangs, "seed {seed}");
-            let code = scene.produce(&mut scene.connect(next).await, &topic).await;
+            let code = fixture.produce(&mut fixture.connect(next).await, &topic).await;
             assert_eq!(code, ErrorCode::None, "seed {seed}");
             disk.adjust(|knobs| knobs.hung_sync = false);
-            scene.seconds(5).await;
-            assert_eq!(scene.brokers().await, [1, 2, 3], "seed {seed}");
+            fixture.seconds(5).await;
+            assert_eq!(fixture.brokers().await, [1, 2, 3], "seed {seed}");
         });
     }
 }
@@ -447,25 +453,25 @@ fn a_leader_whose_disk_does_not_answer_gives_way_to_one_whose_disk_does() {
 #[test]
 fn whoever_asks_who_leads_when_a_leader_has_died_hears_of_the_next_one_at_once() {
     for seed in 0..6 {
-        run(seed, USUAL, move |scene| async move {
-            scene.ready().await;
-            scene.create_replicated("t").await;
-            scene.seconds(3).await;
-            let (mut connection, first) = (scene.connect(0).await, scene.leader_of(0, "t").await);
-            let asked = (first + 1) % 3;
-            if asked != 0 {
-                connection = scene.connect(asked).await;
+        run(seed, DEFAULT_LAYOUT, move |fixture| async move {
+            fixture.ready().await;
+            fixture.create_replicated("t").await;
+            fixture.seconds(3).await;
+            let (mut connection, first) = (fixture.connect(0).await, fixture.leader_of(0, "t").await);
+            let contacted = (first + 1) % 3;
+            if contacted != 0 {
+                connection = fixture.connect(contacted).await;
             }
-            scene.nodes[first].kill();
+            fixture.nodes[first].kill();
             // The earliest time at which a client could notice the death.
-            scene.world.sleep(Duration::from_millis(2)).await;
-            let died = scene.world.now_nanos();
-            let (next, brokers) = scene.ask_leader(&mut connection, "t").await;
-            let after_ms = (scene.world.now_nanos() - died) / 1_000_000;
+            fixture.world.sleep(Duration::from_millis(2)).await;
+            let died = fixture.world.now_nanos();
+            let (next, brokers) = fixture.leader_and_brokers(&mut connection, "t").await;
+            let after_ms = (fixture.world.now_nanos() - died) / 1_000_000;
             assert_ne!(next, first, "seed {seed}, after {after_ms} ms");
             assert!(brokers.contains(&(first as i32 + 1)), "seed {seed}: {brokers:?}");
-            scene.seconds(3).await;
-            let (_, brokers) = scene.ask_leader(&mut connection, "t").await;
+            fixture.seconds(3).await;
+            let (_, brokers) = fixture.leader_and_brokers(&mut connection, "t").await;
             assert!(!brokers.contains(&(first as i32 + 1)), "seed {seed}: {brokers:?}");
         });
     }
@@ -474,32 +480,32 @@ fn whoever_asks_who_leads_when_a_leader_has_died_hears_of_the_next_one_at_once()
 #[test]
 fn whoever_waits_at_a_leader_that_is_cut_off_is_sent_away_soon() {
     for seed in 0..4 {
-        run(seed, USUAL, move |scene| async move {
-            scene.ready().await;
-            scene.create_replicated("t").await;
-            scene.seconds(3).await;
-            let leader = scene.leader_of(0, "t").await;
-            let mut connection = scene.connect(leader).await;
-            assert_eq!(scene.produce(&mut connection, "t").await, ErrorCode::None);
-            assert_eq!(scene.fetch(&mut connection, "t", 1).await, ErrorCode::None);
+        run(seed, DEFAULT_LAYOUT, move |fixture| async move {
+            fixture.ready().await;
+            fixture.create_replicated("t").await;
+            fixture.seconds(3).await;
+            let leader = fixture.leader_of(0, "t").await;
+            let mut connection = fixture.connect(leader).await;
+            assert_eq!(fixture.produce(&mut connection, "t").await, ErrorCode::None);
+            assert_eq!(fixture.fetch(&mut connection, "t", 1).await, ErrorCode::None);
             let others: Vec<_> =
-                (0..3).filter(|node| *node != leader).map(|node| scene.nodes[node].id()).collect();
-            scene.world.net().partition(&[scene.nodes[leader].id()], &others);
-            let cut = scene.world.now_nanos();
+                (0..3).filter(|node| *node != leader).map(|node| fixture.nodes[node].id()).collect();
+            fixture.world.net().partition(&[fixture.nodes[leader].id()], &others);
+            let partitioned_at = fixture.world.now_nanos();
             assert_eq!(
-                scene.produce(&mut connection, "t").await,
+                fixture.produce(&mut connection, "t").await,
                 ErrorCode::NotLeaderOrFollower,
                 "seed {seed}"
             );
-            let after_ms = (scene.world.now_nanos() - cut) / 1_000_000;
+            let after_ms = (fixture.world.now_nanos() - partitioned_at) / 1_000_000;
             assert!((3_000..5_000).contains(&after_ms), "seed {seed}: after {after_ms} ms");
             // A caught-up consumer, which would otherwise keep waiting, gets the same error.
-            let told = scene.fetch(&mut connection, "t", 1).await;
-            assert_eq!(told, ErrorCode::NotLeaderOrFollower, "seed {seed}");
-            let next = scene.leader_of((leader + 1) % 3, "t").await;
+            let result = fixture.fetch(&mut connection, "t", 1).await;
+            assert_eq!(result, ErrorCode::NotLeaderOrFollower, "seed {seed}");
+            let next = fixture.leader_of((leader + 1) % 3, "t").await;
             assert_ne!(next, leader, "seed {seed}");
             assert_eq!(
-                scene.produce(&mut scene.connect(next).await, "t").await,
+                fixture.produce(&mut fixture.connect(next).await, "t").await,
                 ErrorCode::None,
                 "seed {seed}"
             );
@@ -510,20 +516,20 @@ fn whoever_waits_at_a_leader_that_is_cut_off_is_sent_away_soon() {
 #[test]
 fn a_controller_that_stands_still_is_replaced_and_fenced_within_a_second_and_a_half() {
     for seed in 0..10 {
-        run(seed, USUAL, move |scene| async move {
-            scene.ready().await;
-            scene.seconds(3).await;
-            let (still, _) = scene.active();
-            let paused = scene.world.now_nanos();
-            scene.nodes[still].pause();
-            scene.seconds(5).await;
-            assert_ne!(scene.active().0, still);
-            let fenced = scene.fenced();
-            let [(id, Sign::Unanswered, at)] = fenced[..] else { panic!("seed {seed}: {fenced:?}") };
+        run(seed, DEFAULT_LAYOUT, move |fixture| async move {
+            fixture.ready().await;
+            fixture.seconds(3).await;
+            let (paused_node, _) = fixture.active();
+            let paused = fixture.world.now_nanos();
+            fixture.nodes[paused_node].pause();
+            fixture.seconds(5).await;
+            assert_ne!(fixture.active().0, paused_node);
+            let fenced = fixture.fenced();
+            let [(id, FencingReason::Unanswered, at)] = fenced[..] else { panic!("seed {seed}: {fenced:?}") };
             let after_ms = at.saturating_sub(paused) / 1_000_000;
-            let elected_ms = scene.active().1.saturating_sub(paused) / 1_000_000;
+            let elected_ms = fixture.active().1.saturating_sub(paused) / 1_000_000;
             assert!(
-                id == still && after_ms < 1_500,
+                id == paused_node && after_ms < 1_500,
                 "seed {seed}: {id} after {after_ms} ms, elected after {elected_ms}"
             );
         });
@@ -533,25 +539,26 @@ fn a_controller_that_stands_still_is_replaced_and_fenced_within_a_second_and_a_h
 #[test]
 fn brokers_whose_addresses_lead_nowhere_are_fenced_when_they_are_dead_and_not_before() {
     for seed in 0..4 {
-        run(seed, Kind { unreachable: true, ..USUAL }, move |scene| async move {
-            scene.ready().await;
-            scene.seconds(10).await;
+        run(seed, ClusterLayout { unreachable: true, ..DEFAULT_LAYOUT }, move |fixture| async move {
+            fixture.ready().await;
+            fixture.seconds(10).await;
             // Force the election of a new controller, which has never reached any broker.
-            let (first, _) = scene.active();
-            scene.nodes[first].pause();
-            scene.seconds(3).await;
-            scene.nodes[first].resume();
-            scene.seconds(10).await;
-            assert_ne!(scene.active().0, first);
-            let unjustly: Vec<_> = scene.fenced().into_iter().filter(|(id, ..)| *id != first).collect();
-            assert_eq!(unjustly, [], "seed {seed}");
-            let (dead, now) = (3 - first - scene.active().0, scene.world.now_nanos());
-            scene.nodes[dead].kill();
-            scene.seconds(10).await;
-            let found = scene.fenced().into_iter().filter(|(_, _, at)| *at > now).collect::<Vec<_>>();
-            let [(id, Sign::Unanswered, at)] = found[..] else { panic!("seed {seed}: {found:?}") };
+            let (first, _) = fixture.active();
+            fixture.nodes[first].pause();
+            fixture.seconds(3).await;
+            fixture.nodes[first].resume();
+            fixture.seconds(10).await;
+            assert_ne!(fixture.active().0, first);
+            let wrongly_fenced: Vec<_> =
+                fixture.fenced().into_iter().filter(|(id, ..)| *id != first).collect();
+            assert_eq!(wrongly_fenced, [], "seed {seed}");
+            let (dead, now) = (3 - first - fixture.active().0, fixture.world.now_nanos());
+            fixture.nodes[dead].kill();
+            fixture.seconds(10).await;
+            let found = fixture.fenced().into_iter().filter(|(_, _, at)| *at > now).collect::<Vec<_>>();
+            let [(id, FencingReason::Unanswered, at)] = found[..] else { panic!("seed {seed}: {found:?}") };
             assert!(
-                id == dead && at < now + MISSED_WITHIN,
+                id == dead && at < now + UNREACHABLE_FENCED_WITHIN,
                 "seed {seed}: {id} after {} ms",
                 (at - now) / 1_000_000
             );
@@ -561,34 +568,38 @@ fn brokers_whose_addresses_lead_nowhere_are_fenced_when_they_are_dead_and_not_be
 
 #[test]
 fn a_death_that_cannot_be_written_down_is_not_asked_about_without_end() {
-    run(1, Kind { controllers: 1, ..USUAL }, |scene| async move {
-        scene.ready().await;
-        scene.seconds(3).await;
-        let (active, _) = scene.active();
+    run(1, ClusterLayout { controllers: 1, ..DEFAULT_LAYOUT }, |fixture| async move {
+        fixture.ready().await;
+        fixture.seconds(3).await;
+        let (active, _) = fixture.active();
         let dead = active + 1;
         // There is no other controller to take over.
-        let disk = scene.nodes[active].disk();
+        let disk = fixture.nodes[active].disk();
         disk.adjust(|knobs| knobs.capacity_bytes = disk.used_bytes());
         // Every connection attempt gets an ID, even a refused one.
         let last = Arc::new(Mutex::new(0));
         let into = last.clone();
-        scene.world.subscribe(move |record| {
-            if let What::Wire(wire) = &record.what {
+        fixture.world.subscribe(move |record| {
+            if let RecordKind::Wire(wire) = &record.what {
                 let mut last = into.lock().unwrap();
                 *last = wire.connection.max(*last);
             }
         });
-        scene.world.watch_wire(true);
-        drop(scene.connect(active).await);
+        fixture.world.watch_wire(true);
+        drop(fixture.connect(active).await);
         let before = *last.lock().unwrap();
-        scene.nodes[dead].kill();
+        fixture.nodes[dead].kill();
         // Stay within the session timeout, which would be a second reason to fence the broker.
-        scene.seconds(5).await;
-        assert_eq!((scene.fenced(), scene.active().0), (Vec::new(), active));
+        fixture.seconds(5).await;
+        assert_eq!((fixture.fenced(), fixture.active().0), (Vec::new(), active));
         disk.adjust(|knobs| knobs.capacity_bytes = 0);
-        scene.seconds(2).await;
-        assert!(matches!(scene.fenced()[..], [(id, Sign::Refused, _)] if id == dead), "{:?}", scene.fenced());
-        drop(scene.connect(active).await);
+        fixture.seconds(2).await;
+        assert!(
+            matches!(fixture.fenced()[..], [(id, FencingReason::Refused, _)] if id == dead),
+            "{:?}",
+            fixture.fenced()
+        );
+        drop(fixture.connect(active).await);
         let opened = *last.lock().unwrap() - before;
         assert!((1..CONNECTIONS_MAX).contains(&opened), "{opened} connections");
     });

@@ -1,7 +1,7 @@
 //! Tests a follower whose leader loses power during a request, so that no response or reset arrives.
 
-use super::retention::{SMALL, Scene, run, topic};
-use crate::net::{Latency, LinkKnobs};
+use super::retention::{Fixture, SMALL, run, topic};
+use crate::net::{Latency, LinkParams};
 use ::runtime::Runtime;
 use model::time::Duration;
 use protocol::ErrorCode;
@@ -16,15 +16,15 @@ const ONE_WAY_US: u64 = 300_000;
 /// seconds.
 const FOLLOWED_WITHIN: Duration = Duration::from_secs(15);
 
-impl Scene {
+impl Fixture {
     /// Reassigns the partition away from the controller, so that only the other two nodes can lead.
-    async fn leave_to_others(&self) {
+    async fn reassign_off_controller(&self) {
         let partitions = vec![ReassignablePartition { partition_index: 0, replicas: Some(vec![2, 3]) }];
         let topics = vec![ReassignableTopic { name: topic().name, partitions }];
         let request = AlterPartitionReassignmentsRequest { topics, ..Default::default() };
         let soon = self.client.now() + Duration::from_secs(60);
-        let answer = self.connect(0).await.call(MOVE, &request, soon).await.unwrap();
-        let moved = &answer.responses[0].partitions[0];
+        let response = self.connect(0).await.call(MOVE, &request, soon).await.unwrap();
+        let moved = &response.responses[0].partitions[0];
         assert_eq!(ErrorCode::from_code(moved.error_code), ErrorCode::None, "{:?}", moved.error_message);
         self.in_sync(2).await;
     }
@@ -34,28 +34,28 @@ impl Scene {
 #[test]
 fn a_leader_that_lost_its_power_is_followed_soon_after_its_return() {
     for after_ms in (0..2400).step_by(200) {
-        run(after_ms, &[SMALL, ("retention.bytes", "10000")], move |scene| async move {
-            scene.produce(5, 1).await;
-            scene.leave_to_others().await;
-            let (leader, _) = scene.leader().await;
-            let (leader, follower) = (&scene.nodes[leader], 3 - leader);
-            scene.nodes[follower].kill();
-            scene.in_sync(1).await;
-            scene.produce(60, 1).await;
-            scene.seconds(5).await;
-            let net = scene.world.net();
-            let (from, to) = (leader.id(), scene.nodes[follower].id());
-            let slow = LinkKnobs { latency: Latency::fixed(ONE_WAY_US), ..net.knobs().link };
+        run(after_ms, &[SMALL, ("retention.bytes", "10000")], move |fixture| async move {
+            fixture.produce(5, 1).await;
+            fixture.reassign_off_controller().await;
+            let (leader, _) = fixture.leader().await;
+            let (leader, follower) = (&fixture.nodes[leader], 3 - leader);
+            fixture.nodes[follower].kill();
+            fixture.in_sync(1).await;
+            fixture.produce(60, 1).await;
+            fixture.seconds(5).await;
+            let net = fixture.world.net();
+            let (from, to) = (leader.id(), fixture.nodes[follower].id());
+            let slow = LinkParams { latency: Latency::fixed(ONE_WAY_US), ..net.params().link };
             net.set_link(from, to, Some(slow));
-            scene.boot(follower);
-            scene.world.sleep(Duration::from_millis(after_ms)).await;
+            fixture.boot(follower);
+            fixture.world.sleep(Duration::from_millis(after_ms)).await;
             leader.power_loss();
             net.set_link(from, to, None);
-            scene.seconds(3).await;
-            scene.boot(3 - follower);
-            let back = scene.client.now();
-            scene.in_sync(2).await;
-            let took = scene.client.now().since(back);
+            fixture.seconds(3).await;
+            fixture.boot(3 - follower);
+            let back = fixture.client.now();
+            fixture.in_sync(2).await;
+            let took = fixture.client.now().since(back);
             assert!(took < FOLLOWED_WITHIN, "{took:?} when it went {after_ms} ms after the follower's start");
         });
     }

@@ -1,7 +1,7 @@
 //! Tests group requests at different versions, and at the coordinator's design scale.
 
 use super::coordinators::{code, commit, offsets};
-use super::retention::{Scene, run, topic};
+use super::retention::{Fixture, run, topic};
 use crate::runtime::SimRuntime;
 use ::client::Connection;
 use bytes::Bytes;
@@ -18,7 +18,7 @@ use protocol::messages::sync_group::{SyncGroupRequest, SyncGroupRequestAssignmen
 
 const NODES: &[usize] = &[0, 1, 2];
 
-impl Scene {
+impl Fixture {
     /// Creates group `g` with committed offset 5, and returns the node that coordinates all groups.
     async fn with_groups(&self) -> usize {
         self.in_sync(3).await;
@@ -30,8 +30,8 @@ impl Scene {
     async fn coordinator(&self) -> usize {
         self.committed(NODES, "g").await;
         for node in 0..3 {
-            let answer = self.connect(node).await.call(7, &commit("g", 5), self.soon()).await.unwrap();
-            if code(&answer) == 0 {
+            let response = self.connect(node).await.call(7, &commit("g", 5), self.soon()).await.unwrap();
+            if code(&response) == 0 {
                 return node;
             }
         }
@@ -66,82 +66,88 @@ fn sync(group: &str, joined: &JoinGroupResponse) -> SyncGroupRequest {
 
 #[test]
 fn a_group_that_is_not_there_is_told_of_as_each_version_understands_it() {
-    run(130, &[], |scene| async move {
-        let mut connection = scene.connect(scene.with_groups().await).await;
+    run(130, &[], |fixture| async move {
+        let mut connection = fixture.connect(fixture.with_groups().await).await;
         let (member_id, generation_id_or_member_epoch) = ("m".to_owned(), 3);
         let request = OffsetCommitRequest { member_id, generation_id_or_member_epoch, ..commit("none", 1) };
-        for (version, told) in [(8, ErrorCode::IllegalGeneration), (9, ErrorCode::GroupIdNotFound)] {
-            assert_eq!(code(&connection.call(version, &request, scene.soon()).await.unwrap()), told as i16);
+        for (version, result) in [(8, ErrorCode::IllegalGeneration), (9, ErrorCode::GroupIdNotFound)] {
+            assert_eq!(
+                code(&connection.call(version, &request, fixture.soon()).await.unwrap()),
+                result as i16
+            );
         }
         let request = DescribeGroupsRequest { groups: vec!["none".to_owned()], ..Default::default() };
-        for (version, told) in [(5, ErrorCode::None), (6, ErrorCode::GroupIdNotFound)] {
-            let group = connection.call(version, &request, scene.soon()).await.unwrap().groups.remove(0);
-            assert_eq!((group.group_state.as_str(), group.error_code), ("Dead", told as i16));
+        for (version, result) in [(5, ErrorCode::None), (6, ErrorCode::GroupIdNotFound)] {
+            let group = connection.call(version, &request, fixture.soon()).await.unwrap().groups.remove(0);
+            assert_eq!((group.group_state.as_str(), group.error_code), ("Dead", result as i16));
         }
     });
 }
 
 #[test]
 fn offsets_go_when_they_are_deleted_or_when_an_old_client_said_so() {
-    run(131, &[], |scene| async move {
-        let node = scene.with_groups().await;
-        let mut connection = scene.connect(node).await;
+    run(131, &[], |fixture| async move {
+        let node = fixture.with_groups().await;
+        let mut connection = fixture.connect(node).await;
         for (group, retention_time_ms) in [("brief", 1000), ("lasting", -1)] {
             let request = OffsetCommitRequest { retention_time_ms, ..commit(group, 6) };
-            assert_eq!(code(&connection.call(4, &request, scene.soon()).await.unwrap()), 0);
+            assert_eq!(code(&connection.call(4, &request, fixture.soon()).await.unwrap()), 0);
         }
         let partitions = vec![OffsetDeleteRequestPartition { partition_index: 0 }];
         let topics = vec![OffsetDeleteRequestTopic { name: topic().name, partitions }];
         let request = OffsetDeleteRequest { group_id: "g".to_owned(), topics };
-        assert_eq!(connection.call(0, &request, scene.soon()).await.unwrap().error_code, 0);
-        assert_eq!(scene.committed(&[node], "g").await, -1);
+        assert_eq!(connection.call(0, &request, fixture.soon()).await.unwrap().error_code, 0);
+        assert_eq!(fixture.committed(&[node], "g").await, -1);
         // `offsets.retention.check.interval.ms`.
-        scene.seconds(601).await;
-        assert_eq!(scene.committed(NODES, "brief").await, -1);
-        assert_eq!(scene.committed(NODES, "lasting").await, 6);
+        fixture.seconds(601).await;
+        assert_eq!(fixture.committed(NODES, "brief").await, -1);
+        assert_eq!(fixture.committed(NODES, "lasting").await, 6);
     });
 }
 
 #[test]
 fn a_static_leader_that_is_back_assigns_nothing_at_any_version() {
-    run(132, &[], |scene| async move {
-        let mut connection = scene.connect(scene.with_groups().await).await;
+    run(132, &[], |fixture| async move {
+        let mut connection = fixture.connect(fixture.with_groups().await).await;
         let request = JoinGroupRequest { group_instance_id: Some("i".to_owned()), ..join("s", "") };
-        let first = connection.call(9, &request, scene.soon()).await.unwrap();
-        assert_eq!(connection.call(3, &sync("s", &first), scene.soon()).await.unwrap().error_code, 0);
-        let told = connection.call(9, &request, scene.soon()).await.unwrap();
-        assert!(told.skip_assignment && told.leader == told.member_id, "{told:?}");
+        let first = connection.call(9, &request, fixture.soon()).await.unwrap();
+        assert_eq!(connection.call(3, &sync("s", &first), fixture.soon()).await.unwrap().error_code, 0);
+        let result = connection.call(9, &request, fixture.soon()).await.unwrap();
+        assert!(result.skip_assignment && result.leader == result.member_id, "{result:?}");
         // Older versions have no `skip_assignment`, so the response names another member as leader (KIP-814).
-        let told = connection.call(8, &request, scene.soon()).await.unwrap();
-        assert!(told.error_code == 0 && told.leader != told.member_id, "{told:?}");
-        assert_eq!(told.generation_id, first.generation_id);
+        let result = connection.call(8, &request, fixture.soon()).await.unwrap();
+        assert!(result.error_code == 0 && result.leader != result.member_id, "{result:?}");
+        assert_eq!(result.generation_id, first.generation_id);
     });
 }
 
 /// Joins a thousand members to `big` and returns their responses. They share a few connections, because the
 /// brokers have few file descriptors.
-async fn thousand(scene: &Scene, connections: &mut [Connection<SimRuntime>]) -> Vec<JoinGroupResponse> {
-    let leader = connections[0].call(1, &join("big", ""), scene.soon()).await.unwrap();
+async fn join_thousand_members(
+    fixture: &Fixture,
+    connections: &mut [Connection<SimRuntime>],
+) -> Vec<JoinGroupResponse> {
+    let leader = connections[0].call(1, &join("big", ""), fixture.soon()).await.unwrap();
     let mut joins = Vec::new();
     for member in 1..1000 {
         joins.push(connections[member % connections.len()].send(1, &join("big", "")).await.unwrap());
     }
-    scene.seconds(2).await;
+    fixture.seconds(2).await;
     joins.insert(0, connections[0].send(1, &join("big", &leader.member_id)).await.unwrap());
     let mut joined = Vec::new();
     for join in joins {
-        joined.push(join.answer(scene.soon()).await.unwrap());
+        joined.push(join.response(fixture.soon()).await.unwrap());
     }
     joined
 }
 
 #[test]
 fn ten_thousand_groups_and_one_of_a_thousand_members_outlast_a_power_cut() {
-    run(133, &[], |scene| async move {
-        let node = scene.with_groups().await;
+    run(133, &[], |fixture| async move {
+        let node = fixture.with_groups().await;
         let mut connections = Vec::new();
         for _ in 0..10 {
-            connections.push(scene.connect(node).await);
+            connections.push(fixture.connect(node).await);
         }
         for hundred in 0..100 {
             let mut commits = Vec::new();
@@ -149,30 +155,30 @@ fn ten_thousand_groups_and_one_of_a_thousand_members_outlast_a_power_cut() {
                 commits.push(connections[0].send(7, &commit(&format!("g{group}"), group)).await.unwrap());
             }
             for commit in commits {
-                assert_eq!(code(&commit.answer(scene.soon()).await.unwrap()), 0);
+                assert_eq!(code(&commit.response(fixture.soon()).await.unwrap()), 0);
             }
         }
-        let joined = thousand(&scene, &mut connections).await;
+        let joined = join_thousand_members(&fixture, &mut connections).await;
         assert_eq!(joined[0].members.len(), 1000);
         for member in &joined {
-            let given = connections[0].call(1, &sync("big", member), scene.soon()).await.unwrap();
+            let given = connections[0].call(1, &sync("big", member), fixture.soon()).await.unwrap();
             assert_eq!((given.error_code, &given.assignment[..]), (0, member.member_id.as_bytes()));
         }
 
-        scene.nodes.iter().for_each(|node| node.power_loss());
-        (0..3).for_each(|node| scene.boot(node));
-        scene.in_sync(3).await;
-        let node = scene.coordinator().await;
-        let mut connection = scene.connect(node).await;
-        let listed = connection.call(1, &ListGroupsRequest::default(), scene.soon()).await.unwrap();
+        fixture.nodes.iter().for_each(|node| node.power_loss());
+        (0..3).for_each(|node| fixture.boot(node));
+        fixture.in_sync(3).await;
+        let node = fixture.coordinator().await;
+        let mut connection = fixture.connect(node).await;
+        let listed = connection.call(1, &ListGroupsRequest::default(), fixture.soon()).await.unwrap();
         assert_eq!(listed.groups.len(), 10_002);
         for group in [0, 4_999, 9_999] {
-            assert_eq!(scene.committed(&[node], &format!("g{group}")).await, group);
+            assert_eq!(fixture.committed(&[node], &format!("g{group}")).await, group);
         }
         for JoinGroupResponse { member_id, generation_id, .. } in joined {
             let beat =
                 HeartbeatRequest { group_id: "big".into(), member_id, generation_id, ..Default::default() };
-            assert_eq!(connection.call(1, &beat, scene.soon()).await.unwrap().error_code, 0);
+            assert_eq!(connection.call(1, &beat, fixture.soon()).await.unwrap().error_code, 0);
         }
     });
 }

@@ -1,6 +1,6 @@
 //! Stalled and slow clients beside healthy ones, with the default pools; fetch limits; limits on group metadata.
 
-use super::retention::{FETCH, PARTITION, PRODUCE, Scene, run, topic};
+use super::retention::{FETCH, Fixture, PARTITION, PRODUCE, run, topic};
 use crate::runtime::SimRuntime;
 use ::client::Connection;
 use ::client::single::{self, FetchLimits};
@@ -29,7 +29,7 @@ fn frame<Q: Request>(version: i16, request: &Q) -> Vec<u8> {
     Frame::request(1, None, version, request).unwrap().concat()
 }
 
-impl Scene {
+impl Fixture {
     fn large_produce(&self) -> ProduceRequest {
         let mut batch = BatchBuilder::produced();
         batch.push(Timestamp(self.client.wall_ms()), None, Some(&vec![b'x'; 900_000]));
@@ -40,7 +40,7 @@ impl Scene {
     async fn leader_with_large_batch(&self) -> usize {
         self.in_sync(3).await;
         let code = |response: &_| single::produced(response).unwrap().error_code;
-        assert_eq!(self.ask(PRODUCE, &self.large_produce(), code).await.1, ErrorCode::None);
+        assert_eq!(self.call_leader(PRODUCE, &self.large_produce(), code).await.1, ErrorCode::None);
         self.leader().await.0
     }
 
@@ -78,84 +78,84 @@ impl Scene {
 fn consumers_that_do_not_read_are_closed_and_delay_no_other_consumer() {
     // From the tail cache; and from disk with a limit of one byte, where the first batch's length is not known in advance.
     for (max_bytes, wait) in [(50 << 20, 0), (1, 35)] {
-        run(124, &[], move |scene| async move {
-            let leader = scene.leader_with_large_batch().await;
-            scene.seconds(wait).await;
+        run(124, &[], move |fixture| async move {
+            let leader = fixture.leader_with_large_batch().await;
+            fixture.seconds(wait).await;
             // 256 MiB hold 298 of these responses, and the broker's descriptors allow 384 connections.
-            scene.stall(leader, 360, frame(FETCH, &fetch(1, max_bytes)).into()).await;
-            let mut healthy = scene.connect(leader).await;
-            assert!(scene.fetched_bytes(&mut healthy, &fetch(1, max_bytes)).await > 900_000);
-            scene.seconds(2).await;
-            assert!(scene.metric(leader, "tidemark_pool_bytes{pool=\"responses\"}").await <= 256 << 20);
-            assert!(scene.metric(leader, "tidemark_stalled_connections_closed_total").await > 0);
+            fixture.stall(leader, 360, frame(FETCH, &fetch(1, max_bytes)).into()).await;
+            let mut healthy = fixture.connect(leader).await;
+            assert!(fixture.fetched_bytes(&mut healthy, &fetch(1, max_bytes)).await > 900_000);
+            fixture.seconds(2).await;
+            assert!(fixture.metric(leader, "tidemark_pool_bytes{pool=\"responses\"}").await <= 256 << 20);
+            assert!(fixture.metric(leader, "tidemark_stalled_connections_closed_total").await > 0);
         });
     }
 }
 
 #[test]
 fn partial_requests_are_closed_and_delay_no_other_producer() {
-    run(130, &[], |scene| async move {
-        let leader = scene.leader_with_large_batch().await;
-        let request = scene.large_produce();
-        scene.stall(leader, 250, Bytes::from(frame(PRODUCE, &request)).slice(..800_000)).await;
+    run(130, &[], |fixture| async move {
+        let leader = fixture.leader_with_large_batch().await;
+        let request = fixture.large_produce();
+        fixture.stall(leader, 250, Bytes::from(frame(PRODUCE, &request)).slice(..800_000)).await;
         for _ in 0..2 {
-            let mut healthy = scene.connect(leader).await;
-            let response = healthy.call(PRODUCE, &request, scene.client.now() + SECOND).await.unwrap();
+            let mut healthy = fixture.connect(leader).await;
+            let response = healthy.call(PRODUCE, &request, fixture.client.now() + SECOND).await.unwrap();
             assert_eq!(single::produced(&response).unwrap().error_code, 0);
-            scene.seconds(2).await;
+            fixture.seconds(2).await;
         }
-        let closed = scene.metric(leader, "tidemark_stalled_connections_closed_total").await;
+        let closed = fixture.metric(leader, "tidemark_stalled_connections_closed_total").await;
         assert!((100..120).contains(&closed), "128 MiB hold 146 of them; {closed} were closed");
-        assert!(scene.metric(leader, "tidemark_stalled_transfers_total").await >= 250 - closed);
+        assert!(fixture.metric(leader, "tidemark_stalled_transfers_total").await >= 250 - closed);
     });
 }
 
 #[test]
 fn a_slow_client_completes_its_requests_without_pressure() {
-    run(131, &[], |scene| async move {
-        let leader = scene.leader_with_large_batch().await;
-        let mut socket = scene.socket(leader).await;
-        let requests = [frame(PRODUCE, &scene.large_produce()), frame(FETCH, &fetch(1, 50 << 20))].concat();
+    run(131, &[], |fixture| async move {
+        let leader = fixture.leader_with_large_batch().await;
+        let mut socket = fixture.socket(leader).await;
+        let requests = [frame(PRODUCE, &fixture.large_produce()), frame(FETCH, &fetch(1, 50 << 20))].concat();
         for chunk in requests.chunks(100_000) {
-            scene.seconds(15).await;
+            fixture.seconds(15).await;
             socket.write_all(chunk).await.unwrap();
         }
         let mut lengths = Vec::new();
         for _ in 0..2 {
             let mut response = vec![0; socket.read_u32().await.unwrap() as usize];
             for chunk in response.chunks_mut(200_000) {
-                scene.seconds(15).await;
+                fixture.seconds(15).await;
                 socket.read_exact(chunk).await.unwrap();
             }
             lengths.push(response.len());
         }
         assert!(lengths[1] > 1_800_000, "both batches: {lengths:?}");
-        assert_eq!(scene.metric(leader, "tidemark_stalled_connections_closed_total").await, 0);
+        assert_eq!(fixture.metric(leader, "tidemark_stalled_connections_closed_total").await, 0);
     });
 }
 
 #[test]
 fn a_fetch_with_min_bytes_at_its_limit_returns_a_backlog_at_once() {
-    run(132, &[], |scene| async move {
-        scene.in_sync(3).await;
-        scene.produce(5, 10).await;
-        let mut connection = scene.connect(scene.leader().await.0).await;
-        let bytes = scene.fetched_bytes(&mut connection, &fetch(20_000, 20_000)).await;
+    run(132, &[], |fixture| async move {
+        fixture.in_sync(3).await;
+        fixture.produce(5, 10).await;
+        let mut connection = fixture.connect(fixture.leader().await.0).await;
+        let bytes = fixture.fetched_bytes(&mut connection, &fetch(20_000, 20_000)).await;
         assert!((18_000..20_000).contains(&bytes), "two whole batches: {bytes}");
     });
 }
 
 #[test]
 fn a_fetch_takes_negative_epochs_for_none_and_returns_no_aborted_transactions_with_an_error() {
-    run(135, &[], |scene| async move {
-        scene.in_sync(3).await;
-        scene.produce(1, 1).await;
-        let mut connection = scene.connect(scene.leader().await.0).await;
+    run(135, &[], |fixture| async move {
+        fixture.in_sync(3).await;
+        fixture.produce(1, 1).await;
+        let mut connection = fixture.connect(fixture.leader().await.0).await;
         let mut request = fetch(1, 1000);
         request.topics[0].partitions[0].current_leader_epoch = -2;
-        assert!(scene.fetched_bytes(&mut connection, &request).await > 0);
+        assert!(fixture.fetched_bytes(&mut connection, &request).await > 0);
         request.topics[0].partitions[0].current_leader_epoch = 99;
-        let response = connection.call(FETCH, &request, scene.soon()).await.unwrap();
+        let response = connection.call(FETCH, &request, fixture.soon()).await.unwrap();
         let failed = single::fetched(&response).unwrap();
         assert_eq!(failed.error_code, ErrorCode::UnknownLeaderEpoch as i16);
         assert!(failed.aborted_transactions.is_none());
@@ -164,22 +164,22 @@ fn a_fetch_takes_negative_epochs_for_none_and_returns_no_aborted_transactions_wi
 
 #[test]
 fn a_fetch_response_is_capped_at_the_quota_window() {
-    run(133, &[], |scene| async move {
-        scene.in_sync(3).await;
-        scene.produce(10, 10).await;
-        let leader = scene.leader().await.0;
-        super::quotas::limit(&scene, leader, "consumer_byte_rate", 2_000.0).await;
-        let bytes = scene.fetched_bytes(&mut scene.connect(leader).await, &fetch(50_000, 50 << 20)).await;
+    run(133, &[], |fixture| async move {
+        fixture.in_sync(3).await;
+        fixture.produce(10, 10).await;
+        let leader = fixture.leader().await.0;
+        super::quotas::limit(&fixture, leader, "consumer_byte_rate", 2_000.0).await;
+        let bytes = fixture.fetched_bytes(&mut fixture.connect(leader).await, &fetch(50_000, 50 << 20)).await;
         assert!((18_000..=20_000).contains(&bytes), "ten seconds of the quota: {bytes}");
     });
 }
 
 #[test]
 fn an_oversized_join_gets_message_too_large_and_members_count_as_group_metadata() {
-    run(134, &[], |scene| async move {
+    run(134, &[], |fixture| async move {
         let find = FindCoordinatorRequest { key: "g".into(), ..Default::default() };
         let join = async |bytes| loop {
-            let found = scene.connect(0).await.call(2, &find, scene.soon()).await.unwrap();
+            let found = fixture.connect(0).await.call(2, &find, fixture.soon()).await.unwrap();
             if found.error_code == 0 {
                 let protocol =
                     JoinGroupRequestProtocol { name: "range".into(), metadata: vec![0; bytes].into() };
@@ -192,13 +192,13 @@ fn an_oversized_join_gets_message_too_large_and_members_count_as_group_metadata(
                     ..Default::default()
                 };
                 let node = found.node_id as usize - 1;
-                let joined = scene.connect(node).await.call(3, &request, scene.soon()).await.unwrap();
+                let joined = fixture.connect(node).await.call(3, &request, fixture.soon()).await.unwrap();
                 match ErrorCode::from_code(joined.error_code) {
                     ErrorCode::NotCoordinator | ErrorCode::CoordinatorLoadInProgress => {}
-                    code => break (code, scene.metric(node, "tidemark_group_metadata_bytes").await),
+                    code => break (code, fixture.metric(node, "tidemark_group_metadata_bytes").await),
                 }
             }
-            scene.seconds(1).await;
+            fixture.seconds(1).await;
         };
         assert_eq!(join(20_000_000).await, (ErrorCode::MessageTooLarge, 0));
         let (code, held) = join(900_000).await;

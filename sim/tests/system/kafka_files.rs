@@ -3,7 +3,7 @@
 
 use super::kafka_peers::read_frame;
 use super::*;
-use crate::runtime::{NodeHandle, World, WorldKnobs, run_seed};
+use crate::runtime::{NodeHandle, World, WorldParams, run_seed};
 use ::client::{Connection, single};
 use ::runtime::{Disk, File, Listener, OpenMode, Runtime};
 use bytes::Bytes;
@@ -31,7 +31,7 @@ struct Fixture {
 
 /// Runs `main` on a node that has created the topic `t` and has stopped cleanly.
 fn run<Fut: Future<Output = ()>>(seed: u64, main: impl FnOnce(Fixture) -> Fut + Send + 'static) {
-    let finished = run_seed(seed, WorldKnobs::default(), move |world| async move {
+    let finished = run_seed(seed, WorldParams::default(), move |world| async move {
         let mut client = None;
         world.node("client").boot(|runtime| {
             client = Some(runtime);

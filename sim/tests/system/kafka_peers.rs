@@ -5,7 +5,7 @@
 //! broker under test, and reaches node 1 through the proxy only.
 
 use super::*;
-use crate::runtime::{NodeHandle, World, WorldKnobs, run_seed};
+use crate::runtime::{NodeHandle, World, WorldParams, run_seed};
 use ::client::Connection;
 use ::client::single::{self, Topic};
 use ::runtime::{Listener, Runtime};
@@ -41,7 +41,7 @@ struct Fixture {
 }
 
 fn run<Fut: Future<Output = ()>>(seed: u64, main: impl FnOnce(Fixture) -> Fut + Send + 'static) {
-    let finished = run_seed(seed, WorldKnobs::default(), move |world| async move {
+    let finished = run_seed(seed, WorldParams::default(), move |world| async move {
         let (nodes, proxy) = ([world.node("b1"), world.node("b2")], world.node("proxy"));
         let requests = Requests::default();
         let (here, there, recorded) = (proxy.ip(), nodes[0].ip(), requests.clone());

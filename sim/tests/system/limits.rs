@@ -1,6 +1,6 @@
 //! Tests a broker's limits on connections, fetch sessions, batches and the data to recover at startup.
 
-use super::retention::{FETCH, PARTITION, PRODUCE, Scene, run, topic};
+use super::retention::{FETCH, Fixture, PARTITION, PRODUCE, run, topic};
 use crate::runtime::SimRuntime;
 use ::client::Connection;
 use ::client::single::{self, FetchLimits};
@@ -21,7 +21,7 @@ fn first_batch() -> FetchRequest {
     single::fetch(&topic(), PARTITION, Offset::ZERO, LIMITS)
 }
 
-impl Scene {
+impl Fixture {
     /// Whether a connection gets a response within a second.
     async fn is_served(&self, connection: &mut Connection<SimRuntime>) -> bool {
         let soon = self.client.now() + Duration::from_secs(1);
@@ -29,7 +29,7 @@ impl Scene {
     }
 
     /// Opens `count` connections to a node and returns those that are served.
-    async fn crowd(&self, node: usize, count: usize) -> Vec<Connection<SimRuntime>> {
+    async fn open_connections(&self, node: usize, count: usize) -> Vec<Connection<SimRuntime>> {
         let mut served = Vec::new();
         for _ in 0..count {
             let mut connection = self.connect(node).await;
@@ -41,136 +41,150 @@ impl Scene {
     }
 
     /// A node to which no follower is connected.
-    async fn unfollowed(&self) -> usize {
+    async fn follower_node(&self) -> usize {
         self.in_sync(3).await;
         if self.leader().await.0 == 2 { 1 } else { 2 }
     }
 
     /// Produces one record of `bytes` bytes, with a timestamp one hour old.
-    async fn produce_one(&self, version: i16, bytes: usize, how: Compression) -> PartitionProduceResponse {
-        let mut batch = BatchBuilder::produced().compression(how);
+    async fn produce_one(
+        &self,
+        version: i16,
+        bytes: usize,
+        compression: Compression,
+    ) -> PartitionProduceResponse {
+        let mut batch = BatchBuilder::produced().compression(compression);
         batch.push(Timestamp(self.client.wall_ms() - 3_600_000), None, Some(&vec![b'x'; bytes]));
         let request = single::produce(&topic(), PARTITION, -1, 30_000, batch.build());
-        let told = self.ask(version, &request, |answer| single::produced(answer).unwrap().error_code).await;
-        single::produced(&told.0).unwrap().clone()
+        let result = self
+            .call_leader(version, &request, |response| single::produced(response).unwrap().error_code)
+            .await;
+        single::produced(&result.0).unwrap().clone()
     }
 }
 
 #[test]
 fn who_is_one_too_many_waits_for_a_place() {
-    run(120, &[], |scene| async move {
-        let node = scene.unfollowed().await;
-        scene.configure(&[("max.connections", "6")]).await;
-        let mut inside = scene.crowd(node, 8).await;
-        assert_eq!(inside.len(), 6);
-        inside.truncate(4);
-        scene.seconds(1).await;
-        assert_eq!(scene.crowd(node, 3).await.len(), 2);
-        drop(inside);
-        scene.configure(&[("max.connections", "0")]).await;
-        assert_eq!(scene.crowd(node, 2).await.len(), 1, "somebody has to be able to take that back");
+    run(120, &[], |fixture| async move {
+        let node = fixture.follower_node().await;
+        fixture.configure(&[("max.connections", "6")]).await;
+        let mut served = fixture.open_connections(node, 8).await;
+        assert_eq!(served.len(), 6);
+        served.truncate(4);
+        fixture.seconds(1).await;
+        assert_eq!(fixture.open_connections(node, 3).await.len(), 2);
+        drop(served);
+        fixture.configure(&[("max.connections", "0")]).await;
+        assert_eq!(
+            fixture.open_connections(node, 2).await.len(),
+            1,
+            "somebody has to be able to take that back"
+        );
     });
 }
 
 #[test]
 fn an_address_has_so_many_connections_unless_it_has_a_number_of_its_own() {
-    run(121, &[], |scene| async move {
-        let node = scene.unfollowed().await;
-        scene.configure(&[("max.connections.per.ip", "3")]).await;
-        assert_eq!(scene.crowd(node, 8).await.len(), 3);
+    run(121, &[], |fixture| async move {
+        let node = fixture.follower_node().await;
+        fixture.configure(&[("max.connections.per.ip", "3")]).await;
+        assert_eq!(fixture.open_connections(node, 8).await.len(), 3);
         // The client's address follows those of the nodes.
-        let std::net::IpAddr::V4(last) = scene.nodes[2].ip() else { panic!("addresses are of IPv4") };
+        let std::net::IpAddr::V4(last) = fixture.nodes[2].ip() else { panic!("addresses are of IPv4") };
         let client = std::net::Ipv4Addr::from_bits(last.to_bits() + 1);
-        scene.configure(&[("max.connections.per.ip.overrides", &format!("nowhere:1,{client}:5"))]).await;
-        scene.crowd(node, 1).await;
-        scene.seconds(6).await;
-        assert_eq!(scene.crowd(node, 8).await.len(), 5);
+        fixture.configure(&[("max.connections.per.ip.overrides", &format!("nowhere:1,{client}:5"))]).await;
+        fixture.open_connections(node, 1).await;
+        fixture.seconds(6).await;
+        assert_eq!(fixture.open_connections(node, 8).await.len(), 5);
     });
 }
 
 #[test]
 fn connections_are_taken_at_the_brokers_rate() {
-    run(122, &[], |scene| async move {
-        let node = scene.unfollowed().await;
-        scene.configure(&[("max.connection.creation.rate", "2")]).await;
-        let began = scene.client.now();
-        assert_eq!(scene.crowd(node, 40).await.len(), 40);
+    run(122, &[], |fixture| async move {
+        let node = fixture.follower_node().await;
+        fixture.configure(&[("max.connection.creation.rate", "2")]).await;
+        let began = fixture.client.now();
+        assert_eq!(fixture.open_connections(node, 40).await.len(), 40);
         // The quota allows a burst of ten seconds.
-        let took = scene.client.now().since(began);
+        let took = fixture.client.now().since(began);
         assert!((9..=10).contains(&took.as_secs()), "{took:?}");
     });
 }
 
 #[test]
 fn a_fetch_session_that_nobody_uses_makes_room_for_another() {
-    run(123, &[], |scene| async move {
-        scene.in_sync(3).await;
-        let leader = scene.leader().await.0;
+    run(123, &[], |fixture| async move {
+        fixture.in_sync(3).await;
+        let leader = fixture.leader().await.0;
         let fetch = async |connection: &mut Connection<SimRuntime>, session_id, session_epoch| {
             let request = FetchRequest { session_id, session_epoch, ..first_batch() };
-            let answer = connection.call(FETCH, &request, scene.soon()).await.unwrap();
-            (answer.session_id, ErrorCode::from_code(answer.error_code))
+            let response = connection.call(FETCH, &request, fixture.soon()).await.unwrap();
+            (response.session_id, ErrorCode::from_code(response.error_code))
         };
-        let [mut idle, mut busy, mut late] = scene.crowd(leader, 3).await.try_into().ok().unwrap();
-        let (of_idle, of_busy) = (fetch(&mut idle, 0, 0).await.0, fetch(&mut busy, 0, 0).await.0);
-        assert!(of_idle != 0 && of_busy != 0);
+        let [mut idle, mut busy, mut late] =
+            fixture.open_connections(leader, 3).await.try_into().ok().unwrap();
+        let (idle_id, busy_id) = (fetch(&mut idle, 0, 0).await.0, fetch(&mut busy, 0, 0).await.0);
+        assert!(idle_id != 0 && busy_id != 0);
         for epoch in 1..=4 {
             assert_eq!(fetch(&mut late, 0, 0).await, (0, ErrorCode::None), "the scene has two slots");
-            scene.seconds(31).await;
-            assert_eq!(fetch(&mut busy, of_busy, epoch).await, (of_busy, ErrorCode::None));
+            fixture.seconds(31).await;
+            assert_eq!(fetch(&mut busy, busy_id, epoch).await, (busy_id, ErrorCode::None));
         }
         assert_ne!(fetch(&mut late, 0, 0).await.0, 0);
-        assert_eq!(fetch(&mut idle, of_idle, 1).await.1, ErrorCode::FetchSessionIdNotFound);
+        assert_eq!(fetch(&mut idle, idle_id, 1).await.1, ErrorCode::FetchSessionIdNotFound);
     });
 }
 
 #[test]
 fn a_batch_that_no_segment_could_hold_is_refused() {
-    run(125, &[("segment.bytes", "1048576"), ("max.message.bytes", "3000000")], |scene| async move {
+    run(125, &[("segment.bytes", "1048576"), ("max.message.bytes", "3000000")], |fixture| async move {
         for (bytes, code) in [
             (1_000_000, ErrorCode::None),
             (2_000_000, ErrorCode::RecordListTooLarge),
             (3_000_000, ErrorCode::MessageTooLarge),
         ] {
-            assert_eq!(scene.produce_one(PRODUCE, bytes, Compression::None).await.error_code, code as i16);
+            assert_eq!(fixture.produce_one(PRODUCE, bytes, Compression::None).await.error_code, code as i16);
         }
     });
 }
 
 #[test]
 fn zstd_is_taken_from_version_7_on() {
-    run(126, &[], |scene| async move {
+    run(126, &[], |fixture| async move {
         for (version, code) in [(6, ErrorCode::UnsupportedCompressionType), (7, ErrorCode::None)] {
-            assert_eq!(scene.produce_one(version, 100, Compression::Zstd).await.error_code, code as i16);
+            assert_eq!(fixture.produce_one(version, 100, Compression::Zstd).await.error_code, code as i16);
         }
     });
 }
 
 #[test]
 fn a_topic_may_have_the_leaders_time_for_its_records() {
-    run(127, &[("message.timestamp.type", "LogAppendTime")], |scene| async move {
-        for how in [Compression::None, Compression::Gzip] {
-            let told = scene.produce_one(PRODUCE, 100, how).await;
-            assert!(told.log_append_time_ms.abs_diff(scene.client.wall_ms()) < 60_000, "{told:?}");
-            let request = single::fetch(&topic(), PARTITION, Offset(told.base_offset), LIMITS);
-            let read = scene.ask(FETCH, &request, |answer| single::fetched(answer).unwrap().error_code).await;
+    run(127, &[("message.timestamp.type", "LogAppendTime")], |fixture| async move {
+        for compression in [Compression::None, Compression::Gzip] {
+            let result = fixture.produce_one(PRODUCE, 100, compression).await;
+            assert!(result.log_append_time_ms.abs_diff(fixture.client.wall_ms()) < 60_000, "{result:?}");
+            let request = single::fetch(&topic(), PARTITION, Offset(result.base_offset), LIMITS);
+            let read = fixture
+                .call_leader(FETCH, &request, |response| single::fetched(response).unwrap().error_code)
+                .await;
             let batch = single::fetched(&read.0).unwrap().records.clone().into_bytes();
             records::batch::check_crc(&batch).unwrap();
-            assert_eq!(BatchHeader::parse(&batch).unwrap().base_offset.0, told.base_offset);
+            assert_eq!(BatchHeader::parse(&batch).unwrap().base_offset.0, result.base_offset);
             let record = records::batch::records(&batch).next().unwrap().unwrap();
-            assert_eq!(record.timestamp.0, told.log_append_time_ms);
+            assert_eq!(record.timestamp.0, result.log_append_time_ms);
         }
     });
 }
 
 #[test]
 fn a_refusal_that_quotes_the_longest_name_is_still_told() {
-    run(128, &[], |scene| async move {
+    run(128, &[], |fixture| async move {
         let topic = CreatableTopic { name: "é".repeat(16_383), num_partitions: 1, ..Default::default() };
         let request = CreateTopicsRequest { topics: vec![topic], timeout_ms: 10_000, ..Default::default() };
-        let answer = scene.connect(0).await.call(2, &request, scene.soon()).await.unwrap();
-        assert_eq!(answer.topics[0].error_code, ErrorCode::InvalidTopicException as i16);
-        assert!(answer.topics[0].error_message.as_ref().unwrap().len() > 32_760);
+        let response = fixture.connect(0).await.call(2, &request, fixture.soon()).await.unwrap();
+        assert_eq!(response.topics[0].error_code, ErrorCode::InvalidTopicException as i16);
+        assert!(response.topics[0].error_message.as_ref().unwrap().len() > 32_760);
     });
 }
 
@@ -178,13 +192,13 @@ fn a_refusal_that_quotes_the_longest_name_is_still_told() {
 /// copies everything after them.
 #[test]
 fn recovery_points_keep_up_with_a_fast_producer() {
-    run(129, &[], |scene| async move {
-        scene.in_sync(3).await;
+    run(129, &[], |fixture| async move {
+        fixture.in_sync(3).await;
         for _ in 0..70 {
-            assert_eq!(scene.produce_one(PRODUCE, 1_000_000, Compression::None).await.error_code, 0);
+            assert_eq!(fixture.produce_one(PRODUCE, 1_000_000, Compression::None).await.error_code, 0);
         }
-        scene.seconds(1).await;
-        for node in &scene.nodes {
+        fixture.seconds(1).await;
+        for node in &fixture.nodes {
             let file = node.disk().live().read("recovery-point-offset-checkpoint".as_ref());
             let text = String::from_utf8(file.unwrap_or_default().to_vec()).unwrap();
             assert!(text.lines().any(|line| line == "t 0 68"), "64 MiB are 68 of them: {text}");

@@ -1,6 +1,6 @@
 //! Tests Prometheus metrics: consumer lag for partitions on other brokers, and per-topic traffic.
 
-use super::retention::{Scene, run};
+use super::retention::{Fixture, run};
 use ::client::single;
 use ::runtime::{Runtime, Stream};
 use model::time::Duration;
@@ -17,7 +17,7 @@ const COMMIT: i16 = 7;
 /// Each partition has one replica, so none of the three brokers has them all.
 const PARTITIONS: i32 = 6;
 
-impl Scene {
+impl Fixture {
     /// A node's metrics page.
     async fn page(&self, node: usize) -> String {
         let stream = self.client.connect(SocketAddr::new(self.nodes[node].ip(), 9092)).await.unwrap();
@@ -55,13 +55,17 @@ impl Scene {
             ..Default::default()
         };
         let partitions = (0..PARTITIONS).map(partition).collect();
-        let of = OffsetCommitRequestTopic { name: name.to_owned(), partitions, ..Default::default() };
-        let request =
-            OffsetCommitRequest { group_id: "g".to_owned(), topics: vec![of], ..Default::default() };
+        let request_topic =
+            OffsetCommitRequestTopic { name: name.to_owned(), partitions, ..Default::default() };
+        let request = OffsetCommitRequest {
+            group_id: "g".to_owned(),
+            topics: vec![request_topic],
+            ..Default::default()
+        };
         for node in (0..3).cycle().take(600) {
             let soon = self.client.now() + Duration::from_secs(60);
-            let answer = self.connect(node).await.call(COMMIT, &request, soon).await.unwrap();
-            if answer.topics[0].partitions.iter().all(|partition| partition.error_code == 0) {
+            let response = self.connect(node).await.call(COMMIT, &request, soon).await.unwrap();
+            if response.topics[0].partitions.iter().all(|partition| partition.error_code == 0) {
                 return node;
             }
             self.world.sleep(Duration::from_millis(100)).await;
@@ -72,37 +76,37 @@ impl Scene {
 
 #[test]
 fn a_coordinator_tells_the_lag_of_partitions_that_are_elsewhere() {
-    run(80, &[], |scene| async move {
-        scene.in_sync(3).await;
+    run(80, &[], |fixture| async move {
+        fixture.in_sync(3).await;
         for (topic, partitions) in [("one", PARTITIONS), ("__consumer_offsets", 1)] {
-            let soon = scene.client.now() + Duration::from_secs(60);
+            let soon = fixture.client.now() + Duration::from_secs(60);
             let request = single::create_topic(topic, partitions, &[], 10_000);
-            let answer = scene.connect(0).await.call(CREATE, &request, soon).await.unwrap();
-            let code = single::created(&answer).unwrap().error_code;
+            let response = fixture.connect(0).await.call(CREATE, &request, soon).await.unwrap();
+            let code = single::created(&response).unwrap().error_code;
             assert_eq!(ErrorCode::from_code(code), ErrorCode::None, "{topic}");
         }
-        let coordinator = scene.commit_all("one").await;
-        assert_eq!(scene.lags(coordinator).await, PARTITIONS as usize);
+        let coordinator = fixture.commit_all("one").await;
+        assert_eq!(fixture.lags(coordinator).await, PARTITIONS as usize);
         // An unresponsive leader does not prevent reporting the lag of the other partitions.
-        scene.nodes[if coordinator == 2 { 1 } else { 2 }].pause();
-        let lags = scene.lags(coordinator).await;
+        fixture.nodes[if coordinator == 2 { 1 } else { 2 }].pause();
+        let lags = fixture.lags(coordinator).await;
         assert!((1..PARTITIONS as usize).contains(&lags), "{lags} of {PARTITIONS}");
     });
 }
 
 #[test]
 fn what_goes_through_a_topic_is_counted_where_it_comes_and_where_it_goes() {
-    run(81, &[], |scene| async move {
-        scene.in_sync(3).await;
+    run(81, &[], |fixture| async move {
+        fixture.in_sync(3).await;
         // With acks=all, the followers have the records when the response arrives.
-        scene.produce(4, 3).await;
-        let leader = scene.leader().await.0;
-        assert_eq!(scene.fetch_at(leader, 0).await, ErrorCode::None);
-        let [messages, bytes, out, copied, sent] = scene.traffic(leader).await;
+        fixture.produce(4, 3).await;
+        let leader = fixture.leader().await.0;
+        assert_eq!(fixture.fetch_at(leader, 0).await, ErrorCode::None);
+        let [messages, bytes, out, copied, sent] = fixture.traffic(leader).await;
         assert_eq!((messages, out, copied), (12, bytes / 4, 0), "one of four batches was read");
         assert!(sent >= 2 * bytes, "{sent} bytes for two followers of {bytes}");
         for follower in (0..3).filter(|node| *node != leader) {
-            assert_eq!(scene.traffic(follower).await, [0, 0, 0, bytes, 0]);
+            assert_eq!(fixture.traffic(follower).await, [0, 0, 0, bytes, 0]);
         }
     });
 }

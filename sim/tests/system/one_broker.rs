@@ -3,7 +3,7 @@
 
 use super::*;
 use crate::disk::{DiskOp, NextFailure};
-use crate::runtime::{NodeHandle, World, WorldKnobs, run_seed};
+use crate::runtime::{NodeHandle, World, WorldParams, run_seed};
 use ::client::Connection;
 use ::client::single::{self, Topic};
 use ::runtime::{Disk, File, OpenMode, Runtime};
@@ -30,7 +30,7 @@ const OUTSIDE: u16 = 9099;
 
 /// A broker with one shard, and a client connected to it.
 #[derive(Clone)]
-struct Scene {
+struct Fixture {
     world: World,
     broker: NodeHandle,
     client: SimRuntime,
@@ -39,7 +39,7 @@ struct Scene {
 
 fn run<T, F, Fut>(seed: u64, main: F) -> T
 where
-    F: FnOnce(Scene) -> Fut + Send + 'static,
+    F: FnOnce(Fixture) -> Fut + Send + 'static,
     Fut: Future<Output = T>,
     T: Send + 'static,
 {
@@ -49,11 +49,11 @@ where
 /// Like `run`, with the configs that `listen` returns for the broker's address.
 fn run_with<T, F, Fut>(seed: u64, listen: fn(SocketAddr) -> Vec<(&'static str, String)>, main: F) -> T
 where
-    F: FnOnce(Scene) -> Fut + Send + 'static,
+    F: FnOnce(Fixture) -> Fut + Send + 'static,
     Fut: Future<Output = T>,
     T: Send + 'static,
 {
-    let finished = run_seed(seed, WorldKnobs::default(), move |world| async move {
+    let finished = run_seed(seed, WorldParams::default(), move |world| async move {
         let (broker, node) = (world.node("b1"), world.node("client"));
         let addr = SocketAddr::new(broker.ip(), 9092);
         broker.boot(move |runtime| async move {
@@ -64,7 +64,7 @@ where
             client = Some(runtime);
             std::future::pending()
         });
-        main(Scene { world, broker, client: client.unwrap(), addr }).await
+        main(Fixture { world, broker, client: client.unwrap(), addr }).await
     });
     finished.unwrap_or_else(|failure| panic!("{failure}")).value
 }
@@ -75,7 +75,7 @@ fn settings(listen: Vec<(&'static str, String)>) -> BrokerSettings {
     BrokerSettings::from_pairs(pairs).unwrap().0
 }
 
-impl Scene {
+impl Fixture {
     /// Restarts the broker. Returns whether it is still running ten seconds later.
     async fn starts(&self) -> bool {
         let listen = vec![("listeners", format!("PLAINTEXT://{}", self.addr))];
@@ -145,16 +145,16 @@ fn whoever_comes_by_a_listener_is_told_where_brokers_are_on_it() {
             ("advertised.listeners", "INSIDE://broker:9092,OUTSIDE://tide.example:80".to_owned()),
         ]
     };
-    run_with(5, listen, |scene| async move {
-        let outside = SocketAddr::new(scene.addr.ip(), OUTSIDE);
-        for (addr, host, port) in [(scene.addr, "broker", 9092), (outside, "tide.example", 80)] {
-            let mut connection = Scene { addr, ..scene.clone() }.connect().await;
+    run_with(5, listen, |fixture| async move {
+        let outside = SocketAddr::new(fixture.addr.ip(), OUTSIDE);
+        for (addr, host, port) in [(fixture.addr, "broker", 9092), (outside, "tide.example", 80)] {
+            let mut connection = Fixture { addr, ..fixture.clone() }.connect().await;
             let metadata = MetadataRequest { topics: Some(Vec::new()), ..MetadataRequest::default() };
-            let told = connection.call(METADATA, &metadata, scene.soon()).await.unwrap();
-            assert_eq!((told.brokers[0].host.as_str(), told.brokers[0].port), (host, port));
+            let result = connection.call(METADATA, &metadata, fixture.soon()).await.unwrap();
+            assert_eq!((result.brokers[0].host.as_str(), result.brokers[0].port), (host, port));
             let find = FindCoordinatorRequest { key: "g".to_owned(), ..FindCoordinatorRequest::default() };
-            let told = connection.call(FIND, &find, scene.soon()).await.unwrap();
-            assert_eq!((told.error_code, told.host.as_str(), told.port), (0, host, port));
+            let result = connection.call(FIND, &find, fixture.soon()).await.unwrap();
+            assert_eq!((result.error_code, result.host.as_str(), result.port), (0, host, port));
         }
     });
 }
@@ -164,17 +164,17 @@ fn a_connection_ends_when_nobody_has_used_it_for_long() {
     let listen = |addr: SocketAddr| {
         vec![("listeners", format!("PLAINTEXT://{addr}")), ("connections.max.idle.ms", "10000".to_owned())]
     };
-    run_with(6, listen, |scene| async move {
-        let (mut used, idle) = (scene.connect().await, scene.connect().await);
+    run_with(6, listen, |fixture| async move {
+        let (mut used, idle) = (fixture.connect().await, fixture.connect().await);
         for _ in 0..6 {
-            scene.world.sleep(Duration::from_secs(4)).await;
+            fixture.world.sleep(Duration::from_secs(4)).await;
             let metadata = MetadataRequest { topics: Some(Vec::new()), ..MetadataRequest::default() };
-            used.call(METADATA, &metadata, scene.soon()).await.unwrap();
+            used.call(METADATA, &metadata, fixture.soon()).await.unwrap();
         }
         assert!(!idle.is_open());
-        scene.world.sleep(Duration::from_secs(9)).await;
+        fixture.world.sleep(Duration::from_secs(9)).await;
         assert!(used.is_open());
-        scene.world.sleep(Duration::from_secs(2)).await;
+        fixture.world.sleep(Duration::from_secs(2)).await;
         assert!(!used.is_open());
     });
 }
@@ -183,26 +183,26 @@ fn a_connection_ends_when_nobody_has_used_it_for_long() {
 fn a_topic_created_on_a_full_disk_can_be_used_once_there_is_space() {
     let mut waited = 0;
     for left_bytes in (0..800).step_by(20) {
-        waited += u32::from(run(left_bytes, move |scene| async move {
-            let mut connection = scene.connect().await;
-            assert_eq!(scene.create(&mut connection, "before", 1).await, ErrorCode::None);
-            let disk = scene.broker.disk();
-            disk.adjust(|knobs| knobs.capacity_bytes = disk.used_bytes() + left_bytes);
-            let created = scene.create(&mut connection, "topic", 1).await;
-            let produced = scene.produce(&mut connection, "topic").await;
-            scene.world.sleep(Duration::from_secs(5)).await;
-            disk.adjust(|knobs| knobs.capacity_bytes = 0);
-            scene.world.sleep(Duration::from_secs(3)).await;
+        waited += u32::from(run(left_bytes, move |fixture| async move {
+            let mut connection = fixture.connect().await;
+            assert_eq!(fixture.create(&mut connection, "before", 1).await, ErrorCode::None);
+            let disk = fixture.broker.disk();
+            disk.adjust(|params| params.capacity_bytes = disk.used_bytes() + left_bytes);
+            let created = fixture.create(&mut connection, "topic", 1).await;
+            let produced = fixture.produce(&mut connection, "topic").await;
+            fixture.world.sleep(Duration::from_secs(5)).await;
+            disk.adjust(|params| params.capacity_bytes = 0);
+            fixture.world.sleep(Duration::from_secs(3)).await;
             match created {
                 ErrorCode::KafkaStorageError => {
                     assert_eq!(produced, ErrorCode::UnknownTopicOrPartition);
-                    assert_eq!(scene.create(&mut connection, "topic", 1).await, ErrorCode::None);
+                    assert_eq!(fixture.create(&mut connection, "topic", 1).await, ErrorCode::None);
                 }
                 created => assert_eq!(created, ErrorCode::None, "{left_bytes} bytes left"),
             }
-            assert_eq!(scene.produce(&mut connection, "topic").await, ErrorCode::None);
-            assert_eq!(scene.produce(&mut connection, "before").await, ErrorCode::None);
-            assert_eq!((scene.broker.is_up(), scene.broker.incarnation()), (true, 1));
+            assert_eq!(fixture.produce(&mut connection, "topic").await, ErrorCode::None);
+            assert_eq!(fixture.produce(&mut connection, "before").await, ErrorCode::None);
+            assert_eq!((fixture.broker.is_up(), fixture.broker.incarnation()), (true, 1));
             created == ErrorCode::None && produced == ErrorCode::NotLeaderOrFollower
         }));
     }
@@ -212,103 +212,103 @@ fn a_topic_created_on_a_full_disk_can_be_used_once_there_is_space() {
 #[test]
 fn a_checkpoint_that_fails_to_sync_ends_the_broker() {
     for checkpoint in ["recovery-point-offset-checkpoint", "replication-offset-checkpoint"] {
-        run(1, move |scene| async move {
-            let mut connection = scene.connect().await;
-            assert_eq!(scene.create(&mut connection, "topic", 1).await, ErrorCode::None);
-            assert_eq!(scene.produce(&mut connection, "topic").await, ErrorCode::None);
+        run(1, move |fixture| async move {
+            let mut connection = fixture.connect().await;
+            assert_eq!(fixture.create(&mut connection, "topic", 1).await, ErrorCode::None);
+            assert_eq!(fixture.produce(&mut connection, "topic").await, ErrorCode::None);
             let next = NextFailure { op: DiskOp::Sync, path_contains: checkpoint.to_owned() };
-            scene.broker.disk().fail_next(next);
+            fixture.broker.disk().fail_next(next);
             // The checkpoints are written once a minute.
-            scene.world.sleep(Duration::from_secs(70)).await;
-            assert!(!scene.broker.is_up(), "{checkpoint}");
+            fixture.world.sleep(Duration::from_secs(70)).await;
+            assert!(!fixture.broker.is_up(), "{checkpoint}");
         });
     }
 }
 
 #[test]
 fn what_has_rotted_of_the_only_copy_is_never_cut_off() {
-    run(1, |scene| async move {
-        let mut connection = scene.connect().await;
-        assert_eq!(scene.create(&mut connection, "topic", 1).await, ErrorCode::None);
+    run(1, |fixture| async move {
+        let mut connection = fixture.connect().await;
+        assert_eq!(fixture.create(&mut connection, "topic", 1).await, ErrorCode::None);
         for _ in 0..3 {
-            assert_eq!(scene.produce(&mut connection, "topic").await, ErrorCode::None);
+            assert_eq!(fixture.produce(&mut connection, "topic").await, ErrorCode::None);
         }
-        scene.broker.kill();
+        fixture.broker.kill();
         let path = Path::new("topic-0/00000000000000000000.log");
-        let stored = || scene.broker.disk().live().read(path).unwrap();
+        let stored = || fixture.broker.disk().live().read(path).unwrap();
         // In the second batch.
         let at = stored().len() as u64 / 2;
-        scene.invert(path, at).await;
-        let rotten = stored();
+        fixture.invert(path, at).await;
+        let corrupt = stored();
         for start in ["first", "second"] {
-            assert!(!scene.starts().await, "the {start} time");
-            assert!(stored() == rotten, "the {start} time");
+            assert!(!fixture.starts().await, "the {start} time");
+            assert!(stored() == corrupt, "the {start} time");
         }
-        scene.invert(path, at).await;
-        assert!(scene.starts().await);
-        let mut connection = scene.connect().await;
-        assert_eq!(scene.produce(&mut connection, "topic").await, ErrorCode::None);
+        fixture.invert(path, at).await;
+        assert!(fixture.starts().await);
+        let mut connection = fixture.connect().await;
+        assert_eq!(fixture.produce(&mut connection, "topic").await, ErrorCode::None);
     });
 }
 
 #[test]
 fn a_start_that_ends_for_one_damaged_log_leaves_the_others_to_the_next_as_they_are() {
-    run(1, |scene| async move {
-        let mut connection = scene.connect().await;
+    run(1, |fixture| async move {
+        let mut connection = fixture.connect().await;
         for topic in ["one", "other"] {
-            assert_eq!(scene.create(&mut connection, topic, 1).await, ErrorCode::None);
+            assert_eq!(fixture.create(&mut connection, topic, 1).await, ErrorCode::None);
             for _ in 0..3 {
-                assert_eq!(scene.produce(&mut connection, topic).await, ErrorCode::None);
+                assert_eq!(fixture.produce(&mut connection, topic).await, ErrorCode::None);
             }
         }
-        scene.broker.kill();
+        fixture.broker.kill();
         let one = Path::new("one-0/00000000000000000000.log");
         let other = Path::new("other-0/00000000000000000000.log");
-        let stored = |path| scene.broker.disk().live().read(path).unwrap();
+        let stored = |path| fixture.broker.disk().live().read(path).unwrap();
         // In the second batch.
         let at = stored(one).len() as u64 / 2;
-        scene.invert(one, at).await;
-        assert!(!scene.starts().await);
+        fixture.invert(one, at).await;
+        assert!(!fixture.starts().await);
         // Repair the first log and corrupt the second in the same way. No startup has seen this corruption
         // yet.
-        scene.invert(one, at).await;
-        scene.invert(other, at).await;
-        let rotten = stored(other);
-        assert!(!scene.starts().await);
-        assert!(stored(other) == rotten);
+        fixture.invert(one, at).await;
+        fixture.invert(other, at).await;
+        let corrupt = stored(other);
+        assert!(!fixture.starts().await);
+        assert!(stored(other) == corrupt);
     });
 }
 
 #[test]
 fn partitions_beyond_the_descriptors_are_refused_and_nothing_breaks() {
-    run(1, |scene| async move {
-        let mut connection = scene.connect().await;
-        assert_eq!(scene.create(&mut connection, "small", 100).await, ErrorCode::None);
-        assert_eq!(scene.create(&mut connection, "large", 285).await, ErrorCode::PolicyViolation);
-        assert_eq!(scene.create(&mut connection, "fits", 284).await, ErrorCode::None);
-        assert_eq!(scene.create(&mut connection, "one", 1).await, ErrorCode::PolicyViolation);
-        assert_eq!(scene.produce(&mut connection, "fits").await, ErrorCode::None);
-        let open = scene.broker.disk().open_files();
+    run(1, |fixture| async move {
+        let mut connection = fixture.connect().await;
+        assert_eq!(fixture.create(&mut connection, "small", 100).await, ErrorCode::None);
+        assert_eq!(fixture.create(&mut connection, "large", 285).await, ErrorCode::PolicyViolation);
+        assert_eq!(fixture.create(&mut connection, "fits", 284).await, ErrorCode::None);
+        assert_eq!(fixture.create(&mut connection, "one", 1).await, ErrorCode::PolicyViolation);
+        assert_eq!(fixture.produce(&mut connection, "fits").await, ErrorCode::None);
+        let open = fixture.broker.disk().open_files();
         assert!((384..500).contains(&open), "{open} files for 384 partitions: one each, and a few");
     });
 }
 
 #[test]
 fn connections_beyond_the_descriptors_wait() {
-    run(1, |scene| async move {
-        let mut first = scene.connect().await;
-        assert_eq!(scene.create(&mut first, "topic", 1).await, ErrorCode::None);
+    run(1, |fixture| async move {
+        let mut first = fixture.connect().await;
+        assert_eq!(fixture.create(&mut first, "topic", 1).await, ErrorCode::None);
         let mut held = Vec::new();
         for _ in 1..384 {
-            held.push(scene.connect().await);
+            held.push(fixture.connect().await);
         }
-        assert_eq!(scene.produce(&mut held[382], "topic").await, ErrorCode::None);
-        let mut beyond = scene.connect().await;
-        let waiting = scene.produce(&mut beyond, "topic");
+        assert_eq!(fixture.produce(&mut held[382], "topic").await, ErrorCode::None);
+        let mut beyond = fixture.connect().await;
+        let waiting = fixture.produce(&mut beyond, "topic");
         tokio::pin!(waiting);
         tokio::select! { biased;
             code = &mut waiting => panic!("served beside 384 others: {code:?}"),
-            () = scene.world.sleep(Duration::from_secs(5)) => {}
+            () = fixture.world.sleep(Duration::from_secs(5)) => {}
         }
         held.pop();
         assert_eq!(waiting.await, ErrorCode::None);
@@ -317,23 +317,23 @@ fn connections_beyond_the_descriptors_wait() {
 
 #[test]
 fn a_partition_is_served_while_others_are_opened() {
-    let (served, took) = run(1, |scene| async move {
-        let mut connection = scene.connect().await;
-        assert_eq!(scene.create(&mut connection, "busy", 1).await, ErrorCode::None);
-        let mut other = scene.connect().await;
+    let (served, took) = run(1, |fixture| async move {
+        let mut connection = fixture.connect().await;
+        assert_eq!(fixture.create(&mut connection, "busy", 1).await, ErrorCode::None);
+        let mut other = fixture.connect().await;
         let request = single::create_topic("many", 300, &[], 60_000);
-        let began = scene.client.now();
+        let began = fixture.client.now();
         let creating = other.send(CREATE, &request).await.unwrap();
-        let created = creating.answer(scene.soon());
+        let created = creating.response(fixture.soon());
         tokio::pin!(created);
         let mut served = 0;
         loop {
             tokio::select! { biased;
                 response = &mut created => {
                     assert_eq!(single::created(&response.unwrap()).unwrap().error_code, 0);
-                    return (served, scene.client.now().since(began));
+                    return (served, fixture.client.now().since(began));
                 }
-                produced = scene.produce(&mut connection, "busy") => {
+                produced = fixture.produce(&mut connection, "busy") => {
                     assert_eq!(produced, ErrorCode::None);
                     served += 1;
                 }
@@ -354,14 +354,14 @@ fn brokers_with_a_listener_of_their_own_do_not_wait_behind_clients() {
             ("max.connection.creation.rate", "0".to_owned()),
         ]
     };
-    run_with(7, listen, |scene| async move {
+    run_with(7, listen, |fixture| async move {
         let metadata = MetadataRequest { topics: Some(Vec::new()), ..MetadataRequest::default() };
-        scene.connect().await.call(METADATA, &metadata, scene.soon()).await.unwrap();
-        for (addr, seconds) in [(scene.addr, 0), (SocketAddr::new(scene.addr.ip(), OUTSIDE), 1)] {
-            let began = scene.client.now();
-            let mut connection = Scene { addr, ..scene.clone() }.connect().await;
-            connection.call(METADATA, &metadata, scene.soon()).await.unwrap();
-            assert_eq!(scene.client.now().since(began).as_secs(), seconds);
+        fixture.connect().await.call(METADATA, &metadata, fixture.soon()).await.unwrap();
+        for (addr, seconds) in [(fixture.addr, 0), (SocketAddr::new(fixture.addr.ip(), OUTSIDE), 1)] {
+            let began = fixture.client.now();
+            let mut connection = Fixture { addr, ..fixture.clone() }.connect().await;
+            connection.call(METADATA, &metadata, fixture.soon()).await.unwrap();
+            assert_eq!(fixture.client.now().since(began).as_secs(), seconds);
         }
     });
 }
@@ -371,19 +371,19 @@ fn brokers_with_a_listener_of_their_own_do_not_wait_behind_clients() {
 #[test]
 fn a_node_by_itself_waits_for_little_but_its_disk() {
     for seed in 0..8 {
-        let mut knobs = WorldKnobs::default();
-        knobs.disk.slow_percent = 1;
-        let finished = run_seed(seed, knobs, |world| async move {
+        let mut params = WorldParams::default();
+        params.disk.slow_percent = 1;
+        let finished = run_seed(seed, params, |world| async move {
             let broker = world.node("b1");
             let listen = vec![("listeners", format!("PLAINTEXT://{}:9092", broker.ip()))];
-            let (tell, told) = tokio::sync::oneshot::channel();
+            let (sender, result) = tokio::sync::oneshot::channel();
             broker.boot(move |runtime| async move {
                 let began = runtime.now();
                 let broker = Broker::start(runtime.clone(), settings(listen), 1024).await.unwrap();
-                tell.send(runtime.now().since(began)).unwrap();
+                sender.send(runtime.now().since(began)).unwrap();
                 broker.stopped().await;
             });
-            told.await.unwrap()
+            result.await.unwrap()
         });
         let took = finished.unwrap_or_else(|failure| panic!("{failure}")).value;
         assert!(took < Duration::from_millis(25), "seed {seed}: {took:?} of simulated time");

@@ -1,10 +1,9 @@
 //! Tests client quotas in simulated time: a client over its quota gets a throttle time, which the broker
 //! enforces.
 
-use super::retention::{PARTITION, PRODUCE, Scene, run, topic};
+use super::retention::{Fixture, PARTITION, PRODUCE, run, topic};
 use crate::runtime::SimRuntime;
-use ::client::Connection;
-use ::client::single;
+use ::client::{Connection, single};
 use ::runtime::Runtime;
 use model::time::Duration;
 use model::{Instant, Timestamp};
@@ -21,12 +20,12 @@ const METADATA: i16 = 9;
 const STRICT: i16 = 7;
 const PERMISSIVE: i16 = 2;
 
-fn soon(scene: &Scene) -> Instant {
-    scene.client.now() + Duration::from_secs(60)
+fn soon(fixture: &Fixture) -> Instant {
+    fixture.client.now() + Duration::from_secs(60)
 }
 
 /// Sets a quota for the test client, or the default connection rate per IP. `node` has applied it on return.
-pub(super) async fn limit(scene: &Scene, node: usize, quota: &str, per_second: f64) {
+pub(super) async fn limit(fixture: &Fixture, node: usize, quota: &str, per_second: f64) {
     let (kind, name) = match quota {
         "connection_creation_rate" => ("ip", None),
         _ => ("client-id", Some("test".to_owned())),
@@ -35,13 +34,13 @@ pub(super) async fn limit(scene: &Scene, node: usize, quota: &str, per_second: f
     let ops = vec![OpData { key: quota.to_owned(), value: per_second, remove: false }];
     let entries = vec![RequestedEntryData { entity, ops }];
     let request = AlterClientQuotasRequest { entries, validate_only: false };
-    let answer = scene.connect(node).await.call(ALTER, &request, soon(scene)).await.unwrap();
-    assert_eq!(ErrorCode::from_code(answer.entries[0].error_code), ErrorCode::None);
+    let response = fixture.connect(node).await.call(ALTER, &request, soon(fixture)).await.unwrap();
+    assert_eq!(ErrorCode::from_code(response.entries[0].error_code), ErrorCode::None);
 }
 
 /// Creates a topic with ten partitions. Returns the error code and the throttle time.
 async fn create(
-    scene: &Scene,
+    fixture: &Fixture,
     connection: &mut Connection<SimRuntime>,
     version: i16,
     name: &str,
@@ -53,29 +52,29 @@ async fn create(
         ..CreatableTopic::default()
     };
     let request = CreateTopicsRequest { topics: vec![topic], timeout_ms: 10_000, ..Default::default() };
-    let answer = connection.call(version, &request, soon(scene)).await.unwrap();
-    let wait = Duration::from_millis(answer.throttle_time_ms as u64);
-    (ErrorCode::from_code(answer.topics[0].error_code), wait)
+    let response = connection.call(version, &request, soon(fixture)).await.unwrap();
+    let wait = Duration::from_millis(response.throttle_time_ms as u64);
+    (ErrorCode::from_code(response.topics[0].error_code), wait)
 }
 
 /// The broker forwards the request, then stops reading from the client for the throttle time.
 #[test]
 fn whoever_changes_too_much_is_refused_and_not_heard_for_a_while() {
-    run(90, &[], |scene| async move {
+    run(90, &[], |fixture| async move {
         // The quota allows a burst of eleven seconds, or 5.5 partitions.
-        limit(&scene, 1, "controller_mutation_rate", 0.5).await;
-        let mut connection = scene.connect(1).await;
-        assert_eq!(create(&scene, &mut connection, STRICT, "a").await, (ErrorCode::None, Duration::ZERO));
-        let (code, wait) = create(&scene, &mut connection, STRICT, "b").await;
+        limit(&fixture, 1, "controller_mutation_rate", 0.5).await;
+        let mut connection = fixture.connect(1).await;
+        assert_eq!(create(&fixture, &mut connection, STRICT, "a").await, (ErrorCode::None, Duration::ZERO));
+        let (code, wait) = create(&fixture, &mut connection, STRICT, "b").await;
         assert_eq!(code, ErrorCode::ThrottlingQuotaExceeded);
         assert!((7..=9).contains(&wait.as_secs()), "{wait:?}");
 
-        let told = scene.client.now();
-        assert_eq!(create(&scene, &mut connection, STRICT, "b").await, (ErrorCode::None, Duration::ZERO));
-        let waited = scene.client.now().since(told);
+        let throttled_at = fixture.client.now();
+        assert_eq!(create(&fixture, &mut connection, STRICT, "b").await, (ErrorCode::None, Duration::ZERO));
+        let waited = fixture.client.now().since(throttled_at);
         assert!(waited.abs_diff(wait) < Duration::from_secs(1), "{waited:?} of {wait:?}");
 
-        let (code, wait) = create(&scene, &mut connection, PERMISSIVE, "c").await;
+        let (code, wait) = create(&fixture, &mut connection, PERMISSIVE, "c").await;
         assert_eq!(code, ErrorCode::None);
         assert!((36..=40).contains(&wait.as_secs()), "for both, {wait:?}");
     });
@@ -83,44 +82,47 @@ fn whoever_changes_too_much_is_refused_and_not_heard_for_a_while() {
 
 #[test]
 fn whoever_produces_too_much_is_not_heard_for_a_while() {
-    run(91, &[], |scene| async move {
-        scene.in_sync(3).await;
-        let leader = scene.leader().await.0;
-        limit(&scene, leader, "producer_byte_rate", 10_000.0).await;
+    run(91, &[], |fixture| async move {
+        fixture.in_sync(3).await;
+        let leader = fixture.leader().await.0;
+        limit(&fixture, leader, "producer_byte_rate", 10_000.0).await;
         let mut batch = BatchBuilder::produced();
-        batch.push(Timestamp(scene.client.wall_ms()), None, Some(&[b'x'; 92_500]));
+        batch.push(Timestamp(fixture.client.wall_ms()), None, Some(&[b'x'; 92_500]));
         let request = single::produce(&topic(), PARTITION, -1, 30_000, batch.build());
-        let mut connection = scene.connect(leader).await;
-        let (begun, mut waits) = (scene.client.now(), Vec::new());
+        let mut connection = fixture.connect(leader).await;
+        let (begun, mut waits) = (fixture.client.now(), Vec::new());
         for _ in 0..3 {
-            let answer = connection.call(PRODUCE, &request, soon(&scene)).await.unwrap();
-            assert_eq!(ErrorCode::from_code(single::produced(&answer).unwrap().error_code), ErrorCode::None);
-            waits.push(answer.throttle_time_ms / 1000);
+            let response = connection.call(PRODUCE, &request, soon(&fixture)).await.unwrap();
+            assert_eq!(
+                ErrorCode::from_code(single::produced(&response).unwrap().error_code),
+                ErrorCode::None
+            );
+            waits.push(response.throttle_time_ms / 1000);
         }
         // The quota allows a burst of ten seconds. The second request exceeds it, and the third is delayed.
         assert_eq!(waits, [0, 8, 9]);
-        assert_eq!(scene.client.now().since(begun).as_secs(), 8);
+        assert_eq!(fixture.client.now().since(begun).as_secs(), 8);
     });
 }
 
 #[test]
 fn whoever_connects_too_often_is_turned_away_after_a_moment() {
-    run(92, &[], |scene| async move {
-        limit(&scene, 1, "connection_creation_rate", 1.0).await;
+    run(92, &[], |fixture| async move {
+        limit(&fixture, 1, "connection_creation_rate", 1.0).await;
         let mut connections = Vec::new();
         for _ in 0..20 {
-            connections.push(scene.connect(1).await);
+            connections.push(fixture.connect(1).await);
         }
-        let (begun, mut served) = (scene.client.now(), 0);
+        let (begun, mut served) = (fixture.client.now(), 0);
         for connection in &mut connections {
-            let answer = connection.call(METADATA, &single::one_topic("t"), soon(&scene)).await;
-            served += usize::from(answer.is_ok());
+            let response = connection.call(METADATA, &single::one_topic("t"), soon(&fixture)).await;
+            served += usize::from(response.is_ok());
         }
         // The quota allows a burst of ten seconds, and one more connection on credit.
         assert_eq!(served, 11);
-        assert!(scene.client.now().since(begun) < Duration::from_secs(2));
-        scene.seconds(2).await;
-        let mut connection = scene.connect(1).await;
-        assert!(connection.call(METADATA, &single::one_topic("t"), soon(&scene)).await.is_ok());
+        assert!(fixture.client.now().since(begun) < Duration::from_secs(2));
+        fixture.seconds(2).await;
+        let mut connection = fixture.connect(1).await;
+        assert!(connection.call(METADATA, &single::one_topic("t"), soon(&fixture)).await.is_ok());
     });
 }

@@ -1,7 +1,7 @@
 //! Tests unclean recovery: after a power loss on all replicas none is known to be complete, so the one with
 //! the most records becomes leader (KIP-966).
 
-use super::retention::{LATEST, Scene, run};
+use super::retention::{Fixture, LATEST, run};
 use ::runtime::Runtime;
 use model::time::Duration;
 use protocol::ErrorCode;
@@ -11,7 +11,7 @@ const ELECT: i16 = 2;
 const UNCLEAN: i8 = 1;
 const TWO: &[(&str, &str)] = &[("min.insync.replicas", "2")];
 
-impl Scene {
+impl Fixture {
     /// Cuts the power on all nodes and restarts those in `back`.
     async fn black_out(&self, back: [usize; 2]) {
         self.nodes.iter().for_each(|node| node.power_loss());
@@ -23,50 +23,50 @@ impl Scene {
 #[test]
 fn a_last_leader_whose_disk_has_lied_does_not_take_the_others_records() {
     for seed in 0..6 {
-        run(seed, TWO, move |scene| async move {
-            let liar = 1 + seed as usize % 2;
-            scene.in_sync(3).await;
-            scene.produce(5, 1).await;
-            scene.nodes[liar].disk().adjust(|knobs| knobs.lies = true);
-            scene.produce(20, 1).await;
-            scene.black_out([0, 3 - liar]).await;
-            scene.boot(liar);
-            assert_eq!(scene.offset(LATEST).await, 25, "seed {seed}");
+        run(seed, TWO, move |fixture| async move {
+            let lying_node = 1 + seed as usize % 2;
+            fixture.in_sync(3).await;
+            fixture.produce(5, 1).await;
+            fixture.nodes[lying_node].disk().adjust(|params| params.lies = true);
+            fixture.produce(20, 1).await;
+            fixture.black_out([0, 3 - lying_node]).await;
+            fixture.boot(lying_node);
+            assert_eq!(fixture.offset(LATEST).await, 25, "seed {seed}");
         });
     }
 }
 
 #[test]
 fn a_replica_that_stays_away_is_not_waited_for_for_ever() {
-    run(0, TWO, |scene| async move {
-        scene.in_sync(3).await;
-        scene.nodes[2].kill();
-        scene.in_sync(2).await;
-        scene.produce(5, 1).await;
-        scene.black_out([0, 1]).await;
-        scene.in_sync(2).await;
-        assert_eq!(scene.offset(LATEST).await, 5);
+    run(0, TWO, |fixture| async move {
+        fixture.in_sync(3).await;
+        fixture.nodes[2].kill();
+        fixture.in_sync(2).await;
+        fixture.produce(5, 1).await;
+        fixture.black_out([0, 1]).await;
+        fixture.in_sync(2).await;
+        assert_eq!(fixture.offset(LATEST).await, 5);
     });
 }
 
 #[test]
 fn an_unclean_election_on_request_loses_nothing_that_one_of_those_who_are_there_has() {
     for seed in 0..8 {
-        run(seed, TWO, move |scene| async move {
-            scene.in_sync(3).await;
-            scene.produce(5, 1).await;
-            scene.nodes[1].kill();
-            scene.in_sync(2).await;
-            scene.produce(5, 1).await;
-            scene.black_out([0, 1]).await;
+        run(seed, TWO, move |fixture| async move {
+            fixture.in_sync(3).await;
+            fixture.produce(5, 1).await;
+            fixture.nodes[1].kill();
+            fixture.in_sync(2).await;
+            fixture.produce(5, 1).await;
+            fixture.black_out([0, 1]).await;
             let request =
                 ElectLeadersRequest { election_type: UNCLEAN, topic_partitions: None, ..Default::default() };
-            let soon = scene.client.now() + Duration::from_secs(60);
-            let answer = scene.connect(0).await.call(ELECT, &request, soon).await.unwrap();
-            let elected = &answer.replica_election_results[0].partition_result[0];
+            let soon = fixture.client.now() + Duration::from_secs(60);
+            let response = fixture.connect(0).await.call(ELECT, &request, soon).await.unwrap();
+            let elected = &response.replica_election_results[0].partition_result[0];
             assert_eq!(ErrorCode::from_code(elected.error_code), ErrorCode::None, "seed {seed}");
-            scene.in_sync(2).await;
-            assert_eq!(scene.offset(LATEST).await, 10, "seed {seed}");
+            fixture.in_sync(2).await;
+            assert_eq!(fixture.offset(LATEST).await, 10, "seed {seed}");
         });
     }
 }

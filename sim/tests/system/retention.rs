@@ -1,7 +1,7 @@
 //! Tests retention and DeleteRecords on a replicated partition, checking every replica's disk.
 
 use super::*;
-use crate::runtime::{NodeHandle, World, WorldKnobs, run_seed};
+use crate::runtime::{NodeHandle, World, WorldParams, run_seed};
 use ::client::Connection;
 use ::client::single::{self, FetchLimits, Topic};
 use ::runtime::Runtime;
@@ -34,7 +34,7 @@ const VALUE: usize = 900;
 const MONTH_MS: i64 = 30 * 24 * 3_600_000;
 
 /// A controller that is a broker too, two other brokers, and a topic with a replica on each.
-pub(super) struct Scene {
+pub(super) struct Fixture {
     pub(super) world: World,
     pub(super) nodes: Vec<NodeHandle>,
     pub(super) client: SimRuntime,
@@ -42,26 +42,26 @@ pub(super) struct Scene {
 
 pub(super) fn run<F, Fut>(seed: u64, configs: &'static [(&str, &str)], main: F)
 where
-    F: FnOnce(Scene) -> Fut + Send + 'static,
+    F: FnOnce(Fixture) -> Fut + Send + 'static,
     Fut: Future<Output = ()>,
 {
-    let finished = run_seed(seed, WorldKnobs::default(), move |world| async move {
+    let finished = run_seed(seed, WorldParams::default(), move |world| async move {
         let nodes: Vec<NodeHandle> = (1..=3).map(|id| world.node(&format!("b{id}"))).collect();
         let mut client = None;
         world.node("client").boot(|runtime| {
             client = Some(runtime);
             std::future::pending()
         });
-        let scene = Scene { world, nodes, client: client.unwrap() };
-        (0..3).for_each(|node| scene.boot(node));
-        scene.joined().await;
-        scene.create(NAME, 1, configs).await;
-        main(scene).await
+        let fixture = Fixture { world, nodes, client: client.unwrap() };
+        (0..3).for_each(|node| fixture.boot(node));
+        fixture.wait_for_brokers().await;
+        fixture.create(NAME, 1, configs).await;
+        main(fixture).await
     });
     finished.unwrap_or_else(|failure| panic!("seed {seed}: {failure}"));
 }
 
-impl Scene {
+impl Fixture {
     pub(super) fn boot(&self, node: usize) {
         self.boot_for(node, None);
     }
@@ -133,8 +133,8 @@ impl Scene {
             ..CreatableTopic::default()
         };
         let request = CreateTopicsRequest { topics: vec![topic], timeout_ms: 10_000, ..Default::default() };
-        let answer = self.connect(0).await.call(CREATE, &request, self.soon()).await.unwrap();
-        assert_eq!(ErrorCode::from_code(answer.topics[0].error_code), ErrorCode::None);
+        let response = self.connect(0).await.call(CREATE, &request, self.soon()).await.unwrap();
+        assert_eq!(ErrorCode::from_code(response.topics[0].error_code), ErrorCode::None);
     }
 
     /// Sets cluster-wide broker configs and waits for them to propagate.
@@ -148,14 +148,14 @@ impl Scene {
         let resources =
             vec![AlterConfigsResource { resource_type: 4, resource_name: String::new(), configs }];
         let request = IncrementalAlterConfigsRequest { resources, validate_only: false };
-        let answer = self.connect(0).await.call(1, &request, self.soon()).await.unwrap();
-        assert_eq!(answer.responses[0].error_code, 0, "{answer:?}");
+        let response = self.connect(0).await.call(1, &request, self.soon()).await.unwrap();
+        assert_eq!(response.responses[0].error_code, 0, "{response:?}");
         self.seconds(1).await;
     }
 
     /// Waits until all brokers are available. Otherwise the first broker to join would always become the
     /// leader.
-    async fn joined(&self) {
+    async fn wait_for_brokers(&self) {
         let request = single::one_topic(NAME);
         while self.connect(0).await.call(METADATA, &request, self.soon()).await.unwrap().brokers.len() < 3 {
             self.seconds(1).await;
@@ -166,8 +166,8 @@ impl Scene {
     pub(super) async fn leader(&self) -> (usize, usize) {
         loop {
             let request = single::one_topic(NAME);
-            let answer = self.connect(0).await.call(METADATA, &request, self.soon()).await.unwrap();
-            let partition = &answer.topics[0].partitions[0];
+            let response = self.connect(0).await.call(METADATA, &request, self.soon()).await.unwrap();
+            let partition = &response.topics[0].partitions[0];
             if partition.leader_id > 0 {
                 return (partition.leader_id as usize - 1, partition.isr_nodes.len());
             }
@@ -186,7 +186,7 @@ impl Scene {
     }
 
     /// Sends a request to the leader, retrying on leadership errors. Returns the response and its error code.
-    pub(super) async fn ask<Q: protocol::Request>(
+    pub(super) async fn call_leader<Q: protocol::Request>(
         &self,
         version: i16,
         request: &Q,
@@ -194,12 +194,12 @@ impl Scene {
     ) -> (Q::Response, ErrorCode) {
         for _ in 0..1000 {
             let mut connection = self.connect(self.leader().await.0).await;
-            if let Ok(answer) = connection.call(version, request, self.soon()).await {
-                match ErrorCode::from_code(code(&answer)) {
+            if let Ok(response) = connection.call(version, request, self.soon()).await {
+                match ErrorCode::from_code(code(&response)) {
                     ErrorCode::NotLeaderOrFollower
                     | ErrorCode::UnknownTopicOrPartition
                     | ErrorCode::OffsetNotAvailable => {}
-                    code => return (answer, code),
+                    code => return (response, code),
                 }
             }
             self.world.sleep(Duration::from_millis(100)).await;
@@ -214,7 +214,7 @@ impl Scene {
             batch.push(Timestamp(self.client.wall_ms()), None, Some(&[b'x'; VALUE]));
         }
         let request = single::produce(&topic(), PARTITION, -1, timeout_ms, batch.build());
-        self.ask(PRODUCE, &request, |answer| single::produced(answer).unwrap().error_code).await.1
+        self.call_leader(PRODUCE, &request, |response| single::produced(response).unwrap().error_code).await.1
     }
 
     pub(super) async fn produce(&self, batches: usize, records: usize) {
@@ -225,17 +225,17 @@ impl Scene {
 
     pub(super) async fn offset(&self, name: i64) -> i64 {
         let request = single::list_offsets(&topic(), PARTITION, name);
-        let (answer, code) =
-            self.ask(LIST, &request, |answer| single::listed(answer).unwrap().error_code).await;
+        let (response, code) =
+            self.call_leader(LIST, &request, |response| single::listed(response).unwrap().error_code).await;
         assert_eq!(code, ErrorCode::None);
-        single::listed(&answer).unwrap().offset
+        single::listed(&response).unwrap().offset
     }
 
     async fn fetch(&self, from: i64) -> ErrorCode {
         let request = single::fetch(&topic(), PARTITION, Offset(from), LIMITS);
-        let (answer, code) =
-            self.ask(FETCH, &request, |answer| single::fetched(answer).unwrap().error_code).await;
-        let data = single::fetched(&answer).unwrap();
+        let (response, code) =
+            self.call_leader(FETCH, &request, |response| single::fetched(response).unwrap().error_code).await;
+        let data = single::fetched(&response).unwrap();
         assert!(code != ErrorCode::None || data.high_watermark == from || !data.records.is_empty());
         code
     }
@@ -243,8 +243,8 @@ impl Scene {
     /// Fetches from `node` at offset `from`, and returns the error code.
     pub(super) async fn fetch_at(&self, node: usize, from: i64) -> ErrorCode {
         let request = single::fetch(&topic(), PARTITION, Offset(from), LIMITS);
-        let answer = self.connect(node).await.call(FETCH, &request, self.soon()).await.unwrap();
-        ErrorCode::from_code(single::fetched(&answer).unwrap().error_code)
+        let response = self.connect(node).await.call(FETCH, &request, self.soon()).await.unwrap();
+        ErrorCode::from_code(single::fetched(&response).unwrap().error_code)
     }
 
     /// Sends DeleteRecords to `node`. Returns the low watermark or the error.
@@ -252,24 +252,24 @@ impl Scene {
         let partitions = vec![DeleteRecordsPartition { partition_index: 0, offset: to }];
         let topics = vec![DeleteRecordsTopic { name: NAME.to_owned(), partitions }];
         let request = DeleteRecordsRequest { topics, timeout_ms: 5000 };
-        let answer = self.connect(node).await.call(DELETE_RECORDS, &request, self.soon()).await.unwrap();
-        let told = &answer.topics[0].partitions[0];
-        match ErrorCode::from_code(told.error_code) {
-            ErrorCode::None => Ok(told.low_watermark),
+        let response = self.connect(node).await.call(DELETE_RECORDS, &request, self.soon()).await.unwrap();
+        let result = &response.topics[0].partitions[0];
+        match ErrorCode::from_code(result.error_code) {
+            ErrorCode::None => Ok(result.low_watermark),
             code => Err(code),
         }
     }
 
     /// Bytes of batches on each node's disk, and how many segments they are in.
     pub(super) fn stored(&self) -> Vec<(u64, usize)> {
-        let of = |node: &NodeHandle| {
+        let stored_on = |node: &NodeHandle| {
             let live = node.disk().live();
             let logs = live
                 .files()
                 .filter(|(path, _)| path.starts_with("t-0") && path.extension() == Some("log".as_ref()));
             logs.fold((0, 0), |(bytes, count), (_, len)| (bytes + len, count + 1))
         };
-        self.nodes.iter().map(of).collect()
+        self.nodes.iter().map(stored_on).collect()
     }
 }
 
@@ -281,37 +281,37 @@ pub(super) const SMALL: (&str, &str) = ("internal.segment.bytes", "5000");
 
 #[test]
 fn what_is_too_much_goes_on_every_replica() {
-    run(1, &[SMALL, ("retention.bytes", "20000")], |scene| async move {
-        scene.produce(60, 1).await;
-        assert!(scene.stored().iter().all(|(bytes, _)| *bytes > 55_000), "files stay for a while");
-        scene.seconds(2).await;
-        let start = scene.offset(EARLIEST).await;
+    run(1, &[SMALL, ("retention.bytes", "20000")], |fixture| async move {
+        fixture.produce(60, 1).await;
+        assert!(fixture.stored().iter().all(|(bytes, _)| *bytes > 55_000), "files stay for a while");
+        fixture.seconds(2).await;
+        let start = fixture.offset(EARLIEST).await;
         assert!((30..=40).contains(&start) && start % 5 == 0, "begins at {start}");
-        assert_eq!(scene.fetch(start - 1).await, ErrorCode::OffsetOutOfRange);
-        assert_eq!(scene.fetch(start).await, ErrorCode::None);
-        scene.seconds(4).await;
-        let stored = scene.stored();
+        assert_eq!(fixture.fetch(start - 1).await, ErrorCode::OffsetOutOfRange);
+        assert_eq!(fixture.fetch(start).await, ErrorCode::None);
+        fixture.seconds(4).await;
+        let stored = fixture.stored();
         assert!(stored.iter().all(|(bytes, _)| (20_000..26_000).contains(bytes)), "{stored:?}");
-        assert_eq!((scene.offset(EARLIEST).await, scene.offset(LATEST).await), (start, 60));
+        assert_eq!((fixture.offset(EARLIEST).await, fixture.offset(LATEST).await), (start, 60));
     });
 }
 
 #[test]
 fn what_is_too_old_goes_with_the_active_segment_and_stays_gone() {
-    run(2, &[SMALL, ("retention.ms", "10000")], |scene| async move {
-        scene.produce(12, 1).await;
-        scene.seconds(5).await;
-        assert_eq!(scene.offset(EARLIEST).await, 0);
-        scene.seconds(12).await;
-        assert_eq!((scene.offset(EARLIEST).await, scene.offset(LATEST).await), (12, 12));
-        assert_eq!(scene.stored(), [(0, 1); 3]);
-        scene.nodes.iter().for_each(NodeHandle::power_loss);
-        (0..3).for_each(|node| scene.boot(node));
-        scene.in_sync(3).await;
-        assert_eq!((scene.offset(EARLIEST).await, scene.offset(LATEST).await), (12, 12));
-        scene.produce(1, 1).await;
+    run(2, &[SMALL, ("retention.ms", "10000")], |fixture| async move {
+        fixture.produce(12, 1).await;
+        fixture.seconds(5).await;
+        assert_eq!(fixture.offset(EARLIEST).await, 0);
+        fixture.seconds(12).await;
+        assert_eq!((fixture.offset(EARLIEST).await, fixture.offset(LATEST).await), (12, 12));
+        assert_eq!(fixture.stored(), [(0, 1); 3]);
+        fixture.nodes.iter().for_each(NodeHandle::power_loss);
+        (0..3).for_each(|node| fixture.boot(node));
+        fixture.in_sync(3).await;
+        assert_eq!((fixture.offset(EARLIEST).await, fixture.offset(LATEST).await), (12, 12));
+        fixture.produce(1, 1).await;
         assert_eq!(
-            (scene.fetch(12).await, scene.fetch(11).await),
+            (fixture.fetch(12).await, fixture.fetch(11).await),
             (ErrorCode::None, ErrorCode::OffsetOutOfRange)
         );
     });
@@ -319,103 +319,103 @@ fn what_is_too_old_goes_with_the_active_segment_and_stays_gone() {
 
 #[test]
 fn a_clock_that_is_set_wrong_for_a_while_costs_no_record() {
-    run(7, &[SMALL, ("retention.ms", "3600000")], |scene| async move {
-        scene.produce(12, 1).await;
-        scene.seconds(5).await;
-        let clock = scene.nodes[scene.leader().await.0].clock();
+    run(7, &[SMALL, ("retention.ms", "3600000")], |fixture| async move {
+        fixture.produce(12, 1).await;
+        fixture.seconds(5).await;
+        let clock = fixture.nodes[fixture.leader().await.0].clock();
         clock.jump_wall_ms(MONTH_MS);
-        scene.seconds(60).await;
+        fixture.seconds(60).await;
         clock.jump_wall_ms(-MONTH_MS);
-        scene.seconds(5).await;
-        assert_eq!((scene.offset(EARLIEST).await, scene.offset(LATEST).await), (0, 12));
+        fixture.seconds(5).await;
+        assert_eq!((fixture.offset(EARLIEST).await, fixture.offset(LATEST).await), (0, 12));
     });
 }
 
 #[test]
 fn a_clock_that_is_wrong_at_a_start_costs_no_record() {
-    run(8, &[SMALL, ("retention.ms", "3600000")], |scene| async move {
-        scene.produce(12, 1).await;
+    run(8, &[SMALL, ("retention.ms", "3600000")], |fixture| async move {
+        fixture.produce(12, 1).await;
         // The retention clock is checkpointed once a minute.
-        scene.seconds(70).await;
-        for node in &scene.nodes {
+        fixture.seconds(70).await;
+        for node in &fixture.nodes {
             node.power_loss();
             node.clock().jump_wall_ms(MONTH_MS);
         }
-        (0..3).for_each(|node| scene.boot(node));
-        scene.in_sync(3).await;
-        scene.seconds(60).await;
-        scene.nodes.iter().for_each(|node| node.clock().jump_wall_ms(-MONTH_MS));
-        scene.seconds(5).await;
-        assert_eq!((scene.offset(EARLIEST).await, scene.offset(LATEST).await), (0, 12));
+        (0..3).for_each(|node| fixture.boot(node));
+        fixture.in_sync(3).await;
+        fixture.seconds(60).await;
+        fixture.nodes.iter().for_each(|node| node.clock().jump_wall_ms(-MONTH_MS));
+        fixture.seconds(5).await;
+        assert_eq!((fixture.offset(EARLIEST).await, fixture.offset(LATEST).await), (0, 12));
     });
 }
 
 #[test]
 fn a_follower_whose_next_record_is_gone_begins_where_its_leader_does() {
-    run(3, &[SMALL, ("retention.bytes", "10000")], |scene| async move {
-        scene.produce(5, 1).await;
-        let away = (scene.leader().await.0 + 1) % 3;
+    run(3, &[SMALL, ("retention.bytes", "10000")], |fixture| async move {
+        fixture.produce(5, 1).await;
+        let stopped = (fixture.leader().await.0 + 1) % 3;
         // The controller must stay up.
-        let away = if away == 0 { 1 } else { away };
-        scene.nodes[away].kill();
-        scene.in_sync(2).await;
-        scene.produce(60, 1).await;
-        scene.seconds(5).await;
-        assert!(scene.offset(EARLIEST).await > 40);
-        scene.boot(away);
-        scene.in_sync(3).await;
-        scene.seconds(5).await;
-        let stored = scene.stored();
+        let stopped = if stopped == 0 { 1 } else { stopped };
+        fixture.nodes[stopped].kill();
+        fixture.in_sync(2).await;
+        fixture.produce(60, 1).await;
+        fixture.seconds(5).await;
+        assert!(fixture.offset(EARLIEST).await > 40);
+        fixture.boot(stopped);
+        fixture.in_sync(3).await;
+        fixture.seconds(5).await;
+        let stored = fixture.stored();
         assert!(stored.iter().all(|(bytes, _)| (10_000..16_000).contains(bytes)), "{stored:?}");
     });
 }
 
 #[test]
 fn records_are_deleted_on_all_replicas_before_that_is_answered() {
-    run(4, &[SMALL], |scene| async move {
-        scene.produce(6, 10).await;
-        let (leader, _) = scene.leader().await;
-        assert_eq!(scene.delete((leader + 1) % 3, 25).await, Err(ErrorCode::NotLeaderOrFollower));
-        assert_eq!(scene.delete(leader, 61).await, Err(ErrorCode::OffsetOutOfRange));
-        assert_eq!(scene.delete(leader, -2).await, Err(ErrorCode::OffsetOutOfRange));
-        assert_eq!(scene.delete(leader, 25).await, Ok(25));
-        assert_eq!(scene.delete(leader, 7).await, Ok(25), "they are gone");
+    run(4, &[SMALL], |fixture| async move {
+        fixture.produce(6, 10).await;
+        let (leader, _) = fixture.leader().await;
+        assert_eq!(fixture.delete((leader + 1) % 3, 25).await, Err(ErrorCode::NotLeaderOrFollower));
+        assert_eq!(fixture.delete(leader, 61).await, Err(ErrorCode::OffsetOutOfRange));
+        assert_eq!(fixture.delete(leader, -2).await, Err(ErrorCode::OffsetOutOfRange));
+        assert_eq!(fixture.delete(leader, 25).await, Ok(25));
+        assert_eq!(fixture.delete(leader, 7).await, Ok(25), "they are gone");
         assert_eq!(
-            (scene.fetch(24).await, scene.fetch(25).await),
+            (fixture.fetch(24).await, fixture.fetch(25).await),
             (ErrorCode::OffsetOutOfRange, ErrorCode::None)
         );
-        scene.nodes.iter().for_each(NodeHandle::power_loss);
-        (0..3).for_each(|node| scene.boot(node));
-        scene.in_sync(3).await;
-        assert_eq!(scene.offset(EARLIEST).await, 25, "an answer is true for ever");
-        let (leader, _) = scene.leader().await;
-        assert_eq!(scene.delete(leader, -1).await, Ok(60));
-        scene.seconds(3).await;
-        assert_eq!((scene.offset(EARLIEST).await, scene.offset(LATEST).await), (60, 60));
+        fixture.nodes.iter().for_each(NodeHandle::power_loss);
+        (0..3).for_each(|node| fixture.boot(node));
+        fixture.in_sync(3).await;
+        assert_eq!(fixture.offset(EARLIEST).await, 25, "an answer is true for ever");
+        let (leader, _) = fixture.leader().await;
+        assert_eq!(fixture.delete(leader, -1).await, Ok(60));
+        fixture.seconds(3).await;
+        assert_eq!((fixture.offset(EARLIEST).await, fixture.offset(LATEST).await), (60, 60));
         // The request does not wait for a dead broker.
-        scene.produce(1, 10).await;
-        let away = if leader == 2 { 1 } else { 2 };
-        scene.nodes[away].kill();
-        assert_eq!(scene.delete(leader, 65).await, Ok(65));
+        fixture.produce(1, 10).await;
+        let stopped = if leader == 2 { 1 } else { 2 };
+        fixture.nodes[stopped].kill();
+        assert_eq!(fixture.delete(leader, 65).await, Ok(65));
     });
 }
 
 #[test]
 fn a_replica_is_filled_anew_from_the_midst_of_a_batch() {
-    run(5, &[SMALL, ("flush.messages", "1000000")], |scene| async move {
-        scene.produce(6, 10).await;
-        let (leader, _) = scene.leader().await;
-        assert_eq!(scene.delete(leader, 25).await, Ok(25));
-        let away = if leader == 2 { 1 } else { 2 };
-        scene.nodes[away].kill();
-        scene.in_sync(2).await;
-        scene.nodes[away].disk().wipe();
-        scene.boot(away);
-        scene.in_sync(3).await;
-        assert_eq!(scene.delete(leader, 26).await, Ok(26), "it begins where the others do");
-        let stored = scene.stored();
+    run(5, &[SMALL, ("flush.messages", "1000000")], |fixture| async move {
+        fixture.produce(6, 10).await;
+        let (leader, _) = fixture.leader().await;
+        assert_eq!(fixture.delete(leader, 25).await, Ok(25));
+        let stopped = if leader == 2 { 1 } else { 2 };
+        fixture.nodes[stopped].kill();
+        fixture.in_sync(2).await;
+        fixture.nodes[stopped].disk().wipe();
+        fixture.boot(stopped);
+        fixture.in_sync(3).await;
+        assert_eq!(fixture.delete(leader, 26).await, Ok(26), "it begins where the others do");
+        let stored = fixture.stored();
         assert!(
-            stored[away].0 < 45_000 && stored[away].0 > 30_000,
+            stored[stopped].0 < 45_000 && stored[stopped].0 > 30_000,
             "the batch that holds the start, and what follows: {stored:?}"
         );
     });
@@ -423,28 +423,28 @@ fn a_replica_is_filled_anew_from_the_midst_of_a_batch() {
 
 #[test]
 fn a_compacted_topic_keeps_its_records() {
-    run(6, &[SMALL, ("cleanup.policy", "compact"), ("retention.ms", "1000")], |scene| async move {
-        let (leader, _) = scene.leader().await;
+    run(6, &[SMALL, ("cleanup.policy", "compact"), ("retention.ms", "1000")], |fixture| async move {
+        let (leader, _) = fixture.leader().await;
         // The leader may learn of the topic later than the broker that returned the metadata.
-        scene.seconds(1).await;
-        assert_eq!(scene.delete(leader, 0).await, Err(ErrorCode::PolicyViolation));
+        fixture.seconds(1).await;
+        assert_eq!(fixture.delete(leader, 0).await, Err(ErrorCode::PolicyViolation));
     });
 }
 
 #[test]
 fn a_disk_without_a_byte_left_makes_room_by_what_is_over() {
     for seed in 0..5 {
-        run(seed, &[SMALL, ("retention.bytes", "20000")], |scene| async move {
-            scene.produce(60, 1).await;
-            for node in &scene.nodes {
+        run(seed, &[SMALL, ("retention.bytes", "20000")], |fixture| async move {
+            fixture.produce(60, 1).await;
+            for node in &fixture.nodes {
                 let disk = node.disk();
-                disk.adjust(|knobs| knobs.capacity_bytes = disk.used_bytes());
+                disk.adjust(|params| params.capacity_bytes = disk.used_bytes());
             }
-            scene.seconds(10).await;
-            let stored = scene.stored();
+            fixture.seconds(10).await;
+            let stored = fixture.stored();
             assert!(stored.iter().all(|(bytes, _)| (20_000..26_000).contains(bytes)), "{stored:?}");
-            scene.produce(10, 1).await;
-            assert!(scene.offset(EARLIEST).await >= 30);
+            fixture.produce(10, 1).await;
+            assert!(fixture.offset(EARLIEST).await >= 30);
         });
     }
 }

@@ -1,7 +1,7 @@
 //! Tests replication throttling (KIP-73) and background fsyncs, in simulated time.
 
-use super::retention::{Scene, run};
-use crate::trace::What;
+use super::retention::{Fixture, run};
+use crate::trace::RecordKind;
 use ::runtime::{Event, Runtime};
 use model::time::Duration;
 use protocol::ErrorCode;
@@ -20,7 +20,7 @@ const DELETE: i8 = 1;
 const NAMED: &[(&str, &str)] =
     &[("leader.replication.throttled.replicas", "*"), ("follower.replication.throttled.replicas", "*")];
 
-impl Scene {
+impl Fixture {
     async fn set(&self, name: &str, value: Option<&str>) {
         let configs = vec![AlterableConfig {
             name: name.to_owned(),
@@ -29,7 +29,7 @@ impl Scene {
         }];
         let resource = AlterConfigsResource { resource_type: BROKER, resource_name: String::new(), configs };
         let request = IncrementalAlterConfigsRequest { resources: vec![resource], validate_only: false };
-        let (_, code) = self.ask(ALTER, &request, |answer| answer.responses[0].error_code).await;
+        let (_, code) = self.call_leader(ALTER, &request, |response| response.responses[0].error_code).await;
         assert_eq!(code, ErrorCode::None);
     }
 
@@ -38,12 +38,12 @@ impl Scene {
     async fn catch_up<F: Future<Output = ()>>(&self, meanwhile: impl FnOnce() -> F) -> u64 {
         self.produce(1, 1).await;
         self.in_sync(3).await;
-        let away = if self.leader().await.0 == 2 { 1 } else { 2 };
-        self.nodes[away].kill();
+        let stopped = if self.leader().await.0 == 2 { 1 } else { 2 };
+        self.nodes[stopped].kill();
         self.in_sync(2).await;
         self.produce(40, 100).await;
         let begun = self.client.now();
-        self.boot(away);
+        self.boot(stopped);
         meanwhile().await;
         self.in_sync(3).await;
         self.client.now().since(begun).as_secs()
@@ -55,15 +55,15 @@ fn a_replica_that_catches_up_takes_its_time_and_nobody_else_does() {
     for (seed, rate) in
         [(11, "leader.replication.throttled.rate"), (12, "follower.replication.throttled.rate")]
     {
-        run(seed, NAMED, move |scene| async move {
-            scene.set(rate, Some("100000")).await;
+        run(seed, NAMED, move |fixture| async move {
+            fixture.set(rate, Some("100000")).await;
             let clients = || async {
-                scene.seconds(2).await;
-                let begun = scene.client.now();
-                scene.produce(10, 10).await;
-                assert!(scene.client.now().since(begun) < Duration::from_secs(2));
+                fixture.seconds(2).await;
+                let begun = fixture.client.now();
+                fixture.produce(10, 10).await;
+                assert!(fixture.client.now().since(begun) < Duration::from_secs(2));
             };
-            let took = scene.catch_up(clients).await;
+            let took = fixture.catch_up(clients).await;
             // The quota allows a burst of one megabyte, and the last fetch may add another.
             assert!((14..45).contains(&took), "{took} s with {rate}");
         });
@@ -72,29 +72,29 @@ fn a_replica_that_catches_up_takes_its_time_and_nobody_else_does() {
 
 #[test]
 fn whoever_is_not_throttled_any_more_goes_on_at_once() {
-    run(13, NAMED, |scene| async move {
+    run(13, NAMED, |fixture| async move {
         let rate = "follower.replication.throttled.rate";
-        assert!(scene.catch_up(|| async {}).await < 6);
-        scene.set(rate, Some("1000")).await;
+        assert!(fixture.catch_up(|| async {}).await < 6);
+        fixture.set(rate, Some("1000")).await;
         let lifted = || async {
-            scene.seconds(10).await;
-            assert_eq!(scene.leader().await.1, 2);
-            scene.set(rate, None).await;
+            fixture.seconds(10).await;
+            assert_eq!(fixture.leader().await.1, 2);
+            fixture.set(rate, None).await;
         };
-        let took = scene.catch_up(lifted).await;
+        let took = fixture.catch_up(lifted).await;
         assert!((10..16).contains(&took), "{took} s");
     });
 }
 
 /// Collects the end offset of every data log fsync on any broker.
-fn synced(scene: &Scene) -> Arc<Mutex<Vec<i64>>> {
+fn synced(fixture: &Fixture) -> Arc<Mutex<Vec<i64>>> {
     let ends = Arc::new(Mutex::new(Vec::new()));
-    let noted = ends.clone();
-    scene.world.subscribe(move |record| {
-        if let What::Event(Event::Synced { partition, end }) = &record.what
+    let collected = ends.clone();
+    fixture.world.subscribe(move |record| {
+        if let RecordKind::Event(Event::Synced { partition, end }) = &record.what
             && partition.topic.0 != model::Uuid::METADATA_TOPIC
         {
-            noted.lock().unwrap().push(end.0.0);
+            collected.lock().unwrap().push(end.0.0);
         }
     });
     ends
@@ -102,20 +102,20 @@ fn synced(scene: &Scene) -> Arc<Mutex<Vec<i64>>> {
 
 #[test]
 fn page_caches_are_synced_in_time_and_before_they_hold_too_much() {
-    run(14, &[("flush.messages", "10"), ("flush.ms", "3000")], |scene| async move {
-        let ends = synced(&scene);
-        let told = || std::mem::take(&mut *ends.lock().unwrap());
-        scene.seconds(1).await;
-        told();
-        scene.produce(1, 9).await;
-        scene.seconds(2).await;
-        assert_eq!(told(), [] as [i64; 0]);
-        scene.seconds(2).await;
-        assert_eq!(told(), [9; 3], "each replica, after three seconds");
-        scene.produce(1, 10).await;
-        scene.seconds(1).await;
-        assert_eq!(told(), [19; 3], "each replica, since it has ten records more");
-        scene.seconds(10).await;
-        assert_eq!(told(), [] as [i64; 0]);
+    run(14, &[("flush.messages", "10"), ("flush.ms", "3000")], |fixture| async move {
+        let ends = synced(&fixture);
+        let take_synced = || std::mem::take(&mut *ends.lock().unwrap());
+        fixture.seconds(1).await;
+        take_synced();
+        fixture.produce(1, 9).await;
+        fixture.seconds(2).await;
+        assert_eq!(take_synced(), [] as [i64; 0]);
+        fixture.seconds(2).await;
+        assert_eq!(take_synced(), [9; 3], "each replica, after three seconds");
+        fixture.produce(1, 10).await;
+        fixture.seconds(1).await;
+        assert_eq!(take_synced(), [19; 3], "each replica, since it has ten records more");
+        fixture.seconds(10).await;
+        assert_eq!(take_synced(), [] as [i64; 0]);
     });
 }

@@ -2,7 +2,7 @@
 //! request.
 
 use super::*;
-use crate::runtime::{NodeHandle, World, WorldKnobs, run_seed};
+use crate::runtime::{NodeHandle, World, WorldParams, run_seed};
 use ::client::{Connection, single};
 use ::runtime::Runtime;
 use model::time::Duration;
@@ -31,14 +31,14 @@ fn boot(nodes: &[NodeHandle], at: usize) -> watch::Sender<bool> {
         pairs.push(("listeners", format!("PLAINTEXT://{ip}:9092")));
         pairs.push(("process.roles", "broker".to_string()));
     }
-    let (stop, mut asked) = watch::channel(false);
+    let (stop, mut stop_requested) = watch::channel(false);
     nodes[at].boot(move |runtime| async move {
         let pairs = pairs.into_iter().map(|(key, value)| (key.to_string(), value));
         let (settings, _) = BrokerSettings::from_pairs(pairs).unwrap();
         let broker = Broker::start(runtime, settings, 1024).await.unwrap();
         tokio::select! { biased;
             why = broker.stopped() => panic!("it has stopped by itself: {why:?}"),
-            _ = asked.wait_for(|asked| *asked) => {}
+            _ = stop_requested.wait_for(|stop_requested| *stop_requested) => {}
         }
         assert_eq!(broker.stop().await, Stopped::Clean);
     });
@@ -58,7 +58,7 @@ async fn connect(world: &World, client: &SimRuntime, to: &NodeHandle) -> Connect
 #[test]
 fn an_unregistered_broker_goes_on_and_stops_at_once() {
     for seed in 0..4 {
-        let finished = run_seed(seed, WorldKnobs::default(), move |world| async move {
+        let finished = run_seed(seed, WorldParams::default(), move |world| async move {
             let nodes: Vec<NodeHandle> = (1..=2).map(|id| world.node(&format!("b{id}"))).collect();
             let mut client = None;
             world.node("client").boot(|runtime| {
@@ -75,8 +75,8 @@ fn an_unregistered_broker_goes_on_and_stops_at_once() {
             let created = other.call(CREATE, &single::create_topic("s", 1, &[], 5_000), soon).await.unwrap();
             assert_eq!(single::created(&created).unwrap().error_code, ErrorCode::None as i16, "seed {seed}");
             let request = UnregisterBrokerRequest { broker_id: 2 };
-            let answer = admin.call(0, &request, soon).await.unwrap();
-            assert_eq!(answer.error_code, 0, "seed {seed}: {:?}", answer.error_message);
+            let response = admin.call(0, &request, soon).await.unwrap();
+            assert_eq!(response.error_code, 0, "seed {seed}: {:?}", response.error_message);
             world.sleep(Duration::from_secs(5)).await;
 
             // The broker does not register again, but still forwards requests.
@@ -86,10 +86,10 @@ fn an_unregistered_broker_goes_on_and_stops_at_once() {
             let again = admin.call(0, &request, soon).await.unwrap();
             assert_eq!(again.error_code, ErrorCode::BrokerIdNotRegistered as i16, "seed {seed}");
 
-            let asked = world.now_nanos();
+            let requested_at = world.now_nanos();
             stop.send(true).unwrap();
             nodes[1].ended().await;
-            let after = world.now_nanos() - asked;
+            let after = world.now_nanos() - requested_at;
             assert!(after < STOPS_WITHIN, "seed {seed}: it stopped after {} ms", after / 1_000_000);
         });
         finished.unwrap_or_else(|failure| panic!("seed {seed}: {failure}"));

@@ -1,6 +1,6 @@
 //! Tests that a whole run is deterministic, and that an unresponsive system is detected.
 
-use crate::harness::{self, Main, Outcome, world_knobs};
+use crate::harness::{self, Main, Outcome, world_params};
 use crate::runtime::run_seed;
 use crate::scenario::Scenario;
 use crate::scenario::distribution::Distribution;
@@ -10,13 +10,13 @@ use crate::trace::TraceHash;
 fn scenario() -> Scenario {
     let text = "name = \"short\"\nclaim = \"\"\nduration_s = 3\n[[faults]]\naction = { power_loss = { down_ms = 10 } }\n\
                 count = 2\nevents = [\"appended\"]\n";
-    Distribution::from_toml(text).unwrap().draw(3)
+    Distribution::from_toml(text).unwrap().sample(3)
 }
 
 fn outcome(scenario: &Scenario, main: Main) -> (TraceHash, Outcome) {
     let owned = scenario.clone();
     let run = move |world| harness::run(world, owned, main, None);
-    let finished = run_seed(scenario.seed, world_knobs(scenario), run).unwrap();
+    let finished = run_seed(scenario.seed, world_params(scenario), run).unwrap();
     (finished.hash, finished.value)
 }
 
@@ -36,7 +36,7 @@ fn the_same_scenario_twice_is_the_same_run() {
 fn a_system_that_never_serves_is_found_out() {
     let (_, outcome) = outcome(&scenario(), |_, _, mut stop| {
         Box::pin(async move {
-            stop.asked().await;
+            stop.requested().await;
             Ok(())
         })
     });

@@ -4,21 +4,21 @@ use crate::arguments::Arguments;
 use crate::nodes::{Node, addresses, beside, nodes};
 use crate::topic::{self, Admin};
 use crate::usage::{Meter, memory};
-use crate::wire::{View, Wire};
+use crate::wire::{BrokerConnection, ClusterView};
 use serde_json::{Value, json};
 use std::time::{Duration, Instant};
 
 /// Timeout for every cluster operation.
-const PATIENCE: Duration = Duration::from_secs(300);
+const TIMEOUT: Duration = Duration::from_secs(300);
 /// Polling interval while waiting for a cluster to become ready.
-const LOOK: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// Polling interval during a measurement. A Metadata response with 10,000 partitions takes a broker several
 /// milliseconds.
-const QUICK_LOOK: Duration = Duration::from_millis(10);
+const FAST_POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// Timeout for one attempt to create a topic.
-const TRY: Duration = Duration::from_secs(1);
+const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(1);
 /// Backoff before retrying a rejected request.
-const RETRY: Duration = Duration::from_millis(5);
+const RETRY_BACKOFF: Duration = Duration::from_millis(5);
 
 /// `--nodes N [--topics 0] [--partitions 1] [--replicas 1]`: waits until all nodes have joined, creates the
 /// topics, and waits until every node reports a leader and a full ISR for every partition.
@@ -30,7 +30,7 @@ pub(crate) fn ready(arguments: &Arguments) -> Result<Value, String> {
     until_all(&nodes, |view| view.brokers.len() == nodes.len())?;
     let admin = Admin::connect(&addresses(&nodes))?;
     for topic in 0..topics {
-        admin.create(&format!("ready-{topic}"), partitions as i32, replicas, topic::PATIENCE)?;
+        admin.create(&format!("ready-{topic}"), partitions as i32, replicas, topic::TIMEOUT)?;
     }
     until_in_sync(&nodes, topics * partitions)?;
     Ok(json!({ "ready_seconds": began.elapsed().as_secs_f64() }))
@@ -50,18 +50,18 @@ pub(crate) fn rejoined(arguments: &Arguments) -> Result<Value, String> {
     let nodes = nodes(arguments)?;
     let began = Instant::now();
     loop {
-        let quick = |node: &Node| {
-            let view = Wire::open(node.addr)?.view()?;
+        let is_in_sync = |node: &Node| {
+            let view = BrokerConnection::open(node.addr)?.view()?;
             let all = view.partitions();
             Ok(view.brokers.len() == nodes.len() && all > 0 && view.led_by(-1) == 0 && view.in_sync == all)
         };
-        if nodes.iter().all(|node| quick(node) == Ok::<bool, String>(true)) {
+        if nodes.iter().all(|node| is_in_sync(node) == Ok::<bool, String>(true)) {
             return Ok(json!({ "in_sync_ms": began.elapsed().as_secs_f64() * 1e3 }));
         }
-        if began.elapsed() > PATIENCE {
-            return Err(format!("a node is not in sync after {PATIENCE:?}"));
+        if began.elapsed() > TIMEOUT {
+            return Err(format!("a node is not in sync after {TIMEOUT:?}"));
         }
-        std::thread::sleep(QUICK_LOOK);
+        std::thread::sleep(FAST_POLL_INTERVAL);
     }
 }
 
@@ -75,14 +75,14 @@ pub(crate) fn led(arguments: &Arguments) -> Result<Value, String> {
     let began = Instant::now();
     loop {
         let serving = || -> Result<bool, String> {
-            let mut wire = Wire::open(nodes[0].addr)?;
+            let mut wire = BrokerConnection::open(nodes[0].addr)?;
             let view = wire.view()?;
             Ok(view.partitions() >= all && view.led_by(-1) == 0 && wire.ends(&names, each)? == all)
         };
         match serving() {
             Ok(true) => return Ok(json!({ "led": all })),
-            Ok(false) | Err(_) if began.elapsed() <= PATIENCE => std::thread::sleep(QUICK_LOOK),
-            Ok(false) => return Err(format!("not all partitions are led after {PATIENCE:?}")),
+            Ok(false) | Err(_) if began.elapsed() <= TIMEOUT => std::thread::sleep(FAST_POLL_INTERVAL),
+            Ok(false) => return Err(format!("not all partitions are led after {TIMEOUT:?}")),
             Err(why) => return Err(why),
         }
     }
@@ -97,17 +97,17 @@ pub(crate) fn failover(arguments: &Arguments) -> Result<Value, String> {
     let (nodes, name) = (nodes(arguments)?, arguments.text("topic")?);
     let active = active_controller(&nodes)?;
     let survivors = addresses(others(&nodes, active));
-    Admin::connect(&survivors)?.create(&format!("{name}-before"), 1, 1, topic::PATIENCE)?;
+    Admin::connect(&survivors)?.create(&format!("{name}-before"), 1, 1, topic::TIMEOUT)?;
     let meter = meter(&nodes, arguments)?;
     let began = Instant::now();
     active.kill()?;
     let mut tries = 1;
-    while let Err(why) = Admin::connect(&survivors)?.create(name, 1, 1, TRY) {
-        if began.elapsed() > PATIENCE {
+    while let Err(why) = Admin::connect(&survivors)?.create(name, 1, 1, ATTEMPT_TIMEOUT) {
+        if began.elapsed() > TIMEOUT {
             return Err(why);
         }
         tries += 1;
-        std::thread::sleep(RETRY);
+        std::thread::sleep(RETRY_BACKOFF);
     }
     let created = began.elapsed();
     let mut result = meter.cost()?;
@@ -122,12 +122,12 @@ pub(crate) fn failover(arguments: &Arguments) -> Result<Value, String> {
 pub(crate) fn moved(arguments: &Arguments) -> Result<Value, String> {
     let nodes = nodes(arguments)?;
     let active = active_controller(&nodes)?;
-    let mut survivors: Vec<(Wire, bool)> = Vec::new();
-    let before = Wire::open(active.addr)?.view()?;
+    let mut survivors: Vec<(BrokerConnection, bool)> = Vec::new();
+    let before = BrokerConnection::open(active.addr)?.view()?;
     let victim =
         others(&nodes, active).max_by_key(|node| before.led_by(node.id)).ok_or("there is one node")?;
     for node in others(&nodes, victim) {
-        survivors.push((Wire::open(node.addr)?, false));
+        survivors.push((BrokerConnection::open(node.addr)?, false));
     }
     let meter = meter(&nodes, arguments)?;
     let began = Instant::now();
@@ -140,10 +140,10 @@ pub(crate) fn moved(arguments: &Arguments) -> Result<Value, String> {
         if survivors.iter().all(|(_, done)| *done) {
             break began.elapsed();
         }
-        if began.elapsed() > PATIENCE {
-            return Err(format!("node {} still leads after {PATIENCE:?}", victim.id));
+        if began.elapsed() > TIMEOUT {
+            return Err(format!("node {} still leads after {TIMEOUT:?}", victim.id));
         }
-        std::thread::sleep(QUICK_LOOK);
+        std::thread::sleep(FAST_POLL_INTERVAL);
     };
     let mut result = meter.cost()?;
     result["moved_ms"] = json!(moved.as_secs_f64() * 1e3);
@@ -178,27 +178,29 @@ pub(crate) fn others<'a>(nodes: &'a [Node], one: &'a Node) -> impl Iterator<Item
 }
 
 pub(crate) fn active_controller(nodes: &[Node]) -> Result<&Node, String> {
-    let id = until("an active controller", || Wire::open(nodes[0].addr)?.active_controller())?;
+    let id = until("an active controller", || BrokerConnection::open(nodes[0].addr)?.active_controller())?;
     nodes.iter().find(|node| node.id == id).ok_or_else(|| format!("the active controller is node {id}"))
 }
 
 /// Waits until the condition holds for every node's metadata.
-fn until_all(nodes: &[Node], is: impl Fn(&View) -> bool) -> Result<(), String> {
+fn until_all(nodes: &[Node], condition: impl Fn(&ClusterView) -> bool) -> Result<(), String> {
     for node in nodes {
-        until("a cluster that is ready", || Ok(is(&Wire::open(node.addr)?.view()?).then_some(())))?;
+        until("a cluster that is ready", || {
+            Ok(condition(&BrokerConnection::open(node.addr)?.view()?).then_some(()))
+        })?;
     }
     Ok(())
 }
 
 /// Polls until `poll` returns a value, retrying on errors until the timeout.
-fn until<T>(what: &str, mut look: impl FnMut() -> Result<Option<T>, String>) -> Result<T, String> {
+fn until<T>(what: &str, mut poll: impl FnMut() -> Result<Option<T>, String>) -> Result<T, String> {
     let began = Instant::now();
     loop {
-        match look() {
+        match poll() {
             Ok(Some(found)) => return Ok(found),
-            Err(why) if began.elapsed() > PATIENCE => return Err(format!("{what}: {why}")),
-            Ok(None) if began.elapsed() > PATIENCE => return Err(format!("{what}: not after {PATIENCE:?}")),
-            Ok(None) | Err(_) => std::thread::sleep(LOOK),
+            Err(why) if began.elapsed() > TIMEOUT => return Err(format!("{what}: {why}")),
+            Ok(None) if began.elapsed() > TIMEOUT => return Err(format!("{what}: not after {TIMEOUT:?}")),
+            Ok(None) | Err(_) => std::thread::sleep(POLL_INTERVAL),
         }
     }
 }

@@ -3,7 +3,7 @@
 use crate::arguments::Arguments;
 use crate::topic;
 use crate::usage::memory;
-use crate::wire::Wire;
+use crate::wire::BrokerConnection;
 use serde_json::{Value, json};
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -21,8 +21,8 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Value, String> {
     topic::create(brokers, name, 1)?;
     let mut clients = Vec::with_capacity(count);
     for _ in 0..count {
-        let mut client = Wire::open(addr)?;
-        client.greet()?;
+        let mut client = BrokerConnection::open(addr)?;
+        client.api_versions()?;
         clients.push(client);
     }
     std::thread::sleep(SETTLE);

@@ -9,7 +9,7 @@ use serde_json::Value;
 use std::time::{Duration, Instant};
 
 /// Maximum time without a message.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// `--brokers A --topic T [--broker-pid P] [--partitions 1] [--count N]`; the topic holds at least N messages.
 pub(crate) fn run(arguments: &Arguments) -> Result<Value, String> {
@@ -40,7 +40,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Value, String> {
                 }
             }
             Some(Err(error)) => eprintln!("tidemark-bench consume: {error}"),
-            None if last.elapsed() > PATIENCE => {
+            None if last.elapsed() > TIMEOUT => {
                 return Err(format!("{messages} of {count} messages came, then nothing"));
             }
             None => {}

@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 /// A producer whose deliveries are counted.
-pub(crate) type Counting = ThreadedProducer<Deliveries, NoCustomPartitioner>;
+pub(crate) type CountingProducer = ThreadedProducer<Deliveries, NoCustomPartitioner>;
 
 /// Counters of acknowledged and failed messages, shared between clones.
 #[derive(Clone, Default)]
@@ -24,7 +24,7 @@ struct Counts {
 
 impl Deliveries {
     /// Waits up to `timeout` until a total of `count` messages are acknowledged.
-    pub(crate) fn wait(&self, count: u64, patience: Duration) -> Result<(), String> {
+    pub(crate) fn wait(&self, count: u64, timeout: Duration) -> Result<(), String> {
         let began = Instant::now();
         loop {
             let (acked, failed) =
@@ -32,7 +32,7 @@ impl Deliveries {
             if acked == count {
                 return Ok(());
             }
-            if failed > 0 || began.elapsed() > patience {
+            if failed > 0 || began.elapsed() > timeout {
                 return Err(format!("of {count} messages {acked} were acknowledged, {failed} failed"));
             }
             std::thread::sleep(Duration::from_micros(200));

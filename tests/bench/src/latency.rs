@@ -5,14 +5,12 @@
 
 use crate::arguments::Arguments;
 use crate::consume::consumer;
-use crate::null_kafka;
-use crate::topic;
 use crate::usage::Meter;
-use rdkafka::Message;
+use crate::{null_kafka, topic};
 use rdkafka::config::ClientConfig;
 use rdkafka::consumer::{BaseConsumer, Consumer};
 use rdkafka::producer::{BaseRecord, DefaultProducerContext, Producer, ThreadedProducer};
-use rdkafka::{Offset, TopicPartitionList};
+use rdkafka::{Message, Offset, TopicPartitionList};
 use serde_json::{Value, json};
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -20,10 +18,10 @@ use std::time::{Duration, Instant};
 /// Time for the producer and consumer to connect before the schedule starts.
 const SETTLE: Duration = Duration::from_secs(3);
 /// Timeout for outstanding messages after the last send.
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 /// The number of warm-up messages, which are excluded because they pay for connections, metadata and cold
 /// code paths.
-const UNCOUNTED: u64 = 200;
+const WARMUP_MESSAGES: u64 = 200;
 
 /// `--brokers A --topic T [--broker-pid P] [--rate 1000] [--count 10000] [--size 1024] [--acks -1]`
 pub(crate) fn run(arguments: &Arguments) -> Result<Value, String> {
@@ -47,7 +45,7 @@ pub(crate) fn null(arguments: &Arguments) -> Result<Value, String> {
 
 fn measure(brokers: &str, name: &str, arguments: &Arguments) -> Result<Value, String> {
     let rate: u64 = arguments.or("rate", 1000)?;
-    let count = arguments.or("count", 10_000)? + UNCOUNTED;
+    let count = arguments.or("count", 10_000)? + WARMUP_MESSAGES;
     let size: usize = arguments.or("size", 1024)?;
     let producer: ThreadedProducer<DefaultProducerContext> = ClientConfig::new()
         .set("bootstrap.servers", brokers)
@@ -71,7 +69,7 @@ fn measure(brokers: &str, name: &str, arguments: &Arguments) -> Result<Value, St
     let interval = Duration::from_nanos(1_000_000_000 / rate);
     let topic = name.to_string();
     let sending = std::thread::spawn(move || send(&producer, &topic, began, interval, count, size));
-    let received = receive(&consumer, began, count, interval * count as u32 + PATIENCE);
+    let received = receive(&consumer, began, count, interval * count as u32 + TIMEOUT);
     let sent = sending.join().map_err(|_| "the sender panicked")?;
     sent.and(received.map(|mut nanos| {
         nanos.sort_unstable();
@@ -102,7 +100,7 @@ fn send(
         let record: BaseRecord<'_, (), [u8]> = BaseRecord::to(topic).payload(&payload[..]).partition(0);
         producer.send(record).map_err(|(error, _)| error.to_string())?;
     }
-    producer.flush(PATIENCE).map_err(|error| error.to_string())
+    producer.flush(TIMEOUT).map_err(|error| error.to_string())
 }
 
 /// Returns the latency of every measured message, in nanoseconds.
@@ -125,7 +123,7 @@ fn receive(consumer: &BaseConsumer, began: Instant, count: u64, limit: Duration)
                     return Err(format!("message {n} came where {next} was due"));
                 }
                 next += 1;
-                if n >= UNCOUNTED {
+                if n >= WARMUP_MESSAGES {
                     nanos.push(arrived.saturating_sub(scheduled));
                 }
             }

@@ -33,7 +33,7 @@ mod consume;
 mod deliveries;
 mod events;
 mod latency;
-mod lost;
+mod leader_loss;
 mod nodes;
 mod null;
 mod null_kafka;
@@ -48,8 +48,8 @@ use std::process::ExitCode;
 
 fn main() -> ExitCode {
     let mut words = std::env::args().skip(1);
-    let what = words.next().unwrap_or_default();
-    let measured = Arguments::parse(words).and_then(|arguments| match what.as_str() {
+    let command = words.next().unwrap_or_default();
+    let measured = Arguments::parse(words).and_then(|arguments| match command.as_str() {
         "produce" => produce::run(&arguments),
         "consume" => consume::run(&arguments),
         "latency" => latency::run(&arguments),
@@ -63,7 +63,7 @@ fn main() -> ExitCode {
         "moved" => cluster::moved(&arguments),
         "idle" => cluster::idle(&arguments),
         "replicated" => produce::replicated(&arguments),
-        "lost" => lost::run(&arguments),
+        "lost" => leader_loss::run(&arguments),
         "rejoined" => cluster::rejoined(&arguments),
         "led" => cluster::led(&arguments),
         _ => Err("usage: tidemark-bench produce|consume|latency|null-latency|start|ceiling|null|ready|\
@@ -76,7 +76,7 @@ fn main() -> ExitCode {
             ExitCode::SUCCESS
         }
         Err(why) => {
-            eprintln!("tidemark-bench {what}: {why}");
+            eprintln!("tidemark-bench {command}: {why}");
             ExitCode::FAILURE
         }
     }

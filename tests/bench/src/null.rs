@@ -79,8 +79,8 @@ fn send(mut stream: TcpStream, frames: u64) -> std::io::Result<()> {
 /// Runs the writers. The first receives from `stream` and forwards to the others. Returns the elapsed seconds
 /// and the CPU nanoseconds of their threads.
 fn lead(stream: TcpStream, duty: Duty, paths: &[PathBuf], frames: u64) -> Result<(f64, u64), String> {
-    let told = |error: std::io::Error| format!("receiver: {error}");
-    let sender = stream.try_clone().map_err(told)?;
+    let with_context = |error: std::io::Error| format!("receiver: {error}");
+    let sender = stream.try_clone().map_err(with_context)?;
     let acknowledged =
         Acknowledged { by: paths.iter().map(|_| AtomicU64::new(0)).collect(), to: Mutex::new((sender, 0)) };
     let acknowledged = &acknowledged;
@@ -88,23 +88,23 @@ fn lead(stream: TcpStream, duty: Duty, paths: &[PathBuf], frames: u64) -> Result
     let nanos = std::thread::scope(|scope| {
         let (mut followers, mut threads) = (Vec::new(), Vec::new());
         for (n, path) in paths.iter().enumerate().skip(1) {
-            let (here, there) = pair().map_err(told)?;
-            let mut answers = there.try_clone().map_err(told)?;
-            let answer = move |count: u64| answers.write_all(&count.to_be_bytes());
-            threads.push(scope.spawn(move || receive(there, &mut [], duty, path, frames, answer)));
-            let mut acks = here.try_clone().map_err(told)?;
+            let (here, there) = pair().map_err(with_context)?;
+            let mut ack_stream = there.try_clone().map_err(with_context)?;
+            let acknowledge = move |count: u64| ack_stream.write_all(&count.to_be_bytes());
+            threads.push(scope.spawn(move || receive(there, &mut [], duty, path, frames, acknowledge)));
+            let mut acks = here.try_clone().map_err(with_context)?;
             threads.push(scope.spawn(move || {
                 let (mut ack, before) = ([0; 8], thread_nanos()?);
                 while u64::from_be_bytes(ack) < frames {
-                    acks.read_exact(&mut ack).map_err(told)?;
-                    acknowledged.has(n, u64::from_be_bytes(ack)).map_err(told)?;
+                    acks.read_exact(&mut ack).map_err(with_context)?;
+                    acknowledged.update(n, u64::from_be_bytes(ack)).map_err(with_context)?;
                 }
                 Ok(thread_nanos()? - before)
             }));
             followers.push(here);
         }
-        let answer = |count| acknowledged.has(0, count);
-        let mut nanos = receive(stream, &mut followers, duty, &paths[0], frames, answer)?;
+        let acknowledge = |count| acknowledged.update(0, count);
+        let mut nanos = receive(stream, &mut followers, duty, &paths[0], frames, acknowledge)?;
         for thread in threads {
             nanos += thread.join().map_err(|_| "a writer panicked")??;
         }
@@ -121,7 +121,7 @@ struct Acknowledged {
 
 impl Acknowledged {
     /// Records a writer's frame count, and acknowledges the new minimum if it has advanced.
-    fn has(&self, writer: usize, frames: u64) -> std::io::Result<()> {
+    fn update(&self, writer: usize, frames: u64) -> std::io::Result<()> {
         self.by[writer].store(frames, Ordering::SeqCst);
         let mut to = self.to.lock().unwrap_or_else(PoisonError::into_inner);
         let all = self.by.iter().map(|frames| frames.load(Ordering::SeqCst)).min().unwrap_or(0);
@@ -141,32 +141,32 @@ fn receive(
     duty: Duty,
     path: &Path,
     frames: u64,
-    mut answer: impl FnMut(u64) -> std::io::Result<()>,
+    mut acknowledge: impl FnMut(u64) -> std::io::Result<()>,
 ) -> Result<u64, String> {
-    let told = |error: std::io::Error| format!("receiver: {error}");
-    let mut file = File::create(path).map_err(told)?;
+    let with_context = |error: std::io::Error| format!("receiver: {error}");
+    let mut file = File::create(path).map_err(with_context)?;
     let mut chunk = vec![0; CHUNK];
     let (mut received, mut acked) = (0u64, 0u64);
     let before = thread_nanos()?;
     while acked < frames {
-        let read = stream.read(&mut chunk).map_err(told)?;
+        let read = stream.read(&mut chunk).map_err(with_context)?;
         if read == 0 {
             return Err("the sender went away".to_string());
         }
         received += read as u64;
         for follower in followers.iter_mut() {
-            follower.write_all(&chunk[..read]).map_err(told)?;
+            follower.write_all(&chunk[..read]).map_err(with_context)?;
         }
         if duty != Duty::Receive {
-            file.write_all(&chunk[..read]).map_err(told)?;
+            file.write_all(&chunk[..read]).map_err(with_context)?;
         }
-        let whole = received / (4 + FRAME as u64);
-        if whole > acked {
+        let complete = received / (4 + FRAME as u64);
+        if complete > acked {
             if duty == Duty::Sync {
-                file.sync_data().map_err(told)?;
+                file.sync_data().map_err(with_context)?;
             }
-            acked = whole;
-            answer(acked).map_err(told)?;
+            acked = complete;
+            acknowledge(acked).map_err(with_context)?;
         }
     }
     Ok(thread_nanos()? - before)

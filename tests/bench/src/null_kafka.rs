@@ -49,7 +49,7 @@ impl Broker {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
         let addr = listener.local_addr()?;
         let (file, batches) = (File::create(&path)?, Mutex::new(Batches::default()));
-        let log = Arc::new(Log { file, syncs, batches, came: Condvar::new() });
+        let log = Arc::new(Log { file, syncs, batches, appended: Condvar::new() });
         std::thread::spawn(move || {
             while let Ok((stream, _)) = listener.accept() {
                 let log = log.clone();
@@ -73,7 +73,7 @@ struct Log {
     syncs: bool,
     batches: Mutex<Batches>,
     /// Signalled when a batch is appended.
-    came: Condvar,
+    appended: Condvar,
 }
 
 /// The batches that the consumer has not read yet.
@@ -89,43 +89,43 @@ impl Log {
     /// Serves a client's requests in order.
     fn serve(&self, stream: &TcpStream, port: u16) -> io::Result<()> {
         stream.set_nodelay(true)?;
-        let (mut requests, mut answers) = (BufReader::new(stream), stream);
+        let (mut requests, mut responses) = (BufReader::new(stream), stream);
         loop {
             let mut length = [0; 4];
             requests.read_exact(&mut length)?;
             let mut request = vec![0; u32::from_be_bytes(length) as usize];
             requests.read_exact(&mut request)?;
-            let answer = self.answer(&mut Reader(&request), port).ok_or(io::ErrorKind::InvalidData)?;
-            answers.write_all(&answer)?;
+            let response = self.handle(&mut Reader(&request), port).ok_or(io::ErrorKind::InvalidData)?;
+            responses.write_all(&response)?;
         }
     }
 
     /// Returns the length-prefixed response, or `None` for a request that librdkafka does not send.
-    fn answer(&self, request: &mut Reader<'_>, port: u16) -> Option<Vec<u8>> {
+    fn handle(&self, request: &mut Reader<'_>, port: u16) -> Option<Vec<u8>> {
         let (api, _version, correlation) = (request.short()?, request.short()?, request.int()?);
         let _client = request.string()?;
-        let mut answer = Answer(vec![0; 4]);
-        answer.ints(&[correlation]);
+        let mut response = Response(vec![0; 4]);
+        response.ints(&[correlation]);
         match api {
-            PRODUCE => self.produce(request, &mut answer)?,
-            FETCH => self.fetch(request, &mut answer)?,
+            PRODUCE => self.produce(request, &mut response)?,
+            FETCH => self.fetch(request, &mut response)?,
             LIST_OFFSETS => {
-                answer.partition();
-                answer.longs(&[-1, self.batches().end]);
+                response.partition();
+                response.longs(&[-1, self.batches().end]);
             }
-            METADATA => answer.metadata(port),
-            API_VERSIONS => answer.api_versions(),
+            METADATA => response.metadata(port),
+            API_VERSIONS => response.api_versions(),
             _ => return None,
         }
-        let length = answer.0.len() as u32 - 4;
-        answer.0[..4].copy_from_slice(&length.to_be_bytes());
-        Some(answer.0)
+        let length = response.0.len() as u32 - 4;
+        response.0[..4].copy_from_slice(&length.to_be_bytes());
+        Some(response.0)
     }
 
     /// Appends a batch, and wakes a waiting fetch before responding to the producer.
-    fn produce(&self, request: &mut Reader<'_>, answer: &mut Answer) -> Option<()> {
+    fn produce(&self, request: &mut Reader<'_>, response: &mut Response) -> Option<()> {
         let (_transaction, _acks, _timeout) = (request.string()?, request.short()?, request.int()?);
-        pass_partition(request)?;
+        skip_partition(request)?;
         let length = usize::try_from(request.int()?).ok()?;
         let mut batch = request.take(length)?.to_vec();
         let last = i32::from_be_bytes(batch.get(LAST_OFFSET_DELTA)?.try_into().ok()?);
@@ -142,33 +142,33 @@ impl Log {
         batches.unread.push_back((end, batch));
         batches.end = end;
         drop(batches);
-        self.came.notify_all();
-        answer.partition();
-        answer.longs(&[base, -1]);
-        answer.ints(&[0]);
+        self.appended.notify_all();
+        response.partition();
+        response.longs(&[base, -1]);
+        response.ints(&[0]);
         Some(())
     }
 
     /// Waits for data at the fetch offset and returns all batches from there.
-    fn fetch(&self, request: &mut Reader<'_>, answer: &mut Answer) -> Option<()> {
+    fn fetch(&self, request: &mut Reader<'_>, response: &mut Response) -> Option<()> {
         let (_replica, wait_ms) = (request.int()?, request.int()?);
         let (_bytes_min, _bytes_max, _isolation) = (request.int()?, request.int()?, request.take(1)?);
-        pass_partition(request)?;
+        skip_partition(request)?;
         let from = request.long()?;
         let wait = Duration::from_millis(u64::try_from(wait_ms).ok()?);
-        let waited = self.came.wait_timeout_while(self.batches(), wait, |batches| batches.end <= from);
+        let waited = self.appended.wait_timeout_while(self.batches(), wait, |batches| batches.end <= from);
         let (mut batches, _) = waited.unwrap_or_else(PoisonError::into_inner);
         while batches.unread.front().is_some_and(|(end, _)| *end <= from) {
             batches.unread.pop_front();
         }
         let bytes: usize = batches.unread.iter().map(|(_, batch)| batch.len()).sum();
-        answer.ints(&[0]);
-        answer.partition();
+        response.ints(&[0]);
+        response.partition();
         // All records are committed, and there are no aborted transactions.
-        answer.longs(&[batches.end, batches.end]);
-        answer.ints(&[0, bytes as i32]);
+        response.longs(&[batches.end, batches.end]);
+        response.ints(&[0, bytes as i32]);
         for (_, batch) in &batches.unread {
-            answer.0.extend_from_slice(batch);
+            response.0.extend_from_slice(batch);
         }
         Some(())
     }
@@ -179,16 +179,16 @@ impl Log {
 }
 
 /// Skips the single topic and partition in a request.
-fn pass_partition(request: &mut Reader<'_>) -> Option<()> {
+fn skip_partition(request: &mut Reader<'_>) -> Option<()> {
     let (_topics, _name) = (request.int()?, request.string()?);
     let (_partitions, _index) = (request.int()?, request.int()?);
     Some(())
 }
 
 /// A response being encoded.
-struct Answer(Vec<u8>);
+struct Response(Vec<u8>);
 
-impl Answer {
+impl Response {
     fn shorts(&mut self, values: &[i16]) {
         self.0.extend(values.iter().flat_map(|value| value.to_be_bytes()));
     }

@@ -2,12 +2,11 @@
 //! throughput.
 
 use crate::arguments::Arguments;
-use crate::cluster;
-use crate::deliveries::{Counting, Deliveries};
-use crate::events;
+use crate::deliveries::{CountingProducer, Deliveries};
 use crate::nodes::{addresses, nodes};
 use crate::topic::{self, Admin};
 use crate::usage::Meter;
+use crate::{cluster, events};
 use rdkafka::config::{ClientConfig, FromClientConfigAndContext};
 use rdkafka::error::{KafkaError, RDKafkaErrorCode};
 use rdkafka::mocking::MockCluster;
@@ -16,7 +15,7 @@ use serde_json::Value;
 use std::time::Duration;
 
 /// Timeout for outstanding messages at the end.
-const PATIENCE: Duration = Duration::from_secs(120);
+const TIMEOUT: Duration = Duration::from_secs(120);
 
 /// `--brokers A --topic T [--broker-pid P] [--partitions 1] [--size 1024] [--count N] [--warmup N] [--acks -1]
 /// [--idempotence false] [--linger-ms 5] [--codec none]`
@@ -69,21 +68,21 @@ fn measure(
         .set("queue.buffering.max.messages", "500000")
         .set("message.timeout.ms", "120000");
     let deliveries = Deliveries::default();
-    let producer: Counting = ThreadedProducer::from_config_and_context(&config, deliveries.clone())
+    let producer: CountingProducer = ThreadedProducer::from_config_and_context(&config, deliveries.clone())
         .map_err(|error| error.to_string())?;
     let payloads = if codec.is_some() { events::generate() } else { vec![vec![b'x'; size]] };
     send_all(&producer, topic, partitions, &payloads, warmup)?;
-    deliveries.wait(warmup, PATIENCE)?;
+    deliveries.wait(warmup, TIMEOUT)?;
     let bytes = payloads.iter().cycle().take(count as usize).map(|payload| payload.len() as u64).sum();
     let meter = meter()?;
     send_all(&producer, topic, partitions, &payloads, count)?;
-    deliveries.wait(warmup + count, PATIENCE)?;
+    deliveries.wait(warmup + count, TIMEOUT)?;
     meter.stop(count, bytes)
 }
 
 /// Sends `count` messages as fast as the client accepts them.
 fn send_all(
-    producer: &Counting,
+    producer: &CountingProducer,
     topic: &str,
     partitions: i32,
     payloads: &[Vec<u8>],

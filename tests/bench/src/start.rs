@@ -1,7 +1,7 @@
 //! Measures the time from exec of a broker to its first acknowledged message, and then its idle memory.
 
 use crate::arguments::Arguments;
-use crate::deliveries::{Counting, Deliveries};
+use crate::deliveries::{CountingProducer, Deliveries};
 use crate::usage::memory;
 use rdkafka::config::{ClientConfig, FromClientConfigAndContext};
 use rdkafka::producer::{BaseRecord, ThreadedProducer};
@@ -11,7 +11,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 /// Timeout for startup.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 /// Idle time before the memory is measured.
 const IDLE: Duration = Duration::from_secs(3);
 
@@ -26,7 +26,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Value, String> {
     let listening = loop {
         match TcpStream::connect_timeout(&addr, Duration::from_millis(100)) {
             Ok(_) => break began.elapsed(),
-            Err(_) if began.elapsed() > PATIENCE => return Err("it does not listen".to_string()),
+            Err(_) if began.elapsed() > TIMEOUT => return Err("it does not listen".to_string()),
             Err(_) => std::thread::sleep(Duration::from_micros(500)),
         }
         if let Ok(Some(status)) = broker.0.try_wait() {
@@ -44,11 +44,11 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Value, String> {
         .set("retry.backoff.ms", "1")
         .set("topic.metadata.refresh.fast.interval.ms", "1");
     let deliveries = Deliveries::default();
-    let producer: Counting = ThreadedProducer::from_config_and_context(&config, deliveries.clone())
+    let producer: CountingProducer = ThreadedProducer::from_config_and_context(&config, deliveries.clone())
         .map_err(|error| error.to_string())?;
     let record: BaseRecord<'_, (), [u8]> = BaseRecord::to("first").payload(b"first");
     producer.send(record).map_err(|(error, _)| error.to_string())?;
-    deliveries.wait(1, PATIENCE)?;
+    deliveries.wait(1, TIMEOUT)?;
     let acked = began.elapsed();
     drop(producer);
     std::thread::sleep(IDLE);

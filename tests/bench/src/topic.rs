@@ -8,11 +8,11 @@ use std::time::Duration;
 use tokio::runtime::Runtime;
 
 /// Timeout for creating a topic.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Creates the topic if it does not exist.
 pub(crate) fn create(brokers: &str, name: &str, partitions: i32) -> Result<(), String> {
-    Admin::connect(brokers)?.create(name, partitions, 1, PATIENCE)
+    Admin::connect(brokers)?.create(name, partitions, 1, TIMEOUT)
 }
 
 /// `min.insync.replicas` of replicated topics.
@@ -21,16 +21,16 @@ const MIN_INSYNC: &str = "2";
 /// A client that creates topics.
 pub(crate) struct Admin {
     client: AdminClient<DefaultClientContext>,
-    waiting: Runtime,
+    runtime: Runtime,
 }
 
 impl Admin {
     pub(crate) fn connect(brokers: &str) -> Result<Admin, String> {
         let client = ClientConfig::new().set("bootstrap.servers", brokers).create();
-        let waiting = tokio::runtime::Builder::new_current_thread().build();
+        let runtime = tokio::runtime::Builder::new_current_thread().build();
         Ok(Admin {
             client: client.map_err(|error| error.to_string())?,
-            waiting: waiting.map_err(|error| error.to_string())?,
+            runtime: runtime.map_err(|error| error.to_string())?,
         })
     }
 
@@ -40,30 +40,30 @@ impl Admin {
         name: &str,
         partitions: i32,
         replicas: i32,
-        patience: Duration,
+        timeout: Duration,
     ) -> Result<(), String> {
         let topic = NewTopic::new(name, partitions, TopicReplication::Fixed(replicas));
-        self.create_topic(&topic, patience)
+        self.create_topic(&topic, timeout)
     }
 
     /// Like [`Admin::create`], with three replicas and `min.insync.replicas=2`.
     pub(crate) fn create_replicated(&self, name: &str, partitions: i32) -> Result<(), String> {
         let topic = NewTopic::new(name, partitions, TopicReplication::Fixed(3));
-        self.create_topic(&topic.set("min.insync.replicas", MIN_INSYNC), PATIENCE)
+        self.create_topic(&topic.set("min.insync.replicas", MIN_INSYNC), TIMEOUT)
     }
 
     /// The leader of a topic's first partition. It is -1 if there is no leader or the responding broker does
     /// not know the topic yet.
     pub(crate) fn leader(&self, name: &str) -> Result<i32, String> {
-        let metadata = self.client.inner().fetch_metadata(Some(name), PATIENCE);
+        let metadata = self.client.inner().fetch_metadata(Some(name), TIMEOUT);
         let metadata = metadata.map_err(|error| error.to_string())?;
         let topic = metadata.topics().first().ok_or("the broker said nothing about the topic")?;
         Ok(topic.partitions().first().map_or(-1, |partition| partition.leader()))
     }
 
-    fn create_topic(&self, topic: &NewTopic<'_>, patience: Duration) -> Result<(), String> {
-        let options = AdminOptions::new().operation_timeout(Some(PATIENCE)).request_timeout(Some(patience));
-        let created = self.waiting.block_on(self.client.create_topics([topic], &options));
+    fn create_topic(&self, topic: &NewTopic<'_>, timeout: Duration) -> Result<(), String> {
+        let options = AdminOptions::new().operation_timeout(Some(TIMEOUT)).request_timeout(Some(timeout));
+        let created = self.runtime.block_on(self.client.create_topics([topic], &options));
         match created.map_err(|error| error.to_string())?.into_iter().next() {
             Some(Ok(_)) | Some(Err((_, RDKafkaErrorCode::TopicAlreadyExists))) => Ok(()),
             Some(Err((name, code))) => Err(format!("topic {name} can't be created: {code}")),

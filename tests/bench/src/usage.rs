@@ -72,13 +72,13 @@ impl Meter {
 impl Ticks {
     fn now(brokers: &[u32], beside: &[u32]) -> Result<Ticks, String> {
         let all = |pids: &[u32]| -> Result<u64, String> {
-            pids.iter().map(|pid| of_process(&pid.to_string())).sum()
+            pids.iter().map(|pid| process_ticks(&pid.to_string())).sum()
         };
         Ok(Ticks {
-            client: of_process("self")?,
+            client: process_ticks("self")?,
             broker: all(brokers)?,
             beside: all(beside)?,
-            machine: of_machine()?,
+            machine: machine_ticks()?,
         })
     }
 }
@@ -102,7 +102,7 @@ pub(crate) fn thread_nanos() -> Result<u64, String> {
 }
 
 /// The user and system ticks of a process, over all its threads.
-fn of_process(pid: &str) -> Result<u64, String> {
+fn process_ticks(pid: &str) -> Result<u64, String> {
     let stat = read(&format!("/proc/{pid}/stat"))?;
     // The second field is the name in parentheses, which may contain any character.
     let (_, fields) = stat.rsplit_once(')').ok_or("stat holds no name")?;
@@ -115,7 +115,7 @@ fn of_process(pid: &str) -> Result<u64, String> {
 }
 
 /// The non-idle ticks of all CPUs.
-fn of_machine() -> Result<u64, String> {
+fn machine_ticks() -> Result<u64, String> {
     let stat = read("/proc/stat")?;
     let line = stat.lines().next().ok_or("/proc/stat is empty")?;
     // The fields are user, nice, system, idle, iowait, irq and softirq. VM time is included in user, and

@@ -7,18 +7,18 @@ use std::net::{SocketAddr, TcpStream};
 use std::time::Duration;
 
 /// Connect and read timeout.
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 /// The maximum response size. Metadata for 10,000 partitions takes half a megabyte.
-const ANSWER_BYTES_MAX: usize = 64 << 20;
+const RESPONSE_BYTES_MAX: usize = 64 << 20;
 
 /// A connection to one broker.
-pub(crate) struct Wire {
+pub(crate) struct BrokerConnection {
     stream: TcpStream,
 }
 
 /// One broker's view of the cluster.
 #[derive(Debug, Default)]
-pub(crate) struct View {
+pub(crate) struct ClusterView {
     /// The IDs of the available brokers.
     pub(crate) brokers: Vec<i32>,
     /// The number of partitions per leader. Leaderless partitions are counted under -1.
@@ -27,7 +27,7 @@ pub(crate) struct View {
     pub(crate) in_sync: usize,
 }
 
-impl View {
+impl ClusterView {
     /// How many partitions a broker leads.
     pub(crate) fn led_by(&self, id: i32) -> usize {
         self.led.get(&id).copied().unwrap_or(0)
@@ -39,17 +39,17 @@ impl View {
     }
 }
 
-impl Wire {
-    pub(crate) fn open(addr: SocketAddr) -> Result<Wire, String> {
-        let told = |error: io::Error| format!("{addr}: {error}");
-        let stream = TcpStream::connect_timeout(&addr, PATIENCE).map_err(told)?;
-        stream.set_read_timeout(Some(PATIENCE)).map_err(told)?;
-        stream.set_nodelay(true).map_err(told)?;
-        Ok(Wire { stream })
+impl BrokerConnection {
+    pub(crate) fn open(addr: SocketAddr) -> Result<BrokerConnection, String> {
+        let with_address = |error: io::Error| format!("{addr}: {error}");
+        let stream = TcpStream::connect_timeout(&addr, TIMEOUT).map_err(with_address)?;
+        stream.set_read_timeout(Some(TIMEOUT)).map_err(with_address)?;
+        stream.set_nodelay(true).map_err(with_address)?;
+        Ok(BrokerConnection { stream })
     }
 
     /// Sends ApiVersions (18) version 0, a client's first request.
-    pub(crate) fn greet(&mut self) -> Result<(), String> {
+    pub(crate) fn api_versions(&mut self) -> Result<(), String> {
         self.call(&[0, 18, 0, 0, 0, 0, 0, 1, 0xff, 0xff]).map(drop)
     }
 
@@ -68,9 +68,9 @@ impl Wire {
     }
 
     /// Sends Metadata (3) version 1 for all topics.
-    pub(crate) fn view(&mut self) -> Result<View, String> {
-        let answer = self.call(&[0, 3, 0, 1, 0, 0, 0, 1, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff])?;
-        view(&mut Reader(&answer)).ok_or_else(|| "an answer to Metadata ends early".to_string())
+    pub(crate) fn view(&mut self) -> Result<ClusterView, String> {
+        let response = self.call(&[0, 3, 0, 1, 0, 0, 0, 1, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff])?;
+        view(&mut Reader(&response)).ok_or_else(|| "an answer to Metadata ends early".to_string())
     }
 
     /// Sends ListOffsets (2) version 1 for the latest offsets of these topics, which have `each` partitions
@@ -87,8 +87,8 @@ impl Wire {
                 request.extend((-1i64).to_be_bytes());
             }
         }
-        let answer = self.call(&request)?;
-        told(&mut Reader(&answer)).ok_or_else(|| "an answer to ListOffsets ends early".to_string())
+        let response = self.call(&request)?;
+        succeeded(&mut Reader(&response)).ok_or_else(|| "an answer to ListOffsets ends early".to_string())
     }
 
     /// Sends DescribeQuorum (55) version 0 for the metadata partition. Returns the active controller's ID, if
@@ -99,8 +99,8 @@ impl Wire {
         request.extend([2, b"__cluster_metadata".len() as u8 + 1]);
         request.extend(b"__cluster_metadata");
         request.extend([2, 0, 0, 0, 0, 0, 0, 0]);
-        let answer = self.call(&request)?;
-        let leader = leader(&mut Reader(&answer)).ok_or("an answer to DescribeQuorum ends early")?;
+        let response = self.call(&request)?;
+        let leader = leader(&mut Reader(&response)).ok_or("an answer to DescribeQuorum ends early")?;
         Ok(leader.filter(|id| *id >= 0))
     }
 
@@ -110,36 +110,36 @@ impl Wire {
     }
 
     fn call(&mut self, request: &[u8]) -> Result<Vec<u8>, String> {
-        let answer = || -> io::Result<Vec<u8>> {
+        let response = || -> io::Result<Vec<u8>> {
             self.send(request)?;
             let mut length = [0; 4];
             self.stream.read_exact(&mut length)?;
             let length = u32::from_be_bytes(length) as usize;
-            if length > ANSWER_BYTES_MAX {
+            if length > RESPONSE_BYTES_MAX {
                 return Err(io::Error::other(format!("an answer of {length} bytes")));
             }
-            let mut answer = vec![0; length];
-            self.stream.read_exact(&mut answer)?;
-            Ok(answer)
+            let mut response = vec![0; length];
+            self.stream.read_exact(&mut response)?;
+            Ok(response)
         };
-        let mut answer = answer;
-        answer().map_err(|error| format!("a broker does not answer: {error}"))
+        let mut response = response;
+        response().map_err(|error| format!("a broker does not answer: {error}"))
     }
 }
 
-fn view(answer: &mut Reader) -> Option<View> {
-    let mut view = View::default();
-    let _correlation = answer.int()?;
-    for _ in 0..answer.int()? {
-        view.brokers.push(answer.int()?);
-        let (_host, _port, _rack) = (answer.string()?, answer.int()?, answer.string()?);
+fn view(response: &mut Reader) -> Option<ClusterView> {
+    let mut view = ClusterView::default();
+    let _correlation = response.int()?;
+    for _ in 0..response.int()? {
+        view.brokers.push(response.int()?);
+        let (_host, _port, _rack) = (response.string()?, response.int()?, response.string()?);
     }
-    let _controller = answer.int()?;
-    for _ in 0..answer.int()? {
-        let (_error, _name, _internal) = (answer.short()?, answer.string()?, answer.take(1)?);
-        for _ in 0..answer.int()? {
-            let (_error, _partition, leader) = (answer.short()?, answer.int()?, answer.int()?);
-            let (replicas, in_sync) = (answer.ints()?, answer.ints()?);
+    let _controller = response.int()?;
+    for _ in 0..response.int()? {
+        let (_error, _name, _internal) = (response.short()?, response.string()?, response.take(1)?);
+        for _ in 0..response.int()? {
+            let (_error, _partition, leader) = (response.short()?, response.int()?, response.int()?);
+            let (replicas, in_sync) = (response.ints()?, response.ints()?);
             *view.led.entry(leader).or_default() += 1;
             view.in_sync += usize::from(replicas == in_sync);
         }
@@ -147,30 +147,31 @@ fn view(answer: &mut Reader) -> Option<View> {
     Some(view)
 }
 
-fn told(answer: &mut Reader) -> Option<usize> {
-    let mut told = 0;
-    let _correlation = answer.int()?;
-    for _ in 0..answer.int()? {
-        let _name = answer.string()?;
-        for _ in 0..answer.int()? {
-            let (_partition, error, _time_and_offset) = (answer.int()?, answer.short()?, answer.take(16)?);
-            told += usize::from(error == 0);
+fn succeeded(response: &mut Reader) -> Option<usize> {
+    let mut succeeded = 0;
+    let _correlation = response.int()?;
+    for _ in 0..response.int()? {
+        let _name = response.string()?;
+        for _ in 0..response.int()? {
+            let (_partition, error, _time_and_offset) =
+                (response.int()?, response.short()?, response.take(16)?);
+            succeeded += usize::from(error == 0);
         }
     }
-    Some(told)
+    Some(succeeded)
 }
 
-fn leader(answer: &mut Reader) -> Option<Option<i32>> {
-    let _correlation_and_tags = answer.take(5)?;
-    if answer.short()? != 0 {
+fn leader(response: &mut Reader) -> Option<Option<i32>> {
+    let _correlation_and_tags = response.take(5)?;
+    if response.short()? != 0 {
         return Some(None);
     }
-    let _topics = answer.take(1)?;
-    let name = usize::from(*answer.take(1)?.first()?);
-    let _name = answer.take(name.checked_sub(1)?)?;
-    let (_partitions, _partition) = (answer.take(1)?, answer.int()?);
-    match answer.short()? {
-        0 => Some(Some(answer.int()?)),
+    let _topics = response.take(1)?;
+    let name = usize::from(*response.take(1)?.first()?);
+    let _name = response.take(name.checked_sub(1)?)?;
+    let (_partitions, _partition) = (response.take(1)?, response.int()?);
+    match response.short()? {
+        0 => Some(Some(response.int()?)),
         _ => Some(None),
     }
 }

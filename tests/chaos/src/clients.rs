@@ -3,7 +3,7 @@
 
 use crate::cluster::Cluster;
 use crate::interrupt::Interrupt;
-use crate::tools::about;
+use crate::tools::path_error;
 use std::fmt;
 use std::fs::File;
 use std::os::unix::process::CommandExt;
@@ -13,10 +13,10 @@ use std::str::FromStr;
 use std::time::Duration;
 
 /// Timeout for a client to stop. In-flight records have a delivery timeout of two minutes.
-const END_MAX: Duration = Duration::from_secs(180);
+const STOP_TIMEOUT: Duration = Duration::from_secs(180);
 
 /// Timeout for reading a whole topic.
-const READ_MAX: Duration = Duration::from_secs(1800);
+const READ_TIMEOUT: Duration = Duration::from_secs(1800);
 
 /// The size of a record's value.
 const VALUE_BYTES: u32 = 256;
@@ -93,29 +93,29 @@ impl Programs {
     }
 
     /// Starts a client.
-    pub fn start(&self, cluster: &Cluster, errand: &Errand, files: &Path) -> Result<Client, String> {
-        let Errand { library, mode, topic, number, .. } = errand;
+    pub fn start(&self, cluster: &Cluster, task: &ClientTask, files: &Path) -> Result<Client, String> {
+        let ClientTask { library, mode, topic, number, .. } = task;
         let mut command = self.command(*library, cluster)?;
         let name = format!("{mode}-{number}-{topic}-{library}");
         let path = |end: &str| files.join(format!("{name}.{end}"));
-        let create = |path: PathBuf| File::create(&path).map_err(|why| about(&path, why));
+        let create = |path: PathBuf| File::create(&path).map_err(|why| path_error(&path, why));
         command.args([*mode, "--bootstrap", &cluster.bootstrap(), "--topic", topic]);
-        command.args(["--partitions", &errand.partitions.to_string(), "--number", &number.to_string()]);
+        command.args(["--partitions", &task.partitions.to_string(), "--number", &number.to_string()]);
         command.arg("--history").arg(path("jsonl")).args(["--value-bytes", &VALUE_BYTES.to_string()]);
-        if let Some(rate) = errand.rate {
+        if let Some(rate) = task.rate {
             command.args(["--rate", &rate.to_string()]);
         }
         // A separate process group shields the client from Ctrl-C. Its stdin closes when this program exits.
         command.stdin(Stdio::piped()).process_group(0);
         command.stdout(create(path("out"))?).stderr(create(path("err"))?);
         let child = command.spawn().map_err(|why| format!("{name}: {why}"))?;
-        Ok(Client { child, said: path("out"), complained: path("err"), history: path("jsonl"), name })
+        Ok(Client { child, stdout_path: path("out"), stderr_path: path("err"), history: path("jsonl"), name })
     }
 }
 
 /// The task of one client process.
 #[derive(Clone, Debug)]
-pub struct Errand {
+pub struct ClientTask {
     /// The client library.
     pub library: Library,
     /// `produce`, `watch`, `read`, or (Java only) `member`.
@@ -137,8 +137,8 @@ pub struct Client {
     /// The client's history file.
     pub history: PathBuf,
     child: Child,
-    said: PathBuf,
-    complained: PathBuf,
+    stdout_path: PathBuf,
+    stderr_path: PathBuf,
 }
 
 impl Client {
@@ -152,38 +152,38 @@ impl Client {
     }
 
     /// Closes the client's stdin to make it stop. It may first wait for outstanding responses.
-    pub fn tell_to_end(&mut self) {
+    pub fn request_stop(&mut self) {
         self.child.stdin = None;
     }
 
     /// Waits for the client to exit successfully and returns its stdout.
     pub fn finish(&mut self, interrupt: &Interrupt) -> Result<String, String> {
-        self.wait(END_MAX, interrupt)
+        self.wait(STOP_TIMEOUT, interrupt)
     }
 
     /// Like [`Client::finish`], with a timeout long enough to read a whole topic.
     pub fn finish_reading(&mut self, interrupt: &Interrupt) -> Result<String, String> {
-        self.wait(READ_MAX, interrupt)
+        self.wait(READ_TIMEOUT, interrupt)
     }
 
-    fn wait(&mut self, at_most: Duration, interrupt: &Interrupt) -> Result<String, String> {
+    fn wait(&mut self, timeout: Duration, interrupt: &Interrupt) -> Result<String, String> {
         let mut ended = None;
         let child = &mut self.child;
-        interrupt.until(&format!("the end of {}", self.name), at_most, || {
+        interrupt.until(&format!("the end of {}", self.name), timeout, || {
             ended = child.try_wait().map_err(|why| why.to_string())?;
             Ok(ended.is_some())
         })?;
         match ended {
             Some(status) if status.success() => {
-                std::fs::read_to_string(&self.said).map_err(|why| about(&self.said, why))
+                std::fs::read_to_string(&self.stdout_path).map_err(|why| path_error(&self.stdout_path, why))
             }
             ended => Err(self.failure(&format!("has failed: {ended:?}"))),
         }
     }
 
     fn failure(&self, what: &str) -> String {
-        let complaint = std::fs::read_to_string(&self.complained).unwrap_or_default();
-        let lines: Vec<&str> = complaint.lines().collect();
+        let stderr = std::fs::read_to_string(&self.stderr_path).unwrap_or_default();
+        let lines: Vec<&str> = stderr.lines().collect();
         format!("{} {what}\n{}", self.name, lines[lines.len().saturating_sub(20)..].join("\n"))
     }
 }
@@ -196,8 +196,8 @@ impl Drop for Client {
 }
 
 /// Parses a producer's final output: the number of failed records, and the first few errors.
-pub fn errors(said: &str) -> Result<(u64, Vec<String>), String> {
-    let mut lines = said.lines().skip_while(|line| !line.starts_with("errors: "));
+pub fn errors(output: &str) -> Result<(u64, Vec<String>), String> {
+    let mut lines = output.lines().skip_while(|line| !line.starts_with("errors: "));
     let count = lines.next().and_then(|line| line["errors: ".len()..].trim().parse().ok());
     Ok((count.ok_or("a producer did not say how many errors it had")?, lines.map(str::to_string).collect()))
 }

@@ -5,8 +5,8 @@ use super::*;
 #[test]
 fn errors_are_counted_as_the_producer_says() {
     assert_eq!(errors("errors: 0\n"), Ok((0, vec![])));
-    let said = "warming up\nerrors: 12\n1/5: timed out\n1/6: timed out\n";
-    assert_eq!(errors(said), Ok((12, vec!["1/5: timed out".to_string(), "1/6: timed out".to_string()])));
+    let output = "warming up\nerrors: 12\n1/5: timed out\n1/6: timed out\n";
+    assert_eq!(errors(output), Ok((12, vec!["1/5: timed out".to_string(), "1/6: timed out".to_string()])));
     assert!(errors("").is_err());
     assert!(errors("errors: many").is_err());
 }

@@ -1,18 +1,18 @@
 //! The nodes and their network: tracks active faults, finds leaders, and applies and heals link faults.
 
-use crate::claims::{Claim, Claims};
 use crate::disk::Disk;
+use crate::event_log::EventLog;
 use crate::fabric::HostId;
-use crate::fault::Whom;
+use crate::fault::Target;
+use crate::fault_locks::{FaultGuard, FaultLocks};
 use crate::host::Host;
 use crate::interrupt::Interrupt;
 use crate::link::Condition;
 use crate::node::{Node, PORTS};
-use crate::notes::Notes;
+use crate::resources::RunResources;
 use crate::switch::Switch;
 use crate::tools::run;
 use crate::topics::{Partition, parse};
-use crate::traces::Traces;
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -24,7 +24,7 @@ use std::time::Duration;
 pub const CLIENTS: HostId = 200;
 
 /// The links that a fault affects, and their condition.
-type Disturbance = (Vec<(HostId, HostId)>, Condition);
+type LinkFault = (Vec<(HostId, HostId)>, Condition);
 
 /// The cluster under test.
 pub struct Cluster {
@@ -35,16 +35,16 @@ pub struct Cluster {
     topics: Vec<String>,
     switch: Switch,
     /// The history of actions on the nodes.
-    pub notes: Notes,
-    claims: Claims,
+    pub events: EventLog,
+    fault_locks: FaultLocks,
     /// The last fault number, and the active link faults by number.
-    weather: Mutex<(u64, BTreeMap<u64, Disturbance>)>,
+    link_faults: Mutex<(u64, BTreeMap<u64, LinkFault>)>,
 }
 
 impl Cluster {
     /// Creates the hosts and their network, and formats the nodes without starting them.
     pub fn new(
-        traces: &Traces,
+        resources: &RunResources,
         nodes: u8,
         seed: u64,
         binary: &Path,
@@ -58,28 +58,28 @@ impl Cluster {
         let mut hosts = Vec::new();
         let mut devices = BTreeMap::new();
         for id in (1..=nodes).chain([CLIENTS]) {
-            let (host, device) = Host::new(traces, network, id)?;
+            let (host, device) = Host::new(resources, network, id)?;
             devices.insert(id, device);
             hosts.push(host);
         }
         let switch = Switch::start(network, devices, seed);
         let clients = hosts.pop().expect("the last one is the clients'");
-        let mut made = BTreeMap::new();
+        let mut formatted = BTreeMap::new();
         for host in &hosts {
-            let disk = Disk::new(&traces.directory(), host.id)?;
-            made.insert(host.id, Mutex::new(Node::new(host, &hosts, disk, binary, files)?));
+            let disk = Disk::new(&resources.directory(), host.id)?;
+            formatted.insert(host.id, Mutex::new(Node::new(host, &hosts, disk, binary, files)?));
         }
         let address = |host: &Host| (host.id, format!("{}:{}", host.address, PORTS.0));
         Ok(Cluster {
-            nodes: made,
+            nodes: formatted,
             clients,
             addresses: hosts.iter().map(address).collect(),
             binary: binary.to_owned(),
             topics: topics.iter().map(|topic| topic.to_string()).collect(),
             switch,
-            notes: Notes::new(&files.join("nodes.jsonl"))?,
-            claims: Claims::default(),
-            weather: Mutex::default(),
+            events: EventLog::new(&files.join("nodes.jsonl"))?,
+            fault_locks: FaultLocks::default(),
+            link_faults: Mutex::default(),
         })
     }
 
@@ -105,13 +105,13 @@ impl Cluster {
     }
 
     /// Kills all running nodes and saves their disk images in `directory`.
-    pub fn keep(&self, directory: &Path) -> Result<(), String> {
+    pub fn save_disks(&self, directory: &Path) -> Result<(), String> {
         for id in self.ids() {
             let mut node = self.node(id);
             if node.is_up() {
-                let _ = node.kill(&self.notes);
+                let _ = node.kill(&self.events);
             }
-            node.disk.keep(directory)?;
+            node.disk.save(directory)?;
         }
         Ok(())
     }
@@ -119,7 +119,7 @@ impl Cluster {
     /// The bootstrap addresses of all nodes, those without an active fault first.
     pub fn bootstrap(&self) -> String {
         let mut ids: Vec<HostId> = self.ids().collect();
-        ids.sort_by_key(|id| self.claims.has(*id));
+        ids.sort_by_key(|id| self.fault_locks.is_locked(*id));
         ids.iter().map(|id| self.addresses[id].as_str()).collect::<Vec<_>>().join(",")
     }
 
@@ -128,15 +128,15 @@ impl Cluster {
         for id in self.ids() {
             let mut node = self.node(id);
             if !node.is_up() {
-                node.start(&self.notes)?;
+                node.start(&self.events)?;
             }
         }
-        self.ids().try_for_each(|id| self.node(id).wait_until_it_serves())
+        self.ids().try_for_each(|id| self.node(id).wait_until_serving())
     }
 
     /// Shuts down all nodes cleanly.
     pub fn stop(&self) -> Result<(), String> {
-        self.ids().try_for_each(|id| self.node(id).stop(&self.notes))
+        self.ids().try_for_each(|id| self.node(id).stop(&self.events))
     }
 
     /// Creates a topic, retrying up to `timeout` until enough brokers have registered with the controller.
@@ -144,7 +144,7 @@ impl Cluster {
         &self,
         (topic, durable): (&str, bool),
         partitions: u32,
-        at_most: Duration,
+        timeout: Duration,
         interrupt: &Interrupt,
     ) -> Result<(), String> {
         let (replicas, min_insync) = (3, 2);
@@ -159,15 +159,15 @@ impl Cluster {
         let flush = if durable { 1 } else { i64::MAX };
         create.args(["--set", &format!("min.insync.replicas={min_insync}")]);
         create.args(["--set", &format!("flush.messages={flush}")]);
-        let number = self.notes.invoke(&call);
-        let mut told = Ok(String::new());
-        let created = interrupt.until(&format!("creating {topic}"), at_most, || {
+        let number = self.events.invoke(&call);
+        let mut result = Ok(String::new());
+        let created = interrupt.until(&format!("creating {topic}"), timeout, || {
             self.check()?;
-            told = run(&mut create);
-            Ok(told.is_ok())
+            result = run(&mut create);
+            Ok(result.is_ok())
         });
-        created.map_err(|why| format!("{why}: {told:?}"))?;
-        self.notes.done(number);
+        created.map_err(|why| format!("{why}: {result:?}"))?;
+        self.events.done(number);
         Ok(())
     }
 
@@ -178,19 +178,19 @@ impl Cluster {
     }
 
     /// Resolves a fault target to a node and its role. Falls back to node 1 if the target is unknown.
-    pub fn find(&self, whom: Whom, partitions: &[Partition]) -> (HostId, Whom) {
-        let found = match whom {
-            Whom::Node(id) => Some(id),
-            Whom::Controller => self.controller(),
-            Whom::Leader { topic, partition } => {
+    pub fn resolve_target(&self, target: Target, partitions: &[Partition]) -> (HostId, Target) {
+        let found = match target {
+            Target::Node(id) => Some(id),
+            Target::Controller => self.controller(),
+            Target::Leader { topic, partition } => {
                 let name = &self.topics[topic as usize % self.topics.len()];
-                let found = partitions.iter().find(|told| told.topic == *name && told.index == partition);
-                found.and_then(|told| told.leader)
+                let found = partitions.iter().find(|info| info.topic == *name && info.index == partition);
+                found.and_then(|info| info.leader)
             }
         };
         match found {
-            Some(id) => (id, whom),
-            None => (1, Whom::Node(1)),
+            Some(id) => (id, target),
+            None => (1, Target::Node(1)),
         }
     }
 
@@ -206,13 +206,13 @@ impl Cluster {
     }
 
     /// Locks this node for a fault, or the next free node if it already has one.
-    pub fn claim(&self, node: HostId) -> Claim<'_> {
-        self.claims.first(self.ids().filter(|id| *id >= node).chain(self.ids()))
+    pub fn lock_for_fault(&self, node: HostId) -> FaultGuard<'_> {
+        self.fault_locks.lock_first_free(self.ids().filter(|id| *id >= node).chain(self.ids()))
     }
 
     /// Like [`Cluster::lock_for_fault`], for exactly this node. Returns None if it already has a fault.
-    pub fn claim_only(&self, node: HostId) -> Option<Claim<'_>> {
-        self.claims.only(node)
+    pub fn try_lock_for_fault(&self, node: HostId) -> Option<FaultGuard<'_>> {
+        self.fault_locks.try_lock_node(node)
     }
 
     /// The links in both directions between a node and the other nodes, and optionally the clients.
@@ -222,26 +222,26 @@ impl Cluster {
     }
 
     /// Applies a fault to links. Returns a number to pass to [`Cluster::heal_links`].
-    pub fn disturb(&self, links: Vec<(HostId, HostId)>, condition: Condition) -> u64 {
-        let mut weather = lock(&self.weather);
-        weather.0 += 1;
-        let number = weather.0;
-        weather.1.insert(number, (links.clone(), condition));
-        self.apply(&weather.1, &links);
+    pub fn fault_links(&self, links: Vec<(HostId, HostId)>, condition: Condition) -> u64 {
+        let mut link_faults = lock(&self.link_faults);
+        link_faults.0 += 1;
+        let number = link_faults.0;
+        link_faults.1.insert(number, (links.clone(), condition));
+        self.apply(&link_faults.1, &links);
         number
     }
 
     /// Removes one link fault and leaves the others active.
-    pub fn calm(&self, number: u64) {
-        let mut weather = lock(&self.weather);
-        let (links, _) = weather.1.remove(&number).expect("a disturbance ends once");
-        self.apply(&weather.1, &links);
+    pub fn heal_links(&self, number: u64) {
+        let mut link_faults = lock(&self.link_faults);
+        let (links, _) = link_faults.1.remove(&number).expect("a disturbance ends once");
+        self.apply(&link_faults.1, &links);
     }
 
     /// Sets each link to the combined condition of all its active faults.
-    fn apply(&self, weather: &BTreeMap<u64, Disturbance>, links: &[(HostId, HostId)]) {
+    fn apply(&self, link_faults: &BTreeMap<u64, LinkFault>, links: &[(HostId, HostId)]) {
         for link in links {
-            let own = weather.values().filter(|(links, _)| links.contains(link));
+            let own = link_faults.values().filter(|(links, _)| links.contains(link));
             let condition = own.fold(Condition::default(), |sum, (_, condition)| sum.and(condition));
             self.switch.set(link.0, link.1, condition);
         }

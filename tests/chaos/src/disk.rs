@@ -1,7 +1,7 @@
 //! A node's disk: its own loop-mounted file system, so a full-disk fault produces real ENOSPC errors.
 
 use crate::fabric::HostId;
-use crate::tools::{about, command, run};
+use crate::tools::{command, path_error, run};
 use rustix::fs::{FallocateFlags, fallocate};
 use rustix::io::Errno;
 use std::fs::File;
@@ -26,8 +26,8 @@ impl Disk {
         let image = directory.join(format!("node-{node}.ext4"));
         let mounted = directory.join(format!("node-{node}"));
         let sparse = File::create_new(&image).and_then(|file| file.set_len(DISK_BYTES));
-        sparse.map_err(|why| about(&image, why))?;
-        std::fs::create_dir(&mounted).map_err(|why| about(&mounted, why))?;
+        sparse.map_err(|why| path_error(&image, why))?;
+        std::fs::create_dir(&mounted).map_err(|why| path_error(&mounted, why))?;
         // Reserve no blocks for root, because the node runs as root.
         run(command("mkfs.ext4", &["-q", "-F", "-m", "0", "-J", "size=16"]).arg(&image))?;
         run(command("mount", &["-o", "loop"]).arg(&image).arg(&mounted))?;
@@ -42,13 +42,13 @@ impl Disk {
     /// Allocates all free space to a ballast file.
     pub fn fill(&self) -> Result<(), String> {
         let path = self.ballast();
-        let file = File::create(&path).map_err(|why| about(&path, why))?;
+        let file = File::create(&path).map_err(|why| path_error(&path, why))?;
         let (mut piece, mut at) = (PIECE_BYTES.0, 0);
         while piece >= PIECE_BYTES.1 {
             match fallocate(&file, FallocateFlags::empty(), at, piece) {
                 Ok(()) => at += piece,
                 Err(Errno::NOSPC) => piece /= 2,
-                Err(why) => return Err(about(&path, why)),
+                Err(why) => return Err(path_error(&path, why)),
             }
         }
         Ok(())
@@ -58,16 +58,16 @@ impl Disk {
     pub fn empty(&self) -> Result<(), String> {
         let path = self.ballast();
         match std::fs::remove_file(&path) {
-            Err(why) if why.kind() != std::io::ErrorKind::NotFound => Err(about(&path, why)),
+            Err(why) if why.kind() != std::io::ErrorKind::NotFound => Err(path_error(&path, why)),
             _ => Ok(()),
         }
     }
 
     /// Unmounts the disk and moves its image to `directory`. The node must have stopped.
-    pub fn keep(&self, directory: &Path) -> Result<(), String> {
+    pub fn save(&self, directory: &Path) -> Result<(), String> {
         run(command("umount", &[]).arg(&self.mounted))?;
         let kept = directory.join(self.image.file_name().expect("a file's name"));
-        std::fs::rename(&self.image, &kept).map_err(|why| about(&kept, why))
+        std::fs::rename(&self.image, &kept).map_err(|why| path_error(&kept, why))
     }
 
     fn ballast(&self) -> PathBuf {

@@ -2,7 +2,7 @@
 //!
 //! All hosts are in one /24 network, and a host's ID is the last byte of its address.
 
-use crate::link::{Condition, Link, Luck, Offered};
+use crate::link::{Condition, Link, OfferResult, PacketSample};
 use crate::random::{MILLION, Stream};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
@@ -36,11 +36,11 @@ impl Fabric {
     }
 
     /// Sends a packet from a host. Returns None if it is not addressed to another host of this network.
-    pub fn offer(&mut self, now: Duration, from: HostId, packet: &[u8]) -> Option<Offered> {
+    pub fn offer(&mut self, now: Duration, from: HostId, packet: &[u8]) -> Option<OfferResult> {
         let to = self.destination(packet)?;
         let link = self.links.get_mut(&(from, to))?;
-        let luck = Luck { loss: self.random.below(MILLION), jitter: self.random.below(MILLION) };
-        Some(link.offer(now, packet, luck))
+        let sample = PacketSample { loss: self.random.below(MILLION), jitter: self.random.below(MILLION) };
+        Some(link.offer(now, packet, sample))
     }
 
     /// The next delivery time on any link.

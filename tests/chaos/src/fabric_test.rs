@@ -20,7 +20,7 @@ fn packet(to: [u8; 4], text: &[u8]) -> Vec<u8> {
 fn a_packet_goes_where_its_address_says() {
     let mut fabric = fabric();
     let sent = packet([10, 1, 2, 3], b"hello");
-    assert_eq!(fabric.offer(NOW, 1, &sent), Some(Offered::Taken));
+    assert_eq!(fabric.offer(NOW, 1, &sent), Some(OfferResult::Accepted));
     assert_eq!(fabric.next_due(), Some(NOW));
     assert_eq!(fabric.due(NOW), Some((3, sent.into())));
     assert_eq!(fabric.due(NOW), None);
@@ -30,9 +30,9 @@ fn a_packet_goes_where_its_address_says() {
 fn one_direction_is_cut_and_the_other_is_not() {
     let mut fabric = fabric();
     fabric.set(NOW, 1, 2, Condition::CUT);
-    assert_eq!(fabric.offer(NOW, 1, &packet([10, 1, 2, 2], b"")), Some(Offered::Cut));
-    assert_eq!(fabric.offer(NOW, 2, &packet([10, 1, 2, 1], b"")), Some(Offered::Taken));
-    assert_eq!(fabric.offer(NOW, 1, &packet([10, 1, 2, 3], b"")), Some(Offered::Taken));
+    assert_eq!(fabric.offer(NOW, 1, &packet([10, 1, 2, 2], b"")), Some(OfferResult::Cut));
+    assert_eq!(fabric.offer(NOW, 2, &packet([10, 1, 2, 1], b"")), Some(OfferResult::Accepted));
+    assert_eq!(fabric.offer(NOW, 1, &packet([10, 1, 2, 3], b"")), Some(OfferResult::Accepted));
 }
 
 #[test]

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 /// The target of a fault, which is resolved to a node at injection time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Whom {
+pub enum Target {
     /// The current leader of a partition.
     Leader {
         /// The topic's index.
@@ -23,28 +23,28 @@ pub enum Whom {
 
 /// The hosts from which a node is isolated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Reach {
+pub enum Isolation {
     /// The other nodes only. Clients can still reach it.
     Nodes,
     /// The other nodes and the clients.
-    Everybody,
+    All,
 }
 
 /// A fault, which is injected and later healed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fault {
     /// `kill -9`, then a restart.
-    Kill(Whom),
+    Kill(Target),
     /// SIGSTOP, then SIGCONT.
-    Pause(Whom),
+    Pause(Target),
     /// All links of a node are cut in both directions.
-    CutOff(Whom, Reach),
+    Isolate(Target, Isolation),
     /// The link from one node to another is cut in one direction.
     OneWay(HostId, HostId),
     /// All links of a node have added latency, and optionally a bandwidth limit.
     Slow {
         /// The target node.
-        whom: Whom,
+        target: Target,
         /// The added latency.
         delay: Duration,
         /// The maximum additional random latency.
@@ -55,40 +55,41 @@ pub enum Fault {
     /// All links of a node lose packets.
     Lossy {
         /// The target node.
-        whom: Whom,
+        target: Target,
         /// The packet loss, in parts per million.
         loss_ppm: u32,
     },
     /// A node's disk has no space left.
-    DiskFull(Whom),
+    DiskFull(Target),
     /// A rolling restart, with a clean shutdown of each node.
     Rolling,
 }
 
 impl Fault {
     /// The target, if the fault affects one node.
-    pub fn whom(&self) -> Option<Whom> {
+    pub fn target(&self) -> Option<Target> {
         match self {
-            Fault::Kill(whom) | Fault::Pause(whom) | Fault::CutOff(whom, _) | Fault::DiskFull(whom) => {
-                Some(*whom)
-            }
-            Fault::Slow { whom, .. } | Fault::Lossy { whom, .. } => Some(*whom),
-            Fault::OneWay(from, _) => Some(Whom::Node(*from)),
+            Fault::Kill(target)
+            | Fault::Pause(target)
+            | Fault::Isolate(target, _)
+            | Fault::DiskFull(target) => Some(*target),
+            Fault::Slow { target, .. } | Fault::Lossy { target, .. } => Some(*target),
+            Fault::OneWay(from, _) => Some(Target::Node(*from)),
             Fault::Rolling => None,
         }
     }
 
     /// The report row for this fault when it hits `target`.
-    pub fn kind(&self, whom: Whom) -> String {
+    pub fn kind(&self, target: Target) -> String {
         match self {
-            Fault::Kill(_) => format!("kill -9 of {whom}"),
-            Fault::Pause(_) => format!("SIGSTOP of {whom}"),
-            Fault::CutOff(_, Reach::Nodes) => format!("{whom} cut off from the nodes"),
-            Fault::CutOff(_, Reach::Everybody) => format!("{whom} cut off"),
+            Fault::Kill(_) => format!("kill -9 of {target}"),
+            Fault::Pause(_) => format!("SIGSTOP of {target}"),
+            Fault::Isolate(_, Isolation::Nodes) => format!("{target} cut off from the nodes"),
+            Fault::Isolate(_, Isolation::All) => format!("{target} cut off"),
             Fault::OneWay(..) => "a link cut one way".to_string(),
             Fault::Slow { .. } => "slow links of a node".to_string(),
             Fault::Lossy { .. } => "lossy links of a node".to_string(),
-            Fault::DiskFull(_) => format!("full disk of {whom}"),
+            Fault::DiskFull(_) => format!("full disk of {target}"),
             Fault::Rolling => "rolling restart".to_string(),
         }
     }
@@ -112,12 +113,12 @@ impl fmt::Display for Fault {
     }
 }
 
-impl fmt::Display for Whom {
+impl fmt::Display for Target {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Whom::Leader { .. } => "a leader",
-            Whom::Controller => "the active controller",
-            Whom::Node(_) => "a node",
+            Target::Leader { .. } => "a leader",
+            Target::Controller => "the active controller",
+            Target::Node(_) => "a node",
         })
     }
 }

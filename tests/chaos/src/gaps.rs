@@ -5,7 +5,7 @@
 //! acknowledgement precedes the fault, so a gap that was still short when the fault began also counts.
 
 use crate::history::Line;
-use crate::strike::Struck;
+use crate::nemesis::InjectedFault;
 use serde::Deserialize;
 use std::collections::BTreeMap;
 
@@ -29,7 +29,7 @@ pub struct Gaps {
     /// Each fault's start and end in nanoseconds, and its longest gap.
     faults: Vec<(u64, u64, Gap)>,
     /// The longest gap that is not attributed to any fault.
-    pub elsewhere_ns: u64,
+    pub unattributed_ns: u64,
     /// The number of acknowledged records.
     pub acknowledged: u64,
     /// The partition of each outstanding produce operation.
@@ -51,13 +51,13 @@ struct Produce {
 
 impl Gaps {
     /// Creates a tracker for these faults.
-    pub fn new(faults: &[Struck]) -> Gaps {
+    pub fn new(faults: &[InjectedFault]) -> Gaps {
         let faults = faults.iter().map(|fault| (fault.begin_ns, fault.end_ns, Gap::default())).collect();
         Gaps { faults, ..Gaps::default() }
     }
 
     /// Processes one line of the history. Lines must arrive in time order.
-    pub fn look(&mut self, line: &Line) {
+    pub fn observe(&mut self, line: &Line) {
         match (line.is.as_str(), &line.call) {
             ("invoke", Some(call)) if line.client.starts_with('p') => {
                 if let Ok(Call { produce: Some(Produce { partition }) }) = serde_json::from_str(call.get()) {
@@ -77,17 +77,17 @@ impl Gaps {
     fn acknowledged(&mut self, producer: &str, partition: i32, now: u64) {
         self.acknowledged += 1;
         let Some(last) = self.last.insert((producer.to_string(), partition), now) else { return };
-        let mut answered_for = false;
+        let mut attributed = false;
         for (begin, end, longest) in &mut self.faults {
             if now > *begin && last < *end && begin.saturating_sub(last) <= BEFORE_MAX_NS {
-                answered_for = true;
+                attributed = true;
                 if longest.ns < now - last {
                     *longest = Gap { ns: now - last, producer: producer.to_string(), partition };
                 }
             }
         }
-        if !answered_for {
-            self.elsewhere_ns = self.elsewhere_ns.max(now - last);
+        if !attributed {
+            self.unattributed_ns = self.unattributed_ns.max(now - last);
         }
     }
 

@@ -4,13 +4,13 @@ use super::*;
 
 const MS: u64 = 1_000_000;
 
-fn fault(begin_ms: u64, end_ms: u64) -> Struck {
-    let (told, kind) = Default::default();
-    Struck { told, kind, begin_ns: begin_ms * MS, end_ns: end_ms * MS, calm: true }
+fn fault(begin_ms: u64, end_ms: u64) -> InjectedFault {
+    let (description, kind) = Default::default();
+    InjectedFault { description, kind, begin_ns: begin_ms * MS, end_ns: end_ms * MS, healthy: true }
 }
 
 /// Builds the gaps from acknowledgements given as (producer, partition, time in ms).
-fn gaps(faults: &[Struck], acknowledged: &[(&str, i32, u64)]) -> Gaps {
+fn gaps(faults: &[InjectedFault], acknowledged: &[(&str, i32, u64)]) -> Gaps {
     let mut gaps = Gaps::new(faults);
     for (op, (client, partition, ms)) in (1u64..).zip(acknowledged) {
         let lines = [
@@ -19,7 +19,7 @@ fn gaps(faults: &[Struck], acknowledged: &[(&str, i32, u64)]) -> Gaps {
             ),
             format!(r#"{{"t":{},"client":"{client}","op":{op},"is":"ok","reply":"done"}}"#, ms * MS),
         ];
-        lines.iter().for_each(|line| gaps.look(&serde_json::from_str(line).expect("a line")));
+        lines.iter().for_each(|line| gaps.observe(&serde_json::from_str(line).expect("a line")));
     }
     assert!(gaps.open.is_empty());
     gaps
@@ -35,7 +35,7 @@ fn a_gap_belongs_to_the_fault_in_whose_time_it_began() {
     let gaps =
         gaps(&faults, &[("p1", 0, 90), ("p1", 0, 390), ("p1", 0, 410), ("p1", 0, 450), ("p1", 0, 800)]);
     assert_eq!(longest_ms(&gaps), [300, 350]);
-    assert_eq!((gaps.elsewhere_ns, gaps.acknowledged), (0, 5));
+    assert_eq!((gaps.unattributed_ns, gaps.acknowledged), (0, 5));
 }
 
 #[test]
@@ -56,5 +56,5 @@ fn partitions_and_producers_have_gaps_of_their_own() {
 fn what_began_in_no_faults_time_is_told_apart() {
     let gaps = gaps(&[fault(500, 600)], &[("p1", 0, 100), ("p1", 0, 300), ("p1", 0, 700), ("p1", 0, 710)]);
     assert_eq!(longest_ms(&gaps), [0]);
-    assert_eq!(gaps.elsewhere_ns, 400 * MS);
+    assert_eq!(gaps.unattributed_ns, 400 * MS);
 }

@@ -3,7 +3,7 @@
 //! `sim/src/history.rs` defines the format. The merge reads only the time, the client and the operation
 //! number.
 
-use crate::tools::about;
+use crate::tools::path_error;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use std::cmp::Reverse;
@@ -46,7 +46,7 @@ struct Source {
 
 impl Source {
     fn open(path: &Path) -> Result<Source, String> {
-        let file = File::open(path).map_err(|why| about(path, why))?;
+        let file = File::open(path).map_err(|why| path_error(path, why))?;
         let lines = BufReader::new(file);
         let mut source = Source { path: path.to_owned(), lines, number: 0, head: None };
         source.step()?;
@@ -56,27 +56,27 @@ impl Source {
     /// Returns the next line and reads the one after it.
     fn step(&mut self) -> Result<Option<Line>, String> {
         self.number += 1;
-        let wrong = |why: String| format!("{}, line {}: {why}", self.path.display(), self.number);
+        let with_location = |why: String| format!("{}, line {}: {why}", self.path.display(), self.number);
         let mut text = String::new();
-        self.lines.read_line(&mut text).map_err(|why| wrong(why.to_string()))?;
+        self.lines.read_line(&mut text).map_err(|why| with_location(why.to_string()))?;
         // Ignore a final line without a newline: the client was killed while writing it.
         let next: Option<Line> = match text.strip_suffix('\n') {
             None => None,
-            Some(line) => Some(serde_json::from_str(line).map_err(|why| wrong(why.to_string()))?),
+            Some(line) => Some(serde_json::from_str(line).map_err(|why| with_location(why.to_string()))?),
         };
         if let (Some(before), Some(after)) = (&self.head, &next)
             && before.t > after.t
         {
-            return Err(wrong("it is earlier than the line before".to_string()));
+            return Err(with_location("it is earlier than the line before".to_string()));
         }
         Ok(std::mem::replace(&mut self.head, next))
     }
 }
 
 /// Merges files into one, and passes each line to `observe`.
-pub fn merge(from: &[PathBuf], to: &Path, mut look: impl FnMut(&Line)) -> Result<(), String> {
+pub fn merge(from: &[PathBuf], to: &Path, mut observe: impl FnMut(&Line)) -> Result<(), String> {
     let mut sources: Vec<Source> = from.iter().map(|path| Source::open(path)).collect::<Result<_, _>>()?;
-    let mut out = BufWriter::new(File::create(to).map_err(|why| about(to, why))?);
+    let mut out = BufWriter::new(File::create(to).map_err(|why| path_error(to, why))?);
     let due = |(at, source): (usize, &Source)| Some(Reverse((source.head.as_ref()?.t, at)));
     let mut heap: BinaryHeap<_> = sources.iter().enumerate().filter_map(due).collect();
     let count = sources.len() as u64;
@@ -86,12 +86,12 @@ pub fn merge(from: &[PathBuf], to: &Path, mut look: impl FnMut(&Line)) -> Result
         if line.op > 0 {
             line.op = line.op * count + at as u64;
         }
-        look(&line);
-        serde_json::to_writer(&mut out, &line).map_err(|why| about(to, why))?;
-        out.write_all(b"\n").map_err(|why| about(to, why))?;
+        observe(&line);
+        serde_json::to_writer(&mut out, &line).map_err(|why| path_error(to, why))?;
+        out.write_all(b"\n").map_err(|why| path_error(to, why))?;
         heap.extend(due((at, &sources[at])));
     }
-    out.flush().map_err(|why| about(to, why))
+    out.flush().map_err(|why| path_error(to, why))
 }
 
 #[cfg(test)]

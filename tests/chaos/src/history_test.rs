@@ -11,10 +11,10 @@ fn merged(files: &[&str]) -> Result<Vec<String>, String> {
     };
     let from: Vec<PathBuf> = files.iter().enumerate().map(write).collect();
     let to = directory.path().join("merged");
-    let mut looked = 0;
-    merge(&from, &to, |_| looked += 1)?;
+    let mut observed = 0;
+    merge(&from, &to, |_| observed += 1)?;
     let lines: Vec<String> = std::fs::read_to_string(&to).expect("it").lines().map(str::to_string).collect();
-    assert_eq!(lines.len(), looked);
+    assert_eq!(lines.len(), observed);
     Ok(lines)
 }
 
@@ -44,8 +44,8 @@ fn lines_are_sorted_and_operations_told_apart() {
 fn what_is_not_a_sorted_history_is_refused() {
     let backwards = "{\"t\":2,\"client\":\"a\",\"is\":\"ok\"}\n{\"t\":1,\"client\":\"a\",\"is\":\"ok\"}\n";
     assert!(merged(&[backwards]).is_err_and(|why| why.contains("line 2")));
-    let nonsense = "{\"t\":2,\"client\":\"a\",\"is\":\"ok\"}\n{\"t\":\n";
-    assert!(merged(&[nonsense]).is_err_and(|why| why.contains("line 2")));
+    let malformed = "{\"t\":2,\"client\":\"a\",\"is\":\"ok\"}\n{\"t\":\n";
+    assert!(merged(&[malformed]).is_err_and(|why| why.contains("line 2")));
 }
 
 #[test]

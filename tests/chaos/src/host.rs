@@ -2,8 +2,8 @@
 //! reads and writes.
 
 use crate::fabric::HostId;
+use crate::resources::RunResources;
 use crate::tools::{command, run};
-use crate::traces::Traces;
 use std::net::Ipv4Addr;
 use std::path::Path;
 use std::process::Command;
@@ -24,10 +24,10 @@ pub struct Host {
 
 impl Host {
     /// Creates the namespace and the TUN device that connects it to the switch.
-    pub fn new(traces: &Traces, network: [u8; 3], id: HostId) -> Result<(Host, SyncDevice), String> {
+    pub fn new(resources: &RunResources, network: [u8; 3], id: HostId) -> Result<(Host, SyncDevice), String> {
         let [a, b, c] = network;
-        let host = Host { id, address: Ipv4Addr::new(a, b, c, id), namespace: traces.namespace(id) };
-        let (name, namespace) = (traces.device(id), &host.namespace);
+        let host = Host { id, address: Ipv4Addr::new(a, b, c, id), namespace: resources.namespace(id) };
+        let (name, namespace) = (resources.device(id), &host.namespace);
         let device = DeviceBuilder::new().name(&name).mtu(PACKET_BYTES_MAX).enable(false).build_sync();
         let device = device.map_err(|why| format!("a network device (TUN): {why}"))?;
         run(&mut command("ip", &["netns", "add", namespace]))?;

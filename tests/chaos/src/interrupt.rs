@@ -6,14 +6,14 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 /// The polling interval of a wait.
-const LOOK: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The stop flags, shared by all threads of a run.
 #[derive(Clone, Debug)]
 pub struct Interrupt {
     signalled: Arc<AtomicBool>,
     /// Set when no new fault may start, because time is up or something has failed.
-    over: Arc<AtomicBool>,
+    finished: Arc<AtomicBool>,
 }
 
 impl Interrupt {
@@ -23,17 +23,17 @@ impl Interrupt {
         for signal in [SIGINT, SIGTERM] {
             signal_hook::flag::register(signal, signalled.clone()).map_err(|why| why.to_string())?;
         }
-        Ok(Interrupt { signalled, over: Arc::new(AtomicBool::new(false)) })
+        Ok(Interrupt { signalled, finished: Arc::new(AtomicBool::new(false)) })
     }
 
     /// Ends the fault phase, and wakes the threads in [`Interrupt::pause`].
     pub fn finish(&self) {
-        self.over.store(true, Ordering::SeqCst);
+        self.finished.store(true, Ordering::SeqCst);
     }
 
     /// Whether the fault phase has ended or a signal has arrived.
-    pub fn is_over(&self) -> bool {
-        self.over.load(Ordering::SeqCst) || self.signalled.load(Ordering::SeqCst)
+    pub fn is_finished(&self) -> bool {
+        self.finished.load(Ordering::SeqCst) || self.signalled.load(Ordering::SeqCst)
     }
 
     /// Returns an error if a signal has arrived.
@@ -46,9 +46,9 @@ impl Interrupt {
 
     /// Sleeps for `time`, or until the fault phase ends.
     pub fn pause(&self, time: Duration) {
-        let end = Instant::now() + time;
-        while !self.is_over() && Instant::now() < end {
-            std::thread::sleep(LOOK.min(end.saturating_duration_since(Instant::now())));
+        let deadline = Instant::now() + time;
+        while !self.is_finished() && Instant::now() < deadline {
+            std::thread::sleep(POLL_INTERVAL.min(deadline.saturating_duration_since(Instant::now())));
         }
     }
 
@@ -56,16 +56,16 @@ impl Interrupt {
     pub fn until(
         &self,
         what: &str,
-        at_most: Duration,
+        timeout: Duration,
         mut probe: impl FnMut() -> Result<bool, String>,
     ) -> Result<(), String> {
-        let end = Instant::now() + at_most;
+        let deadline = Instant::now() + timeout;
         while !probe()? {
             self.check()?;
-            if Instant::now() > end {
-                return Err(format!("{what}: not within {} s", at_most.as_secs()));
+            if Instant::now() > deadline {
+                return Err(format!("{what}: not within {} s", timeout.as_secs()));
             }
-            std::thread::sleep(LOOK);
+            std::thread::sleep(POLL_INTERVAL);
         }
         Ok(())
     }

@@ -50,9 +50,9 @@ impl Condition {
 
 /// The result of offering a packet to a link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Offered {
+pub enum OfferResult {
     /// The packet is in flight.
-    Taken,
+    Accepted,
     /// The link is cut.
     Cut,
     /// The packet was dropped by random loss.
@@ -63,7 +63,7 @@ pub enum Offered {
 
 /// The random values that decide a packet's loss and jitter. Each is below [`MILLION`].
 #[derive(Clone, Copy, Debug)]
-pub struct Luck {
+pub struct PacketSample {
     /// The packet is lost if this is below the link's `loss_ppm`.
     pub loss: u32,
     /// The packet's share of the link's jitter, in parts per million.
@@ -72,7 +72,7 @@ pub struct Luck {
 
 /// A packet in flight.
 #[derive(Debug)]
-struct UnderWay {
+struct InFlight {
     due: Duration,
     packet: Box<[u8]>,
 }
@@ -82,7 +82,7 @@ struct UnderWay {
 pub struct Link {
     condition: Condition,
     /// The packets in arrival order. Their due times never decrease.
-    queue: VecDeque<UnderWay>,
+    queue: VecDeque<InFlight>,
     /// The bytes in the queue, at most [`QUEUE_BYTES_MAX`].
     bytes: usize,
     /// The time at which the link finishes transmitting the queued packets.
@@ -106,25 +106,25 @@ impl Link {
     }
 
     /// Offers a packet to the link.
-    pub fn offer(&mut self, now: Duration, packet: &[u8], luck: Luck) -> Offered {
-        assert!(luck.loss < MILLION && luck.jitter < MILLION, "parts per million");
+    pub fn offer(&mut self, now: Duration, packet: &[u8], sample: PacketSample) -> OfferResult {
+        assert!(sample.loss < MILLION && sample.jitter < MILLION, "parts per million");
         if self.condition.cut {
-            return Offered::Cut;
+            return OfferResult::Cut;
         }
-        if luck.loss < self.condition.loss_ppm {
-            return Offered::Lost;
+        if sample.loss < self.condition.loss_ppm {
+            return OfferResult::Lost;
         }
         if self.bytes + packet.len() > QUEUE_BYTES_MAX {
-            return Offered::Full;
+            return OfferResult::Full;
         }
-        self.busy_until = self.busy_until.max(now) + self.sending(packet.len());
-        let jitter = self.condition.jitter * luck.jitter / MILLION;
+        self.busy_until = self.busy_until.max(now) + self.transmission_time(packet.len());
+        let jitter = self.condition.jitter * sample.jitter / MILLION;
         let due = self.busy_until + self.condition.delay + jitter;
         let ahead = self.queue.back().map_or(Duration::ZERO, |last| last.due);
-        self.queue.push_back(UnderWay { due: due.max(ahead), packet: packet.into() });
+        self.queue.push_back(InFlight { due: due.max(ahead), packet: packet.into() });
         self.bytes += packet.len();
         self.assert_invariants();
-        Offered::Taken
+        OfferResult::Accepted
     }
 
     /// The delivery time of the next packet.
@@ -144,7 +144,7 @@ impl Link {
     }
 
     /// The transmission time for this many bytes.
-    fn sending(&self, bytes: usize) -> Duration {
+    fn transmission_time(&self, bytes: usize) -> Duration {
         match self.condition.rate {
             Some(rate) => Duration::from_nanos(bytes as u64 * 1_000_000_000 / u64::from(rate.get())),
             None => Duration::ZERO,

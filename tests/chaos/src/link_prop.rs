@@ -35,16 +35,16 @@ proptest! {
                 Step::Offer { bytes, loss, jitter } => {
                     let mut packet = vec![0; bytes];
                     packet[..4].copy_from_slice(&number.to_be_bytes());
-                    let under_way: usize = expected.iter().map(|(_, bytes, _)| bytes).sum();
-                    let offered = link.offer(now, &packet, Luck { loss, jitter });
+                    let in_flight: usize = expected.iter().map(|(_, bytes, _)| bytes).sum();
+                    let offered = link.offer(now, &packet, PacketSample { loss, jitter });
                     let due = match (condition.cut, loss < condition.loss_ppm) {
-                        (true, _) => Offered::Cut,
-                        (_, true) => Offered::Lost,
-                        _ if under_way + bytes > QUEUE_BYTES_MAX => Offered::Full,
-                        _ => Offered::Taken,
+                        (true, _) => OfferResult::Cut,
+                        (_, true) => OfferResult::Lost,
+                        _ if in_flight + bytes > QUEUE_BYTES_MAX => OfferResult::Full,
+                        _ => OfferResult::Accepted,
                     };
                     prop_assert_eq!(offered, due);
-                    if offered == Offered::Taken {
+                    if offered == OfferResult::Accepted {
                         expected.push_back((number, bytes, now + condition.delay));
                     }
                 }

@@ -1,6 +1,6 @@
 //! Checks the machine's prerequisites before a run starts.
 
-use crate::tools::is_there;
+use crate::tools::is_installed;
 use std::path::Path;
 
 /// The required capabilities and their bit numbers: for network devices and namespaces, and for mounts.
@@ -16,7 +16,8 @@ pub fn check() -> Result<(), String> {
         missing.push(TUN.to_string());
     }
     let programs = ["ip", "nsenter", "mkfs.ext4", "mount", "umount"];
-    missing.extend(programs.iter().filter(|name| !is_there(name)).map(|name| format!("the program {name}")));
+    missing
+        .extend(programs.iter().filter(|name| !is_installed(name)).map(|name| format!("the program {name}")));
     match missing.is_empty() {
         true => Ok(()),
         false => Err(format!("this machine lacks {}", missing.join(", "))),

@@ -9,41 +9,41 @@
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
 
 mod arguments;
-mod claims;
 mod clients;
 mod cluster;
 mod disk;
+mod event_log;
 mod fabric;
 mod fault;
+mod fault_locks;
 mod gaps;
 mod history;
 mod host;
 mod interrupt;
 mod link;
 mod machine;
+mod nemesis;
 mod node;
-mod notes;
 mod plan;
 mod random;
 mod replicas;
 mod report;
+mod resources;
 mod run;
-mod strike;
 mod switch;
 mod tools;
 mod topics;
-mod traces;
 
 use arguments::Arguments;
 use clap::Parser;
 use interrupt::Interrupt;
 use report::Report;
+use resources::RunResources;
 use run::Run;
 use std::process::ExitCode;
-use traces::Traces;
 
 fn main() -> ExitCode {
-    match go(&Arguments::parse()) {
+    match execute(&Arguments::parse()) {
         Ok(report) => {
             println!("\n{report}");
             if report.failure.is_none() { ExitCode::SUCCESS } else { ExitCode::FAILURE }
@@ -55,11 +55,11 @@ fn main() -> ExitCode {
     }
 }
 
-fn go(arguments: &Arguments) -> Result<Report, String> {
+fn execute(arguments: &Arguments) -> Result<Report, String> {
     machine::check()?;
     let interrupt = Interrupt::install()?;
-    let traces = Traces::begin(&arguments.keep)?;
+    let resources = RunResources::begin(&arguments.keep)?;
     let files = arguments.keep.join(arguments.seed.to_string());
-    let files = std::path::absolute(&files).map_err(|why| tools::about(&files, why))?;
-    Run::new(arguments, interrupt, files)?.go(&traces)
+    let files = std::path::absolute(&files).map_err(|why| tools::path_error(&files, why))?;
+    Run::new(arguments, interrupt, files)?.execute(&resources)
 }

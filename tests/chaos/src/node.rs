@@ -8,9 +8,9 @@
 //! ```
 
 use crate::disk::Disk;
+use crate::event_log::EventLog;
 use crate::host::Host;
-use crate::notes::Notes;
-use crate::tools::{about, run};
+use crate::tools::{path_error, run};
 use rustix::process::{Pid, Signal, kill_process};
 use std::fs::File;
 use std::os::unix::process::CommandExt;
@@ -22,7 +22,7 @@ use std::time::{Duration, Instant};
 pub const PORTS: (u16, u16) = (9092, 9093);
 
 /// Timeout for a node to start or to shut down cleanly.
-pub const CHANGE_MAX: Duration = Duration::from_secs(60);
+pub const START_STOP_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The number of bytes shown from the end of a failed node's log.
 const TAIL_BYTES: usize = 4000;
@@ -31,7 +31,7 @@ const TAIL_BYTES: usize = 4000;
 const READY: &str = "ready";
 
 /// The polling interval while waiting for a node.
-const LOOK: Duration = Duration::from_millis(5);
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 /// A node.
 pub struct Node {
@@ -44,7 +44,7 @@ pub struct Node {
     /// The file with the node's stderr, across all restarts.
     log: PathBuf,
     /// The file with the current process's stdout.
-    said: PathBuf,
+    stdout: PathBuf,
     child: Option<Child>,
     paused: bool,
 }
@@ -64,14 +64,14 @@ impl Node {
             format!("log.dirs={}", data.display()),
         ];
         let file = |end: &str| files.join(format!("node-{}.{end}", host.id));
-        let (log, said) = (file("log"), file("out"));
+        let (log, stdout) = (file("log"), file("out"));
         let node = Node {
             host: host.clone(),
             disk,
             binary: binary.to_owned(),
             settings,
             log,
-            said,
+            stdout,
             child: None,
             paused: false,
         };
@@ -83,30 +83,30 @@ impl Node {
     }
 
     /// Starts the process without waiting for it to serve.
-    pub fn start(&mut self, notes: &Notes) -> Result<(), String> {
+    pub fn start(&mut self, events: &EventLog) -> Result<(), String> {
         assert!(self.child.is_none(), "node {} runs already", self.host.id);
         let log = File::options().create(true).append(true).open(&self.log);
-        let log = log.map_err(|why| about(&self.log, why))?;
-        let said = File::create(&self.said).map_err(|why| about(&self.said, why))?;
+        let log = log.map_err(|why| path_error(&self.log, why))?;
+        let stdout = File::create(&self.stdout).map_err(|why| path_error(&self.stdout, why))?;
         let mut command = self.host.command(&self.binary);
         command.arg("--supervised");
         self.settings.iter().for_each(|setting| _ = command.args(["--set", setting]));
         // Its stdin closes when this program exits. A separate process group shields it from Ctrl-C.
-        command.stdin(Stdio::piped()).stdout(said).stderr(log).process_group(0);
-        notes.node("starting", self.host.id);
+        command.stdin(Stdio::piped()).stdout(stdout).stderr(log).process_group(0);
+        events.node("starting", self.host.id);
         self.child = Some(command.spawn().map_err(|why| format!("node {}: {why}", self.host.id))?);
         Ok(())
     }
 
     /// Waits until the node serves clients.
-    pub fn wait_until_it_serves(&mut self) -> Result<(), String> {
-        let end = Instant::now() + CHANGE_MAX;
-        while !std::fs::read_to_string(&self.said).is_ok_and(|said| said.trim_end() == READY) {
+    pub fn wait_until_serving(&mut self) -> Result<(), String> {
+        let end = Instant::now() + START_STOP_TIMEOUT;
+        while !std::fs::read_to_string(&self.stdout).is_ok_and(|stdout| stdout.trim_end() == READY) {
             self.check()?;
             if Instant::now() > end {
                 return Err(self.failure("doesn't serve in time"));
             }
-            std::thread::sleep(LOOK);
+            std::thread::sleep(POLL_INTERVAL);
         }
         Ok(())
     }
@@ -127,12 +127,12 @@ impl Node {
     }
 
     /// Sends SIGKILL. Unsynced writes survive in the page cache.
-    pub fn kill(&mut self, notes: &Notes) -> Result<(), String> {
+    pub fn kill(&mut self, events: &EventLog) -> Result<(), String> {
         self.check()?;
         let mut child = self.child.take().expect("whoever kills it knows that it runs");
         child.kill().and_then(|()| child.wait()).map_err(|why| self.failure(&why.to_string()))?;
         self.paused = false;
-        notes.node("killed", self.host.id);
+        events.node("killed", self.host.id);
         Ok(())
     }
 
@@ -151,21 +151,21 @@ impl Node {
     }
 
     /// Sends SIGTERM and waits for a clean shutdown.
-    pub fn stop(&mut self, notes: &Notes) -> Result<(), String> {
+    pub fn stop(&mut self, events: &EventLog) -> Result<(), String> {
         self.signal(Signal::TERM)?;
-        let end = Instant::now() + CHANGE_MAX;
+        let end = Instant::now() + START_STOP_TIMEOUT;
         loop {
             let child = self.child.as_mut().expect("whoever stops it knows that it runs");
             match child.try_wait() {
                 Ok(Some(status)) if status.success() => break,
                 Ok(Some(status)) => return Err(self.failure(&format!("SIGTERM ended it with {status}"))),
                 Ok(None) if Instant::now() > end => return Err(self.failure("doesn't stop in time")),
-                Ok(None) => std::thread::sleep(LOOK),
+                Ok(None) => std::thread::sleep(POLL_INTERVAL),
                 Err(why) => return Err(self.failure(&why.to_string())),
             }
         }
         self.child = None;
-        notes.node("stopped", self.host.id);
+        events.node("stopped", self.host.id);
         Ok(())
     }
 

@@ -3,7 +3,7 @@
 //! If two nodes may have faults at once, two such sequences run in parallel. Each is called a *lane*.
 
 use crate::fabric::HostId;
-use crate::fault::{Fault, Reach, Whom};
+use crate::fault::{Fault, Isolation, Target};
 use crate::random::Stream;
 use std::num::NonZeroU32;
 use std::time::Duration;
@@ -22,7 +22,7 @@ pub struct Step {
     /// The fault.
     pub fault: Fault,
     /// The fault's duration.
-    pub lasts: Duration,
+    pub duration: Duration,
 }
 
 /// A lane's faults.
@@ -47,16 +47,19 @@ impl Plan {
         1 + self.random.below(u32::from(self.nodes)) as HostId
     }
 
-    fn whom(&mut self) -> Whom {
+    fn target(&mut self) -> Target {
         match self.random.below(4) {
-            0 => Whom::Controller,
-            1 => Whom::Node(self.node()),
+            0 => Target::Controller,
+            1 => Target::Node(self.node()),
             _ => self.leader(),
         }
     }
 
-    fn leader(&mut self) -> Whom {
-        Whom::Leader { topic: self.random.below(TOPICS), partition: self.random.below(u32::from(self.nodes)) }
+    fn leader(&mut self) -> Target {
+        Target::Leader {
+            topic: self.random.below(TOPICS),
+            partition: self.random.below(u32::from(self.nodes)),
+        }
     }
 
     /// A random duration between `min` and `max` milliseconds.
@@ -65,25 +68,25 @@ impl Plan {
     }
 
     fn slow(&mut self) -> Fault {
-        let (whom, delay) = (self.whom(), self.ms(10, 200));
+        let (target, delay) = (self.target(), self.ms(10, 200));
         let jitter = delay * self.random.below(100) / 100;
         // The rates range from about what a busy producer needs to effectively unlimited.
         let rate = match self.random.chance(500_000) {
             true => NonZeroU32::new(1 << self.random.between(18, 23)),
             false => None,
         };
-        Fault::Slow { whom, delay, jitter, rate }
+        Fault::Slow { target, delay, jitter, rate }
     }
 
     /// A random fault and its duration.
     fn fault(&mut self) -> (Fault, Duration) {
         match self.random.below(100) {
             0..20 => (Fault::Kill(self.leader()), self.ms(0, 10_000)),
-            20..28 => (Fault::Kill(Whom::Controller), self.ms(0, 10_000)),
-            28..34 => (Fault::Kill(Whom::Node(self.node())), self.ms(0, 10_000)),
-            34..49 => (Fault::Pause(self.whom()), self.ms(1_000, 15_000)),
-            49..56 => (Fault::CutOff(self.whom(), Reach::Everybody), self.ms(1_000, 15_000)),
-            56..61 => (Fault::CutOff(self.whom(), Reach::Nodes), self.ms(1_000, 15_000)),
+            20..28 => (Fault::Kill(Target::Controller), self.ms(0, 10_000)),
+            28..34 => (Fault::Kill(Target::Node(self.node())), self.ms(0, 10_000)),
+            34..49 => (Fault::Pause(self.target()), self.ms(1_000, 15_000)),
+            49..56 => (Fault::Isolate(self.target(), Isolation::All), self.ms(1_000, 15_000)),
+            56..61 => (Fault::Isolate(self.target(), Isolation::Nodes), self.ms(1_000, 15_000)),
             61..71 => {
                 let (from, next) = (self.node(), 1 + self.random.below(u32::from(self.nodes) - 1) as u8);
                 let to = 1 + (from - 1 + next) % self.nodes;
@@ -91,10 +94,10 @@ impl Plan {
             }
             71..80 => (self.slow(), self.ms(3_000, 20_000)),
             80..88 => {
-                let (whom, loss_ppm) = (self.whom(), self.random.between(10_000, 50_000));
-                (Fault::Lossy { whom, loss_ppm }, self.ms(3_000, 20_000))
+                let (target, loss_ppm) = (self.target(), self.random.between(10_000, 50_000));
+                (Fault::Lossy { target, loss_ppm }, self.ms(3_000, 20_000))
             }
-            88..96 => (Fault::DiskFull(self.whom()), self.ms(2_000, 10_000)),
+            88..96 => (Fault::DiskFull(self.target()), self.ms(2_000, 10_000)),
             _ => (Fault::Rolling, Duration::ZERO),
         }
     }
@@ -105,8 +108,8 @@ impl Iterator for Plan {
 
     fn next(&mut self) -> Option<Step> {
         let pause = self.ms(0, PAUSE_MS_MAX);
-        let (fault, lasts) = self.fault();
-        Some(Step { pause, fault, lasts })
+        let (fault, duration) = self.fault();
+        Some(Step { pause, fault, duration })
     }
 }
 

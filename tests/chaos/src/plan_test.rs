@@ -23,14 +23,14 @@ fn fewer_than_half_are_disturbed_at_once() {
 fn every_fault_is_possible() {
     for nodes in 3..=5 {
         let is_node = |id: HostId| (1..=nodes).contains(&id);
-        for Step { pause, fault, lasts } in steps(u64::from(nodes), nodes, 0) {
+        for Step { pause, fault, duration: lasts } in steps(u64::from(nodes), nodes, 0) {
             assert!(pause <= Duration::from_secs(8) && lasts <= Duration::from_secs(20));
-            match fault.whom() {
-                Some(Whom::Node(id)) => assert!(is_node(id)),
-                Some(Whom::Leader { topic, partition }) => {
+            match fault.target() {
+                Some(Target::Node(id)) => assert!(is_node(id)),
+                Some(Target::Leader { topic, partition }) => {
                     assert!(topic < TOPICS && partition < u32::from(nodes));
                 }
-                Some(Whom::Controller) | None => {}
+                Some(Target::Controller) | None => {}
             }
             match fault {
                 Fault::OneWay(from, to) => assert!(from != to && is_node(from) && is_node(to)),
@@ -48,8 +48,8 @@ fn every_fault_is_possible() {
 fn every_kind_comes_and_leaders_most_of_all() {
     let mut kinds: BTreeMap<String, u32> = BTreeMap::new();
     for step in steps(1, 3, 0) {
-        let whom = step.fault.whom().unwrap_or(Whom::Controller);
-        *kinds.entry(step.fault.kind(whom)).or_default() += 1;
+        let target = step.fault.target().unwrap_or(Target::Controller);
+        *kinds.entry(step.fault.kind(target)).or_default() += 1;
     }
     assert_eq!(kinds.len(), 19, "{kinds:?}");
     assert!(kinds["kill -9 of a leader"] > kinds["kill -9 of a node"]);

@@ -19,12 +19,12 @@ impl Stream {
             hash = (hash ^ u64::from(*byte)).wrapping_mul(0x0000_0100_0000_01b3);
         }
         let mut stream = Stream { state: seed };
-        stream.state = stream.draw() ^ hash;
+        stream.state = stream.next_u64() ^ hash;
         stream
     }
 
     /// 64 random bits.
-    pub fn draw(&mut self) -> u64 {
+    pub fn next_u64(&mut self) -> u64 {
         self.state = self.state.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut z = self.state;
         z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
@@ -35,7 +35,7 @@ impl Stream {
     /// A number in `0..below`. `below` must not be zero. The bias is below one in four billion.
     pub fn below(&mut self, below: u32) -> u32 {
         assert!(below > 0, "a choice among nothing");
-        ((u128::from(self.draw()) * u128::from(below)) >> 64) as u32
+        ((u128::from(self.next_u64()) * u128::from(below)) >> 64) as u32
     }
 
     /// A number in `min..=max`.

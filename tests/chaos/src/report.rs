@@ -1,7 +1,7 @@
 //! Formats the results of a run as a human-readable table.
 
 use crate::gaps::Gap;
-use crate::strike::Struck;
+use crate::nemesis::InjectedFault;
 use std::collections::BTreeMap;
 use std::fmt;
 
@@ -17,13 +17,13 @@ pub struct Report {
     /// Bytes verified to be identical on all replicas.
     pub compared_bytes: u64,
     /// The longest gap that began outside any fault, in nanoseconds.
-    pub elsewhere_ns: u64,
+    pub unattributed_ns: u64,
     /// Each fault, and its longest gap.
-    pub faults: Vec<(Struck, Gap)>,
+    pub faults: Vec<(InjectedFault, Gap)>,
     /// One line per producer, with its library and topic.
     pub producers: Vec<String>,
     /// The checkers' output.
-    pub verdict: String,
+    pub checker_output: String,
     /// The reason for the failure, if the run failed.
     pub failure: Option<String>,
 }
@@ -33,9 +33,9 @@ impl Report {
     pub fn timeline(&self) -> String {
         let mut faults: Vec<_> = self.faults.iter().collect();
         faults.sort_by_key(|(fault, _)| fault.begin_ns);
-        let line = |(fault, gap): &(Struck, Gap)| {
+        let line = |(fault, gap): &(InjectedFault, Gap)| {
             let Gap { ns, producer, partition } = gap;
-            format!("{}; longest gap {} ms ({producer}, partition {partition})\n", fault.told, ms(*ns))
+            format!("{}; longest gap {} ms ({producer}, partition {partition})\n", fault.description, ms(*ns))
         };
         let producers = self.producers.iter().map(|producer| format!("{producer}\n"));
         faults.into_iter().map(line).chain(producers).collect()
@@ -47,7 +47,7 @@ fn ms(ns: u64) -> u64 {
 }
 
 /// Formats the count, median and maximum of gaps, in whole milliseconds.
-fn figures(mut gaps_ns: Vec<u64>) -> String {
+fn summarize(mut gaps_ns: Vec<u64>) -> String {
     gaps_ns.sort_unstable();
     match gaps_ns.last() {
         None => format!("{:>4} {:>10} {:>10}", 0, "-", "-"),
@@ -77,15 +77,15 @@ impl fmt::Display for Report {
         )?;
         let mut kinds: BTreeMap<&str, (Vec<u64>, Vec<u64>)> = BTreeMap::new();
         for (fault, gap) in &self.faults {
-            let (all, calmly) = kinds.entry(&fault.kind).or_default();
+            let (all, from_healthy) = kinds.entry(&fault.kind).or_default();
             all.push(gap.ns);
-            calmly.extend(fault.calm.then_some(gap.ns));
+            from_healthy.extend(fault.healthy.then_some(gap.ns));
         }
-        for (kind, (all, calmly)) in kinds {
-            writeln!(f, "{kind:<44} {}   {}", figures(all), figures(calmly))?;
+        for (kind, (all, from_healthy)) in kinds {
+            writeln!(f, "{kind:<44} {}   {}", summarize(all), summarize(from_healthy))?;
         }
-        writeln!(f, "{:<44} {:>4} {:>10} {:>7} ms\n", "none", "", "", ms(self.elsewhere_ns))?;
-        writeln!(f, "{}", self.verdict.trim_end())?;
+        writeln!(f, "{:<44} {:>4} {:>10} {:>7} ms\n", "none", "", "", ms(self.unattributed_ns))?;
+        writeln!(f, "{}", self.checker_output.trim_end())?;
         match &self.failure {
             None => writeln!(f, "nothing acknowledged was lost, doubled or out of order"),
             Some(why) => writeln!(f, "FAILED: {why}"),

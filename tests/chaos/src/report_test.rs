@@ -4,8 +4,14 @@ use super::*;
 
 const MS: u64 = 1_000_000;
 
-fn struck(kind: &str, begin_ns: u64, calm: bool) -> Struck {
-    Struck { told: format!("{kind} was done"), kind: kind.to_string(), begin_ns, end_ns: begin_ns, calm }
+fn injected(kind: &str, begin_ns: u64, healthy: bool) -> InjectedFault {
+    InjectedFault {
+        description: format!("{kind} was done"),
+        kind: kind.to_string(),
+        begin_ns,
+        end_ns: begin_ns,
+        healthy,
+    }
 }
 
 fn gap(ms: u64) -> Gap {
@@ -14,7 +20,7 @@ fn gap(ms: u64) -> Gap {
 
 #[test]
 fn the_timeline_is_in_order() {
-    let faults = vec![(struck("kill -9", 2, true), gap(7)), (struck("slow", 1, true), gap(9))];
+    let faults = vec![(injected("kill -9", 2, true), gap(7)), (injected("slow", 1, true), gap(9))];
     let report = Report { faults, producers: vec!["p1: java".to_string()], ..Report::default() };
     assert_eq!(
         report.timeline(),
@@ -24,13 +30,13 @@ fn the_timeline_is_in_order() {
 
 #[test]
 fn gaps_are_told_by_kind_of_fault() {
-    let of = |kind: &str, calm, ms| (struck(kind, 1, calm), gap(ms));
+    let entry = |kind: &str, healthy, ms| (injected(kind, 1, healthy), gap(ms));
     let report = Report {
         faults: vec![
-            of("kill -9", true, 300),
-            of("kill -9", false, 900),
-            of("kill -9", true, 400),
-            of("slow", false, 20),
+            entry("kill -9", true, 300),
+            entry("kill -9", false, 900),
+            entry("kill -9", true, 400),
+            entry("slow", false, 20),
         ],
         ..Report::default()
     };

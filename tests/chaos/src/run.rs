@@ -8,20 +8,19 @@
 //! A failure skips the remaining phases, but the history so far is still checked.
 
 use crate::arguments::Arguments;
-use crate::clients::{self, Client, Errand, Library, Programs};
+use crate::clients::{self, Client, ClientTask, Library, Programs};
 use crate::cluster::Cluster;
+use crate::event_log::now_ns;
 use crate::fault::Fault;
 use crate::gaps::Gaps;
-use crate::history;
 use crate::interrupt::Interrupt;
-use crate::notes::now_ns;
+use crate::nemesis::{InjectedFault, Nemesis};
 use crate::plan::{self, Plan, Step};
-use crate::replicas;
 use crate::report::Report;
-use crate::strike::{Nemesis, Struck};
-use crate::tools::about;
+use crate::resources::RunResources;
+use crate::tools::path_error;
 use crate::topics::Partition;
-use crate::traces::Traces;
+use crate::{history, replicas};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::{Duration, Instant};
@@ -30,16 +29,16 @@ use std::time::{Duration, Instant};
 const TOPICS: [(&str, bool); plan::TOPICS as usize] = [("durable", true), ("page-cache", false)];
 
 /// Timeout for the cluster to form, and to recover after the last fault.
-const REST_MAX: Duration = Duration::from_secs(60);
+const RECOVERY_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Timeout for the clients to start.
-const BEGIN_MAX: Duration = Duration::from_secs(60);
+const CLIENT_START_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The size of the group that consumes the first topic.
 const MEMBERS: usize = 3;
 
 /// The interval between checks of the clients and nodes.
-const LOOK: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// One run.
 pub struct Run<'a> {
@@ -52,7 +51,7 @@ pub struct Run<'a> {
     watchers: Vec<Client>,
     /// The history files of finished clients.
     histories: Vec<PathBuf>,
-    struck: Vec<Struck>,
+    injected: Vec<InjectedFault>,
     report: Report,
 }
 
@@ -60,9 +59,9 @@ impl<'a> Run<'a> {
     /// Creates the run's directory, deleting any files from an earlier run with the same seed.
     pub fn new(arguments: &'a Arguments, interrupt: Interrupt, files: PathBuf) -> Result<Run<'a>, String> {
         if files.exists() {
-            std::fs::remove_dir_all(&files).map_err(|why| about(&files, why))?;
+            std::fs::remove_dir_all(&files).map_err(|why| path_error(&files, why))?;
         }
-        std::fs::create_dir_all(&files).map_err(|why| about(&files, why))?;
+        std::fs::create_dir_all(&files).map_err(|why| path_error(&files, why))?;
         let programs = Programs {
             sources: arguments.sources.clone(),
             python: arguments.python.clone(),
@@ -80,21 +79,21 @@ impl<'a> Run<'a> {
         );
         println!("{title}");
         let report = Report { title, ..Report::default() };
-        let (producers, watchers, histories, struck) = Default::default();
-        Ok(Run { arguments, interrupt, programs, files, producers, watchers, histories, struck, report })
+        let (producers, watchers, histories, injected) = Default::default();
+        Ok(Run { arguments, interrupt, programs, files, producers, watchers, histories, injected, report })
     }
 
     /// Runs all phases and returns the report.
-    pub fn go(mut self, traces: &Traces) -> Result<Report, String> {
+    pub fn execute(mut self, resources: &RunResources) -> Result<Report, String> {
         let names: Vec<&str> = TOPICS.iter().map(|(name, _)| *name).collect();
         let Arguments { nodes, seed, binary, .. } = self.arguments;
-        let cluster = Cluster::new(traces, *nodes, *seed, binary, &names, &self.files)?;
+        let cluster = Cluster::new(resources, *nodes, *seed, binary, &names, &self.files)?;
         let mut failures: Vec<String> = self.phases(&cluster).err().into_iter().collect();
         let clients = self.producers.drain(..).chain(self.watchers.drain(..));
         self.histories.extend(clients.map(|client| client.history.clone()));
-        failures.extend(self.judge().err());
+        failures.extend(self.check_history().err());
         if !failures.is_empty() {
-            failures.extend(cluster.keep(&self.files).err());
+            failures.extend(cluster.save_disks(&self.files).err());
             failures.push(format!("all files are kept in {}", self.files.display()));
             self.report.failure = Some(failures.join("\n"));
         }
@@ -104,11 +103,11 @@ impl<'a> Run<'a> {
 
     fn phases(&mut self, cluster: &Cluster) -> Result<(), String> {
         self.form(cluster)?;
-        self.begin(cluster)?;
-        self.disturb(cluster)?;
+        self.start_clients(cluster)?;
+        self.inject_faults(cluster)?;
         println!("healed: waiting until all replicas are in sync");
         cluster.start()?;
-        self.rest(cluster)?;
+        self.wait_until_in_sync(cluster)?;
         self.drain()?;
         self.read(cluster)?;
         self.compare(cluster)
@@ -117,9 +116,9 @@ impl<'a> Run<'a> {
     fn form(&self, cluster: &Cluster) -> Result<(), String> {
         cluster.start()?;
         for topic in TOPICS {
-            cluster.create(topic, self.partitions(), REST_MAX, &self.interrupt)?;
+            cluster.create(topic, self.partitions(), RECOVERY_TIMEOUT, &self.interrupt)?;
         }
-        self.rest(cluster)
+        self.wait_until_in_sync(cluster)
     }
 
     /// One partition per node, so each node initially leads one.
@@ -128,30 +127,31 @@ impl<'a> Run<'a> {
     }
 
     /// Waits until every partition has a leader and all of its replicas are in sync.
-    fn rest(&self, cluster: &Cluster) -> Result<(), String> {
+    fn wait_until_in_sync(&self, cluster: &Cluster) -> Result<(), String> {
         let expected = TOPICS.len() * self.partitions() as usize;
-        let mut told = String::new();
-        let settled = self.interrupt.until("every replica is in sync", REST_MAX, || {
+        let mut last_state = String::new();
+        let settled = self.interrupt.until("every replica is in sync", RECOVERY_TIMEOUT, || {
             cluster.check()?;
             let partitions = cluster.partitions();
-            std::thread::sleep(LOOK);
-            told = format!("{partitions:?}");
+            std::thread::sleep(POLL_INTERVAL);
+            last_state = format!("{partitions:?}");
             // `__consumer_offsets` also exists if a client has used a group.
-            let is_whole = |all: Vec<Partition>| all.len() >= expected && all.iter().all(Partition::is_whole);
-            Ok(partitions.is_ok_and(is_whole))
+            let all_in_sync =
+                |all: Vec<Partition>| all.len() >= expected && all.iter().all(Partition::is_healthy);
+            Ok(partitions.is_ok_and(all_in_sync))
         });
-        settled.map_err(|why| format!("the cluster does not come to rest: {why}: {told}"))
+        settled.map_err(|why| format!("the cluster does not come to rest: {why}: {last_state}"))
     }
 
     /// Starts a producer and a tailing consumer for each library and topic, and the group members.
-    fn begin(&mut self, cluster: &Cluster) -> Result<(), String> {
+    fn start_clients(&mut self, cluster: &Cluster) -> Result<(), String> {
         let libraries = self.arguments.clients.clone();
         let pairs = libraries.iter().flat_map(|library| TOPICS.map(|(topic, _)| (*library, topic)));
         for (at, (library, topic)) in pairs.enumerate() {
             let (partitions, number) = (self.partitions(), at + 1);
-            let watch = Errand { library, mode: "watch", topic, partitions, number, rate: None };
+            let watch = ClientTask { library, mode: "watch", topic, partitions, number, rate: None };
             self.report.producers.push(format!("p{number}: {library}, {topic}"));
-            let produce = Errand { mode: "produce", rate: Some(self.arguments.rate), ..watch.clone() };
+            let produce = ClientTask { mode: "produce", rate: Some(self.arguments.rate), ..watch.clone() };
             self.watchers.push(self.programs.start(cluster, &watch, &self.files)?);
             self.producers.push(self.programs.start(cluster, &produce, &self.files)?);
         }
@@ -160,20 +160,20 @@ impl<'a> Run<'a> {
             for number in 1..=MEMBERS {
                 let (topic, _) = TOPICS[0];
                 let (library, partitions) = (Library::Java, self.partitions());
-                let member = Errand { library, mode: "member", topic, partitions, number, rate: None };
+                let member = ClientTask { library, mode: "member", topic, partitions, number, rate: None };
                 self.watchers.push(self.programs.start(cluster, &member, &self.files)?);
             }
         }
         let has_begun = |client: &Client| client.history.metadata().is_ok_and(|file| file.len() > 0);
         let (producers, interrupt) = (&mut self.producers, &self.interrupt);
-        interrupt.until("all producers have begun", BEGIN_MAX, || {
+        interrupt.until("all producers have begun", CLIENT_START_TIMEOUT, || {
             producers.iter_mut().try_for_each(Client::check)?;
             Ok(producers.iter().all(has_begun))
         })
     }
 
     /// Injects faults for the configured duration. An unexpected exit of a node or client ends the run.
-    fn disturb(&mut self, cluster: &Cluster) -> Result<(), String> {
+    fn inject_faults(&mut self, cluster: &Cluster) -> Result<(), String> {
         let (interrupt, Arguments { seed, nodes, .. }) = (self.interrupt.clone(), self.arguments);
         let nemesis = Nemesis { cluster, interrupt: &interrupt, began_ns: now_ns() };
         let end = Instant::now() + Duration::from_secs_f64(self.arguments.minutes * 60.0);
@@ -186,15 +186,15 @@ impl<'a> Run<'a> {
                 scope.spawn(move || nemesis.follow(plan.filter(wanted)))
             };
             let lanes: Vec<_> = (0..plan::lanes(*nodes)).map(follow).collect();
-            while outcome.is_ok() && !interrupt.is_over() && Instant::now() < end {
-                std::thread::sleep(LOOK);
+            while outcome.is_ok() && !interrupt.is_finished() && Instant::now() < end {
+                std::thread::sleep(POLL_INTERVAL);
                 let mut clients = self.producers.iter_mut().chain(&mut self.watchers);
                 outcome = cluster.check().and_then(|()| clients.try_for_each(Client::check));
             }
             interrupt.finish();
             for lane in lanes {
                 match lane.join().expect("a thread that panics ends the process") {
-                    Ok(struck) => self.struck.extend(struck),
+                    Ok(injected) => self.injected.extend(injected),
                     Err(why) => outcome = outcome.clone().and(Err(why)),
                 }
             }
@@ -205,20 +205,20 @@ impl<'a> Run<'a> {
     /// Stops the producers once their outstanding records complete, then the tailing consumers.
     fn drain(&mut self) -> Result<(), String> {
         println!("producers drain");
-        self.producers.iter_mut().for_each(Client::tell_to_end);
-        let mut complaints = Vec::new();
+        self.producers.iter_mut().for_each(Client::request_stop);
+        let mut messages = Vec::new();
         for producer in &mut self.producers {
             let (errors, first) = clients::errors(&producer.finish(&self.interrupt)?)?;
             self.report.client_errors += errors;
-            complaints.extend(first.iter().map(|error| format!("{}: {error}", producer.name)));
+            messages.extend(first.iter().map(|error| format!("{}: {error}", producer.name)));
         }
-        self.watchers.iter_mut().for_each(Client::tell_to_end);
+        self.watchers.iter_mut().for_each(Client::request_stop);
         for watcher in &mut self.watchers {
             watcher.finish(&self.interrupt)?;
         }
         match self.report.client_errors {
             0 => Ok(()),
-            errors => Err(format!("{errors} errors of idempotent producers:\n{}", complaints.join("\n"))),
+            errors => Err(format!("{errors} errors of idempotent producers:\n{}", messages.join("\n"))),
         }
     }
 
@@ -227,14 +227,14 @@ impl<'a> Run<'a> {
         for (at, library) in self.arguments.clients.iter().enumerate() {
             let (library, partitions, number) = (*library, self.partitions(), at + 1);
             println!("{library} reads everything");
-            cluster.notes.round("read_all", number);
+            cluster.events.round("read_all", number);
             for (topic, _) in TOPICS {
-                let read = Errand { library, mode: "read", topic, partitions, number, rate: None };
+                let read = ClientTask { library, mode: "read", topic, partitions, number, rate: None };
                 let mut reader = self.programs.start(cluster, &read, &self.files)?;
                 self.histories.push(reader.history.clone());
                 reader.finish_reading(&self.interrupt)?;
             }
-            cluster.notes.round("read_done", number);
+            cluster.events.round("read_done", number);
         }
         Ok(())
     }
@@ -242,36 +242,37 @@ impl<'a> Run<'a> {
     /// Stops all nodes and compares their logs.
     fn compare(&mut self, cluster: &Cluster) -> Result<(), String> {
         println!("comparing replicas");
-        self.rest(cluster)?;
+        self.wait_until_in_sync(cluster)?;
         let partitions = cluster.partitions()?;
         cluster.stop()?;
         // Skip `__consumer_offsets`, because each replica is compacted independently.
-        let whole = |partition: &&Partition| TOPICS.iter().any(|(topic, _)| *topic == partition.topic);
-        for partition in partitions.iter().filter(whole) {
+        let is_test_topic =
+            |partition: &&Partition| TOPICS.iter().any(|(topic, _)| *topic == partition.topic);
+        for partition in partitions.iter().filter(is_test_topic) {
             self.report.compared_bytes += replicas::compare(&cluster.directories(partition))?;
         }
         Ok(())
     }
 
     /// Merges the histories, measures the gaps and runs the checkers.
-    fn judge(&mut self) -> Result<(), String> {
+    fn check_history(&mut self) -> Result<(), String> {
         self.histories.push(self.files.join("nodes.jsonl"));
         let history = self.files.join("history.jsonl");
-        let mut gaps = Gaps::new(&self.struck);
-        let merged = history::merge(&self.histories, &history, |line| gaps.look(line));
-        self.report.faults = self.struck.drain(..).zip(gaps.longest()).collect();
-        (self.report.acknowledged, self.report.elsewhere_ns) = (gaps.acknowledged, gaps.elsewhere_ns);
+        let mut gaps = Gaps::new(&self.injected);
+        let merged = history::merge(&self.histories, &history, |line| gaps.observe(line));
+        self.report.faults = self.injected.drain(..).zip(gaps.longest()).collect();
+        (self.report.acknowledged, self.report.unattributed_ns) = (gaps.acknowledged, gaps.unattributed_ns);
         merged?;
         println!("the checkers judge");
         let checker = &self.arguments.checker;
-        let judged = Command::new(checker).arg("check-history").arg(&history).output();
-        let judged = judged.map_err(|why| about(checker, why))?;
-        self.report.verdict = String::from_utf8_lossy(&judged.stdout).into_owned();
-        match (judged.status.success(), self.report.acknowledged) {
+        let output = Command::new(checker).arg("check-history").arg(&history).output();
+        let output = output.map_err(|why| path_error(checker, why))?;
+        self.report.checker_output = String::from_utf8_lossy(&output.stdout).into_owned();
+        match (output.status.success(), self.report.acknowledged) {
             (true, 0) => Err("nothing was acknowledged at all".to_string()),
             (true, _) => Ok(()),
             (false, _) => {
-                Err(format!("the checkers: {}", String::from_utf8_lossy(&judged.stderr).trim_end()))
+                Err(format!("the checkers: {}", String::from_utf8_lossy(&output.stderr).trim_end()))
             }
         }
     }
@@ -279,12 +280,13 @@ impl<'a> Run<'a> {
     /// Writes the report. After a successful run, deletes the other files.
     fn write(&self) -> Result<(), String> {
         if self.report.failure.is_none() {
-            for entry in std::fs::read_dir(&self.files).map_err(|why| about(&self.files, why))?.flatten() {
-                std::fs::remove_file(entry.path()).map_err(|why| about(&entry.path(), why))?;
+            for entry in std::fs::read_dir(&self.files).map_err(|why| path_error(&self.files, why))?.flatten()
+            {
+                std::fs::remove_file(entry.path()).map_err(|why| path_error(&entry.path(), why))?;
             }
         }
         let path: &Path = &self.files.join("report.txt");
         let text = format!("{}\n{}", self.report, self.report.timeline());
-        std::fs::write(path, text).map_err(|why| about(path, why))
+        std::fs::write(path, text).map_err(|why| path_error(path, why))
     }
 }

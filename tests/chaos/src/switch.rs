@@ -27,7 +27,7 @@ pub struct Switch {
 struct Shared {
     fabric: Mutex<Fabric>,
     /// Signalled when a packet is due before the deliverer's wake-up time.
-    sooner: Condvar,
+    wake: Condvar,
     devices: BTreeMap<HostId, SyncDevice>,
     began: Instant,
 }
@@ -37,7 +37,7 @@ impl Switch {
     pub fn start(network: [u8; 3], devices: BTreeMap<HostId, SyncDevice>, seed: u64) -> Switch {
         let hosts: Vec<HostId> = devices.keys().copied().collect();
         let fabric = Mutex::new(Fabric::new(network, &hosts, seed));
-        let shared = Arc::new(Shared { fabric, sooner: Condvar::new(), devices, began: Instant::now() });
+        let shared = Arc::new(Shared { fabric, wake: Condvar::new(), devices, began: Instant::now() });
         for host in hosts {
             let shared = shared.clone();
             std::thread::spawn(move || shared.read(host));
@@ -51,7 +51,7 @@ impl Switch {
     pub fn set(&self, from: HostId, to: HostId, condition: Condition) {
         let mut fabric = self.shared.fabric();
         fabric.set(self.shared.now(), from, to, condition);
-        self.shared.sooner.notify_one();
+        self.shared.wake.notify_one();
     }
 }
 
@@ -72,9 +72,9 @@ impl Shared {
             let mut fabric = self.fabric();
             let before = fabric.next_due();
             fabric.offer(self.now(), from, &packet[..bytes]);
-            self.hand_over(&mut fabric);
+            self.deliver_due(&mut fabric);
             if fabric.next_due().is_some_and(|due| before.is_none_or(|before| due < before)) {
-                self.sooner.notify_one();
+                self.wake.notify_one();
             }
         }
     }
@@ -83,14 +83,14 @@ impl Shared {
     fn deliver(&self) {
         let mut fabric = self.fabric();
         loop {
-            self.hand_over(&mut fabric);
+            self.deliver_due(&mut fabric);
             let wait = fabric.next_due().map_or(IDLE, |due| due.saturating_sub(self.now()));
-            fabric = self.sooner.wait_timeout(fabric, wait).expect("a thread that panics ends the process").0;
+            fabric = self.wake.wait_timeout(fabric, wait).expect("a thread that panics ends the process").0;
         }
     }
 
     /// Delivers the packets that are due. The caller holds the lock, which prevents reordering.
-    fn hand_over(&self, fabric: &mut Fabric) {
+    fn deliver_due(&self, fabric: &mut Fabric) {
         while let Some((to, packet)) = fabric.due(self.now()) {
             // If the device is down, the packet is lost.
             let _ = self.devices[&to].send(&packet);

@@ -5,11 +5,14 @@ use std::process::{Command, Stdio};
 
 /// Runs a command and returns its stdout, or an error with its stderr.
 pub fn run(command: &mut Command) -> Result<String, String> {
-    let output = command.stdin(Stdio::null()).output().map_err(|why| format!("{}: {why}", words(command)))?;
+    let output =
+        command.stdin(Stdio::null()).output().map_err(|why| format!("{}: {why}", command_line(command)))?;
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
     match output.status.success() {
         true => Ok(text(&output.stdout)),
-        false => Err(format!("{}: {}: {}", words(command), output.status, text(&output.stderr).trim_end())),
+        false => {
+            Err(format!("{}: {}: {}", command_line(command), output.status, text(&output.stderr).trim_end()))
+        }
     }
 }
 
@@ -21,19 +24,19 @@ pub fn command(program: &str, arguments: &[&str]) -> Command {
 }
 
 /// Formats a command line for messages.
-fn words(command: &Command) -> String {
+fn command_line(command: &Command) -> String {
     let arguments = command.get_args().map(|argument| argument.to_string_lossy().into_owned());
     let program = command.get_program().to_string_lossy().into_owned();
     std::iter::once(program).chain(arguments).collect::<Vec<_>>().join(" ")
 }
 
 /// Prefixes an error with a path.
-pub fn about(path: &Path, why: impl std::fmt::Display) -> String {
+pub fn path_error(path: &Path, why: impl std::fmt::Display) -> String {
     format!("{}: {why}", path.display())
 }
 
 /// Whether a program is on the `PATH` or in an sbin directory.
-pub fn is_there(program: &str) -> bool {
+pub fn is_installed(program: &str) -> bool {
     let folders = std::env::var_os("PATH").unwrap_or_default();
     let mut folders: Vec<PathBuf> = std::env::split_paths(&folders).collect();
     folders.extend(["/usr/sbin", "/sbin"].map(PathBuf::from));

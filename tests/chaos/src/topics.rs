@@ -19,14 +19,14 @@ pub struct Partition {
 
 impl Partition {
     /// Whether the partition has a leader and a full ISR.
-    pub fn is_whole(&self) -> bool {
+    pub fn is_healthy(&self) -> bool {
         self.leader.is_some() && self.in_sync.len() == self.replicas.len()
     }
 }
 
 /// Parses the output of `tidemark topics describe`.
-pub fn parse(told: &str) -> Result<Vec<Partition>, String> {
-    let lines = told.lines().filter(|line| line.starts_with('\t'));
+pub fn parse(output: &str) -> Result<Vec<Partition>, String> {
+    let lines = output.lines().filter(|line| line.starts_with('\t'));
     lines.map(|line| partition(line).ok_or_else(|| format!("not a partition: {line}"))).collect()
 }
 

@@ -97,7 +97,7 @@ fn run(options: &Options) -> Result<bool, String> {
         None => search::run(&mut pair, options),
     });
     if let (Err(_), Some(broker)) = (&result, &own_tidemark) {
-        let log = broker.printed();
+        let log = broker.output();
         let lines: Vec<&str> = log.lines().collect();
         eprintln!("The end of Tidemark's log:\n{}", lines[lines.len().saturating_sub(30)..].join("\n"));
     }

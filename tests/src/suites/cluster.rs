@@ -5,16 +5,16 @@ use tidemark_tests::{Broker, Peers, root};
 
 /// The broker implementation under test.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Side {
+pub(crate) enum Implementation {
     Kafka,
     Tidemark,
 }
 
-impl fmt::Display for Side {
+impl fmt::Display for Implementation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Side::Kafka => "Apache Kafka",
-            Side::Tidemark => "Tidemark",
+            Implementation::Kafka => "Apache Kafka",
+            Implementation::Tidemark => "Tidemark",
         })
     }
 }
@@ -26,18 +26,18 @@ pub(crate) enum Cluster {
 }
 
 /// Settings for a single Tidemark node, matching those that [`Peers`] gives a single Kafka node.
-const ALONE: [&str; 2] = ["node.id=0", "advertised.listeners=PLAINTEXT://127.0.0.1:{port}"];
+const SINGLE_NODE_SETTINGS: [&str; 2] = ["node.id=0", "advertised.listeners=PLAINTEXT://127.0.0.1:{port}"];
 
 impl Cluster {
     /// Starts the cluster. `{id}` in a setting is replaced by the node ID.
-    pub(crate) fn start(side: Side, nodes: usize, settings: &[&str]) -> Result<Cluster, String> {
+    pub(crate) fn start(side: Implementation, nodes: usize, settings: &[&str]) -> Result<Cluster, String> {
         let started = match (side, nodes) {
-            (Side::Kafka, _) => Peers::start(nodes, settings).map(Cluster::Kafka),
-            (Side::Tidemark, 1) => {
-                let settings: Vec<&str> = ALONE.iter().chain(settings).copied().collect();
+            (Implementation::Kafka, _) => Peers::start(nodes, settings).map(Cluster::Kafka),
+            (Implementation::Tidemark, 1) => {
+                let settings: Vec<&str> = SINGLE_NODE_SETTINGS.iter().chain(settings).copied().collect();
                 Some(Cluster::Tidemark(vec![Broker::start(&settings)]))
             }
-            (Side::Tidemark, _) => Broker::start_cluster(nodes, settings).map(Cluster::Tidemark),
+            (Implementation::Tidemark, _) => Broker::start_cluster(nodes, settings).map(Cluster::Tidemark),
         };
         started.ok_or_else(|| format!("{side} can't be started"))
     }

@@ -1,6 +1,6 @@
 //! Fetches published crates together with their tests.
 
-use crate::process::done;
+use crate::process::run_checked;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -14,8 +14,8 @@ pub(crate) fn cargo() -> Command {
 /// Copies one folder of a crate's source, or all of it (`.`), to `to`. Cargo fetches the crate from its
 /// configured registry.
 pub(crate) fn copy(name: &str, version: &str, folder: &str, to: &Path) -> Result<(), String> {
-    let above = to.parent().expect("a folder below target");
-    let project = above.join("fetch");
+    let parent = to.parent().expect("a folder below target");
+    let project = parent.join("fetch");
     let written = std::fs::create_dir_all(&project).and_then(|()| {
         // `[workspace]` stops cargo from treating the project as a member of the enclosing workspace.
         let manifest = format!(
@@ -26,11 +26,12 @@ pub(crate) fn copy(name: &str, version: &str, folder: &str, to: &Path) -> Result
         std::fs::write(project.join("Cargo.toml"), manifest)
     });
     written.map_err(|why| format!("{}: {why}", project.display()))?;
-    let metadata = done(cargo().args(["metadata", "--format-version=1", "--quiet"]).current_dir(&project))?;
+    let metadata =
+        run_checked(cargo().args(["metadata", "--format-version=1", "--quiet"]).current_dir(&project))?;
     let source = source(&metadata, name, version).ok_or_else(|| format!("cargo has not fetched {name}"))?;
     // Remove the remains of an interrupted copy.
     let _ = std::fs::remove_dir_all(to);
-    done(Command::new("cp").arg("-R").arg(source.join(folder)).arg(to))?;
+    run_checked(Command::new("cp").arg("-R").arg(source.join(folder)).arg(to))?;
     // The crate's pinned toolchain may not be installed, and the versions locked for it may not build with
     // this workspace's toolchain.
     if std::fs::remove_file(to.join("rust-toolchain.toml")).is_ok() {

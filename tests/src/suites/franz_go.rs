@@ -1,6 +1,6 @@
 //! Runs franz-go's client tests from its Go module.
 
-use crate::process::{Ended, done};
+use crate::process::{ProcessResult, run_checked};
 use crate::suite::{Case, Outcome, Outcomes, Part, Suite};
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -55,12 +55,15 @@ const TESTS: &[&str] = &[
     "TestUnknownGroupOffsetFetchPinned",
 ];
 
-fn prepare(kept: &Path) -> Result<Vec<Part>, String> {
-    let told = done(Command::new("go").args(["mod", "download", "-json", MODULE]).current_dir(kept))?;
-    let folder = told.split("\"Dir\": \"").nth(1).and_then(|rest| rest.split('"').next());
+fn prepare(cache_dir: &Path) -> Result<Vec<Part>, String> {
+    let download =
+        run_checked(Command::new("go").args(["mod", "download", "-json", MODULE]).current_dir(cache_dir))?;
+    let folder = download.split("\"Dir\": \"").nth(1).and_then(|rest| rest.split('"').next());
     let folder = PathBuf::from(folder.ok_or("go does not tell where the module is")?);
-    let program = kept.join("kgo.test");
-    done(Command::new("go").args(["test", "-c", "-o"]).arg(&program).arg("./pkg/kgo").current_dir(folder))?;
+    let program = cache_dir.join("kgo.test");
+    run_checked(
+        Command::new("go").args(["test", "-c", "-o"]).arg(&program).arg("./pkg/kgo").current_dir(folder),
+    )?;
     let cases = TESTS.iter().map(|test| case(test, &program)).collect();
     Ok(vec![Part { nodes: 3, settings: &["default.replication.factor=3"], cases }])
 }
@@ -79,18 +82,18 @@ fn case(test: &'static str, program: &Path) -> Case {
             command.env("KGO_TEST_SCRAM", "tester:tester-secret");
             command
         }),
-        limit: LIMIT,
-        read: Box::new(move |ended| outcomes(test, ended)),
+        timeout: LIMIT,
+        parse: Box::new(move |ended| outcomes(test, ended)),
     }
 }
 
 /// Parses lines such as `    --- PASS: TestGroupETL/range (6.12s)`. The top-level test has failed if no line
 /// reports it.
-fn outcomes(test: &str, ended: &Ended) -> Outcomes {
+fn outcomes(test: &str, ended: &ProcessResult) -> Outcomes {
     let mut outcomes = Outcomes::from([(test.to_string(), Outcome::Failed)]);
-    for line in ended.said.lines() {
-        let Some((_, told)) = line.split_once("--- ") else { continue };
-        let Some((state, rest)) = told.split_once(": Test") else { continue };
+    for line in ended.output.lines() {
+        let Some((_, report)) = line.split_once("--- ") else { continue };
+        let Some((state, rest)) = report.split_once(": Test") else { continue };
         let outcome = match state {
             "PASS" => Outcome::Passed,
             "SKIP" => Outcome::Skipped,

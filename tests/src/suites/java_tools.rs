@@ -2,7 +2,7 @@
 //! decides the result.
 
 use crate::cluster::kafka_version;
-use crate::process::Ended;
+use crate::process::ProcessResult;
 use crate::suite::{Case, Outcome, Outcomes, Part, Suite};
 use std::path::Path;
 use std::time::Duration;
@@ -21,9 +21,9 @@ struct Tool {
     /// The arguments. `BROKERS` is replaced by the broker addresses.
     arguments: &'static str,
     /// Text that a successful run prints.
-    says: &'static str,
+    success_text: &'static str,
     /// Text that a successful run does not print.
-    never_says: &'static str,
+    failure_text: &'static str,
 }
 
 /// The order matters: later tools read records that earlier tools wrote.
@@ -32,8 +32,8 @@ const TOOLS: &[Tool] = &[
         name: "BrokerApiVersionsCommand",
         class: "BrokerApiVersionsCommand",
         arguments: "--bootstrap-server BROKERS",
-        says: "Produce(0): ",
-        never_says: " -> ERROR",
+        success_text: "Produce(0): ",
+        failure_text: " -> ERROR",
     },
     Tool {
         name: "ClientCompatibilityTest",
@@ -42,29 +42,29 @@ const TOOLS: &[Tool] = &[
                     --offsets-for-times-supported True --cluster-id-supported True --create-topics-supported True \
                     --expect-record-too-large-exception False --describe-acls-supported True \
                     --describe-configs-supported True --idempotent-producer-supported True",
-        says: "SUCCESS.",
-        never_says: "FAILED",
+        success_text: "SUCCESS.",
+        failure_text: "FAILED",
     },
     Tool {
         name: "VerifiableProducer",
         class: "VerifiableProducer",
         arguments: "--bootstrap-server BROKERS --topic verifiable --max-messages 1000",
-        says: r#""acked":1000"#,
-        never_says: "producer_send_error",
+        success_text: r#""acked":1000"#,
+        failure_text: "producer_send_error",
     },
     Tool {
         name: "VerifiableProducer, acks=1",
         class: "VerifiableProducer",
         arguments: "--bootstrap-server BROKERS --topic verifiable-1 --max-messages 1000 --acks 1",
-        says: r#""acked":1000"#,
-        never_says: "producer_send_error",
+        success_text: r#""acked":1000"#,
+        failure_text: "producer_send_error",
     },
     Tool {
         name: "VerifiableConsumer",
         class: "VerifiableConsumer",
         arguments: "--bootstrap-server BROKERS --topic verifiable --max-messages 1000 --group-id range",
-        says: r#""maxOffset":999"#,
-        never_says: r#""success":false"#,
+        success_text: r#""maxOffset":999"#,
+        failure_text: r#""success":false"#,
     },
     Tool {
         name: "VerifiableConsumer, cooperative and static",
@@ -72,84 +72,84 @@ const TOOLS: &[Tool] = &[
         arguments: "--bootstrap-server BROKERS --topic verifiable --max-messages 1000 --group-id static \
                     --group-instance-id one --assignment-strategy \
                     org.apache.kafka.clients.consumer.CooperativeStickyAssignor",
-        says: r#""maxOffset":999"#,
-        never_says: r#""success":false"#,
+        success_text: r#""maxOffset":999"#,
+        failure_text: r#""success":false"#,
     },
     Tool {
         name: "VerifiableConsumer, group.protocol=consumer",
         class: "VerifiableConsumer",
         arguments: "--bootstrap-server BROKERS --topic verifiable --max-messages 1000 --group-id consumer \
                     --group-protocol consumer",
-        says: r#""maxOffset":999"#,
-        never_says: r#""success":false"#,
+        success_text: r#""maxOffset":999"#,
+        failure_text: r#""success":false"#,
     },
     Tool {
         name: "VerifiableShareConsumer",
         class: "VerifiableShareConsumer",
         arguments: "--bootstrap-server BROKERS --topic verifiable --max-messages 1000 --group-id share \
                     --acknowledgement-mode sync --offset-reset-strategy earliest",
-        says: "records_consumed",
-        never_says: r#""success":false"#,
+        success_text: "records_consumed",
+        failure_text: r#""success":false"#,
     },
     Tool {
         name: "TransactionalMessageCopier",
         class: "TransactionalMessageCopier",
         arguments: "--broker-list BROKERS --input-topic verifiable --input-partition 0 --output-topic copy \
                     --max-messages 1000 --consumer-group copier --transactional-id copier",
-        says: r#""totalProcessed":1000"#,
-        never_says: "unexpected error",
+        success_text: r#""totalProcessed":1000"#,
+        failure_text: "unexpected error",
     },
     Tool {
         name: "ProducerPerformance",
         class: "ProducerPerformance",
         arguments: "--bootstrap-server BROKERS --topic performance --num-records 20000 --record-size 100 \
                     --throughput -1",
-        says: "20000 records sent",
-        never_says: "Exception",
+        success_text: "20000 records sent",
+        failure_text: "Exception",
     },
     Tool {
         name: "ProducerPerformance, in transactions",
         class: "ProducerPerformance",
         arguments: "--bootstrap-server BROKERS --topic transactions --num-records 20000 --record-size 100 \
                     --throughput -1 --transactional-id performance",
-        says: "20000 records sent",
-        never_says: "Exception",
+        success_text: "20000 records sent",
+        failure_text: "Exception",
     },
     Tool {
         name: "ConsumerPerformance",
         class: "ConsumerPerformance",
         arguments: "--bootstrap-server BROKERS --topic performance --num-records 20000 --timeout 30000",
-        says: "data.consumed.in.nMsg",
-        never_says: "Exiting before",
+        success_text: "data.consumed.in.nMsg",
+        failure_text: "Exiting before",
     },
     Tool {
         name: "ShareConsumerPerformance",
         class: "ShareConsumerPerformance",
         arguments: "--bootstrap-server BROKERS --topic performance --num-records 20000 --timeout 30000 --group share",
-        says: "data.consumed.in.nMsg",
-        never_says: "Exiting before",
+        success_text: "data.consumed.in.nMsg",
+        failure_text: "Exiting before",
     },
     Tool {
         name: "EndToEndLatency, acks=1",
         class: "EndToEndLatency",
         arguments: "--bootstrap-server BROKERS --topic latency --num-records 500 --producer-acks 1 --record-size 100",
-        says: "Avg latency",
-        never_says: "Exception",
+        success_text: "Avg latency",
+        failure_text: "Exception",
     },
     Tool {
         name: "EndToEndLatency, acks=all",
         class: "EndToEndLatency",
         arguments: "--bootstrap-server BROKERS --topic latency --num-records 500 --producer-acks all --record-size 100 \
                     --record-key-size 10 --num-headers 2 --record-header-key-size 5 --record-header-size 10",
-        says: "Avg latency",
-        never_says: "Exception",
+        success_text: "Avg latency",
+        failure_text: "Exception",
     },
     Tool {
         name: "LogCompactionTester",
         class: "LogCompactionTester",
         arguments: "--bootstrap-server BROKERS --messages 20000 --duplicates 10 --percent-deletes 10 --sleep 20",
-        says: "Data verification is completed",
-        never_says: "validation failed",
+        success_text: "Data verification is completed",
+        failure_text: "validation failed",
     },
 ];
 
@@ -169,12 +169,13 @@ fn case(tool: &'static Tool) -> Case {
             java.args(tool.arguments.replace("BROKERS", &cluster.bootstrap()).split(' '));
             java
         }),
-        limit: LIMIT,
-        read: Box::new(move |ended| Outcomes::from([(tool.name.to_string(), outcome(tool, ended))])),
+        timeout: LIMIT,
+        parse: Box::new(move |ended| Outcomes::from([(tool.name.to_string(), outcome(tool, ended))])),
     }
 }
 
-fn outcome(tool: &Tool, ended: &Ended) -> Outcome {
-    let went_well = ended.said.contains(tool.says) && !ended.said.contains(tool.never_says);
-    if ended.well && went_well { Outcome::Passed } else { Outcome::Failed }
+fn outcome(tool: &Tool, ended: &ProcessResult) -> Outcome {
+    let output_matches =
+        ended.output.contains(tool.success_text) && !ended.output.contains(tool.failure_text);
+    if ended.success && output_matches { Outcome::Passed } else { Outcome::Failed }
 }

@@ -2,7 +2,7 @@
 //! libraries.
 
 use crate::cluster::kafka_version;
-use crate::process::{Ended, done};
+use crate::process::{ProcessResult, run_checked};
 use crate::suite::{Case, Outcome, Outcomes, Part, Suite};
 use std::path::Path;
 use std::process::Command;
@@ -44,24 +44,24 @@ class SpawnedService:
         raise RuntimeError('there is nothing here to start a broker with')
 ";
 
-fn prepare(kept: &Path) -> Result<Vec<Part>, String> {
-    let (environment, source) = (kept.join("venv"), kept.join(format!("kafka_python-{VERSION}")));
+fn prepare(cache_dir: &Path) -> Result<Vec<Part>, String> {
+    let (environment, source) = (cache_dir.join("venv"), cache_dir.join(format!("kafka_python-{VERSION}")));
     let python = environment.join("bin/python3");
     // This file is written last, so it marks a complete setup.
     let service = source.join("test/service.py");
     if !service.is_file() {
-        done(Command::new("python3").args(["-m", "venv", "--clear"]).arg(&environment))?;
+        run_checked(Command::new("python3").args(["-m", "venv", "--clear"]).arg(&environment))?;
         let pip = || {
             let mut pip = Command::new(&python);
-            pip.args(["-m", "pip", "--quiet", "--disable-pip-version-check"]).current_dir(kept);
+            pip.args(["-m", "pip", "--quiet", "--disable-pip-version-check"]).current_dir(cache_dir);
             pip
         };
         let with_extras = format!("kafka-python[crc32c,lz4,snappy,zstd,testing]=={VERSION}");
-        done(pip().args(["install", "py", &with_extras]))?;
+        run_checked(pip().args(["install", "py", &with_extras]))?;
         let distribution = format!("kafka-python=={VERSION}");
-        done(pip().args(["download", "--no-deps", "--no-binary", ":all:", &distribution]))?;
+        run_checked(pip().args(["download", "--no-deps", "--no-binary", ":all:", &distribution]))?;
         let archive = format!("kafka_python-{VERSION}.tar.gz");
-        done(Command::new("tar").args(["-xzf", &archive]).current_dir(kept))?;
+        run_checked(Command::new("tar").args(["-xzf", &archive]).current_dir(cache_dir))?;
         // Without this file, Python's own `test` package would take precedence.
         let written = std::fs::write(source.join("test/__init__.py"), "");
         let written = written.and_then(|()| std::fs::write(&service, SERVICE));
@@ -84,16 +84,16 @@ fn case(file: &'static str, python: &Path, source: &Path) -> Case {
             command.env("KAFKA_VERSION", kafka_version()).env("KAFKA_ROOT", &source);
             command
         }),
-        limit: LIMIT,
-        read: Box::new(outcomes),
+        timeout: LIMIT,
+        parse: Box::new(outcomes),
     }
 }
 
 /// Parses lines such as `test/integration/test_x.py::test_y[gzip] PASSED [ 10%]`. A test whose teardown fails
 /// has a second line.
-fn outcomes(ended: &Ended) -> Outcomes {
+fn outcomes(ended: &ProcessResult) -> Outcomes {
     let mut outcomes = Outcomes::new();
-    for line in ended.said.lines() {
+    for line in ended.output.lines() {
         let mut words = line.split_whitespace();
         let (Some(name), Some(state)) = (words.next(), words.next()) else { continue };
         let Some((_, name)) = name.split_once(".py::") else { continue };

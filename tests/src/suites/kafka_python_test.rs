@@ -4,9 +4,9 @@ use super::*;
 
 #[test]
 fn the_last_word_on_a_test_counts() {
-    let said = "test/integration/test_a.py::test_b[gzip] PASSED [ 10%]\ntest/integration/test_a.py::test_c PASSED [ 20%]\n\
+    let output = "test/integration/test_a.py::test_b[gzip] PASSED [ 10%]\ntest/integration/test_a.py::test_c PASSED [ 20%]\n\
                 test/integration/test_a.py::test_c ERROR [ 20%]\nFAILED test/integration/test_a.py::test_b[gzip] - no\n";
-    let told = outcomes(&Ended { well: false, said: said.to_string() });
+    let actual = outcomes(&ProcessResult { success: false, output: output.to_string() });
     let expected = [("test_b[gzip]", Outcome::Passed), ("test_c", Outcome::Failed)];
-    assert_eq!(told, Outcomes::from(expected.map(|(name, outcome)| (name.to_string(), outcome))));
+    assert_eq!(actual, Outcomes::from(expected.map(|(name, outcome)| (name.to_string(), outcome))));
 }

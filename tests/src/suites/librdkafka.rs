@@ -6,7 +6,7 @@
 
 use crate::cluster::{Cluster, kafka_version};
 use crate::crates;
-use crate::process::{Ended, done};
+use crate::process::{ProcessResult, run_checked};
 use crate::suite::{Case, Outcome, Outcomes, Part, Suite};
 use std::collections::BTreeSet;
 use std::fs;
@@ -54,12 +54,12 @@ const COMMANDS: [(&str, &str); 3] = [
     ("kafka-acls.sh", "org.apache.kafka.tools.AclCommand"),
 ];
 
-fn prepare(kept: &Path) -> Result<Vec<Part>, String> {
-    let source = kept.join(CRATE.1);
+fn prepare(cache_dir: &Path) -> Result<Vec<Part>, String> {
+    let source = cache_dir.join(CRATE.1);
     if !source.join("tests/test-runner").is_file() {
         build(&source)?;
     }
-    let kafka = kept.join("kafka");
+    let kafka = cache_dir.join("kafka");
     commands(&kafka)?;
     let case = |number: &str, scenario| case(number, scenario, &source.join("tests"), &kafka);
     let default = numbers(&source.join("tests"))?.iter().map(|number| case(number, "default")).collect();
@@ -72,16 +72,16 @@ fn prepare(kept: &Path) -> Result<Vec<Part>, String> {
 
 fn build(source: &Path) -> Result<(), String> {
     crates::copy(CRATE.0, CRATE.1, "librdkafka", source)?;
-    done(Command::new(source.join("configure")).current_dir(source))?;
+    run_checked(Command::new(source.join("configure")).current_dir(source))?;
     // Check config.h, because Makefile.config mentions the option whether or not it is enabled.
-    let made = fs::read_to_string(source.join("config.h")).unwrap_or_default();
-    if !made.contains("#define WITH_RAPIDJSON 1") {
+    let config_header = fs::read_to_string(source.join("config.h")).unwrap_or_default();
+    if !config_header.contains("#define WITH_RAPIDJSON 1") {
         // Without RapidJSON, tests that read statistics would be skipped silently.
         let _ = fs::remove_dir_all(source);
         return Err("librdkafka's tests need RapidJSON's headers (Debian: rapidjson-dev)".to_string());
     }
-    done(Command::new("make").arg("libs").current_dir(source))?;
-    done(Command::new("make").args(["-C", "tests", "build"]).current_dir(source)).map(drop)
+    run_checked(Command::new("make").arg("libs").current_dir(source))?;
+    run_checked(Command::new("make").args(["-C", "tests", "build"]).current_dir(source)).map(drop)
 }
 
 /// Creates a directory laid out like a Kafka installation, for tests that call its scripts.
@@ -122,8 +122,8 @@ fn case(number: &str, scenario: &'static str, tests: &Path, kafka: &Path) -> Cas
     Case {
         name: format!("{number}-{scenario}"),
         command: Box::new(move |cluster| command(&number, scenario, &tests, &kafka, cluster)),
-        limit: LIMIT,
-        read: Box::new(outcomes),
+        timeout: LIMIT,
+        parse: Box::new(outcomes),
     }
 }
 
@@ -148,14 +148,14 @@ fn command(number: &str, scenario: &str, tests: &Path, kafka: &Path, cluster: &C
 
 /// Parses the runner's output. A test reports when it starts, and when it passes or is skipped. A failing
 /// test may abort the process.
-fn outcomes(ended: &Ended) -> Outcomes {
+fn outcomes(ended: &ProcessResult) -> Outcomes {
     let mut outcomes = Outcomes::new();
-    for line in ended.said.lines() {
+    for line in ended.output.lines() {
         if let Some((_, name)) = line.split_once("= Running test ") {
             let name = name.split(' ').next().unwrap_or_default();
             outcomes.insert(name.to_string(), Outcome::Failed);
-        } else if let Some((_, told)) = line.split_once("= Test ") {
-            let mut words = told.split(' ');
+        } else if let Some((_, report)) = line.split_once("= Test ") {
+            let mut words = report.split(' ');
             let name = words.next().unwrap_or_default();
             let outcome = match words.next() {
                 Some("PASSED") => Outcome::Passed,
@@ -166,7 +166,7 @@ fn outcomes(ended: &Ended) -> Outcomes {
         }
     }
     // The runner detects leaks only after all tests have finished.
-    if !ended.well && !outcomes.values().any(|outcome| *outcome == Outcome::Failed) {
+    if !ended.success && !outcomes.values().any(|outcome| *outcome == Outcome::Failed) {
         outcomes.values_mut().for_each(|outcome| *outcome = Outcome::Failed);
     }
     outcomes

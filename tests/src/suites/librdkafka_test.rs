@@ -2,24 +2,24 @@
 
 use super::*;
 
-fn read(well: bool, said: &str) -> Vec<(String, Outcome)> {
-    outcomes(&Ended { well, said: said.to_string() }).into_iter().collect()
+fn read(success: bool, output: &str) -> Vec<(String, Outcome)> {
+    outcomes(&ProcessResult { success, output: output.to_string() }).into_iter().collect()
 }
 
 #[test]
 fn a_test_that_does_not_tell_of_its_end_has_failed() {
-    let said = "[0a     /  0.0s] ================= Running test 0a =================\n\
+    let output = "[0a     /  0.0s] ================= Running test 0a =================\n\
                 [0a     /  0.1s] \u{1b}[32m================= Test 0a PASSED =================\u{1b}[0m\n\
                 [0b     /  0.1s] ================= Running test 0b =================\n\
                 [0c     /  0.1s] ================= Running test 0c =================\n\
                 [0c     /  0.1s] ================= Test 0c SKIPPED =================\n";
     let expected = [("0a", Outcome::Passed), ("0b", Outcome::Failed), ("0c", Outcome::Skipped)];
-    assert_eq!(read(false, said), expected.map(|(name, outcome)| (name.to_string(), outcome)));
+    assert_eq!(read(false, output), expected.map(|(name, outcome)| (name.to_string(), outcome)));
 }
 
 #[test]
 fn a_test_that_leaves_threads_behind_has_failed() {
-    let said = "= Running test 0a =\n= Test 0a PASSED =\n";
-    assert_eq!(read(true, said), [("0a".to_string(), Outcome::Passed)]);
-    assert_eq!(read(false, said), [("0a".to_string(), Outcome::Failed)]);
+    let output = "= Running test 0a =\n= Test 0a PASSED =\n";
+    assert_eq!(read(true, output), [("0a".to_string(), Outcome::Passed)]);
+    assert_eq!(read(false, output), [("0a".to_string(), Outcome::Failed)]);
 }

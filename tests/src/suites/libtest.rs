@@ -2,7 +2,7 @@
 
 use crate::cluster::Cluster;
 use crate::crates::{self, cargo};
-use crate::process::{Ended, done};
+use crate::process::{ProcessResult, run_checked};
 use crate::suite::{Case, Outcome, Outcomes};
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -18,25 +18,25 @@ pub(crate) type Environment = fn(&Cluster) -> Vec<(&'static str, String)>;
 pub(crate) fn cases(
     name: &str,
     version: &str,
-    kept: &Path,
+    cache_dir: &Path,
     wanted: fn(&str) -> bool,
     environment: Environment,
 ) -> Result<Vec<Case>, String> {
-    let package = kept.join(version);
+    let package = cache_dir.join(version);
     let manifest = package.join("Cargo.toml");
-    let told = |why: std::io::Error| format!("{}: {why}", manifest.display());
+    let with_path = |why: std::io::Error| format!("{}: {why}", manifest.display());
     if !manifest.is_file() {
         crates::copy(name, version, ".", &package)?;
-        let text = std::fs::read_to_string(&manifest).map_err(told)?;
+        let text = std::fs::read_to_string(&manifest).map_err(with_path)?;
         // `[workspace]` stops cargo from treating the crate as a member of the enclosing workspace.
-        std::fs::write(&manifest, text + "\n[workspace]\n").map_err(told)?;
+        std::fs::write(&manifest, text + "\n[workspace]\n").map_err(with_path)?;
     }
     let mut build = cargo();
     build.args(["test", "--quiet", "--no-run", "--test", "*", "--message-format", "json-render-diagnostics"]);
-    let built = done(build.env("CARGO_TARGET_DIR", kept.join("target")).current_dir(&package))?;
+    let built = run_checked(build.env("CARGO_TARGET_DIR", cache_dir.join("target")).current_dir(&package))?;
     let mut cases = Vec::new();
     for program in programs(&built) {
-        let listed = done(Command::new(&program).args(["--list", "--format", "terse"]))?;
+        let listed = run_checked(Command::new(&program).args(["--list", "--format", "terse"]))?;
         let tests = listed.lines().filter_map(|line| line.strip_suffix(": test"));
         for test in tests.filter(|test| wanted(test)) {
             cases.push(case(&program, test, &package, environment));
@@ -48,7 +48,7 @@ pub(crate) fn cases(
 fn case(program: &Path, test: &str, package: &Path, environment: Environment) -> Case {
     let (program, package, test) = (program.to_path_buf(), package.to_path_buf(), test.to_string());
     let name = format!("{}::{test}", stem(&program));
-    let told = name.clone();
+    let test_name = name.clone();
     Case {
         name,
         command: Box::new(move |cluster| {
@@ -56,13 +56,13 @@ fn case(program: &Path, test: &str, package: &Path, environment: Environment) ->
             command.arg(&test).arg("--exact").envs(environment(cluster)).current_dir(&package);
             command
         }),
-        limit: LIMIT,
-        read: Box::new(move |ended| Outcomes::from([(told.clone(), outcome(ended))])),
+        timeout: LIMIT,
+        parse: Box::new(move |ended| Outcomes::from([(test_name.clone(), outcome(ended))])),
     }
 }
 
-fn outcome(ended: &Ended) -> Outcome {
-    match (ended.well, ended.said.contains("test result: ok. 1 passed")) {
+fn outcome(ended: &ProcessResult) -> Outcome {
+    match (ended.success, ended.output.contains("test result: ok. 1 passed")) {
         (true, true) => Outcome::Passed,
         // The test is marked `#[ignore]`.
         (true, false) => Outcome::Skipped,

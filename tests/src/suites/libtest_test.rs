@@ -12,8 +12,8 @@ fn programs_are_those_that_cargo_names() {
 
 #[test]
 fn a_test_that_is_not_run_has_not_passed() {
-    let told = |well, said: &str| outcome(&Ended { well, said: said.to_string() });
-    assert_eq!(told(true, "test result: ok. 1 passed; 0 failed; 0 ignored"), Outcome::Passed);
-    assert_eq!(told(true, "test result: ok. 0 passed; 0 failed; 1 ignored"), Outcome::Skipped);
-    assert_eq!(told(false, ""), Outcome::Failed);
+    let outcome_of = |success, output: &str| outcome(&ProcessResult { success, output: output.to_string() });
+    assert_eq!(outcome_of(true, "test result: ok. 1 passed; 0 failed; 0 ignored"), Outcome::Passed);
+    assert_eq!(outcome_of(true, "test result: ok. 0 passed; 0 failed; 1 ignored"), Outcome::Skipped);
+    assert_eq!(outcome_of(false, ""), Outcome::Failed);
 }

@@ -15,21 +15,21 @@ mod java_tools;
 mod kafka_python;
 mod librdkafka;
 mod libtest;
+mod options;
 mod process;
 mod results;
 mod rskafka;
 mod rust_rdkafka;
 mod suite;
 mod table;
-mod wish;
 
-use cluster::{Side, kafka_version};
+use cluster::{Implementation, kafka_version};
+use options::Options;
 use results::Results;
 use std::path::PathBuf;
 use std::process::ExitCode;
 use suite::Suite;
 use tidemark_tests::root;
-use wish::Wish;
 
 /// All suites, in table order.
 const SUITES: &[Suite] = &[
@@ -43,7 +43,7 @@ const SUITES: &[Suite] = &[
 
 fn main() -> ExitCode {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
-    match Wish::read(&arguments, SUITES).and_then(|wish| run(&wish)) {
+    match Options::read(&arguments, SUITES).and_then(|options| run(&options)) {
         Ok(()) => ExitCode::SUCCESS,
         Err(why) => {
             eprintln!("{why}");
@@ -52,11 +52,11 @@ fn main() -> ExitCode {
     }
 }
 
-fn run(wish: &Wish) -> Result<(), String> {
+fn run(options: &Options) -> Result<(), String> {
     let mut failed = Vec::new();
-    for suite in &wish.suites {
+    for suite in &options.suites {
         println!("\n── {} ──", suite.name);
-        if let Err(why) = measure(suite, wish) {
+        if let Err(why) = measure(suite, options) {
             println!("{why}");
             failed.push(suite.name);
         }
@@ -64,7 +64,7 @@ fn run(wish: &Wish) -> Result<(), String> {
     if !failed.is_empty() {
         return Err(format!("not measured: {}", failed.join(" ")));
     }
-    if wish.only.is_some() {
+    if options.only.is_some() {
         return Ok(());
     }
     let mut all = Vec::new();
@@ -85,25 +85,26 @@ fn file(suite: &Suite) -> PathBuf {
 }
 
 /// Runs a suite on Apache Kafka until it has the requested number of rounds, then once on Tidemark.
-fn measure(suite: &Suite, wish: &Wish) -> Result<(), String> {
-    let kept = root().join("target/suites").join(suite.name);
-    std::fs::create_dir_all(&kept).map_err(|why| format!("{}: {why}", kept.display()))?;
-    let parts = (suite.prepare)(&kept)?;
-    if let Some(only) = &wish.only {
-        for side in [Side::Kafka, Side::Tidemark] {
-            suite::round(&parts, side, only, &kept)?;
+fn measure(suite: &Suite, options: &Options) -> Result<(), String> {
+    let cache_dir = root().join("target/suites").join(suite.name);
+    std::fs::create_dir_all(&cache_dir).map_err(|why| format!("{}: {why}", cache_dir.display()))?;
+    let parts = (suite.prepare)(&cache_dir)?;
+    if let Some(only) = &options.only {
+        for side in [Implementation::Kafka, Implementation::Tidemark] {
+            suite::round(&parts, side, only, &cache_dir)?;
         }
         return Ok(());
     }
     let file = file(suite);
     let kafka = kafka_version();
-    let known = Results::read(&file)?.filter(|known| !wish.anew && known.is_of(suite.version, &kafka));
+    let known = Results::read(&file)?
+        .filter(|known| !options.discard_saved && known.matches_versions(suite.version, &kafka));
     let mut results = known.unwrap_or_else(|| Results::new(suite.version, &kafka));
-    while results.rounds < wish.rounds {
-        println!("round {} of {}", results.rounds + 1, wish.rounds);
-        results.add_round(&suite::round(&parts, Side::Kafka, "", &kept)?);
+    while results.rounds < options.rounds {
+        println!("round {} of {}", results.rounds + 1, options.rounds);
+        results.add_round(&suite::round(&parts, Implementation::Kafka, "", &cache_dir)?);
         results.write(&file)?;
     }
-    results.set(&wish.commit, &suite::round(&parts, Side::Tidemark, "", &kept)?);
+    results.set(&options.commit, &suite::round(&parts, Implementation::Tidemark, "", &cache_dir)?);
     results.write(&file)
 }

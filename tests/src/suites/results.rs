@@ -47,7 +47,7 @@ impl Results {
     }
 
     /// Whether the Apache Kafka results were recorded with these versions.
-    pub(crate) fn is_of(&self, version: &str, kafka: &str) -> bool {
+    pub(crate) fn matches_versions(&self, version: &str, kafka: &str) -> bool {
         self.version == version && self.kafka == kafka
     }
 

@@ -6,10 +6,10 @@ use std::path::Path;
 
 pub(crate) const SUITE: Suite = Suite { name: "rskafka", version: "rskafka 0.6.0", prepare };
 
-fn prepare(kept: &Path) -> Result<Vec<Part>, String> {
+fn prepare(cache_dir: &Path) -> Result<Vec<Part>, String> {
     // The Java interop tests need their own JVM. Without one they pass without contacting a broker.
     let wanted = |test: &str| !test.contains("java");
-    let cases = libtest::cases("rskafka", "0.6.0", kept, wanted, |cluster| {
+    let cases = libtest::cases("rskafka", "0.6.0", cache_dir, wanted, |cluster| {
         vec![
             ("TEST_INTEGRATION", "1".to_string()),
             ("TEST_BROKER_IMPL", "kafka".to_string()),

@@ -1,7 +1,7 @@
 //! Defines a suite: its programs, the clusters they need, and how to parse their output.
 
-use crate::cluster::{Cluster, Side};
-use crate::process::{self, Ended};
+use crate::cluster::{Cluster, Implementation};
+use crate::process::{self, ProcessResult};
 use std::collections::BTreeMap;
 use std::fmt;
 use std::path::Path;
@@ -35,10 +35,10 @@ pub(crate) struct Case {
     pub(crate) name: String,
     pub(crate) command: Box<dyn Fn(&Cluster) -> Command>,
     /// The timeout.
-    pub(crate) limit: Duration,
+    pub(crate) timeout: Duration,
     /// Parses the test outcomes from the output. A test that other runs reported counts as failed if it is
     /// missing here.
-    pub(crate) read: Box<dyn Fn(&Ended) -> Outcomes>,
+    pub(crate) parse: Box<dyn Fn(&ProcessResult) -> Outcomes>,
 }
 
 /// Outcomes by test name.
@@ -74,10 +74,15 @@ impl FromStr for Outcome {
 }
 
 /// Runs each case whose name contains `only` once, on fresh clusters. Output is saved under `cache_dir`.
-pub(crate) fn round(parts: &[Part], side: Side, only: &str, kept: &Path) -> Result<Outcomes, String> {
+pub(crate) fn round(
+    parts: &[Part],
+    side: Implementation,
+    only: &str,
+    cache_dir: &Path,
+) -> Result<Outcomes, String> {
     println!("{side}");
-    let said = kept.join("said").join(format!("{side:?}"));
-    std::fs::create_dir_all(&said).map_err(|why| format!("{}: {why}", said.display()))?;
+    let output_dir = cache_dir.join("said").join(format!("{side:?}"));
+    std::fs::create_dir_all(&output_dir).map_err(|why| format!("{}: {why}", output_dir.display()))?;
     let mut outcomes = Outcomes::new();
     for part in parts {
         let mut cases = part.cases.iter().filter(|case| case.name.contains(only)).peekable();
@@ -87,13 +92,13 @@ pub(crate) fn round(parts: &[Part], side: Side, only: &str, kept: &Path) -> Resu
         let cluster = Cluster::start(side, part.nodes, part.settings)?;
         for case in cases {
             let began = Instant::now();
-            let file = said.join(case.name.replace('/', "-"));
-            let ended = process::run(&mut (case.command)(&cluster), case.limit, &file)?;
-            let told = (case.read)(&ended);
-            for (test, outcome) in &told {
+            let file = output_dir.join(case.name.replace('/', "-"));
+            let ended = process::run(&mut (case.command)(&cluster), case.timeout, &file)?;
+            let reported = (case.parse)(&ended);
+            for (test, outcome) in &reported {
                 println!("  {outcome:<7} {test} ({} s)", began.elapsed().as_secs());
             }
-            outcomes.extend(told);
+            outcomes.extend(reported);
         }
     }
     Ok(outcomes)

@@ -8,15 +8,15 @@ use std::alloc::{GlobalAlloc, Layout, System};
 use std::cell::Cell;
 
 thread_local! {
-    static ASKED: Cell<usize> = const { Cell::new(0) };
+    static ALLOCATED: Cell<usize> = const { Cell::new(0) };
 }
 
 /// A counting wrapper around the system allocator. A test installs it with `#[global_allocator]`.
-pub struct Counting;
+pub struct CountingAllocator;
 
-unsafe impl GlobalAlloc for Counting {
+unsafe impl GlobalAlloc for CountingAllocator {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
-        ASKED.with(|asked| asked.set(asked.get() + layout.size()));
+        ALLOCATED.with(|allocated| allocated.set(allocated.get() + layout.size()));
         unsafe { System.alloc(layout) }
     }
 
@@ -25,14 +25,14 @@ unsafe impl GlobalAlloc for Counting {
     }
 
     unsafe fn realloc(&self, at: *mut u8, layout: Layout, size: usize) -> *mut u8 {
-        ASKED.with(|asked| asked.set(asked.get() + size));
+        ALLOCATED.with(|allocated| allocated.set(allocated.get() + size));
         unsafe { System.realloc(at, layout, size) }
     }
 }
 
 /// Runs `read`, and returns its result and the bytes that it allocated.
 pub fn counted<T>(read: impl FnOnce() -> T) -> (T, usize) {
-    let before = ASKED.with(Cell::get);
+    let before = ALLOCATED.with(Cell::get);
     let read = read();
-    (read, ASKED.with(Cell::get) - before)
+    (read, ALLOCATED.with(Cell::get) - before)
 }

@@ -7,16 +7,16 @@ use crate::schema::{Field, Schema};
 
 /// A seeded random number generator (SplitMix64). The same seed gives the same messages.
 #[derive(Clone, Debug)]
-pub struct Draws(u64);
+pub struct Rng(u64);
 
-impl Draws {
+impl Rng {
     /// Creates a generator from a seed.
-    pub fn new(seed: u64) -> Draws {
-        Draws(seed)
+    pub fn new(seed: u64) -> Rng {
+        Rng(seed)
     }
 
     /// The next number.
-    pub fn draw(&mut self) -> u64 {
+    pub fn next_u64(&mut self) -> u64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut z = self.0;
         z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
@@ -26,7 +26,7 @@ impl Draws {
 
     /// A number below `bound`.
     pub fn below(&mut self, bound: usize) -> usize {
-        (self.draw() % bound as u64) as usize
+        (self.next_u64() % bound as u64) as usize
     }
 
     /// Returns true with probability `1 / times`.
@@ -51,14 +51,14 @@ pub struct Generator<'a> {
     version: i16,
     flexible: bool,
     style: Style,
-    draws: &'a mut Draws,
+    rng: &'a mut Rng,
 }
 
 /// A message of `schema` at `version`.
-pub fn message(schema: &Schema, version: i16, style: Style, draws: &mut Draws) -> Vec<u8> {
+pub fn message(schema: &Schema, version: i16, style: Style, rng: &mut Rng) -> Vec<u8> {
     let flexible = schema.flexible.contains(version);
     let mut out = Vec::new();
-    Generator { schema, version, flexible, style, draws }.structure(&schema.fields, 0, &mut out);
+    Generator { schema, version, flexible, style, rng }.structure(&schema.fields, 0, &mut out);
     out
 }
 
@@ -83,7 +83,7 @@ impl Generator<'_> {
             self.value(field, depth, &mut value);
             let mut default = Vec::new();
             self.default(field, &mut default);
-            if value != default && (self.style != Style::Random || self.draws.once_in(2)) {
+            if value != default && (self.style != Style::Random || self.rng.once_in(2)) {
                 set.push((field.tag.expect("a tagged field has a tag"), value));
             }
         }
@@ -99,12 +99,12 @@ impl Generator<'_> {
         // The codec deliberately decodes null records in a Fetch response as empty.
         let no_null = self.schema.name == "FetchResponse" && field.ty == "records";
         let nullable = field.nullable.contains(self.version);
-        if nullable && !no_null && self.style == Style::Random && self.draws.once_in(4) {
+        if nullable && !no_null && self.style == Style::Random && self.rng.once_in(4) {
             return self.null(&field.ty, out);
         }
         if let Some(element) = field.ty.strip_prefix("[]") {
             let count = match self.style {
-                Style::Random => self.draws.below(4),
+                Style::Random => self.rng.below(4),
                 Style::Dense(count, at) if at == depth => count,
                 // One element, so that deeper arrays are reached.
                 Style::Dense(_, at) => usize::from(at > depth),
@@ -134,7 +134,7 @@ impl Generator<'_> {
                 out.extend(text.as_bytes());
             }
             "bytes" | "records" => {
-                let length = match self.draws.below(8) {
+                let length = match self.rng.below(8) {
                     _ if !random => 0,
                     0 => 0,
                     1 => 2000,
@@ -190,24 +190,24 @@ impl Generator<'_> {
 
     /// A small, extreme or uniformly random number.
     fn number(&mut self) -> i64 {
-        match self.draws.below(6) {
+        match self.rng.below(6) {
             0 => 0,
             1 => -1,
             2 => i64::MAX,
             3 => i64::MIN,
-            4 => self.draws.below(100) as i64,
-            _ => self.draws.draw() as i64,
+            4 => self.rng.below(100) as i64,
+            _ => self.rng.next_u64() as i64,
         }
     }
 
     fn text(&mut self) -> String {
         const LETTERS: [char; 8] = ['a', 'Z', '0', '-', '.', 'é', '水', '🌊'];
-        (0..self.draws.below(10)).map(|_| LETTERS[self.draws.below(8)]).collect()
+        (0..self.rng.below(10)).map(|_| LETTERS[self.rng.below(8)]).collect()
     }
 
     /// `random` random bytes, padded with zeros to `length`.
     fn bytes(&mut self, random: usize, length: usize) -> Vec<u8> {
-        let mut bytes: Vec<u8> = (0..random).map(|_| self.draws.draw() as u8).collect();
+        let mut bytes: Vec<u8> = (0..random).map(|_| self.rng.next_u64() as u8).collect();
         bytes.resize(length, 0);
         bytes
     }

@@ -7,13 +7,14 @@
 use bytes::Bytes;
 use model::{LeaderEpoch, Offset, Timestamp};
 use records::batch::{
-    BatchBuilder, BatchError, Compression, Glimpse, HEADER_LEN, LENGTH_PREFIX_LEN, Timeline, records_capped,
+    BatchBuilder, BatchError, Compression, HEADER_LEN, LENGTH_PREFIX_LEN, RecordInfo, Timeline,
+    records_capped,
 };
 use records::compression::CompressionError;
-use tidemark_wire_tests::allocator::{Counting, counted};
+use tidemark_wire_tests::allocator::{CountingAllocator, counted};
 
 #[global_allocator]
-static ALLOCATOR: Counting = Counting;
+static ALLOCATOR: CountingAllocator = CountingAllocator;
 
 const ALL: [Compression; 4] = [Compression::Gzip, Compression::Snappy, Compression::Lz4, Compression::Zstd];
 
@@ -26,41 +27,41 @@ const LIMIT: usize = 4 << 20;
 /// The memory limit for scanning a bomb of any size.
 const FIXED: usize = 512 << 10;
 
-fn bomb(how: Compression) -> Bytes {
-    let mut builder = BatchBuilder::new(Offset(0), LeaderEpoch(0)).compression(how);
+fn bomb(codec: Compression) -> Bytes {
+    let mut builder = BatchBuilder::new(Offset(0), LeaderEpoch(0)).compression(codec);
     builder.push(Timestamp(1), None, Some(&vec![0; BOMB_LEN]));
     builder.push(Timestamp(2), None, None);
     let bomb = builder.build();
-    assert!(bomb.len() < BOMB_LEN / 15, "{} makes {} bytes of it", how.name(), bomb.len());
+    assert!(bomb.len() < BOMB_LEN / 15, "{} makes {} bytes of it", codec.name(), bomb.len());
     bomb
 }
 
 #[test]
 fn a_bomb_is_looked_at_in_fixed_memory_up_to_the_limit() {
-    let refused = Some(Err(BatchError::Compression(CompressionError::TooLarge { cap_bytes: LIMIT })));
-    for how in ALL {
-        let bomb = bomb(how);
-        let (last, asked) = counted(|| Timeline::new(&bomb, LIMIT as u64).unwrap().last());
-        assert_eq!(last, refused, "{}", how.name());
-        assert!(asked <= FIXED, "{}: {asked} bytes", how.name());
-        let (seen, asked) = counted(|| Timeline::new(&bomb, 2 * LIMIT as u64).unwrap().last());
-        let last = Glimpse { offset: Offset(1), timestamp: Timestamp(2), has_key: false };
-        assert_eq!(seen, Some(Ok(last)), "{}", how.name());
-        assert!(asked <= FIXED, "{}: {asked} bytes", how.name());
+    let rejected = Some(Err(BatchError::Compression(CompressionError::TooLarge { cap_bytes: LIMIT })));
+    for codec in ALL {
+        let bomb = bomb(codec);
+        let (last, allocated) = counted(|| Timeline::new(&bomb, LIMIT as u64).unwrap().last());
+        assert_eq!(last, rejected, "{}", codec.name());
+        assert!(allocated <= FIXED, "{}: {allocated} bytes", codec.name());
+        let (seen, allocated) = counted(|| Timeline::new(&bomb, 2 * LIMIT as u64).unwrap().last());
+        let last = RecordInfo { offset: Offset(1), timestamp: Timestamp(2), has_key: false };
+        assert_eq!(seen, Some(Ok(last)), "{}", codec.name());
+        assert!(allocated <= FIXED, "{}: {allocated} bytes", codec.name());
     }
 }
 
 #[test]
 fn records_of_a_bomb_take_no_more_than_the_cap() {
     const CAP: usize = 1 << 20;
-    for how in ALL {
-        let bomb = bomb(how);
-        let (last, asked) = counted(|| records_capped(&bomb, CAP).last());
-        let refused = BatchError::Compression(CompressionError::TooLarge { cap_bytes: CAP });
-        assert_eq!(last, Some(Err(refused)), "{}", how.name());
+    for codec in ALL {
+        let bomb = bomb(codec);
+        let (last, allocated) = counted(|| records_capped(&bomb, CAP).last());
+        let rejected = BatchError::Compression(CompressionError::TooLarge { cap_bytes: CAP });
+        assert_eq!(last, Some(Err(rejected)), "{}", codec.name());
         // The output buffer doubles as it grows: up to twice the cap, plus the same again for all earlier
         // sizes.
-        assert!(asked <= 4 * CAP + FIXED, "{}: {asked} bytes", how.name());
+        assert!(allocated <= 4 * CAP + FIXED, "{}: {allocated} bytes", codec.name());
     }
 }
 
@@ -72,12 +73,12 @@ fn a_bare_block_of_snappy_is_no_way_round_it() {
     header.attributes = header.attributes.with_compression(Compression::Snappy);
     header.length = (HEADER_LEN - LENGTH_PREFIX_LEN + body.len()) as i32;
     let batch = [&header.to_bytes()[..], &body].concat();
-    let (last, asked) = counted(|| Timeline::new(&batch, u64::MAX).unwrap().last());
+    let (last, allocated) = counted(|| Timeline::new(&batch, u64::MAX).unwrap().last());
     assert!(
         matches!(last, Some(Err(BatchError::Compression(CompressionError::TooLarge { .. })))),
         "{last:?}"
     );
-    assert!(asked <= FIXED, "{asked} bytes");
+    assert!(allocated <= FIXED, "{allocated} bytes");
 }
 
 /// A raw snappy block: the length, one literal zero, then 64-byte copies at distance 1.

@@ -33,22 +33,23 @@ fn stored(name: &str) -> Bytes {
 /// Returns the batches, control records and metadata records of a snapshot.
 fn snapshot(name: &str) -> (Vec<Bytes>, Vec<ControlRecord>, Vec<MetadataRecord>) {
     let batches: Vec<Bytes> = split(stored(name)).map(Result::unwrap).collect();
-    let (mut reader, mut notes, mut records) = (Reader::new(), Vec::new(), Vec::new());
+    let (mut reader, mut control_records, mut records) = (Reader::new(), Vec::new(), Vec::new());
     for batch in &batches {
         match reader.read(batch).unwrap() {
-            Part::Control(more) => notes.extend(more),
+            Part::Control(more) => control_records.extend(more),
             Part::Data(batch) => records.extend(snapshot::metadata(&batch).unwrap()),
         }
     }
     reader.finish().unwrap();
-    (batches, notes, records)
+    (batches, control_records, records)
 }
 
 #[test]
 fn a_snapshot_of_apache_kafka_is_read_and_written_back() {
-    let (batches, notes, records) = snapshot("kafka-4.3.0/snapshot.checkpoint");
-    let [ControlRecord::SnapshotHeader(header), ControlRecord::SnapshotFooter(_)] = &notes[..] else {
-        panic!("{notes:?}");
+    let (batches, control_records, records) = snapshot("kafka-4.3.0/snapshot.checkpoint");
+    let [ControlRecord::SnapshotHeader(header), ControlRecord::SnapshotFooter(_)] = &control_records[..]
+    else {
+        panic!("{control_records:?}");
     };
     assert_eq!(records.len(), 3);
     for (index, batch) in batches.iter().enumerate() {
@@ -62,8 +63,8 @@ fn a_snapshot_of_apache_kafka_is_read_and_written_back() {
 
 #[test]
 fn a_snapshot_of_apache_kafka_with_voters_is_read() {
-    let (_, notes, records) = snapshot("kafka-4.1.0/dynamic.checkpoint");
-    let kinds: Vec<i16> = notes.iter().map(ControlRecord::kind).collect();
+    let (_, control_records, records) = snapshot("kafka-4.1.0/dynamic.checkpoint");
+    let kinds: Vec<i16> = control_records.iter().map(ControlRecord::kind).collect();
     assert_eq!(kinds, [3, 5, 6, 4]);
     assert_eq!(records, []);
 }

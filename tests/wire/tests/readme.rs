@@ -16,9 +16,9 @@ fn the_readme_lists_the_apis_that_are_offered() {
     let rows: Vec<&str> = text.lines().filter_map(|line| line.strip_prefix("| APIs | ")).collect();
     let [row] = rows[..] else { panic!("one row of README.md lists the APIs, not {}", rows.len()) };
     let (names, _) = row.split_once(", at every version").expect("the versions, behind the names");
-    let told: Vec<String> = names.split(", ").map(str::to_owned).collect();
+    let listed: Vec<String> = names.split(", ").map(str::to_owned).collect();
     let offered: BTreeSet<String> =
         protocol::supported().iter().map(|supported| format!("{:?}", supported.key)).collect();
-    assert_eq!(told.iter().cloned().collect::<BTreeSet<_>>(), offered);
-    assert_eq!(told.len(), offered.len(), "each once: {told:?}");
+    assert_eq!(listed.iter().cloned().collect::<BTreeSet<_>>(), offered);
+    assert_eq!(listed.len(), offered.len(), "each once: {listed:?}");
 }

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use records::metadata::MetadataRecord;
-use tidemark_wire_tests::generate::{Draws, Style, message};
+use tidemark_wire_tests::generate::{Rng, Style, message};
 use tidemark_wire_tests::schema::{load, load_all};
 use tidemark_wire_tests::subject;
 
@@ -12,13 +12,13 @@ const MESSAGES: usize = 200;
 #[test]
 fn any_message_survives_at_every_version() {
     let schemas = load_all();
-    let mut draws = Draws::new(1);
+    let mut rng = Rng::new(1);
     for subject in subject::all() {
         let name = subject.schema.name;
         let schema = &schemas[name];
         for version in schema.versions.min..=schema.versions.max {
             for _ in 0..MESSAGES {
-                let bytes = Bytes::from(message(schema, version, Style::Random, &mut draws));
+                let bytes = Bytes::from(message(schema, version, Style::Random, &mut rng));
                 let decoded = (subject.decode)(bytes.clone(), version)
                     .unwrap_or_else(|error| panic!("{name} {version}: {error}: {bytes:?}"));
                 assert_eq!(decoded.left, 0, "{name} {version}: {bytes:?}");
@@ -44,7 +44,7 @@ fn no_honest_message_is_refused_for_the_memory_that_it_takes() {
             [schema.versions.min, schema.flexible.min.max(schema.versions.min), schema.versions.max]
         {
             for depth in 0..4 {
-                let bytes = message(schema, version, Style::Dense(20_000, depth), &mut Draws::new(1));
+                let bytes = message(schema, version, Style::Dense(20_000, depth), &mut Rng::new(1));
                 if let Err(error) = (subject.decode)(Bytes::from(bytes), version) {
                     panic!("{name} {version}, arrays at depth {depth}: {error}");
                 }
@@ -56,13 +56,13 @@ fn no_honest_message_is_refused_for_the_memory_that_it_takes() {
 #[test]
 fn any_metadata_record_survives_in_its_frame() {
     let schemas = load("metadata");
-    let mut draws = Draws::new(2);
+    let mut rng = Rng::new(2);
     for (ty, schema) in MetadataRecord::SCHEMAS {
         let schema = &schemas[schema.name];
         for version in schema.versions.min..=schema.versions.max {
             for _ in 0..MESSAGES {
                 let mut value = vec![1, *ty as u8, version as u8];
-                value.extend(message(schema, version, Style::Random, &mut draws));
+                value.extend(message(schema, version, Style::Random, &mut rng));
                 let value = Bytes::from(value);
                 let record = MetadataRecord::decode(value.clone()).unwrap();
                 assert_eq!(record.record_type(), *ty);

@@ -48,23 +48,23 @@ fn every_api_that_is_offered_has_its_schemas_number_and_versions() {
     let schemas = load("clients");
     let (clients, controllers) = (protocol::supported(), protocol::supported_by_controllers());
     let both = clients.iter().map(|api| (api, "clients")).chain(controllers.iter().map(|api| (api, "nodes")));
-    for (api, whom) in both {
+    for (api, listener) in both {
         let schema = &schemas[&format!("{:?}Request", api.key)];
-        assert_eq!(Some(api.key as i64), schema.api_key, "{:?} for {whom}", api.key);
+        assert_eq!(Some(api.key as i64), schema.api_key, "{:?} for {listener}", api.key);
         // Quorum members need LastFetchedEpoch, which Fetch has from version 12 (KIP-595).
-        let served_min = match (whom, api.key) {
+        let served_min = match (listener, api.key) {
             ("nodes", ApiKey::Fetch) => 12,
             _ => schema.versions.min,
         };
         let versions = (api.served_min, api.max);
         // The schemas are newer than the supported Kafka release: 4.4 added a version to some APIs.
-        let younger = schema.unstable || LATER_BY_ONE.contains(&api.key);
-        let stable_max = schema.versions.max - i16::from(younger);
-        assert_eq!(versions, (served_min, stable_max), "{:?} for {whom}", api.key);
+        let newer = schema.unstable || LATER_BY_ONE.contains(&api.key);
+        let stable_max = schema.versions.max - i16::from(newer);
+        assert_eq!(versions, (served_min, stable_max), "{:?} for {listener}", api.key);
         // The advertised range is the served range, except for Produce, where older librdkafka clients need
         // version 0 (KAFKA-18659).
-        let told_min = if api.key == ApiKey::Produce { 0 } else { served_min };
-        assert_eq!(api.min, told_min, "{:?} for {whom}", api.key);
+        let advertised_min = if api.key == ApiKey::Produce { 0 } else { served_min };
+        assert_eq!(api.min, advertised_min, "{:?} for {listener}", api.key);
     }
 }
 

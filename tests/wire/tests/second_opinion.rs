@@ -25,7 +25,7 @@ use protocol::{
     ApiKey, Frame, Message, Request, RequestHeader, request_header_version, response_header_version,
 };
 use records::codec::{Reader, Writer};
-use tidemark_wire_tests::generate::{Draws, Style, message};
+use tidemark_wire_tests::generate::{Rng, Style, message};
 use tidemark_wire_tests::schema::load;
 
 /// The number of messages per type and version.
@@ -44,10 +44,10 @@ fn agree_on<Ours: Message, Theirs: TheirMessage + Encodable + Decodable>(
     let schema = &load("clients")[name];
     let min = schema.versions.min.max(Theirs::VERSIONS.min);
     let max = schema.versions.max.min(Theirs::VERSIONS.max);
-    let mut draws = Draws::new(3);
+    let mut rng = Rng::new(3);
     for version in min..=max {
         for _ in 0..MESSAGES {
-            let mut bytes = message(schema, version, Style::Random, &mut draws);
+            let mut bytes = message(schema, version, Style::Random, &mut rng);
             adapt(&mut bytes, version);
             let bytes = Bytes::from(bytes);
 

@@ -4,7 +4,7 @@
 //! alternate. Otherwise each run gets a new cluster.
 
 use super::Programs;
-use super::broker::{Broker, Place, Recipe, Who};
+use super::broker::{Broker, Implementation, LaunchSpec, NodeConfig};
 use super::machine::{back_page_cache, free_port, settle, wait_until_quiet};
 use super::rows::{Load, Loss, Mode};
 use super::run::{Measured, WARMUP, bounds, generate};
@@ -15,7 +15,7 @@ const NODES: usize = 3;
 const TOPIC_PARTITIONS: u64 = 1000;
 /// Time for a cluster to write snapshots and checkpoints after creating partitions, and for the JIT compiler
 /// to finish.
-const CALM: std::time::Duration = std::time::Duration::from_secs(15);
+const SETTLE_TIME: std::time::Duration = std::time::Duration::from_secs(15);
 
 /// Measures the pairs of a row.
 pub(super) fn measure(
@@ -27,14 +27,17 @@ pub(super) fn measure(
 ) -> Result<(), String> {
     let mut both = None;
     if matches!(load, Load::ControllerFailover | Load::Replicated { .. } | Load::LeaderLost(_)) {
-        let kafka =
-            programs.kafka.is_some().then(|| Cluster::start(Who::Kafka, mode, programs)).transpose()?;
-        let mut clusters = (Cluster::start(Who::Tidemark, mode, programs)?, kafka);
+        let kafka = programs
+            .kafka
+            .is_some()
+            .then(|| Cluster::start(Implementation::Kafka, mode, programs))
+            .transpose()?;
+        let mut clusters = (Cluster::start(Implementation::Tidemark, mode, programs)?, kafka);
         if let Load::Replicated { .. } = load {
             let warm = Load::Replicated { size: 1024, count: WARMUP / 2, partitions: 3 };
-            clusters.0.take_turn(warm, 0, &[], programs)?;
+            clusters.0.run_once(warm, 0, &[], programs)?;
             if let Some(kafka) = &mut clusters.1 {
-                kafka.take_turn(warm, 0, &[], programs)?;
+                kafka.run_once(warm, 0, &[], programs)?;
             }
         }
         both = Some(clusters);
@@ -45,16 +48,16 @@ pub(super) fn measure(
         match &mut both {
             Some((tidemark, kafka)) => {
                 let beside = kafka.as_ref().map_or(Vec::new(), Cluster::pids);
-                measured.tidemark.push(tidemark.take_turn(load, pair, &beside, programs)?);
+                measured.tidemark.push(tidemark.run_once(load, pair, &beside, programs)?);
                 let beside = tidemark.pids();
                 if let Some(kafka) = kafka {
-                    measured.kafka.push(kafka.take_turn(load, pair, &beside, programs)?);
+                    measured.kafka.push(kafka.run_once(load, pair, &beside, programs)?);
                 }
             }
             None => {
-                measured.tidemark.push(alone(Who::Tidemark, load, mode, programs)?);
+                measured.tidemark.push(run_on_new_cluster(Implementation::Tidemark, load, mode, programs)?);
                 if programs.kafka.is_some() {
-                    measured.kafka.push(alone(Who::Kafka, load, mode, programs)?);
+                    measured.kafka.push(run_on_new_cluster(Implementation::Kafka, load, mode, programs)?);
                 }
             }
         }
@@ -64,8 +67,13 @@ pub(super) fn measure(
 }
 
 /// Measures one run on a new cluster.
-fn alone(who: Who, load: Load, mode: Mode, programs: &Programs) -> Result<Sample, String> {
-    let cluster = Cluster::start(who, mode, programs)?;
+fn run_on_new_cluster(
+    implementation: Implementation,
+    load: Load,
+    mode: Mode,
+    programs: &Programs,
+) -> Result<Sample, String> {
+    let cluster = Cluster::start(implementation, mode, programs)?;
     match load {
         Load::LeadersMoved { partitions } => {
             cluster.ready(partitions, 2, programs)?;
@@ -76,7 +84,7 @@ fn alone(who: Who, load: Load, mode: Mode, programs: &Programs) -> Result<Sample
         Load::IdleCluster { partitions } => {
             cluster.ready(partitions, 1, programs)?;
             settle();
-            std::thread::sleep(CALM);
+            std::thread::sleep(SETTLE_TIME);
             wait_until_quiet();
             cluster.generate("idle", &[("seconds", "10")], programs)
         }
@@ -84,10 +92,10 @@ fn alone(who: Who, load: Load, mode: Mode, programs: &Programs) -> Result<Sample
             let mut cluster = cluster;
             cluster.ready(partitions, 3, programs)?;
             settle();
-            std::thread::sleep(CALM);
+            std::thread::sleep(SETTLE_TIME);
             wait_until_quiet();
             // The node is killed, so there is no controlled shutdown.
-            cluster.nodes[NODES - 1].spawn_again()?;
+            cluster.nodes[NODES - 1].respawn()?;
             cluster.generate("rejoined", &[], programs)
         }
         _ => unreachable!("not a load of clusters that are measured alone"),
@@ -100,12 +108,12 @@ struct Cluster {
 }
 
 impl Cluster {
-    fn start(who: Who, mode: Mode, programs: &Programs) -> Result<Cluster, String> {
+    fn start(implementation: Implementation, mode: Mode, programs: &Programs) -> Result<Cluster, String> {
         let controllers: Vec<u16> = (0..NODES).map(|_| free_port()).collect::<Result<_, _>>()?;
         let mut nodes = Vec::new();
         for id in 1..=NODES {
-            let place = Place { id, port: free_port()?, controllers: controllers.clone() };
-            nodes.push(Broker::spawn(Recipe::at(&place, who, mode, programs)?)?);
+            let config = NodeConfig { id, port: free_port()?, controllers: controllers.clone() };
+            nodes.push(Broker::spawn(LaunchSpec::for_node(&config, implementation, mode, programs)?)?);
         }
         let mut cluster = Cluster { nodes };
         cluster.nodes.iter_mut().try_for_each(Broker::wait)?;
@@ -123,7 +131,7 @@ impl Cluster {
     }
 
     /// Measures one run while the other cluster is idle.
-    fn take_turn(
+    fn run_once(
         &mut self,
         load: Load,
         pair: usize,
@@ -151,32 +159,37 @@ impl Cluster {
                     Loss::Stopped => vec![("signal", "STOP"), ("client", &*program)],
                 });
                 let sample = self.generate("lost", &options, programs)?;
-                self.mend(&sample, loss == Loss::Killed, programs)?;
+                self.recover(&sample, loss == Loss::Killed, programs)?;
                 Ok(sample)
             }
             _ => {
                 let sample = self.generate("failover", &options, programs)?;
-                self.mend(&sample, true, programs)?;
+                self.recover(&sample, true, programs)?;
                 Ok(sample)
             }
         }
     }
 
     /// Restarts the victim if it was killed, and waits until all nodes have joined.
-    fn mend(&mut self, sample: &Sample, killed: bool, programs: &Programs) -> Result<(), String> {
+    fn recover(&mut self, sample: &Sample, killed: bool, programs: &Programs) -> Result<(), String> {
         let victim = sample.0["victim"].as_u64().ok_or("nobody was killed")? as usize;
         let node = &mut self.nodes[victim - 1];
         if killed {
-            node.spawn_again()?;
+            node.respawn()?;
         }
         node.wait()?;
         self.ready(0, 1, programs)
     }
 
-    fn generate(&self, what: &str, options: &[(&str, &str)], programs: &Programs) -> Result<Sample, String> {
+    fn generate(
+        &self,
+        command: &str,
+        options: &[(&str, &str)],
+        programs: &Programs,
+    ) -> Result<Sample, String> {
         let node = |(at, node): (usize, &Broker)| format!("{}={}={}", at + 1, node.addr(), node.pid());
         let nodes: Vec<String> = self.nodes.iter().enumerate().map(node).collect();
-        let mut words = vec![what.to_string(), "--nodes".to_string(), nodes.join(",")];
+        let mut words = vec![command.to_string(), "--nodes".to_string(), nodes.join(",")];
         for (name, value) in options {
             words.extend([format!("--{name}"), value.to_string()]);
         }

@@ -1,6 +1,6 @@
 //! Runs Apache Kafka for comparison, from Maven jars, in combined mode and with its default settings.
 
-use super::broker::{CLUSTER_ID, Place};
+use super::broker::{CLUSTER_ID, NodeConfig};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -33,11 +33,11 @@ impl Kafka {
     }
 
     /// Formats an empty node under `dir` and returns the command that starts it.
-    pub(super) fn node(&self, dir: &Path, place: &Place, flush: &str) -> Result<Vec<String>, String> {
-        let (id, port, controller_port) = (place.id, place.port, place.controller_port());
-        let voters = place.voters();
-        let told = |error: std::io::Error| format!("{}: {error}", dir.display());
-        fs::create_dir_all(dir).map_err(told)?;
+    pub(super) fn node(&self, dir: &Path, config: &NodeConfig, flush: &str) -> Result<Vec<String>, String> {
+        let (id, port, controller_port) = (config.id, config.port, config.controller_port());
+        let voters = config.voters();
+        let with_path = |error: std::io::Error| format!("{}: {error}", dir.display());
+        fs::create_dir_all(dir).map_err(with_path)?;
         let properties = dir.join("server.properties");
         let text = format!(
             "process.roles=broker,controller\n\
@@ -52,7 +52,7 @@ impl Kafka {
              log.flush.interval.messages={flush}\n",
             dir.join("data").display()
         );
-        fs::write(&properties, text).map_err(told)?;
+        fs::write(&properties, text).map_err(with_path)?;
         let class_path = format!("{}/*", self.libs.display());
         let mut format = Command::new("java");
         format.args(["-cp", &class_path, "kafka.tools.StorageTool", "format"]);

@@ -4,7 +4,7 @@ use super::kafka::{self, Kafka};
 use super::machine;
 use super::rows::{Load, Row};
 use super::run::Measured;
-use super::sample::{Figure, Sample, Spread};
+use super::sample::{Metric, Sample, Spread};
 use crate::{Outcome, cargo};
 use std::fs;
 
@@ -26,17 +26,17 @@ pub(super) fn lines(row: &Row, measured: &Measured, commit: &str) -> Vec<Line> {
         (false, discarded) => format!("{kept} of {}", kept + discarded),
     };
     let mut lines = Vec::new();
-    for figure in figures(row.load) {
-        let Some(ours) = Spread::of(&measured.tidemark, *figure) else { continue };
-        let theirs = Spread::of(&measured.kafka, *figure);
+    for metric in metrics(row.load) {
+        let Some(ours) = Spread::of(&measured.tidemark, *metric) else { continue };
+        let theirs = Spread::of(&measured.kafka, *metric);
         lines.push(vec![
             row.name.to_string(),
             row.mode.label().to_string(),
-            figure.label().to_string(),
+            metric.label().to_string(),
             spread(ours),
             theirs.map_or("–".to_string(), spread),
-            theirs.map_or("–".to_string(), |theirs| ratio(*figure, ours.median, theirs.median)),
-            bound(row.load, *figure, ours.median, measured),
+            theirs.map_or("–".to_string(), |theirs| ratio(*metric, ours.median, theirs.median)),
+            bound(row.load, *metric, ours.median, measured),
             pairs.clone(),
             commit.to_string(),
         ]);
@@ -44,8 +44,8 @@ pub(super) fn lines(row: &Row, measured: &Measured, commit: &str) -> Vec<Line> {
     lines
 }
 
-fn figures(load: Load) -> &'static [Figure] {
-    use Figure::*;
+fn metrics(load: Load) -> &'static [Metric] {
+    use Metric::*;
     match load {
         Load::Produce { .. } | Load::Compressed { .. } | Load::Consume { .. } => {
             &[Megabytes, Thousands, BrokerCost, ClientCost, ResidentPeak]
@@ -66,25 +66,25 @@ fn figures(load: Load) -> &'static [Figure] {
 }
 
 /// How many times better Tidemark is, whether higher or lower is better for the metric.
-fn ratio(figure: Figure, ours: f64, theirs: f64) -> String {
-    let better = if figure.rate() { ours / theirs } else { theirs / ours };
+fn ratio(metric: Metric, ours: f64, theirs: f64) -> String {
+    let better = if metric.rate() { ours / theirs } else { theirs / ours };
     if better.is_finite() { format!("{better:.2}×") } else { "–".to_string() }
 }
 
 /// Formats the bounds of a metric, each with Tidemark's ratio to it. The mock broker bounds rates, and the
 /// null broker bounds rates, costs and latencies. A metric with a goal shows that instead.
-fn bound(load: Load, figure: Figure, ours: f64, measured: &Measured) -> String {
-    if let Some(goal) = load.goal(figure) {
+fn bound(load: Load, metric: Metric, ours: f64, measured: &Measured) -> String {
+    if let Some(goal) = load.goal(metric) {
         return format!("goal {goal}");
     }
     let of = |samples: &[Sample], name: &str| {
-        let bound = Spread::of(samples, figure)?.median;
+        let bound = Spread::of(samples, metric)?.median;
         Some(format!("{name} {} ({:.2}×)", number(bound), ours / bound))
     };
-    let bounds = match figure {
-        Figure::Megabytes => [of(&measured.ceiling, "mock"), of(&measured.null, "null")],
-        Figure::Thousands | Figure::ClientCost => [of(&measured.ceiling, "mock"), None],
-        Figure::BrokerCost | Figure::Median | Figure::P99 | Figure::P999 => {
+    let bounds = match metric {
+        Metric::Megabytes => [of(&measured.ceiling, "mock"), of(&measured.null, "null")],
+        Metric::Thousands | Metric::ClientCost => [of(&measured.ceiling, "mock"), None],
+        Metric::BrokerCost | Metric::Median | Metric::P99 | Metric::P999 => {
             [of(&measured.null, "null"), None]
         }
         _ => [None, None],
@@ -94,7 +94,7 @@ fn bound(load: Load, figure: Figure, ours: f64, measured: &Measured) -> String {
 }
 
 fn spread(spread: Spread) -> String {
-    format!("{} ({}–{})", number(spread.median), number(spread.least), number(spread.most))
+    format!("{} ({}–{})", number(spread.median), number(spread.min), number(spread.max))
 }
 
 /// Formats about three significant digits, which already exceeds the precision of a shared machine.
@@ -147,11 +147,11 @@ fn replaced(text: &str, row: &str, lines: &[Line], machine: &str, peer: Option<&
         .collect();
     kept.extend(lines.iter().map(|line| format!("| {} |", line.join(" | "))));
     // Sort in the order of `ROWS`, regardless of measurement order.
-    let place = |line: &String| {
+    let position = |line: &String| {
         let name = line.split('|').nth(1).map(str::trim).unwrap_or_default();
         super::rows::ROWS.iter().position(|row| row.name == name).unwrap_or(usize::MAX)
     };
-    kept.sort_by_key(place);
+    kept.sort_by_key(position);
     let peer =
         peer.map_or(String::new(), |version| format!(" Peer: Apache Kafka {version}, `-Xmx1g -Xms1g`, G1."));
     let rule = vec!["---"; HEAD.len()].join(" | ");

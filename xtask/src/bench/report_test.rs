@@ -8,8 +8,8 @@ fn page() -> String {
     format!("# Benchmarks\n\nwords\n\n{BEGIN}\nanything\n{END}\n\nmore words\n")
 }
 
-fn line(row: &str, figure: &str) -> Line {
-    [row, "page cache", figure, "1", "2", "3", "4", "5", "6"].map(str::to_string).to_vec()
+fn line(row: &str, metric: &str) -> Line {
+    [row, "page cache", metric, "1", "2", "3", "4", "5", "6"].map(str::to_string).to_vec()
 }
 
 #[test]
@@ -32,9 +32,9 @@ fn a_page_without_marks_is_left_alone() {
 
 #[test]
 fn better_is_above_one_whichever_way_it_lies() {
-    assert_eq!(ratio(Figure::Megabytes, 300.0, 100.0), "3.00×");
-    assert_eq!(ratio(Figure::P99, 2.0, 10.0), "5.00×");
-    assert_eq!(ratio(Figure::P99, 0.0, 10.0), "–");
+    assert_eq!(ratio(Metric::Megabytes, 300.0, 100.0), "3.00×");
+    assert_eq!(ratio(Metric::P99, 2.0, 10.0), "5.00×");
+    assert_eq!(ratio(Metric::P99, 0.0, 10.0), "–");
 }
 
 #[test]

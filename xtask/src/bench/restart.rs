@@ -2,7 +2,7 @@
 //! after a kill or a clean shutdown, its idle cost, and its recovery time after writing gigabytes.
 
 use super::Programs;
-use super::broker::{Broker, Recipe, Who};
+use super::broker::{Broker, Implementation, LaunchSpec};
 use super::machine::{settle, wait_until_quiet};
 use super::rows::{Load, Mode};
 use super::run::{Measured, generate};
@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 /// The maximum partitions per topic, because controllers limit the size of one request.
 const TOPIC_PARTITIONS: u64 = 1000;
 /// Both brokers checkpoint their recovery points every minute. The JIT compiler has also finished by then.
-const CALM: Duration = Duration::from_secs(65);
+const SETTLE_TIME: Duration = Duration::from_secs(65);
 
 /// Measures the pairs of a row, with a new node for each run.
 pub(super) fn measure(
@@ -23,54 +23,66 @@ pub(super) fn measure(
     pairs: usize,
     measured: &mut Measured,
 ) -> Result<(), String> {
-    let once = |who| match load {
-        Load::Restart { partitions } => restarted(who, partitions, mode, programs),
-        Load::Recovery { count, partitions } => recovered(who, count, partitions, mode, programs),
+    let once = |implementation| match load {
+        Load::Restart { partitions } => restarted(implementation, partitions, mode, programs),
+        Load::Recovery { count, partitions } => recovered(implementation, count, partitions, mode, programs),
         _ => unreachable!("no node is started again"),
     };
     for pair in 1..=pairs {
         eprint!("pair {pair} of {pairs}\r");
-        measured.tidemark.push(once(Who::Tidemark)?);
+        measured.tidemark.push(once(Implementation::Tidemark)?);
         if programs.kafka.is_some() {
-            measured.kafka.push(once(Who::Kafka)?);
+            measured.kafka.push(once(Implementation::Kafka)?);
         }
     }
     eprintln!();
     Ok(())
 }
 
-fn recovered(who: Who, count: u64, each: u64, mode: Mode, programs: &Programs) -> Result<Sample, String> {
-    let mut node = Node { broker: Broker::start(Recipe::new(who, mode, programs)?)?, topics: 1, each };
+fn recovered(
+    implementation: Implementation,
+    count: u64,
+    each: u64,
+    mode: Mode,
+    programs: &Programs,
+) -> Result<Sample, String> {
+    let mut node =
+        Node { broker: Broker::start(LaunchSpec::new(implementation, mode, programs)?)?, topics: 1, each };
     settle();
     wait_until_quiet();
     node.fill(programs, count, 1024)?;
     node.broker.kill();
-    Ok(Sample(json!({ "killed_ms": node.start_again(programs)?.as_secs_f64() * 1e3 })))
+    Ok(Sample(json!({ "killed_ms": node.restart(programs)?.as_secs_f64() * 1e3 })))
 }
 
-fn restarted(who: Who, partitions: u64, mode: Mode, programs: &Programs) -> Result<Sample, String> {
+fn restarted(
+    implementation: Implementation,
+    partitions: u64,
+    mode: Mode,
+    programs: &Programs,
+) -> Result<Sample, String> {
     let topics = partitions.div_ceil(TOPIC_PARTITIONS).max(1);
-    let mut recipe = Recipe::new(who, mode, programs)?;
-    if let Who::Tidemark = who {
+    let mut spec = LaunchSpec::new(implementation, mode, programs)?;
+    if let Implementation::Tidemark = implementation {
         // By default Tidemark reserves half of its file descriptors for connections, which leaves too few
         // under a limit of 20,000.
-        recipe.command.extend(["--set", "max.connections=1000"].map(str::to_string));
+        spec.command.extend(["--set", "max.connections=1000"].map(str::to_string));
     }
-    let broker = Broker::start(recipe)?;
+    let broker = Broker::start(spec)?;
     let mut node = Node { broker, topics, each: partitions / topics };
     node.fill(programs, node.each, 100)?;
-    std::thread::sleep(CALM);
+    std::thread::sleep(SETTLE_TIME);
     settle();
     wait_until_quiet();
     node.broker.kill();
-    let killed = node.start_again(programs)?;
-    std::thread::sleep(CALM);
+    let killed = node.restart(programs)?;
+    std::thread::sleep(SETTLE_TIME);
     wait_until_quiet();
     let mut sample = node.generate("idle", &[("seconds", 10)], programs)?;
     node.broker.stop()?;
     settle();
     wait_until_quiet();
-    let stopped = node.start_again(programs)?;
+    let stopped = node.restart(programs)?;
     sample.0["killed_ms"] = json!(killed.as_secs_f64() * 1e3);
     sample.0["stopped_ms"] = json!(stopped.as_secs_f64() * 1e3);
     Ok(sample)
@@ -102,16 +114,21 @@ impl Node {
     }
 
     /// Restarts the stopped broker, and returns the time until it serves all partitions as leader.
-    fn start_again(&mut self, programs: &Programs) -> Result<Duration, String> {
+    fn restart(&mut self, programs: &Programs) -> Result<Duration, String> {
         let began = Instant::now();
-        self.broker.spawn_again()?;
+        self.broker.respawn()?;
         self.generate("led", &[("topics", self.topics), ("partitions", self.each)], programs)?;
         Ok(began.elapsed())
     }
 
-    fn generate(&self, what: &str, options: &[(&str, u64)], programs: &Programs) -> Result<Sample, String> {
+    fn generate(
+        &self,
+        command: &str,
+        options: &[(&str, u64)],
+        programs: &Programs,
+    ) -> Result<Sample, String> {
         let node = format!("1={}={}", self.broker.addr(), self.broker.pid());
-        let mut words = vec![what.to_string(), "--nodes".to_string(), node];
+        let mut words = vec![command.to_string(), "--nodes".to_string(), node];
         for (name, value) in options {
             words.extend([format!("--{name}"), value.to_string()]);
         }

@@ -1,6 +1,6 @@
 //! The table of benchmarks.
 
-use super::sample::Figure;
+use super::sample::Metric;
 
 /// One benchmark.
 pub(super) struct Row {
@@ -82,7 +82,7 @@ impl Load {
     }
 
     /// Whether the workload uses three nodes.
-    pub(super) fn is_of_three(self) -> bool {
+    pub(super) fn uses_three_nodes(self) -> bool {
         use Load::*;
         match self {
             Produce { .. } | Consume { .. } | Latency { .. } | Start | Restart { .. } => false,
@@ -93,20 +93,20 @@ impl Load {
     }
 
     /// The project's goal for a metric, as an upper limit in the metric's unit.
-    pub(super) fn goal(self, figure: Figure) -> Option<f64> {
-        match (self, figure) {
-            (Load::Restart { .. }, Figure::LedKilled | Figure::LedStopped) => Some(1000.0),
-            (Load::Recovery { .. }, Figure::LedKilled) => Some(1000.0),
-            (Load::Restart { .. }, Figure::BrokerLoad) => Some(3.0),
-            (Load::ControllerFailover, Figure::Created) => Some(500.0),
-            (Load::LeadersMoved { .. }, Figure::Moved) => Some(1000.0),
-            (Load::IdleCluster { .. }, Figure::BusiestLoad) => Some(3.0),
-            (Load::LeaderLost(Loss::Killed), Figure::Gap) => Some(500.0),
-            (Load::LeaderLost(Loss::Stopped), Figure::Gap) => Some(1500.0),
-            (Load::Rejoin { .. }, Figure::InSync) => Some(2000.0),
-            (Load::Connections { .. }, Figure::Resident | Figure::ResidentWaiting) => Some(100.0),
-            (Load::Produce { .. } | Load::Consume { .. }, Figure::ResidentPeak) => Some(100.0),
-            (Load::WrittenAndRead { .. }, Figure::ResidentPeak) => Some(100.0),
+    pub(super) fn goal(self, metric: Metric) -> Option<f64> {
+        match (self, metric) {
+            (Load::Restart { .. }, Metric::LedKilled | Metric::LedStopped) => Some(1000.0),
+            (Load::Recovery { .. }, Metric::LedKilled) => Some(1000.0),
+            (Load::Restart { .. }, Metric::BrokerLoad) => Some(3.0),
+            (Load::ControllerFailover, Metric::Created) => Some(500.0),
+            (Load::LeadersMoved { .. }, Metric::Moved) => Some(1000.0),
+            (Load::IdleCluster { .. }, Metric::BusiestLoad) => Some(3.0),
+            (Load::LeaderLost(Loss::Killed), Metric::Gap) => Some(500.0),
+            (Load::LeaderLost(Loss::Stopped), Metric::Gap) => Some(1500.0),
+            (Load::Rejoin { .. }, Metric::InSync) => Some(2000.0),
+            (Load::Connections { .. }, Metric::Resident | Metric::ResidentWaiting) => Some(100.0),
+            (Load::Produce { .. } | Load::Consume { .. }, Metric::ResidentPeak) => Some(100.0),
+            (Load::WrittenAndRead { .. }, Metric::ResidentPeak) => Some(100.0),
             _ => None,
         }
     }

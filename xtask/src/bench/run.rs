@@ -1,6 +1,6 @@
 //! Measures one row: starts the brokers, warms them up, and runs interleaved pairs.
 
-use super::broker::{Broker, Recipe, Who};
+use super::broker::{Broker, Implementation, LaunchSpec};
 use super::machine::{back_page_cache, settle, wait_until_quiet};
 use super::rows::{Load, Mode, Row};
 use super::sample::Sample;
@@ -31,9 +31,9 @@ pub(super) fn row(row: &Row, programs: &Programs, pairs: usize, quick: u64) -> R
     let mut measured = Measured::default();
     if load == Load::Start {
         for _ in 0..pairs {
-            measured.tidemark.push(start(Who::Tidemark, row.mode, programs)?);
+            measured.tidemark.push(start(Implementation::Tidemark, row.mode, programs)?);
             if programs.kafka.is_some() {
-                measured.kafka.push(start(Who::Kafka, row.mode, programs)?);
+                measured.kafka.push(start(Implementation::Kafka, row.mode, programs)?);
             }
         }
         return Ok(measured);
@@ -43,23 +43,23 @@ pub(super) fn row(row: &Row, programs: &Programs, pairs: usize, quick: u64) -> R
         measured.keep_quiet_pairs();
         return Ok(measured);
     }
-    if load.is_of_three() {
+    if load.uses_three_nodes() {
         cluster::measure(load, row.mode, programs, pairs, &mut measured)?;
         measured.keep_quiet_pairs();
         return Ok(measured);
     }
     if let Load::Connections { .. } | Load::WrittenAndRead { .. } = load {
         for _ in 0..pairs {
-            measured.tidemark.push(load_new(Who::Tidemark, load, row.mode, programs)?);
+            measured.tidemark.push(load_new(Implementation::Tidemark, load, row.mode, programs)?);
             if programs.kafka.is_some() {
-                measured.kafka.push(load_new(Who::Kafka, load, row.mode, programs)?);
+                measured.kafka.push(load_new(Implementation::Kafka, load, row.mode, programs)?);
             }
         }
         return Ok(measured);
     }
-    let tidemark = Broker::start(Recipe::new(Who::Tidemark, row.mode, programs)?)?;
+    let tidemark = Broker::start(LaunchSpec::new(Implementation::Tidemark, row.mode, programs)?)?;
     let kafka = match &programs.kafka {
-        Some(_) => Some(Broker::start(Recipe::new(Who::Kafka, row.mode, programs)?)?),
+        Some(_) => Some(Broker::start(LaunchSpec::new(Implementation::Kafka, row.mode, programs)?)?),
         None => None,
     };
     let brokers: Vec<&Broker> = std::iter::once(&tidemark).chain(&kafka).collect();
@@ -160,8 +160,13 @@ fn warm(broker: &Broker, load: Load, mode: Mode, programs: &Programs, quick: u64
 }
 
 /// Runs the load on a new broker, and deletes its files afterwards.
-fn load_new(who: Who, load: Load, mode: Mode, programs: &Programs) -> Result<Sample, String> {
-    let broker = Broker::start(Recipe::new(who, mode, programs)?)?;
+fn load_new(
+    implementation: Implementation,
+    load: Load,
+    mode: Mode,
+    programs: &Programs,
+) -> Result<Sample, String> {
+    let broker = Broker::start(LaunchSpec::new(implementation, mode, programs)?)?;
     let Load::WrittenAndRead { size, count } = load else { return load_once(&broker, load, programs) };
     load_once(&broker, Load::Produce { size, count }, programs)?;
     // The reported peak memory covers the whole life of the process.
@@ -181,7 +186,7 @@ fn make_ready(programs: &Programs) {
 }
 
 fn words(addr: SocketAddr, pid: u32, load: Load) -> Vec<String> {
-    let (what, options) = match load {
+    let (command, options) = match load {
         Load::Produce { size, count } => ("produce", vec![("size", size), ("count", count)]),
         Load::Compressed { count, .. } => ("produce", vec![("count", count)]),
         Load::Consume { count, .. } => ("consume", vec![("count", count)]),
@@ -189,7 +194,7 @@ fn words(addr: SocketAddr, pid: u32, load: Load) -> Vec<String> {
         Load::Connections { count } => ("connections", vec![("count", count)]),
         _ => unreachable!("measured by commands of their own"),
     };
-    let mut words = vec![what.to_string()];
+    let mut words = vec![command.to_string()];
     for (name, value) in
         [("brokers", addr.to_string()), ("topic", "bench".to_string()), ("broker-pid", pid.to_string())]
     {
@@ -204,13 +209,13 @@ fn words(addr: SocketAddr, pid: u32, load: Load) -> Vec<String> {
     words
 }
 
-fn start(who: Who, mode: Mode, programs: &Programs) -> Result<Sample, String> {
-    let recipe = Recipe::new(who, mode, programs)?;
+fn start(implementation: Implementation, mode: Mode, programs: &Programs) -> Result<Sample, String> {
+    let spec = LaunchSpec::new(implementation, mode, programs)?;
     settle();
     wait_until_quiet();
     let mut words =
-        vec!["start".to_string(), "--brokers".to_string(), recipe.addr.to_string(), "--".to_string()];
-    words.extend(recipe.command.iter().cloned());
+        vec!["start".to_string(), "--brokers".to_string(), spec.addr.to_string(), "--".to_string()];
+    words.extend(spec.command.iter().cloned());
     generate(programs, &words)
 }
 
@@ -222,8 +227,8 @@ pub(super) fn generate(programs: &Programs, words: &[String]) -> Result<Sample, 
         .output()
         .map_err(|error| format!("{}: {error}", programs.generator.display()))?;
     if !output.status.success() {
-        let said = String::from_utf8_lossy(&output.stderr);
-        let last = said.lines().rev().find(|line| !line.trim().is_empty()).unwrap_or("no reason given");
+        let stderr = String::from_utf8_lossy(&output.stderr);
+        let last = stderr.lines().rev().find(|line| !line.trim().is_empty()).unwrap_or("no reason given");
         return Err(format!("{}: {last}", words[0]));
     }
     let text = String::from_utf8_lossy(&output.stdout);

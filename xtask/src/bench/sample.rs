@@ -23,36 +23,36 @@ impl Sample {
     }
 
     /// A measured or derived metric of the run, or `None` if this kind of run does not have it.
-    pub(super) fn figure(&self, figure: Figure) -> Option<f64> {
+    pub(super) fn metric(&self, metric: Metric) -> Option<f64> {
         let per_gigabyte = |key| Some(self.number(key)? / (self.number("bytes")? / 1e9));
-        match figure {
-            Figure::Megabytes => Some(self.number("bytes")? / 1e6 / self.number("seconds")?),
-            Figure::Thousands => Some(self.number("messages")? / 1e3 / self.number("seconds")?),
-            Figure::BrokerCost => per_gigabyte("broker_cpu"),
-            Figure::ClientCost => per_gigabyte("client_cpu"),
-            Figure::BrokerLoad => Some(self.number("broker_cpu")? / self.number("seconds")? * 100.0),
-            Figure::Median => self.number("p50_ms"),
-            Figure::P99 => self.number("p99_ms"),
-            Figure::P999 => self.number("p999_ms"),
-            Figure::Listen => self.number("listen_ms"),
-            Figure::FirstAck => self.number("first_ack_ms"),
-            Figure::Resident => Some(self.number("rss")? / 1e6),
-            Figure::ResidentPeak => Some(self.number("rss_peak")? / 1e6),
-            Figure::ResidentWaiting => Some(self.number("rss_waiting")? / 1e6),
-            Figure::Created => self.number("created_ms"),
-            Figure::Moved => self.number("moved_ms"),
-            Figure::Gap => self.number("gap_ms"),
-            Figure::InSync => self.number("in_sync_ms"),
-            Figure::LedKilled => self.number("killed_ms"),
-            Figure::LedStopped => self.number("stopped_ms"),
-            Figure::BusiestLoad => Some(self.number("busiest_cpu")? / self.number("seconds")? * 100.0),
+        match metric {
+            Metric::Megabytes => Some(self.number("bytes")? / 1e6 / self.number("seconds")?),
+            Metric::Thousands => Some(self.number("messages")? / 1e3 / self.number("seconds")?),
+            Metric::BrokerCost => per_gigabyte("broker_cpu"),
+            Metric::ClientCost => per_gigabyte("client_cpu"),
+            Metric::BrokerLoad => Some(self.number("broker_cpu")? / self.number("seconds")? * 100.0),
+            Metric::Median => self.number("p50_ms"),
+            Metric::P99 => self.number("p99_ms"),
+            Metric::P999 => self.number("p999_ms"),
+            Metric::Listen => self.number("listen_ms"),
+            Metric::FirstAck => self.number("first_ack_ms"),
+            Metric::Resident => Some(self.number("rss")? / 1e6),
+            Metric::ResidentPeak => Some(self.number("rss_peak")? / 1e6),
+            Metric::ResidentWaiting => Some(self.number("rss_waiting")? / 1e6),
+            Metric::Created => self.number("created_ms"),
+            Metric::Moved => self.number("moved_ms"),
+            Metric::Gap => self.number("gap_ms"),
+            Metric::InSync => self.number("in_sync_ms"),
+            Metric::LedKilled => self.number("killed_ms"),
+            Metric::LedStopped => self.number("stopped_ms"),
+            Metric::BusiestLoad => Some(self.number("busiest_cpu")? / self.number("seconds")? * 100.0),
         }
     }
 }
 
 /// A metric of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Figure {
+pub(super) enum Metric {
     Megabytes,
     Thousands,
     BrokerCost,
@@ -83,35 +83,35 @@ pub(super) enum Figure {
     BusiestLoad,
 }
 
-impl Figure {
+impl Metric {
     pub(super) fn label(self) -> &'static str {
         match self {
-            Figure::Megabytes => "MB/s",
-            Figure::Thousands => "thousand messages/s",
-            Figure::BrokerCost => "broker CPU, s/GB",
-            Figure::ClientCost => "client CPU, s/GB",
-            Figure::BrokerLoad => "broker CPU, % of a core",
-            Figure::Median => "p50, ms",
-            Figure::P99 => "p99, ms",
-            Figure::P999 => "p99.9, ms",
-            Figure::Listen => "exec to listening, ms",
-            Figure::FirstAck => "exec to first ack, ms",
-            Figure::Resident => "resident when idle, MB",
-            Figure::ResidentPeak => "resident at most, MB",
-            Figure::ResidentWaiting => "resident while all wait for records, MB",
-            Figure::Created => "kill -9 to a topic created, ms",
-            Figure::Moved => "kill -9 to all led again, ms",
-            Figure::Gap => "longest time without an acknowledgement, ms",
-            Figure::InSync => "exec to all in sync, ms",
-            Figure::LedKilled => "exec to all led after kill -9, ms",
-            Figure::LedStopped => "exec to all led after a stop, ms",
-            Figure::BusiestLoad => "busiest node's CPU, % of a core",
+            Metric::Megabytes => "MB/s",
+            Metric::Thousands => "thousand messages/s",
+            Metric::BrokerCost => "broker CPU, s/GB",
+            Metric::ClientCost => "client CPU, s/GB",
+            Metric::BrokerLoad => "broker CPU, % of a core",
+            Metric::Median => "p50, ms",
+            Metric::P99 => "p99, ms",
+            Metric::P999 => "p99.9, ms",
+            Metric::Listen => "exec to listening, ms",
+            Metric::FirstAck => "exec to first ack, ms",
+            Metric::Resident => "resident when idle, MB",
+            Metric::ResidentPeak => "resident at most, MB",
+            Metric::ResidentWaiting => "resident while all wait for records, MB",
+            Metric::Created => "kill -9 to a topic created, ms",
+            Metric::Moved => "kill -9 to all led again, ms",
+            Metric::Gap => "longest time without an acknowledgement, ms",
+            Metric::InSync => "exec to all in sync, ms",
+            Metric::LedKilled => "exec to all led after kill -9, ms",
+            Metric::LedStopped => "exec to all led after a stop, ms",
+            Metric::BusiestLoad => "busiest node's CPU, % of a core",
         }
     }
 
     /// Whether higher is better.
     pub(super) fn rate(self) -> bool {
-        matches!(self, Figure::Megabytes | Figure::Thousands)
+        matches!(self, Metric::Megabytes | Metric::Thousands)
     }
 }
 
@@ -119,23 +119,20 @@ impl Figure {
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct Spread {
     pub(super) median: f64,
-    pub(super) least: f64,
-    pub(super) most: f64,
+    pub(super) min: f64,
+    pub(super) max: f64,
 }
 
 impl Spread {
     /// Returns `None` if no sample has the metric.
-    pub(super) fn of(samples: &[Sample], figure: Figure) -> Option<Spread> {
-        let mut figures: Vec<f64> = samples.iter().filter_map(|sample| sample.figure(figure)).collect();
-        figures.sort_by(f64::total_cmp);
-        let (least, most) = (*figures.first()?, *figures.last()?);
-        let middle = figures.len() / 2;
-        let median = if figures.len() % 2 == 1 {
-            figures[middle]
-        } else {
-            (figures[middle - 1] + figures[middle]) / 2.0
-        };
-        Some(Spread { median, least, most })
+    pub(super) fn of(samples: &[Sample], metric: Metric) -> Option<Spread> {
+        let mut values: Vec<f64> = samples.iter().filter_map(|sample| sample.metric(metric)).collect();
+        values.sort_by(f64::total_cmp);
+        let (min, max) = (*values.first()?, *values.last()?);
+        let middle = values.len() / 2;
+        let median =
+            if values.len() % 2 == 1 { values[middle] } else { (values[middle - 1] + values[middle]) / 2.0 };
+        Some(Spread { median, min, max })
     }
 }
 

@@ -13,21 +13,21 @@ fn run(seconds: f64, other: f64) -> Sample {
 #[test]
 fn figures_are_derived() {
     let sample = run(4.0, 0.0);
-    assert_eq!(sample.figure(Figure::Megabytes), Some(500.0));
-    assert_eq!(sample.figure(Figure::Thousands), Some(1000.0));
-    assert_eq!(sample.figure(Figure::BrokerCost), Some(1.5));
-    assert_eq!(sample.figure(Figure::BrokerLoad), Some(75.0));
-    assert_eq!(sample.figure(Figure::P99), None);
+    assert_eq!(sample.metric(Metric::Megabytes), Some(500.0));
+    assert_eq!(sample.metric(Metric::Thousands), Some(1000.0));
+    assert_eq!(sample.metric(Metric::BrokerCost), Some(1.5));
+    assert_eq!(sample.metric(Metric::BrokerLoad), Some(75.0));
+    assert_eq!(sample.metric(Metric::P99), None);
 }
 
 #[test]
 fn medians_of_odd_and_even_counts() {
     let samples: Vec<Sample> = [4.0, 1.0, 2.0].into_iter().map(|seconds| run(seconds, 0.0)).collect();
-    let spread = Spread::of(&samples, Figure::Megabytes);
-    assert_eq!(spread, Some(Spread { median: 1000.0, least: 500.0, most: 2000.0 }));
-    let spread = Spread::of(&samples[..2], Figure::Megabytes).expect("two samples");
+    let spread = Spread::of(&samples, Metric::Megabytes);
+    assert_eq!(spread, Some(Spread { median: 1000.0, min: 500.0, max: 2000.0 }));
+    let spread = Spread::of(&samples[..2], Metric::Megabytes).expect("two samples");
     assert_eq!(spread.median, 1250.0);
-    assert_eq!(Spread::of(&[], Figure::Megabytes), None);
+    assert_eq!(Spread::of(&[], Metric::Megabytes), None);
 }
 
 #[test]

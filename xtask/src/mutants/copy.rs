@@ -10,7 +10,7 @@ pub(crate) fn refresh(from: &Path, to: &Path) -> Result<(), String> {
     for file in &files {
         let Ok(wanted) = std::fs::read(from.join(file)) else { continue };
         let target = to.join(file);
-        if std::fs::read(&target).is_ok_and(|there| there == wanted) {
+        if std::fs::read(&target).is_ok_and(|existing| existing == wanted) {
             continue;
         }
         let folder = target.parent().unwrap_or(to);

@@ -31,7 +31,7 @@ pub(crate) struct Mutant {
 
 impl Mutant {
     /// Returns `text` with the edit applied.
-    pub(crate) fn planted(&self, text: &str) -> Result<String, String> {
+    pub(crate) fn apply(&self, text: &str) -> Result<String, String> {
         match text.matches(self.find.as_str()).count() {
             1 => Ok(text.replacen(&self.find, &self.replace, 1)),
             count => Err(format!("its text is {count} times in {}", self.file)),
@@ -40,7 +40,7 @@ impl Mutant {
 
     /// Whether `other` has the same edit, scenario and invariant, so that its result also holds for this
     /// mutant.
-    pub(crate) fn asks_the_same(&self, other: &Mutant) -> bool {
+    pub(crate) fn is_equivalent(&self, other: &Mutant) -> bool {
         let edits = (&self.find, &self.replace) == (&other.find, &other.replace);
         edits && (&self.scenario, &self.invariant) == (&other.scenario, &other.invariant)
     }
@@ -103,7 +103,7 @@ fn keys(text: &str) -> Result<BTreeMap<String, String>, String> {
         let (key, value) = line.split_once('=').ok_or_else(|| format!("not a key: {line}"))?;
         let value = value.trim();
         let value = if let Some(rest) = value.strip_prefix("'''") {
-            long(rest, &mut lines)?
+            multiline(rest, &mut lines)?
         } else if let Some(rest) = value.strip_prefix('"') {
             rest.strip_suffix('"').ok_or_else(|| format!("no end of text: {line}"))?.to_string()
         } else {
@@ -115,7 +115,7 @@ fn keys(text: &str) -> Result<BTreeMap<String, String>, String> {
 }
 
 /// Parses a multi-line literal. A newline directly after the opening delimiter is dropped.
-fn long<'a>(rest: &str, lines: &mut impl Iterator<Item = &'a str>) -> Result<String, String> {
+fn multiline<'a>(rest: &str, lines: &mut impl Iterator<Item = &'a str>) -> Result<String, String> {
     if let Some(whole) = rest.strip_suffix("'''") {
         return Ok(whole.to_string());
     }

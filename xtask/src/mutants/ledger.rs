@@ -3,7 +3,7 @@
 //!
 //! Running a mutant replaces its row and keeps the other rows.
 
-use super::Fate;
+use super::MutantResult;
 use super::file::{self, Mutant};
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -22,17 +22,17 @@ that must (`cargo xtask mutants --ledger`), and whether the regression of the sa
 ";
 
 /// Writes the row of a mutant that was run at this commit.
-pub(super) fn write(root: &Path, mutant: &Mutant, fate: &Fate, commit: &str) -> Result<(), String> {
+pub(super) fn write(root: &Path, mutant: &Mutant, result: &MutantResult, commit: &str) -> Result<(), String> {
     let path = root.join(LEDGER);
     let before = std::fs::read_to_string(&path).unwrap_or_default();
-    std::fs::write(&path, with_row(&before, mutant, fate, commit))
+    std::fs::write(&path, with_row(&before, mutant, result, commit))
         .map_err(|error| format!("{}: {error}", path.display()))
 }
 
 /// The mutants that have a row, each as it was in the commit that added its row.
 pub(super) fn tried(root: &Path) -> Result<Vec<Mutant>, String> {
     let rows = rows(&git(root, &["blame", "--porcelain", "--", LEDGER])?);
-    let was = |(id, commit): &(String, String)| {
+    let at_commit = |(id, commit): &(String, String)| {
         let path = format!("scenarios/mutants/{id}.toml");
         let text = match commit.trim_matches('0') {
             // The row is uncommitted, and the mutant may be too.
@@ -41,7 +41,7 @@ pub(super) fn tried(root: &Path) -> Result<Vec<Mutant>, String> {
         };
         file::parse(id, &text).ok()
     };
-    Ok(rows.iter().filter_map(was).collect())
+    Ok(rows.iter().filter_map(at_commit).collect())
 }
 
 /// Parses `git blame --porcelain` of the ledger into each row's mutant and commit. The commit is all zeros
@@ -77,8 +77,8 @@ fn git(root: &Path, arguments: &[&str]) -> Result<String, String> {
 }
 
 /// Returns the ledger with the row inserted, sorted by mutant.
-fn with_row(before: &str, mutant: &Mutant, fate: &Fate, commit: &str) -> String {
-    let row = row(mutant, fate, commit);
+fn with_row(before: &str, mutant: &Mutant, result: &MutantResult, commit: &str) -> String {
+    let row = row(mutant, result, commit);
     let mut rows: BTreeMap<&str, &str> =
         before.lines().skip(HEAD.lines().count()).filter_map(|line| Some((id(line)?, line))).collect();
     rows.insert(&mutant.id, &row);
@@ -87,10 +87,10 @@ fn with_row(before: &str, mutant: &Mutant, fate: &Fate, commit: &str) -> String 
     text
 }
 
-fn row(mutant: &Mutant, fate: &Fate, commit: &str) -> String {
+fn row(mutant: &Mutant, result: &MutantResult, commit: &str) -> String {
     let Mutant { id, source, scenario, invariant, .. } = mutant;
-    let (seeds, regression) = match fate {
-        Fate::Killed { seeds, regression, .. } => {
+    let (seeds, regression) = match result {
+        MutantResult::Killed { seeds, regression, .. } => {
             let regression = match regression {
                 Some(true) => "shows it",
                 Some(false) => "has faded",
@@ -98,7 +98,7 @@ fn row(mutant: &Mutant, fate: &Fate, commit: &str) -> String {
             };
             (seeds.clone(), regression)
         }
-        fate => (fate.to_string(), ""),
+        result => (result.to_string(), ""),
     };
     format!("| {id} | {source} | {scenario} | {invariant} | {seeds} | {regression} | {commit} |")
 }

@@ -16,8 +16,8 @@ fn mutant(id: &str) -> Mutant {
     }
 }
 
-fn killed(seeds: &str, regression: Option<bool>) -> Fate {
-    Fate::Killed { seed: "7".to_string(), seeds: seeds.to_string(), regression }
+fn killed(seeds: &str, regression: Option<bool>) -> MutantResult {
+    MutantResult::Killed { seed: "7".to_string(), seeds: seeds.to_string(), regression }
 }
 
 #[test]
@@ -28,7 +28,7 @@ fn rows_are_replaced_one_by_one() {
     let rows = "| a | own | storm | acked | 8 | shows it | c1 |\n| b | own | storm | acked | 3 |  | c1 |\n";
     assert_eq!(first, format!("{HEAD}{rows}"));
 
-    let second = with_row(&first, &b, &Fate::Survived("5 seeds".to_string()), "c2");
+    let second = with_row(&first, &b, &MutantResult::Survived("5 seeds".to_string()), "c2");
     let rows = "| a | own | storm | acked | 8 | shows it | c1 |\n| b | own | storm | acked | SURVIVED: 5 seeds |  | c2 |\n";
     assert_eq!(second, format!("{HEAD}{rows}"));
 }

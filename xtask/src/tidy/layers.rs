@@ -9,46 +9,46 @@ use crate::cargo;
 use serde_json::Value;
 
 /// One workspace crate and its allowed dependencies.
-struct Floor {
+struct Layer {
     /// The package name.
     package: &'static str,
     /// Packages of the workspace that it may depend on.
-    house: &'static [&'static str],
+    allowed_crates: &'static [&'static str],
     /// Whether it is a core, with no runtime, clock or I/O. A core may use only [`CORE_LIBRARIES`].
     pure: bool,
     /// Whether it is an adapter, which does real I/O and may use any tokio feature.
     adapter: bool,
 }
 
-impl Floor {
-    const fn pure(package: &'static str, house: &'static [&'static str]) -> Floor {
-        Floor { package, house, pure: true, adapter: false }
+impl Layer {
+    const fn pure(package: &'static str, allowed_crates: &'static [&'static str]) -> Layer {
+        Layer { package, allowed_crates, pure: true, adapter: false }
     }
-    const fn shell(package: &'static str, house: &'static [&'static str]) -> Floor {
-        Floor { package, house, pure: false, adapter: false }
+    const fn shell(package: &'static str, allowed_crates: &'static [&'static str]) -> Layer {
+        Layer { package, allowed_crates, pure: false, adapter: false }
     }
-    const fn adapter(package: &'static str, house: &'static [&'static str]) -> Floor {
-        Floor { package, house, pure: false, adapter: true }
+    const fn adapter(package: &'static str, allowed_crates: &'static [&'static str]) -> Layer {
+        Layer { package, allowed_crates, pure: false, adapter: true }
     }
 }
 
 /// All crates, lowest layer first.
-const HOUSE: &[Floor] = &[
-    Floor::pure("tidemark-model", &[]),
-    Floor::shell("tidemark-runtime", &["tidemark-model"]),
-    Floor::shell("tidemark-sync", &[]),
-    Floor::pure("tidemark-records", &["tidemark-model"]),
-    Floor::pure("tidemark-protocol", &["tidemark-model", "tidemark-records"]),
-    Floor::shell("tidemark-log", &["tidemark-model", "tidemark-records", "tidemark-runtime"]),
-    Floor::pure("tidemark-raft", &["tidemark-model", "tidemark-records"]),
-    Floor::pure("tidemark-replica", &["tidemark-model"]),
-    Floor::pure("tidemark-controller", &["tidemark-model", "tidemark-records"]),
-    Floor::pure("tidemark-coordinator", &["tidemark-model", "tidemark-records"]),
-    Floor::shell(
+const LAYERS: &[Layer] = &[
+    Layer::pure("tidemark-model", &[]),
+    Layer::shell("tidemark-runtime", &["tidemark-model"]),
+    Layer::shell("tidemark-sync", &[]),
+    Layer::pure("tidemark-records", &["tidemark-model"]),
+    Layer::pure("tidemark-protocol", &["tidemark-model", "tidemark-records"]),
+    Layer::shell("tidemark-log", &["tidemark-model", "tidemark-records", "tidemark-runtime"]),
+    Layer::pure("tidemark-raft", &["tidemark-model", "tidemark-records"]),
+    Layer::pure("tidemark-replica", &["tidemark-model"]),
+    Layer::pure("tidemark-controller", &["tidemark-model", "tidemark-records"]),
+    Layer::pure("tidemark-coordinator", &["tidemark-model", "tidemark-records"]),
+    Layer::shell(
         "tidemark-client",
         &["tidemark-model", "tidemark-protocol", "tidemark-records", "tidemark-runtime"],
     ),
-    Floor::shell(
+    Layer::shell(
         "tidemark-server",
         &[
             "tidemark-client",
@@ -64,8 +64,8 @@ const HOUSE: &[Floor] = &[
             "tidemark-sync",
         ],
     ),
-    Floor::adapter("tidemark-runtime-tokio", &["tidemark-model", "tidemark-runtime", "tidemark-sync"]),
-    Floor::adapter(
+    Layer::adapter("tidemark-runtime-tokio", &["tidemark-model", "tidemark-runtime", "tidemark-sync"]),
+    Layer::adapter(
         "tidemark",
         &[
             "tidemark-client",
@@ -75,7 +75,7 @@ const HOUSE: &[Floor] = &[
             "tidemark-server",
         ],
     ),
-    Floor::adapter(
+    Layer::adapter(
         "tidemark-sim",
         &[
             "tidemark-client",
@@ -88,15 +88,15 @@ const HOUSE: &[Floor] = &[
             "tidemark-server",
         ],
     ),
-    Floor::adapter("tidemark-tests", &[]),
-    Floor::adapter("tidemark-bench", &[]),
-    Floor::adapter("tidemark-chaos", &[]),
-    Floor::adapter("tidemark-wire-tests", &["tidemark-model", "tidemark-protocol", "tidemark-records"]),
-    Floor::adapter(
+    Layer::adapter("tidemark-tests", &[]),
+    Layer::adapter("tidemark-bench", &[]),
+    Layer::adapter("tidemark-chaos", &[]),
+    Layer::adapter("tidemark-wire-tests", &["tidemark-model", "tidemark-protocol", "tidemark-records"]),
+    Layer::adapter(
         "tidemark-differential",
         &["tidemark-model", "tidemark-protocol", "tidemark-tests", "tidemark-wire-tests"],
     ),
-    Floor::adapter("xtask", &[]),
+    Layer::adapter("xtask", &[]),
 ];
 
 /// Libraries that a core may use: values, bytes and arithmetic.
@@ -123,7 +123,7 @@ const BANNED_LIBRARIES: &[&str] = &[
 
 /// The packages that `cargo check -p` must accept one by one.
 pub(crate) fn packages() -> impl Iterator<Item = &'static str> {
-    HOUSE.iter().filter(|floor| !floor.adapter).map(|floor| floor.package)
+    LAYERS.iter().filter(|layer| !layer.adapter).map(|layer| layer.package)
 }
 
 /// The output of `cargo metadata` for the workspace.
@@ -148,7 +148,7 @@ pub(super) fn check(metadata: &Value) -> Vec<Violation> {
     for package in packages {
         let name = package["name"].as_str().unwrap_or("");
         let manifest = manifest(package);
-        let Some(floor) = HOUSE.iter().find(|floor| floor.package == name) else {
+        let Some(layer) = LAYERS.iter().find(|layer| layer.package == name) else {
             let why = format!(
                 "{name} has no floor: add it to the table in xtask/src/tidy/layers.rs and to ARCHITECTURE.md"
             );
@@ -156,7 +156,7 @@ pub(super) fn check(metadata: &Value) -> Vec<Violation> {
             continue;
         };
         for dependency in package["dependencies"].as_array().map(Vec::as_slice).unwrap_or_default() {
-            if let Some(why) = refuse(floor, dependency, &members) {
+            if let Some(why) = violation(layer, dependency, &members) {
                 violations.push(Violation::new(&manifest, 0, why));
             }
         }
@@ -165,30 +165,30 @@ pub(super) fn check(metadata: &Value) -> Vec<Violation> {
 }
 
 /// The reason why this dependency is not allowed, if any.
-fn refuse(floor: &Floor, dependency: &Value, members: &[&str]) -> Option<String> {
+fn violation(layer: &Layer, dependency: &Value, members: &[&str]) -> Option<String> {
     let name = dependency["name"].as_str().unwrap_or("");
     if members.contains(&name) {
         // Dev and build dependencies on workspace crates follow the same table.
-        let allowed = floor.house.contains(&name);
-        return (!allowed).then(|| format!("{} may not depend on {name}: no such arrow", floor.package));
+        let allowed = layer.allowed_crates.contains(&name);
+        return (!allowed).then(|| format!("{} may not depend on {name}: no such arrow", layer.package));
     }
-    if floor.adapter || dependency["kind"].as_str() == Some("dev") {
+    if layer.adapter || dependency["kind"].as_str() == Some("dev") {
         return None;
     }
     if BANNED_LIBRARIES.contains(&name) {
         return Some(format!(
             "{} may not depend on {name}: only the adapters touch the real world",
-            floor.package
+            layer.package
         ));
     }
-    if floor.pure && !CORE_LIBRARIES.contains(&name) {
-        return Some(format!("{} is a core and may not depend on {name}", floor.package));
+    if layer.pure && !CORE_LIBRARIES.contains(&name) {
+        return Some(format!("{} is a core and may not depend on {name}", layer.package));
     }
     if name == "tokio" {
         let features = dependency["features"].as_array().map(Vec::as_slice).unwrap_or_default();
         let mut features = features.iter().filter_map(Value::as_str);
         if let Some(feature) = features.find(|feature| !TOKIO_FEATURES.contains(feature)) {
-            return Some(format!("{} may not use tokio's feature {feature:?}", floor.package));
+            return Some(format!("{} may not use tokio's feature {feature:?}", layer.package));
         }
     }
     None

@@ -5,17 +5,17 @@ use serde_json::json;
 
 /// A workspace in which `from` depends on `dependency`, and no other crate has dependencies.
 fn workspace(from: &str, dependency: Value) -> Value {
-    let packages: Vec<Value> = HOUSE
+    let packages: Vec<Value> = LAYERS
         .iter()
-        .map(|floor| {
-            let dependencies = if floor.package == from { vec![dependency.clone()] } else { Vec::new() };
-            json!({"name": floor.package, "manifest_path": "Cargo.toml", "dependencies": dependencies})
+        .map(|layer| {
+            let dependencies = if layer.package == from { vec![dependency.clone()] } else { Vec::new() };
+            json!({"name": layer.package, "manifest_path": "Cargo.toml", "dependencies": dependencies})
         })
         .collect();
     json!({ "packages": packages })
 }
 
-fn refused(from: &str, dependency: Value) -> bool {
+fn rejected(from: &str, dependency: Value) -> bool {
     let violations = check(&workspace(from, dependency));
     assert!(violations.len() <= 1, "{violations:?}");
     violations.len() == 1
@@ -23,48 +23,48 @@ fn refused(from: &str, dependency: Value) -> bool {
 
 #[test]
 fn an_arrow_upward_is_refused() {
-    assert!(refused("tidemark-raft", json!({"name": "tidemark-log", "kind": null})));
-    assert!(refused("tidemark-replica", json!({"name": "tidemark-protocol", "kind": null})));
-    assert!(refused("tidemark-log", json!({"name": "tidemark-server", "kind": null})));
-    assert!(refused("tidemark-server", json!({"name": "tidemark-sim", "kind": null})));
-    assert!(refused("xtask", json!({"name": "tidemark-model", "kind": null})));
-    assert!(!refused("tidemark-server", json!({"name": "tidemark-log", "kind": null})));
+    assert!(rejected("tidemark-raft", json!({"name": "tidemark-log", "kind": null})));
+    assert!(rejected("tidemark-replica", json!({"name": "tidemark-protocol", "kind": null})));
+    assert!(rejected("tidemark-log", json!({"name": "tidemark-server", "kind": null})));
+    assert!(rejected("tidemark-server", json!({"name": "tidemark-sim", "kind": null})));
+    assert!(rejected("xtask", json!({"name": "tidemark-model", "kind": null})));
+    assert!(!rejected("tidemark-server", json!({"name": "tidemark-log", "kind": null})));
 }
 
 #[test]
 fn an_arrow_for_tests_or_builds_counts_too() {
-    assert!(refused("tidemark-log", json!({"name": "tidemark-sim", "kind": "dev"})));
-    assert!(refused("tidemark-raft", json!({"name": "tidemark-log", "kind": "build"})));
+    assert!(rejected("tidemark-log", json!({"name": "tidemark-sim", "kind": "dev"})));
+    assert!(rejected("tidemark-raft", json!({"name": "tidemark-log", "kind": "build"})));
 }
 
 #[test]
 fn a_core_has_no_runtime_and_no_io() {
     for library in ["tokio", "rand", "tracing", "serde", "madsim", "tempfile"] {
         assert!(
-            refused("tidemark-controller", json!({"name": library, "kind": null, "features": []})),
+            rejected("tidemark-controller", json!({"name": library, "kind": null, "features": []})),
             "{library}"
         );
     }
-    assert!(!refused("tidemark-controller", json!({"name": "imbl", "kind": null})));
-    assert!(!refused("tidemark-controller", json!({"name": "proptest", "kind": "dev"})));
+    assert!(!rejected("tidemark-controller", json!({"name": "imbl", "kind": null})));
+    assert!(!rejected("tidemark-controller", json!({"name": "proptest", "kind": "dev"})));
 }
 
 #[test]
 fn tokio_above_the_runtime_is_channels_and_traits() {
     let tokio = |feature: &str| json!({"name": "tokio", "kind": null, "features": [feature]});
     for feature in ["rt", "rt-multi-thread", "time", "net", "fs", "full", "process", "signal"] {
-        assert!(refused("tidemark-server", tokio(feature)), "{feature}");
+        assert!(rejected("tidemark-server", tokio(feature)), "{feature}");
     }
-    assert!(!refused("tidemark-server", tokio("sync")));
-    assert!(!refused("tidemark-runtime-tokio", tokio("rt-multi-thread")));
+    assert!(!rejected("tidemark-server", tokio("sync")));
+    assert!(!rejected("tidemark-runtime-tokio", tokio("rt-multi-thread")));
 }
 
 #[test]
 fn only_adapters_reach_the_machine() {
     for library in BANNED_LIBRARIES {
-        assert!(refused("tidemark-server", json!({"name": library, "kind": null})), "{library}");
+        assert!(rejected("tidemark-server", json!({"name": library, "kind": null})), "{library}");
     }
-    assert!(!refused("tidemark-runtime-tokio", json!({"name": "rustix", "kind": null})));
+    assert!(!rejected("tidemark-runtime-tokio", json!({"name": "rustix", "kind": null})));
 }
 
 #[test]
@@ -77,10 +77,10 @@ fn a_crate_without_a_floor_is_refused() {
 
 #[test]
 fn the_table_has_no_cycle() {
-    for (index, floor) in HOUSE.iter().enumerate() {
-        for below in floor.house {
-            let at = HOUSE.iter().position(|other| other.package == *below);
-            assert!(at.is_some_and(|at| at < index), "{} → {below}", floor.package);
+    for (index, layer) in LAYERS.iter().enumerate() {
+        for below in layer.allowed_crates {
+            let at = LAYERS.iter().position(|other| other.package == *below);
+            assert!(at.is_some_and(|at| at < index), "{} → {below}", layer.package);
         }
     }
 }

@@ -7,12 +7,12 @@ const FORBIDDEN: &[&str] =
     &[concat!("/wo", "rk/"), concat!("/ro", "ot"), concat!("/ho", "me/"), concat!("/tm", "p/")];
 
 /// The log directory in Kafka's default server.properties, which is allowed.
-const KAFKAS: &str = "/tmp/kraft-combined-logs";
+const KAFKA_DEFAULT_LOG_DIR: &str = "/tmp/kraft-combined-logs";
 
 pub(super) fn check(file: &File) -> Vec<Violation> {
     let mut violations = Vec::new();
     for (number, line) in file.text.lines().enumerate() {
-        let line = line.replace(KAFKAS, "");
+        let line = line.replace(KAFKA_DEFAULT_LOG_DIR, "");
         for forbidden in FORBIDDEN {
             if starts_a_path(&line, forbidden) {
                 violations.push(Violation::new(

@@ -19,5 +19,5 @@ fn a_path_of_one_machine_is_flagged() {
 fn what_only_looks_like_one_is_not() {
     assert_eq!(lines_flagged(concat!("net/wo", "rk/link.rs and /wo", "rkload")), [0usize; 0]);
     assert_eq!(lines_flagged(concat!("/ro", "ot_cause, $HOME/ro", "ot")), [0usize; 0]);
-    assert_eq!(lines_flagged(&format!("log.dirs={KAFKAS}")), [0usize; 0]);
+    assert_eq!(lines_flagged(&format!("log.dirs={KAFKA_DEFAULT_LOG_DIR}")), [0usize; 0]);
 }

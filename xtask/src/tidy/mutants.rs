@@ -19,7 +19,7 @@ pub(super) fn check(files: &[File]) -> Vec<Violation> {
         match file::parse(id, &file.text) {
             Ok(mutant) if mutant.not_applicable.is_some() => {}
             Ok(mutant) => {
-                let wrong = flaws(&mutant, &texts).into_iter();
+                let wrong = problems(&mutant, &texts).into_iter();
                 violations.extend(wrong.map(|why| Violation::new(&file.path, 0, why)));
             }
             Err(why) => violations.push(Violation::new(&file.path, 0, why)),
@@ -29,24 +29,24 @@ pub(super) fn check(files: &[File]) -> Vec<Violation> {
 }
 
 /// The problems that prevent a mutant from being applied and detected.
-fn flaws(mutant: &Mutant, texts: &BTreeMap<&str, &str>) -> Vec<String> {
-    let mut flaws = Vec::new();
+fn problems(mutant: &Mutant, texts: &BTreeMap<&str, &str>) -> Vec<String> {
+    let mut problems = Vec::new();
     match texts.get(mutant.file.as_str()) {
-        Some(text) => flaws.extend(mutant.planted(text).err()),
-        None => flaws.push(format!("there is no {}", mutant.file)),
+        Some(text) => problems.extend(mutant.apply(text).err()),
+        None => problems.push(format!("there is no {}", mutant.file)),
     }
     let scenario = format!("scenarios/{}.toml", mutant.scenario);
     if !texts.contains_key(scenario.as_str()) {
-        flaws.push(format!("there is no {scenario}"));
+        problems.push(format!("there is no {scenario}"));
     }
     let file_name = format!("/{}.rs", mutant.invariant);
     let has_checker =
         texts.keys().any(|path| path.starts_with("sim/src/checkers/") && path.ends_with(&file_name));
     // Some bugs trigger one of the broker's assertions before a checker sees their effect.
     if !has_checker && mutant.invariant != "panic" {
-        flaws.push(format!("there is no sim/src/checkers{file_name}"));
+        problems.push(format!("there is no sim/src/checkers{file_name}"));
     }
-    flaws
+    problems
 }
 
 #[cfg(test)]

@@ -36,11 +36,11 @@ fn code_that_has_moved_on_is_told() {
 
 #[test]
 fn a_scenario_or_checker_that_is_gone_is_told() {
-    let gone = MUTANT.replace("storm", "calm").replace("\"acked\"", "\"I1\"");
-    let told = [
+    let missing = MUTANT.replace("storm", "calm").replace("\"acked\"", "\"I1\"");
+    let expected = [
         "scenarios/mutants/m.toml: there is no scenarios/calm.toml",
         "scenarios/mutants/m.toml: there is no sim/src/checkers/I1.rs",
     ];
-    assert_eq!(flagged(&gone, "a.sync();"), told);
+    assert_eq!(flagged(&missing, "a.sync();"), expected);
     assert_eq!(flagged("colour = \"red\"\n", "").len(), 1);
 }

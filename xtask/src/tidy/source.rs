@@ -15,7 +15,7 @@ const ADAPTERS: &[&str] =
 
 /// Module paths that access the operating system. clippy.toml bans their items individually and may miss one,
 /// so this list bans them entirely.
-const WORLD: &[&str] = &[
+const OS_PATHS: &[&str] = &[
     "std::env::",
     "std::fs::",
     "std::net::Tcp",
@@ -44,7 +44,7 @@ const TEST_CFGS: &[&str] = &["#[cfg(test)]", "#[cfg(all(test, loom))]", "#[cfg(a
 
 pub(super) fn check(file: &File) -> Vec<Violation> {
     let rules: [fn(&File) -> Vec<Violation>; 7] =
-        [header, size, tests_beside, bans_on, ported, biased, one_binary];
+        [header, size, tests_in_sibling_files, bans_enabled, uses_runtime_traits, biased, one_binary];
     rules.iter().flat_map(|rule| rule(file)).collect()
 }
 
@@ -70,7 +70,7 @@ fn size(file: &File) -> Vec<Violation> {
 }
 
 /// Tests live in sibling files, so that a production file holds production code only.
-fn tests_beside(file: &File) -> Vec<Violation> {
+fn tests_in_sibling_files(file: &File) -> Vec<Violation> {
     if is_test_file(&file.path) {
         return Vec::new();
     }
@@ -99,7 +99,7 @@ fn tests_beside(file: &File) -> Vec<Violation> {
 }
 
 /// Only adapters and test files may lift clippy's bans.
-fn bans_on(file: &File) -> Vec<Violation> {
+fn bans_enabled(file: &File) -> Vec<Violation> {
     if is_adapter(&file.path) || is_test_file(&file.path) {
         return Vec::new();
     }
@@ -110,12 +110,12 @@ fn bans_on(file: &File) -> Vec<Violation> {
 }
 
 /// Time, threads, files and sockets must be accessed through the runtime traits.
-fn ported(file: &File) -> Vec<Violation> {
+fn uses_runtime_traits(file: &File) -> Vec<Violation> {
     if !file.path.starts_with("broker/") || is_adapter(&file.path) || is_test_file(&file.path) {
         return Vec::new();
     }
     flag(file, "reaches for the real world: it comes through the ports of broker/runtime", |line| {
-        WORLD.iter().any(|path| line.contains(path))
+        OS_PATHS.iter().any(|path| line.contains(path))
     })
 }
 

@@ -35,55 +35,86 @@ fn a_file_ends_at_600_lines() {
 #[test]
 fn tests_live_in_sibling_files() {
     let sibling = "#[cfg(test)]\n#[path = \"quorum_test.rs\"]\nmod tests;\n";
-    assert_eq!(flagged(tests_beside, sibling), NONE);
-    assert_eq!(flagged(tests_beside, "#[cfg(test)]\nmod quorum_test;\n"), NONE);
+    assert_eq!(flagged(tests_in_sibling_files, sibling), NONE);
+    assert_eq!(flagged(tests_in_sibling_files, "#[cfg(test)]\nmod quorum_test;\n"), NONE);
     assert_eq!(
-        flagged(tests_beside, "#[cfg(test)]\n#[path = \"quorum_prop.rs\"]\npub(crate) mod props;\n"),
+        flagged(
+            tests_in_sibling_files,
+            "#[cfg(test)]\n#[path = \"quorum_prop.rs\"]\npub(crate) mod props;\n"
+        ),
         NONE
     );
 
     let loom = "#[cfg(all(test, loom))]\n#[path = \"budget_loom.rs\"]\nmod loom_tests;\n";
-    assert_eq!(flagged(tests_beside, loom), NONE);
+    assert_eq!(flagged(tests_in_sibling_files, loom), NONE);
 
-    assert_eq!(flagged(tests_beside, "#[cfg(test)]\nmod tests {\n    #[test]\n    fn x() {}\n}\n"), [1, 3]);
-    assert_eq!(flagged(tests_beside, "#[cfg(test)]\nmod tests;\n"), [1]);
-    assert_eq!(flagged(tests_beside, "#[cfg(test)]\n#[path = \"quorum_fake.rs\"]\nmod fake;\n"), [1]);
-    assert_eq!(flagged(tests_beside, "#[cfg(test)]\nimpl Quorum {}\n"), [1]);
-    assert_eq!(flagged(tests_beside, "#[cfg(not(test))]\nfn x() {}\n"), [1]);
-    assert_eq!(flagged(tests_beside, "#[cfg_attr(test, derive(Default))]\nstruct X;\n"), [1]);
-    assert_eq!(flagged(tests_beside, "if cfg!(test) {}\n"), [1]);
-    assert_eq!(flagged(tests_beside, "proptest! {\n"), [1]);
-
-    assert_eq!(flagged_in("broker/raft/src/quorum_test.rs", tests_beside, "#[test]\nfn x() {}"), NONE);
-    assert_eq!(flagged_in("broker/raft/tests/transcripts.rs", tests_beside, "#[test]\nfn x() {}"), NONE);
-    assert_eq!(flagged_in("sim/src/checkers/mod.rs", tests_beside, "#[cfg(test)]\nmod forge;\n"), NONE);
     assert_eq!(
-        flagged_in("sim/src/net.rs", tests_beside, "#[cfg(test)]\nfn len() {}\n#[test]\nfn x() {}\n"),
+        flagged(tests_in_sibling_files, "#[cfg(test)]\nmod tests {\n    #[test]\n    fn x() {}\n}\n"),
+        [1, 3]
+    );
+    assert_eq!(flagged(tests_in_sibling_files, "#[cfg(test)]\nmod tests;\n"), [1]);
+    assert_eq!(
+        flagged(tests_in_sibling_files, "#[cfg(test)]\n#[path = \"quorum_fake.rs\"]\nmod fake;\n"),
+        [1]
+    );
+    assert_eq!(flagged(tests_in_sibling_files, "#[cfg(test)]\nimpl Quorum {}\n"), [1]);
+    assert_eq!(flagged(tests_in_sibling_files, "#[cfg(not(test))]\nfn x() {}\n"), [1]);
+    assert_eq!(flagged(tests_in_sibling_files, "#[cfg_attr(test, derive(Default))]\nstruct X;\n"), [1]);
+    assert_eq!(flagged(tests_in_sibling_files, "if cfg!(test) {}\n"), [1]);
+    assert_eq!(flagged(tests_in_sibling_files, "proptest! {\n"), [1]);
+
+    assert_eq!(
+        flagged_in("broker/raft/src/quorum_test.rs", tests_in_sibling_files, "#[test]\nfn x() {}"),
+        NONE
+    );
+    assert_eq!(
+        flagged_in("broker/raft/tests/transcripts.rs", tests_in_sibling_files, "#[test]\nfn x() {}"),
+        NONE
+    );
+    assert_eq!(
+        flagged_in("sim/src/checkers/mod.rs", tests_in_sibling_files, "#[cfg(test)]\nmod forge;\n"),
+        NONE
+    );
+    assert_eq!(
+        flagged_in(
+            "sim/src/net.rs",
+            tests_in_sibling_files,
+            "#[cfg(test)]\nfn len() {}\n#[test]\nfn x() {}\n"
+        ),
         [3]
     );
-    assert_eq!(flagged(tests_beside, "#[cfg(feature = \"latest\")]\nfn x() {}"), NONE);
+    assert_eq!(flagged(tests_in_sibling_files, "#[cfg(feature = \"latest\")]\nfn x() {}"), NONE);
 }
 
 #[test]
 fn only_adapters_lift_the_bans() {
     let lifted = concat!("#![allow(clippy::", "disallowed_methods)]\n");
-    assert_eq!(flagged(bans_on, lifted), [1]);
-    assert_eq!(flagged_in("broker/server/src/lib.rs", bans_on, lifted), [1]);
-    assert_eq!(flagged_in("broker/runtime-tokio/src/lib.rs", bans_on, lifted), NONE);
-    assert_eq!(flagged_in("sim/src/disk.rs", bans_on, lifted), NONE);
-    assert_eq!(flagged_in("broker/records/src/message_test.rs", bans_on, lifted), NONE);
-    assert_eq!(flagged(bans_on, concat!("#[expect(clippy::", "disallowed_types, reason = \"x\")]")), [1]);
+    assert_eq!(flagged(bans_enabled, lifted), [1]);
+    assert_eq!(flagged_in("broker/server/src/lib.rs", bans_enabled, lifted), [1]);
+    assert_eq!(flagged_in("broker/runtime-tokio/src/lib.rs", bans_enabled, lifted), NONE);
+    assert_eq!(flagged_in("sim/src/disk.rs", bans_enabled, lifted), NONE);
+    assert_eq!(flagged_in("broker/records/src/message_test.rs", bans_enabled, lifted), NONE);
+    assert_eq!(
+        flagged(bans_enabled, concat!("#[expect(clippy::", "disallowed_types, reason = \"x\")]")),
+        [1]
+    );
 }
 
 #[test]
 fn the_world_comes_through_the_ports() {
-    for path in WORLD {
-        assert_eq!(flagged(ported, &format!("use {path}x;")), [1], "{path}");
-        assert_eq!(flagged_in("broker/runtime-tokio/src/disk.rs", ported, &format!("use {path}x;")), NONE);
-        assert_eq!(flagged_in("broker/log/src/golden_test.rs", ported, &format!("use {path}x;")), NONE);
+    for path in OS_PATHS {
+        assert_eq!(flagged(uses_runtime_traits, &format!("use {path}x;")), [1], "{path}");
+        assert_eq!(
+            flagged_in("broker/runtime-tokio/src/disk.rs", uses_runtime_traits, &format!("use {path}x;")),
+            NONE
+        );
+        assert_eq!(
+            flagged_in("broker/log/src/golden_test.rs", uses_runtime_traits, &format!("use {path}x;")),
+            NONE
+        );
     }
-    assert_eq!(flagged(ported, "use std::net::SocketAddr;"), NONE);
-    assert_eq!(flagged(ported, "use model::time::Instant; // not std::time::Duration"), NONE);
+    assert_eq!(flagged(uses_runtime_traits, "use std::net::SocketAddr;"), NONE);
+    assert_eq!(flagged(uses_runtime_traits, "use model::time::Instant; // not std::time::Duration"), NONE);
 }
 
 /// The list in clippy.toml may grow. These entries are known to work and must stay.

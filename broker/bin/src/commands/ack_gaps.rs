@@ -9,11 +9,11 @@ use model::time::{Duration, Instant};
 #[derive(Debug, Default)]
 pub struct Gaps {
     /// Number of records in flight.
-    waiting: u64,
+    in_flight: u64,
     /// Start of the current gap. Valid only while records are in flight.
     since: Instant,
     /// When the first record was sent.
-    began: Option<Instant>,
+    first_sent_at: Option<Instant>,
     longest: Option<Gap>,
 }
 
@@ -28,22 +28,22 @@ pub struct Gap {
 
 impl Gaps {
     /// Counts a record that was passed to the producer.
-    pub fn given(&mut self, now: Instant) {
-        self.began.get_or_insert(now);
-        if self.waiting == 0 {
+    pub fn on_send(&mut self, now: Instant) {
+        self.first_sent_at.get_or_insert(now);
+        if self.in_flight == 0 {
             self.since = now;
         }
-        self.waiting += 1;
+        self.in_flight += 1;
     }
 
     /// Counts a record's result. If it was `acknowledged`, returns the gap that this ends.
-    pub fn told(&mut self, acknowledged: bool, now: Instant) -> Option<Gap> {
-        self.waiting = self.waiting.checked_sub(1).expect("a record that was given");
+    pub fn on_result(&mut self, acknowledged: bool, now: Instant) -> Option<Gap> {
+        self.in_flight = self.in_flight.checked_sub(1).expect("a record that was given");
         if !acknowledged {
             return None;
         }
-        let began = self.began.expect("a record was given");
-        let gap = Gap { length: now - self.since, at: self.since - began };
+        let first_sent_at = self.first_sent_at.expect("a record was given");
+        let gap = Gap { length: now - self.since, at: self.since - first_sent_at };
         self.since = now;
         if self.longest.is_none_or(|longest| gap.length > longest.length) {
             self.longest = Some(gap);

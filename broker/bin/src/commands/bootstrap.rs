@@ -1,6 +1,6 @@
 //! Code shared by the client commands: bootstrap servers, connecting, and common messages.
 
-use super::progress::SAID_AFTER;
+use super::progress::REPORT_AFTER;
 use crate::arguments::Arguments;
 use crate::exit::Exit;
 use crate::output::eprintln_escaped;
@@ -14,7 +14,7 @@ use std::future::Future;
 use std::path::Path;
 
 /// Connection setup timeout for one broker, after which the next broker is tried.
-const SETUP_MAX: Duration = Duration::from_secs(5);
+const SETUP_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The `--bootstrap-server` option.
 #[derive(Debug, Args)]
@@ -25,7 +25,7 @@ pub struct Bootstrap {
         long,
         value_name = "HOST:PORT,…",
         default_value = "127.0.0.1:9092",
-        value_parser = endpoints,
+        value_parser = parse_endpoints,
         global = true
     )]
     pub bootstrap_server: Brokers,
@@ -39,7 +39,7 @@ impl Bootstrap {
     /// The connection config for a command with this `client_id`.
     pub fn cluster(&self, client_id: &str) -> ClusterConfig {
         let Brokers(brokers) = self.bootstrap_server.clone();
-        ClusterConfig { setup_timeout: SETUP_MAX, ..ClusterConfig::new(brokers, client_id) }
+        ClusterConfig { setup_timeout: SETUP_TIMEOUT, ..ClusterConfig::new(brokers, client_id) }
     }
 }
 
@@ -60,7 +60,7 @@ pub fn run<F: Future<Output = Result<(), Exit>>>(
 }
 
 /// Rejects `--set` for a command that takes no settings.
-pub fn no_settings(arguments: &Arguments) -> Result<(), Exit> {
+pub fn reject_settings(arguments: &Arguments) -> Result<(), Exit> {
     match arguments.set.first() {
         None => Ok(()),
         Some((key, _)) => {
@@ -73,7 +73,7 @@ pub fn no_settings(arguments: &Arguments) -> Result<(), Exit> {
 pub async fn connect(rt: &TokioRuntime, cluster: &ClusterConfig) -> Result<Admin<TokioRuntime>, Exit> {
     let connecting = Admin::connect(rt.clone(), cluster.clone());
     let connected =
-        patiently(rt, || format!("no broker answers at {}: waiting", brokers(cluster)), connecting);
+        with_progress(rt, || format!("no broker answers at {}: waiting", brokers(cluster)), connecting);
     connected.await.map_err(|error| {
         Exit::Client(format!(
             "{error}; no broker answers: start one with `tidemark`, or name another with --bootstrap-server"
@@ -82,15 +82,15 @@ pub async fn connect(rt: &TokioRuntime, cluster: &ClusterConfig) -> Result<Admin
 }
 
 /// Awaits `future`, and prints a progress message if it takes longer than a second.
-pub async fn patiently<T>(
+pub async fn with_progress<T>(
     rt: &TokioRuntime,
-    words: impl FnOnce() -> String,
+    message: impl FnOnce() -> String,
     future: impl Future<Output = T>,
 ) -> T {
     let mut future = std::pin::pin!(future);
     tokio::select! { biased;
         done = &mut future => return done,
-        () = rt.sleep_until(rt.now() + SAID_AFTER) => eprintln_escaped!("{}", words()),
+        () = rt.sleep_until(rt.now() + REPORT_AFTER) => eprintln_escaped!("{}", message()),
     }
     future.await
 }
@@ -112,7 +112,7 @@ pub fn waiting_for_controller() -> String {
 }
 
 /// Converts an error about a topic into an exit with a message.
-pub fn about_topic(name: &str, error: &AdminError) -> Exit {
+pub fn topic_error(name: &str, error: &AdminError) -> Exit {
     Exit::Client(match error.is_unknown_topic() {
         true => format!(
             "there is no topic {name:?}: `tidemark topics` lists those there are, `tidemark topics create {name}` \
@@ -122,7 +122,7 @@ pub fn about_topic(name: &str, error: &AdminError) -> Exit {
     })
 }
 
-fn endpoints(text: &str) -> Result<Brokers, String> {
+fn parse_endpoints(text: &str) -> Result<Brokers, String> {
     Endpoint::parse_list(text).map(Brokers).map_err(|error| error.to_string())
 }
 

@@ -1,16 +1,15 @@
 //! `tidemark consume`: prints a topic's records to standard output, one per line.
 
-use super::bootstrap;
 use super::bootstrap::Bootstrap;
-use super::consume_group;
 use super::progress::{Wait, Waits};
+use super::{bootstrap, consume_group};
 use crate::arguments::Arguments;
 use crate::exit::Exit;
 use crate::output::eprintln_escaped;
 use crate::separator::Separator;
 use crate::signals::Signals;
 use clap::Args;
-use client::consumer::{ConsumeError, Consumed, Consumer, ConsumerConfig, Reset, Start, Trouble};
+use client::consumer::{ConsumeError, ConsumeErrorKind, Consumed, Consumer, ConsumerConfig, Reset, Start};
 use client::group::MemberError;
 use model::time::{Duration, Instant};
 use runtime::Runtime;
@@ -19,7 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, BufWriter, ErrorKind, Write};
 
 /// Timeout of one poll, and therefore the interval at which the exit conditions are checked.
-pub const POLL_MAX: Duration = Duration::from_millis(200);
+pub const POLL_TIMEOUT: Duration = Duration::from_millis(200);
 
 /// Options of `tidemark consume`.
 #[derive(Debug, Args)]
@@ -79,79 +78,89 @@ pub struct Consume {
 }
 
 /// Consumes until an exit condition is met or a signal arrives.
-pub fn run(arguments: &Arguments, how: &Consume) -> Result<(), Exit> {
-    bootstrap::no_settings(arguments)?;
-    bootstrap::run(arguments, |rt| consume(rt, how))
+pub fn run(arguments: &Arguments, options: &Consume) -> Result<(), Exit> {
+    bootstrap::reject_settings(arguments)?;
+    bootstrap::run(arguments, |rt| consume(rt, options))
 }
 
-async fn consume(rt: TokioRuntime, how: &Consume) -> Result<(), Exit> {
-    let cluster = how.bootstrap.cluster("tidemark-consume");
+async fn consume(rt: TokioRuntime, options: &Consume) -> Result<(), Exit> {
+    let cluster = options.bootstrap.cluster("tidemark-consume");
     let mut admin = bootstrap::connect(&rt, &cluster).await?;
-    let topic = admin.topic(&how.topic);
-    let topic = bootstrap::patiently(&rt, || bootstrap::waiting_for(&how.topic), topic).await;
-    let topic = topic.map_err(|error| bootstrap::about_topic(&how.topic, &error))?;
+    let topic = admin.topic(&options.topic);
+    let topic = bootstrap::with_progress(&rt, || bootstrap::waiting_for(&options.topic), topic).await;
+    let topic = topic.map_err(|error| bootstrap::topic_error(&options.topic, &error))?;
     drop(admin);
-    let there: Vec<i32> = topic.partitions.iter().map(|partition| partition.index).collect();
-    if let Some(missing) = how.partition.iter().find(|wanted| !there.contains(wanted)) {
-        let count = there.len();
+    let existing: Vec<i32> = topic.partitions.iter().map(|partition| partition.index).collect();
+    if let Some(missing) = options.partition.iter().find(|wanted| !existing.contains(wanted)) {
+        let count = existing.len();
         return Err(Exit::Client(format!(
             "topic {:?} has {count} partitions, and none {missing}",
-            how.topic
+            options.topic
         )));
     }
     // Consuming must not auto-create a topic that has been deleted.
     let cluster = client::ClusterConfig { create_topics: false, ..cluster };
-    if let Some(group) = &how.group {
+    if let Some(group) = &options.group {
         let mut out = BufWriter::new(io::stdout().lock());
-        return ended(consume_group::read(rt, how, cluster, group, &mut out).await, out);
+        return finish(consume_group::read(rt, options, cluster, group, &mut out).await, out);
     }
     let config = ConsumerConfig { reset: Reset::Error, ..ConsumerConfig::default() };
     let brokers = bootstrap::brokers(&cluster);
     let consumer = Consumer::new(rt.clone(), cluster, config);
-    let start = match (how.from_beginning, how.offset) {
+    let start = match (options.from_beginning, options.offset) {
         (true, _) => Start::Earliest,
         (false, start) => start.unwrap_or(Start::Latest),
     };
-    let wanted = if how.partition.is_empty() { there } else { how.partition.clone() };
-    let (signals, last, waits) = (Signals::listen(), rt.now(), Waits::new());
-    let only_new = !how.from_beginning && how.offset.is_none();
-    let mut copy = Copy { rt, how, consumer, wanted, signals, last, only_new, brokers, waits };
+    let wanted = if options.partition.is_empty() { existing } else { options.partition.clone() };
+    let (signals, last_record_at, waits) = (Signals::listen(), rt.now(), Waits::new());
+    let only_new = !options.from_beginning && options.offset.is_none();
+    let mut consume_loop = ConsumeLoop {
+        rt,
+        result: options,
+        consumer,
+        partitions: wanted,
+        signals,
+        last_record_at,
+        only_new,
+        brokers,
+        waits,
+    };
     let mut out = BufWriter::new(io::stdout().lock());
-    ended(copy.run(start, &mut out).await, out)
+    finish(consume_loop.run(start, &mut out).await, out)
 }
 
-fn ended<W: Write>(how: Result<(), Ended>, out: BufWriter<W>) -> Result<(), Exit> {
-    match how {
+fn finish<W: Write>(result: Result<(), ConsumeFailure>, out: BufWriter<W>) -> Result<(), Exit> {
+    match result {
         // The reader of the pipe has closed it, as `head` does.
-        Err(Ended::Output(why)) if why.kind() == ErrorKind::BrokenPipe => {
+        Err(ConsumeFailure::Output(why)) if why.kind() == ErrorKind::BrokenPipe => {
             // Discard the buffer instead of flushing it on drop.
             let _ = out.into_parts();
             Ok(())
         }
-        Err(Ended::Output(why)) => Err(Exit::Client(format!("standard output: {why}"))),
-        Err(Ended::Consumer(why)) => Err(Exit::Client(said(&why))),
-        Err(Ended::Group(why)) => Err(Exit::Client(why.to_string())),
+        Err(ConsumeFailure::Output(why)) => Err(Exit::Client(format!("standard output: {why}"))),
+        Err(ConsumeFailure::Consumer(why)) => Err(Exit::Client(error_message(&why))),
+        Err(ConsumeFailure::Group(why)) => Err(Exit::Client(why.to_string())),
         Ok(()) => Ok(()),
     }
 }
 
 /// The error that stopped consuming.
-pub enum Ended {
+pub enum ConsumeFailure {
     Output(io::Error),
     Consumer(ConsumeError),
     Group(MemberError),
 }
 
 /// The poll loop of a consumer without a group.
-struct Copy<'a> {
+struct ConsumeLoop<'a> {
     rt: TokioRuntime,
-    how: &'a Consume,
+    result: &'a Consume,
     consumer: Consumer<TokioRuntime>,
     /// Partitions that still have records to read.
-    wanted: Vec<i32>,
+    partitions: Vec<i32>,
     signals: Signals,
     /// When the last record arrived.
-    last: Instant,
+    last_record_at: Instant,
     /// No start position was given and no record has arrived, so the user may be expecting existing records.
     only_new: bool,
     /// The bootstrap servers, for messages.
@@ -159,35 +168,36 @@ struct Copy<'a> {
     waits: Waits<Wait>,
 }
 
-impl Copy<'_> {
-    async fn run(&mut self, start: Start, out: &mut impl Write) -> Result<(), Ended> {
+impl ConsumeLoop<'_> {
+    async fn run(&mut self, start: Start, out: &mut impl Write) -> Result<(), ConsumeFailure> {
         let mut ends = BTreeMap::new();
-        if self.how.exit_at_end {
+        if self.result.exit_at_end {
             let Some(found) = self.ends().await? else { return Ok(()) };
             ends = found;
         }
-        for partition in &self.wanted {
-            self.consumer.assign(&self.how.topic, *partition, start);
+        for partition in &self.partitions {
+            self.consumer.assign(&self.result.topic, *partition, start);
         }
-        let mut left = self.how.max_messages.unwrap_or(u64::MAX);
-        while left > 0 && !self.wanted.is_empty() {
+        let mut remaining = self.result.max_messages.unwrap_or(u64::MAX);
+        while remaining > 0 && !self.partitions.is_empty() {
             let records = tokio::select! { biased;
                 () = self.signals.next() => break,
-                polled = self.consumer.poll(self.rt.now() + POLL_MAX) => polled.map_err(Ended::Consumer)?,
+                polled = self.consumer.poll(self.rt.now() + POLL_TIMEOUT) => polled.map_err(ConsumeFailure::Consumer)?,
             };
             if !records.is_empty() {
-                (self.last, self.only_new) = (self.rt.now(), false);
+                (self.last_record_at, self.only_new) = (self.rt.now(), false);
             }
             let within =
                 |record: &&Consumed| ends.get(&record.partition).is_none_or(|end| record.offset < *end);
-            for record in records.iter().filter(within).take(usize::try_from(left).unwrap_or(usize::MAX)) {
-                line(self.how, record, out).map_err(Ended::Output)?;
-                left -= 1;
+            for record in records.iter().filter(within).take(usize::try_from(remaining).unwrap_or(usize::MAX))
+            {
+                print_record(self.result, record, out).map_err(ConsumeFailure::Output)?;
+                remaining -= 1;
             }
-            out.flush().map_err(Ended::Output)?;
-            self.let_go(&ends);
-            self.speak();
-            if self.is_quiet() {
+            out.flush().map_err(ConsumeFailure::Output)?;
+            self.unassign_finished(&ends);
+            self.report_waits();
+            if self.idle_timeout_expired() {
                 break;
             }
         }
@@ -197,30 +207,31 @@ impl Copy<'_> {
     /// Lists the partitions' current end offsets from their leaders. The high watermark in a fetch response
     /// is not used, because it can be stale right after an election. Returns `None` on a signal or the idle
     /// timeout.
-    async fn ends(&mut self) -> Result<Option<BTreeMap<i32, i64>>, Ended> {
-        for partition in &self.wanted {
-            self.consumer.locate(&self.how.topic, *partition, Start::Latest);
+    async fn ends(&mut self) -> Result<Option<BTreeMap<i32, i64>>, ConsumeFailure> {
+        for partition in &self.partitions {
+            self.consumer.locate(&self.result.topic, *partition, Start::Latest);
         }
         loop {
             let located = tokio::select! { biased;
                 () = self.signals.next() => return Ok(None),
-                located = self.consumer.located(self.rt.now() + POLL_MAX) => located.map_err(Ended::Consumer)?,
+                located = self.consumer.located(self.rt.now() + POLL_TIMEOUT) => located.map_err(ConsumeFailure::Consumer)?,
             };
             if located {
-                let end = |partition: &i32| self.consumer.position(&self.how.topic, *partition);
-                let ends = self.wanted.iter().map(|partition| (*partition, end(partition).expect("located")));
+                let end = |partition: &i32| self.consumer.position(&self.result.topic, *partition);
+                let ends =
+                    self.partitions.iter().map(|partition| (*partition, end(partition).expect("located")));
                 return Ok(Some(ends.collect()));
             }
-            self.speak();
-            if self.is_quiet() {
+            self.report_waits();
+            if self.idle_timeout_expired() {
                 return Ok(None);
             }
         }
     }
 
     /// Unassigns the partitions that have reached their end offsets.
-    fn let_go(&mut self, ends: &BTreeMap<i32, i64>) {
-        let Copy { consumer, how: Consume { topic, .. }, wanted, .. } = self;
+    fn unassign_finished(&mut self, ends: &BTreeMap<i32, i64>) {
+        let ConsumeLoop { consumer, result: Consume { topic, .. }, partitions: wanted, .. } = self;
         wanted.retain(|partition| {
             let (Some(end), Some(at)) = (ends.get(partition), consumer.position(topic, *partition)) else {
                 return true;
@@ -236,30 +247,31 @@ impl Copy<'_> {
     }
 
     /// Prints progress messages for long waits.
-    fn speak(&mut self) {
-        let (metadata, topic) = (self.consumer.metadata(), &self.how.topic);
+    fn report_waits(&mut self) {
+        let (metadata, topic) = (self.consumer.metadata(), &self.result.topic);
         let mut waits = BTreeSet::new();
         match metadata.topic(topic) {
             _ if !metadata.is_known() => _ = waits.insert(Wait::Broker),
             Some(known) if metadata.unknown_for(topic).is_none() => {
                 let led =
                     |index: &i32| known.partitions.get(index).is_some_and(|leader| leader.node.is_some());
-                waits
-                    .extend(self.wanted.iter().filter(|index| !led(index)).map(|index| Wait::Leader(*index)));
+                waits.extend(
+                    self.partitions.iter().filter(|index| !led(index)).map(|index| Wait::Leader(*index)),
+                );
             }
             _ => _ = waits.insert(Wait::Topic),
         }
         if waits.is_empty() && self.only_new {
-            waits.insert(Wait::News);
+            waits.insert(Wait::NewRecords);
         }
-        for wait in self.waits.look(&waits, self.rt.now()) {
+        for wait in self.waits.update(&waits, self.rt.now()) {
             match wait {
                 Wait::Broker => eprintln_escaped!("no broker answers at {}: waiting", self.brokers),
                 Wait::Topic => eprintln_escaped!("{}", bootstrap::waiting_for(topic)),
                 Wait::Leader(index) => {
                     eprintln_escaped!("partition {index} of topic {topic} has no leader: waiting for one")
                 }
-                Wait::News => {
+                Wait::NewRecords => {
                     eprintln_escaped!(
                         "waiting for new records: --from-beginning reads those that are there, too"
                     )
@@ -269,36 +281,37 @@ impl Copy<'_> {
     }
 
     /// Whether no record has arrived for `--timeout-ms`.
-    fn is_quiet(&self) -> bool {
-        let most = self.how.timeout_ms.map(Duration::from_millis);
-        most.is_some_and(|most| self.rt.now() - self.last >= most)
+    fn idle_timeout_expired(&self) -> bool {
+        let timeout = self.result.timeout_ms.map(Duration::from_millis);
+        timeout.is_some_and(|timeout| self.rt.now() - self.last_record_at >= timeout)
     }
 }
 
 /// The message for `error`, with a remedy if there is one.
-fn said(error: &ConsumeError) -> String {
+fn error_message(error: &ConsumeError) -> String {
     match error.trouble {
-        Trouble::OutOfRange | Trouble::Truncated { .. } | Trouble::Recreated => {
+        ConsumeErrorKind::OutOfRange | ConsumeErrorKind::Truncated { .. } | ConsumeErrorKind::Recreated => {
             format!("{error}: --from-beginning, or --offset, begins elsewhere")
         }
-        Trouble::NoTopic | Trouble::NothingCommitted | Trouble::Corrupt(_) | Trouble::Refused(_) => {
-            error.to_string()
-        }
+        ConsumeErrorKind::NoTopic
+        | ConsumeErrorKind::NothingCommitted
+        | ConsumeErrorKind::Corrupt(_)
+        | ConsumeErrorKind::Refused(_) => error.to_string(),
     }
 }
 
 /// Prints a record with the fields that the options select.
-pub fn line(how: &Consume, record: &Consumed, out: &mut impl Write) -> io::Result<()> {
-    let separator = &how.key_separator.0;
-    if how.print_partition {
+pub fn print_record(options: &Consume, record: &Consumed, out: &mut impl Write) -> io::Result<()> {
+    let separator = &options.key_separator.0;
+    if options.print_partition {
         write!(out, "Partition:{}", record.partition)?;
         out.write_all(separator)?;
     }
-    if how.print_offset {
+    if options.print_offset {
         write!(out, "Offset:{}", record.offset)?;
         out.write_all(separator)?;
     }
-    if how.print_key {
+    if options.print_key {
         out.write_all(record.key.as_deref().unwrap_or(b"null"))?;
         out.write_all(separator)?;
     }

@@ -5,13 +5,13 @@
 //! not have been printed. For a partition without records, the start position is committed. Otherwise the
 //! next consumer would reset to the end again and skip the records that were produced in between.
 
-use super::consume::{Consume, Ended, POLL_MAX, line};
+use super::consume::{Consume, ConsumeFailure, POLL_TIMEOUT, print_record};
 use super::progress::Waits;
 use crate::output::eprintln_escaped;
 use crate::signals::Signals;
 use client::ClusterConfig;
 use client::consumer::{Consumed, ConsumerConfig, Reset};
-use client::group::{Change, GroupConfig, Member, Offsets, Place, Polled};
+use client::group::{Change, GroupConfig, Member, Offsets, Polled, TopicPartition};
 use model::time::{Duration, Instant};
 use runtime::Runtime;
 use runtime_tokio::TokioRuntime;
@@ -21,7 +21,7 @@ use std::io::Write;
 /// Interval between offset commits.
 const COMMIT_INTERVAL: Duration = Duration::from_secs(5);
 /// Timeout for committing offsets and for leaving the group.
-const PATIENCE: Duration = Duration::from_secs(5);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The conditions that a member reports waiting for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -29,83 +29,85 @@ enum Wait {
     /// Joining the group.
     Group,
     /// Being assigned at least one partition.
-    Share,
+    Assignment,
 }
 
-struct Copy<'a> {
+struct GroupConsumeLoop<'a> {
     rt: TokioRuntime,
-    how: &'a Consume,
+    options: &'a Consume,
     group: &'a str,
     member: Member,
     /// Offsets of printed records that are not committed yet.
     written: Offsets,
     /// Start positions that have been committed.
-    begun: Offsets,
+    committed_starts: Offsets,
     /// Partitions revoked or lost since the last assignment. Their new owner may already have committed later
     /// offsets.
-    left: Vec<Place>,
-    committed: Instant,
+    revoked: Vec<TopicPartition>,
+    last_commit_at: Instant,
     /// When the last record arrived.
-    last: Instant,
+    last_record_at: Instant,
     /// Number of assigned partitions, or `None` before the first assignment.
-    share: Option<usize>,
+    assigned_count: Option<usize>,
     waits: Waits<Wait>,
 }
 
 /// Consumes until an exit condition is met or a signal arrives, then leaves the group.
 pub async fn read(
     rt: TokioRuntime,
-    how: &Consume,
+    options: &Consume,
     cluster: ClusterConfig,
     group: &str,
     out: &mut impl Write,
-) -> Result<(), Ended> {
-    let reset = if how.from_beginning { Reset::Earliest } else { Reset::Latest };
+) -> Result<(), ConsumeFailure> {
+    let reset = if options.from_beginning { Reset::Earliest } else { Reset::Latest };
     let consumer = ConsumerConfig { reset, ..ConsumerConfig::default() };
-    let config = GroupConfig { auto_commit: None, ..GroupConfig::new(group, vec![how.topic.clone()]) };
+    let config = GroupConfig { auto_commit: None, ..GroupConfig::new(group, vec![options.topic.clone()]) };
     let member = Member::start(&rt, cluster, consumer, config).expect("group and topic have names");
     let now = rt.now();
-    let (written, begun, waits) = (Offsets::new(), Offsets::new(), Waits::new());
-    let mut copy = Copy {
+    let (written, committed_starts, waits) = (Offsets::new(), Offsets::new(), Waits::new());
+    let mut consume_loop = GroupConsumeLoop {
         rt,
-        how,
+        options,
         group,
         member,
         written,
-        begun,
-        left: Vec::new(),
-        committed: now,
-        last: now,
-        share: None,
+        committed_starts,
+        revoked: Vec::new(),
+        last_commit_at: now,
+        last_record_at: now,
+        assigned_count: None,
         waits,
     };
-    let ended = copy.run(out).await;
-    copy.commit().await;
-    let Copy { member, rt, .. } = copy;
-    member.leave(rt.now() + PATIENCE).await;
+    let ended = consume_loop.run(out).await;
+    consume_loop.commit().await;
+    let GroupConsumeLoop { member, rt, .. } = consume_loop;
+    member.leave(rt.now() + REQUEST_TIMEOUT).await;
     ended
 }
 
-impl Copy<'_> {
-    async fn run(&mut self, out: &mut impl Write) -> Result<(), Ended> {
+impl GroupConsumeLoop<'_> {
+    async fn run(&mut self, out: &mut impl Write) -> Result<(), ConsumeFailure> {
         let mut signals = Signals::listen();
-        let mut left = self.how.max_messages.unwrap_or(u64::MAX);
-        while left > 0 {
+        let mut remaining = self.options.max_messages.unwrap_or(u64::MAX);
+        while remaining > 0 {
             let polled = tokio::select! { biased;
                 () = signals.next() => break,
-                polled = self.member.poll(self.rt.now() + POLL_MAX) => polled.map_err(Ended::Group)?,
+                polled = self.member.poll(self.rt.now() + POLL_TIMEOUT) => polled.map_err(ConsumeFailure::Group)?,
             };
             match polled {
-                Polled::Change(change) => self.changed(change).await,
-                Polled::Records(records) => left -= self.write(&records, left, out).map_err(Ended::Output)?,
+                Polled::Change(change) => self.on_rebalance(change).await,
+                Polled::Records(records) => {
+                    remaining -= self.write(&records, remaining, out).map_err(ConsumeFailure::Output)?
+                }
             }
             let now = self.rt.now();
-            if now - self.committed >= COMMIT_INTERVAL {
+            if now - self.last_commit_at >= COMMIT_INTERVAL {
                 self.commit().await;
             }
-            self.speak(now);
-            let quiet = self.how.timeout_ms.map(Duration::from_millis);
-            if quiet.is_some_and(|most| now - self.last >= most) {
+            self.report_waits(now);
+            let idle_timeout = self.options.timeout_ms.map(Duration::from_millis);
+            if idle_timeout.is_some_and(|timeout| now - self.last_record_at >= timeout) {
                 break;
             }
         }
@@ -113,57 +115,57 @@ impl Copy<'_> {
     }
 
     /// Prints up to `limit` records and returns how many it printed.
-    fn write(&mut self, records: &[Consumed], most: u64, out: &mut impl Write) -> std::io::Result<u64> {
-        let records = &records[..records.len().min(usize::try_from(most).unwrap_or(usize::MAX))];
+    fn write(&mut self, records: &[Consumed], limit: u64, out: &mut impl Write) -> std::io::Result<u64> {
+        let records = &records[..records.len().min(usize::try_from(limit).unwrap_or(usize::MAX))];
         for record in records {
-            line(self.how, record, out)?;
+            print_record(self.options, record, out)?;
         }
         out.flush()?;
         let read = |record: &Consumed| ((record.topic.clone(), record.partition), record.progress());
         self.written.extend(records.iter().map(read));
         if !records.is_empty() {
-            self.last = self.rt.now();
+            self.last_record_at = self.rt.now();
         }
         Ok(records.len() as u64)
     }
 
-    async fn changed(&mut self, change: Change) {
+    async fn on_rebalance(&mut self, change: Change) {
         match change {
             Change::Assigned(assignment) => {
-                self.share = Some(assignment.kept.len() + assignment.added.len());
-                self.left.clear();
+                self.assigned_count = Some(assignment.kept.len() + assignment.added.len());
+                self.revoked.clear();
             }
-            Change::Revoked(gone) => {
+            Change::Revoked(partitions) => {
                 self.commit().await;
-                self.forget(&gone);
+                self.drop_partitions(&partitions);
             }
-            Change::Lost(gone) => self.forget(&gone),
+            Change::Lost(partitions) => self.drop_partitions(&partitions),
         }
     }
 
     /// Drops the offsets of partitions that this member no longer owns.
-    fn forget(&mut self, gone: &[Place]) {
-        self.written.retain(|place, _| !gone.contains(place));
-        self.begun.retain(|place, _| !gone.contains(place));
-        self.left.extend_from_slice(gone);
+    fn drop_partitions(&mut self, partitions: &[TopicPartition]) {
+        self.written.retain(|partition, _| !partitions.contains(partition));
+        self.committed_starts.retain(|partition, _| !partitions.contains(partition));
+        self.revoked.extend_from_slice(partitions);
     }
 
     /// Commits the pending offsets. If the commit fails, the partition's next owner reads those records
     /// again.
     async fn commit(&mut self) {
-        self.committed = self.rt.now();
+        self.last_commit_at = self.rt.now();
         let mut starts = self.member.starts().await;
         // The member still lists revoked partitions until its next poll.
-        starts.retain(|place, _| !self.left.contains(place));
-        let due = due(&self.written, &starts, &self.begun);
+        starts.retain(|partition, _| !self.revoked.contains(partition));
+        let due = due(&self.written, &starts, &self.committed_starts);
         if due.is_empty() {
             return;
         }
-        let until = self.rt.now() + PATIENCE;
+        let until = self.rt.now() + REQUEST_TIMEOUT;
         match self.member.commit(&due, until).await {
             Ok(()) => {
                 self.written.clear();
-                self.begun = starts;
+                self.committed_starts = starts;
             }
             // The next commit includes these offsets or later ones.
             Err(error) => eprintln_escaped!("not committed: {error}"),
@@ -171,16 +173,16 @@ impl Copy<'_> {
     }
 
     /// Prints progress messages for long waits.
-    fn speak(&mut self, now: Instant) {
-        let waits = match self.share {
+    fn report_waits(&mut self, now: Instant) {
+        let waits = match self.assigned_count {
             None => BTreeSet::from([Wait::Group]),
-            Some(0) => BTreeSet::from([Wait::Share]),
+            Some(0) => BTreeSet::from([Wait::Assignment]),
             Some(_) => BTreeSet::new(),
         };
-        for wait in self.waits.look(&waits, now) {
+        for wait in self.waits.update(&waits, now) {
             match wait {
                 Wait::Group => eprintln_escaped!("waiting for group {} to let this member in", self.group),
-                Wait::Share => {
+                Wait::Assignment => {
                     eprintln_escaped!(
                         "the other members of group {} read all partitions: waiting",
                         self.group
@@ -193,9 +195,9 @@ impl Copy<'_> {
 
 /// The offsets to commit: the position after the printed records or, for a partition without any, its start
 /// position unless that is already committed.
-fn due(written: &Offsets, starts: &Offsets, begun: &Offsets) -> Offsets {
-    let new = starts.iter().filter(|(place, start)| begun.get(*place) != Some(*start));
-    let mut due: Offsets = new.map(|(place, start)| (place.clone(), *start)).collect();
+fn due(written: &Offsets, starts: &Offsets, committed_starts: &Offsets) -> Offsets {
+    let new = starts.iter().filter(|(partition, start)| committed_starts.get(*partition) != Some(*start));
+    let mut due: Offsets = new.map(|(partition, start)| (partition.clone(), *start)).collect();
     due.extend(written.clone());
     due
 }

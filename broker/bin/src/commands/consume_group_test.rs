@@ -3,11 +3,11 @@
 use super::*;
 use client::consumer::Progress;
 
-fn offsets(of: &[(i32, i64)]) -> Offsets {
+fn offsets(entries: &[(i32, i64)]) -> Offsets {
     let at = |(partition, offset): &(i32, i64)| {
         (("tide".to_owned(), *partition), Progress { offset: *offset, leader_epoch: 0 })
     };
-    of.iter().map(at).collect()
+    entries.iter().map(at).collect()
 }
 
 #[test]

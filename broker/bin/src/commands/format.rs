@@ -12,14 +12,15 @@ use server::{Formatted, Formatting};
 use std::hash::{BuildHasher, RandomState};
 
 /// Formats the data directory of one node.
-pub fn format(arguments: &Arguments, how: &Format) -> Result<(), Exit> {
+pub fn format(arguments: &Arguments, options: &Format) -> Result<(), Exit> {
     let mut settings = settings::read(arguments)?.settings;
-    if let Some(id) = &how.cluster_id {
+    if let Some(id) = &options.cluster_id {
         settings.cluster_id = Some(ClusterId(id.as_str().into()));
     }
-    let formatting = Formatting { replacement: how.replacement, ignore_formatted: how.ignore_formatted };
+    let formatting =
+        Formatting { replacement: options.replacement, ignore_formatted: options.ignore_formatted };
     let data_dir = settings.log_dirs[0].clone();
-    local::keep_out(&data_dir)?;
+    local::reject_cluster_dir(&data_dir)?;
     let threads = Threads { workers: 1, ..Threads::default() };
     let formatted =
         threads.run(&data_dir, |rt| async move { server::format(&rt, &settings, formatting).await });

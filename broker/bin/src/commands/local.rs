@@ -7,7 +7,7 @@
 //!
 //! A node that is killed is not restarted, so that the user can watch the cluster run without it.
 
-use super::local_node::{Change, Node};
+use super::local_node::{Node, NodeEvent};
 use crate::arguments::{Arguments, Local, NODES_MAX};
 use crate::exit::Exit;
 use crate::settings;
@@ -25,41 +25,41 @@ use tokio::sync::mpsc;
 use tracing::{error, info, warn};
 
 /// Capacity of the channel for node events.
-const CHANGES_MAX: usize = 64;
+const EVENTS_MAX: usize = 64;
 
 /// Default replication factor, if the cluster has enough nodes.
 const REPLICAS: u16 = 3;
 
 /// Runs the cluster until a signal stops it or all nodes have exited.
-pub fn run(arguments: &Arguments, how: &Local) -> Result<(), Exit> {
-    let refuse = |why: &str| Exit::Directory { path: how.data.clone(), why: why.to_owned() };
-    if how.data.join("meta.properties").exists() {
-        return Err(refuse("a node stores there, not a cluster: choose another with --data"));
+pub fn run(arguments: &Arguments, options: &Local) -> Result<(), Exit> {
+    let dir_error = |why: &str| Exit::Directory { path: options.data.clone(), why: why.to_owned() };
+    if options.data.join("meta.properties").exists() {
+        return Err(dir_error("a node stores there, not a cluster: choose another with --data"));
     }
-    let failed = |error: std::io::Error| refuse(&error.to_string());
+    let failed = |error: std::io::Error| dir_error(&error.to_string());
     // The first start creates all node directories before it formats any, so the highest one gives the
     // cluster's size.
-    let made = (1..=NODES_MAX).rev().find(|id| dir(&how.data, *id).exists()).unwrap_or(0);
-    let formatted = (1..=made).any(|id| dir(&how.data, id).join("meta.properties").exists());
-    if made > how.nodes || formatted && made < how.nodes {
-        return Err(refuse(&format!(
-            "a cluster of {made} nodes stores there, and the controllers of a cluster stay the same: start it with \
-             --nodes {made}, or another with --data"
+    let existing = (1..=NODES_MAX).rev().find(|id| dir(&options.data, *id).exists()).unwrap_or(0);
+    let formatted = (1..=existing).any(|id| dir(&options.data, id).join("meta.properties").exists());
+    if existing > options.nodes || formatted && existing < options.nodes {
+        return Err(dir_error(&format!(
+            "a cluster of {existing} nodes stores there, and the controllers of a cluster stay the same: start it with \
+             --nodes {existing}, or another with --data"
         )));
     }
-    let ports = ports(how).map_err(|error| Exit::Address(error.to_string()))?;
+    let ports = ports(options).map_err(|error| Exit::Address(error.to_string()))?;
     check_free(&ports)?;
-    let common = common(arguments, how.nodes, &settings::pairs(arguments.config.as_deref())?);
-    let planned = |id| Planned::new(arguments, how, &common, &ports, id);
-    let nodes: Vec<Planned> = (1..=how.nodes).map(planned).collect();
+    let common = common(arguments, options.nodes, &settings::pairs(arguments.config.as_deref())?);
+    let planned = |id| NodePlan::new(arguments, options, &common, &ports, id);
+    let nodes: Vec<NodePlan> = (1..=options.nodes).map(planned).collect();
     Threads { workers: 1, ..Threads::default() }
-        .run(&how.data, |rt| supervise(rt, arguments, nodes))
+        .run(&options.data, |rt| supervise(rt, arguments, nodes))
         .map_err(failed)?
 }
 
 /// Rejects a local cluster's directory as the data directory of a single node, which would mistake the node
 /// directories for partitions.
-pub fn keep_out(data_dir: &Path) -> Result<(), Exit> {
+pub fn reject_cluster_dir(data_dir: &Path) -> Result<(), Exit> {
     let is_formatted = |dir: &Path| dir.join("meta.properties").exists();
     if is_formatted(data_dir) || !is_formatted(&dir(data_dir, 1)) {
         return Ok(());
@@ -76,15 +76,15 @@ pub fn keep_out(data_dir: &Path) -> Result<(), Exit> {
 /// where neither sets them. With three or more nodes, the defaults tolerate the loss of one.
 fn common(arguments: &Arguments, nodes: u16, file: &[(String, String)]) -> Vec<(String, String)> {
     let replicas = nodes.min(REPLICAS);
-    let fitting = [("default.replication.factor", replicas), ("min.insync.replicas", (replicas - 1).max(1))];
-    let said = |name: &str| file.iter().any(|(key, _)| key == name);
-    let fitting = fitting.into_iter().filter(|(name, _)| !said(name));
-    let fitting = fitting.map(|(name, value)| (name.to_owned(), value.to_string()));
-    fitting.chain(arguments.set.iter().cloned()).collect()
+    let defaults = [("default.replication.factor", replicas), ("min.insync.replicas", (replicas - 1).max(1))];
+    let is_in_file = |name: &str| file.iter().any(|(key, _)| key == name);
+    let defaults = defaults.into_iter().filter(|(name, _)| !is_in_file(name));
+    let defaults = defaults.map(|(name, value)| (name.to_owned(), value.to_string()));
+    defaults.chain(arguments.set.iter().cloned()).collect()
 }
 
 /// The configuration of a node to start.
-struct Planned {
+struct NodePlan {
     id: u16,
     dir: PathBuf,
     /// The client port.
@@ -94,20 +94,20 @@ struct Planned {
     arguments: Vec<String>,
 }
 
-impl Planned {
+impl NodePlan {
     fn new(
         arguments: &Arguments,
-        how: &Local,
+        options: &Local,
         common: &[(String, String)],
         ports: &[u16],
         id: u16,
-    ) -> Planned {
-        let (clients, controllers) = ports.split_at(how.nodes.into());
+    ) -> NodePlan {
+        let (clients, controllers) = ports.split_at(options.nodes.into());
         let at = |ports: &[u16], id: u16| ports[usize::from(id) - 1];
         let voters: Vec<String> =
-            (1..=how.nodes).map(|id| format!("{id}@127.0.0.1:{}", at(controllers, id))).collect();
+            (1..=options.nodes).map(|id| format!("{id}@127.0.0.1:{}", at(controllers, id))).collect();
         let (port, controller) = (at(clients, id), at(controllers, id));
-        let dir = dir(&how.data, id);
+        let dir = dir(&options.data, id);
         let own = [
             ("process.roles", "broker,controller".to_owned()),
             ("node.id", id.to_string()),
@@ -122,19 +122,19 @@ impl Planned {
         ];
         let mut settings = common.to_vec();
         settings.extend(own.map(|(name, value)| (name.to_owned(), value)));
-        let mut words = Vec::new();
+        let mut args = Vec::new();
         if let Some(file) = &arguments.config {
-            words.extend(["--config".to_owned(), file.display().to_string()]);
+            args.extend(["--config".to_owned(), file.display().to_string()]);
         }
         for (name, value) in &settings {
-            words.extend(["--set".to_owned(), format!("{name}={value}")]);
+            args.extend(["--set".to_owned(), format!("{name}={value}")]);
         }
-        Planned { id, dir, port, settings, arguments: words }
+        NodePlan { id, dir, port, settings, arguments: args }
     }
 
     /// Resolves the settings as the node will.
     fn read(&self, arguments: &Arguments) -> Result<BrokerSettings, Exit> {
-        settings::of(arguments.config.as_deref(), self.settings.clone())
+        settings::for_local_node(arguments.config.as_deref(), self.settings.clone())
     }
 }
 
@@ -143,12 +143,13 @@ fn dir(data: &Path, id: u16) -> PathBuf {
 }
 
 /// The client ports, followed by the controller ports.
-fn ports(how: &Local) -> std::io::Result<Vec<u16>> {
-    let count = 2 * how.nodes;
-    if how.port > 0 {
-        let beyond = || std::io::Error::other(format!("there are no {count} ports from {} on", how.port));
-        let last = how.port.checked_add(count - 1).ok_or_else(beyond)?;
-        return Ok((how.port..=last).collect());
+fn ports(options: &Local) -> std::io::Result<Vec<u16>> {
+    let count = 2 * options.nodes;
+    if options.port > 0 {
+        let out_of_range =
+            || std::io::Error::other(format!("there are no {count} ports from {} on", options.port));
+        let last = options.port.checked_add(count - 1).ok_or_else(out_of_range)?;
+        return Ok((options.port..=last).collect());
     }
     // Keep all sockets bound until the end, so that the ports are distinct.
     let bound = (0..count).map(|_| TcpListener::bind(("127.0.0.1", 0)));
@@ -168,10 +169,10 @@ fn check_free(ports: &[u16]) -> Result<(), Exit> {
     Ok(())
 }
 
-async fn supervise(rt: TokioRuntime, arguments: &Arguments, planned: Vec<Planned>) -> Result<(), Exit> {
+async fn supervise(rt: TokioRuntime, arguments: &Arguments, planned: Vec<NodePlan>) -> Result<(), Exit> {
     format(&rt, arguments, &planned).await?;
     let mut signals = Signals::listen();
-    let (changes, changed) = mpsc::channel(CHANGES_MAX);
+    let (changes, changed) = mpsc::channel(EVENTS_MAX);
     let mut cluster = Cluster {
         serving: BTreeMap::new(),
         nodes: BTreeMap::new(),
@@ -196,8 +197,8 @@ async fn supervise(rt: TokioRuntime, arguments: &Arguments, planned: Vec<Planned
 
 /// Formats the nodes' directories. In an existing cluster, an unformatted directory is formatted as a
 /// replacement disk.
-async fn format(rt: &TokioRuntime, arguments: &Arguments, nodes: &[Planned]) -> Result<(), Exit> {
-    let failed = |node: &Planned, why: String| Exit::Directory { path: node.dir.clone(), why };
+async fn format(rt: &TokioRuntime, arguments: &Arguments, nodes: &[NodePlan]) -> Result<(), Exit> {
+    let failed = |node: &NodePlan, why: String| Exit::Directory { path: node.dir.clone(), why };
     let mut known: BTreeMap<u16, (TokioRuntime, Option<ClusterId>)> = BTreeMap::new();
     for node in nodes {
         let disk = TokioRuntime::new(&node.dir).map_err(|error| failed(node, error.to_string()))?;
@@ -230,7 +231,7 @@ struct Cluster {
     /// Whether each node has reported that it is ready.
     serving: BTreeMap<u16, bool>,
     nodes: BTreeMap<u16, Node>,
-    changed: mpsc::Receiver<(u16, Change)>,
+    changed: mpsc::Receiver<(u16, NodeEvent)>,
     /// Failure messages for the final error.
     failed: Vec<String>,
     stopping: bool,
@@ -243,13 +244,13 @@ impl Cluster {
             tokio::select! { biased;
                 () = signals.next() => {
                     if self.stopping {
-                        return self.cut_short().await;
+                        return self.abort().await;
                     }
                     self.stop();
                 }
                 changed = self.changed.recv() => {
                     let (id, change) = changed.expect("nodes that run tell of their end");
-                    self.take(id, change, addresses);
+                    self.handle_event(id, change, addresses);
                 }
             }
         }
@@ -259,9 +260,9 @@ impl Cluster {
         }
     }
 
-    fn take(&mut self, id: u16, change: Change, addresses: &str) {
+    fn handle_event(&mut self, id: u16, change: NodeEvent, addresses: &str) {
         match change {
-            Change::Ready => {
+            NodeEvent::Ready => {
                 self.serving.insert(id, true);
                 if self.serving.values().all(|serves| *serves) && !self.stopping {
                     info!(
@@ -270,14 +271,14 @@ impl Cluster {
                     );
                 }
             }
-            Change::Ended(status) => {
+            NodeEvent::Exited(status) => {
                 self.nodes.remove(&id);
-                self.ended(id, status);
+                self.on_exit(id, status);
             }
         }
     }
 
-    fn ended(&mut self, id: u16, status: ExitStatus) {
+    fn on_exit(&mut self, id: u16, status: ExitStatus) {
         if self.stopping && status.success() {
             return;
         }
@@ -297,15 +298,15 @@ impl Cluster {
     }
 
     /// Interrupts the shutdown of the remaining nodes and waits for them to exit.
-    async fn cut_short(mut self) -> Result<(), Exit> {
-        self.nodes.values_mut().for_each(Node::cut_short);
+    async fn abort(mut self) -> Result<(), Exit> {
+        self.nodes.values_mut().for_each(Node::abort);
         while !self.nodes.is_empty() {
             let changed = self.changed.recv().await;
-            if let Some((id, Change::Ended(_))) = changed {
+            if let Some((id, NodeEvent::Exited(_))) = changed {
                 self.nodes.remove(&id);
             }
         }
-        Err(Exit::Impatient)
+        Err(Exit::ShutdownInterrupted)
     }
 }
 

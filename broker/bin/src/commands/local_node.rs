@@ -16,11 +16,11 @@ pub const READY: &str = "ready";
 const LINE_BYTES_MAX: u64 = 64 * 1024;
 
 /// An event in the life of a node.
-pub enum Change {
+pub enum NodeEvent {
     /// The node serves clients.
     Ready,
     /// The node's process has exited.
-    Ended(ExitStatus),
+    Exited(ExitStatus),
 }
 
 /// A handle to a node's process.
@@ -35,26 +35,26 @@ impl Node {
     pub fn start(
         id: u16,
         arguments: &[String],
-        changes: &mpsc::Sender<(u16, Change)>,
+        changes: &mpsc::Sender<(u16, NodeEvent)>,
     ) -> std::io::Result<Node> {
         let mut command = Command::new(std::env::current_exe()?);
         command.arg("--supervised").args(arguments).process_group(0);
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
         let mut child = command.spawn()?;
         let input = child.stdin.take();
-        let said = child.stdout.take().expect("its output is piped");
-        let told = changes.clone();
+        let stdout = child.stdout.take().expect("its output is piped");
+        let ready_sender = changes.clone();
         std::thread::spawn(move || {
-            for line in BufReader::new(said).lines().map_while(Result::ok) {
+            for line in BufReader::new(stdout).lines().map_while(Result::ok) {
                 if line == READY {
-                    let _ = told.blocking_send((id, Change::Ready));
+                    let _ = ready_sender.blocking_send((id, NodeEvent::Ready));
                 }
             }
         });
         let changes = changes.clone();
         std::thread::spawn(move || {
-            let ended = follow(id, child);
-            let _ = changes.blocking_send((id, Change::Ended(ended)));
+            let ended = forward_log(id, child);
+            let _ = changes.blocking_send((id, NodeEvent::Exited(ended)));
         });
         Ok(Node { input })
     }
@@ -68,13 +68,13 @@ impl Node {
 
     /// Closes the node's standard input. After `stop`, this acts as a second signal and ends the node at
     /// once.
-    pub fn cut_short(&mut self) {
+    pub fn abort(&mut self) {
         self.input = None;
     }
 }
 
 /// Forwards a node's log until the node exits, and returns its exit status.
-fn follow(id: u16, mut child: Child) -> ExitStatus {
+fn forward_log(id: u16, mut child: Child) -> ExitStatus {
     let mut log = BufReader::new(child.stderr.take().expect("its log is piped"));
     let mut line = Vec::new();
     while matches!((&mut log).take(LINE_BYTES_MAX).read_until(b'\n', &mut line), Ok(read) if read > 0) {

@@ -3,7 +3,7 @@
 use super::*;
 
 /// The single-broker settings from Kafka's default server.properties.
-const ONE_BROKERS: [(&str, &str); 5] = [
+const SINGLE_BROKER_SETTINGS: [(&str, &str); 5] = [
     ("node.id", "1"),
     ("listeners", "PLAINTEXT://:9092,CONTROLLER://:9093"),
     ("advertised.listeners", "PLAINTEXT://localhost:9092,CONTROLLER://localhost:9093"),
@@ -11,8 +11,8 @@ const ONE_BROKERS: [(&str, &str); 5] = [
     ("controller.quorum.bootstrap.servers", "localhost:9093"),
 ];
 
-fn pairs(of: &[(&str, &str)]) -> Vec<(String, String)> {
-    of.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect()
+fn pairs(entries: &[(&str, &str)]) -> Vec<(String, String)> {
+    entries.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect()
 }
 
 /// The resolved settings of each of `count` nodes, given these command-line and file settings.
@@ -24,18 +24,18 @@ fn nodes(count: u16, set: &[(&str, &str)], file: &[(&str, &str)]) -> Vec<BrokerS
         set: pairs(set),
         supervised: false,
     };
-    let how = Local { nodes: count, port: 9092, data: PathBuf::from("data") };
-    let ports = ports(&how).expect("there are as many");
+    let options = Local { nodes: count, port: 9092, data: PathBuf::from("data") };
+    let ports = ports(&options).expect("there are as many");
     let common = common(&arguments, count, &pairs(file));
     let node = |id| {
-        let planned = Planned::new(&arguments, &how, &common, &ports, id);
+        let planned = NodePlan::new(&arguments, &options, &common, &ports, id);
         planned.read(&arguments).expect("they fit together")
     };
     (1..=count).map(node).collect()
 }
 
 /// The default replication factor and `min.insync.replicas`.
-fn replicated(settings: &BrokerSettings) -> (u16, Option<&str>) {
+fn replication(settings: &BrokerSettings) -> (u16, Option<&str>) {
     (settings.default_replication_factor, settings.given.get("min.insync.replicas").map(|value| &**value))
 }
 
@@ -43,7 +43,7 @@ fn replicated(settings: &BrokerSettings) -> (u16, Option<&str>) {
 fn topics_have_as_many_replicas_as_fit_the_cluster() {
     for (count, expected) in [(1, (1, "1")), (2, (2, "1")), (3, (3, "2")), (5, (3, "2"))] {
         for settings in nodes(count, &[], &[]) {
-            assert_eq!(replicated(&settings), (expected.0, Some(expected.1)), "{count} nodes");
+            assert_eq!(replication(&settings), (expected.0, Some(expected.1)), "{count} nodes");
         }
     }
 }
@@ -51,15 +51,15 @@ fn topics_have_as_many_replicas_as_fit_the_cluster() {
 #[test]
 fn what_is_said_of_replicas_counts() {
     let one = [("default.replication.factor", "1"), ("min.insync.replicas", "1")];
-    assert_eq!(replicated(&nodes(3, &one, &[])[0]), (1, Some("1")));
-    assert_eq!(replicated(&nodes(3, &one[..1], &[])[0]), (1, Some("2")));
+    assert_eq!(replication(&nodes(3, &one, &[])[0]), (1, Some("1")));
+    assert_eq!(replication(&nodes(3, &one[..1], &[])[0]), (1, Some("2")));
     // No default is put on the command line for a setting in the file, because it would override the file.
-    assert_eq!(replicated(&nodes(3, &[], &one)[0]), (1, None));
+    assert_eq!(replication(&nodes(3, &[], &one)[0]), (1, None));
 }
 
 #[test]
 fn each_node_is_told_to_be_where_it_listens() {
-    for (settings, id) in nodes(3, &ONE_BROKERS, &[]).into_iter().zip(1..) {
+    for (settings, id) in nodes(3, &SINGLE_BROKER_SETTINGS, &[]).into_iter().zip(1..) {
         assert_eq!(settings.node_id, BrokerId(id));
         let advertised: Vec<String> = settings.advertised_listeners.iter().map(ToString::to_string).collect();
         assert_eq!(advertised, [format!("PLAINTEXT://127.0.0.1:{}", 9091 + id)]);

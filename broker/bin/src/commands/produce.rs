@@ -1,10 +1,9 @@
 //! `tidemark produce`: writes each line of standard input to a topic as a record.
 
 use super::ack_gaps::{Gap, Gaps};
-use super::bootstrap;
 use super::bootstrap::Bootstrap;
-use super::stdin_lines;
-use super::stdin_lines::{Line, Share, left_behind};
+use super::stdin_lines::{Line, Reservation, unsent_lines_message};
+use super::{bootstrap, stdin_lines};
 use crate::arguments::Arguments;
 use crate::exit::Exit;
 use crate::output::eprintln_escaped;
@@ -21,11 +20,11 @@ use std::io::IsTerminal;
 use tokio::sync::mpsc;
 
 /// Capacity of the channel for delivery results.
-const FATES_MAX: usize = 1_024;
+const RESULTS_MAX: usize = 1_024;
 /// Timeout for the auto-creation of the topic.
-const TOPIC_MAX: Duration = Duration::from_secs(10);
+const TOPIC_CREATION_TIMEOUT: Duration = Duration::from_secs(10);
 /// Maximum number of failed records that are reported individually.
-const COMPLAINTS_MAX: u64 = 10;
+const REPORTED_ERRORS_MAX: u64 = 10;
 /// Minimum length of an acknowledgement gap that `--report-gaps` prints when it ends.
 const GAP_MIN: Duration = Duration::from_millis(200);
 
@@ -125,91 +124,110 @@ pub enum Codec {
 }
 
 /// Produces until standard input ends or a signal arrives.
-pub fn run(arguments: &Arguments, how: &Produce) -> Result<(), Exit> {
-    bootstrap::no_settings(arguments)?;
-    if let Some(Separator(separator)) = &how.key_separator {
+pub fn run(arguments: &Arguments, options: &Produce) -> Result<(), Exit> {
+    bootstrap::reject_settings(arguments)?;
+    if let Some(Separator(separator)) = &options.key_separator {
         if separator.is_empty() {
             return Err(Exit::Usage("--key-separator may not be empty".to_owned()));
         }
-        if separator.contains(&b'\n') || (separator.contains(&b'\r') && !how.keep_bytes) {
+        if separator.contains(&b'\n') || (separator.contains(&b'\r') && !options.keep_bytes) {
             return Err(Exit::Usage("--key-separator may not contain a line end".to_owned()));
         }
     }
-    bootstrap::run(arguments, |rt| produce(rt, how))
+    bootstrap::run(arguments, |rt| produce(rt, options))
 }
 
-async fn produce(rt: TokioRuntime, how: &Produce) -> Result<(), Exit> {
-    let cluster = how.bootstrap.cluster("tidemark-produce");
+async fn produce(rt: TokioRuntime, options: &Produce) -> Result<(), Exit> {
+    let cluster = options.bootstrap.cluster("tidemark-produce");
     let mut admin = bootstrap::connect(&rt, &cluster).await?;
-    let topic = admin.topic_or_created(&how.topic, TOPIC_MAX);
-    let topic = bootstrap::patiently(&rt, || bootstrap::waiting_for(&how.topic), topic).await;
-    let topic = topic.map_err(|error| bootstrap::about_topic(&how.topic, &error))?;
+    let topic = admin.topic_or_created(&options.topic, TOPIC_CREATION_TIMEOUT);
+    let topic = bootstrap::with_progress(&rt, || bootstrap::waiting_for(&options.topic), topic).await;
+    let topic = topic.map_err(|error| bootstrap::topic_error(&options.topic, &error))?;
     if let Some(partition) =
-        how.partition.filter(|wanted| !topic.partitions.iter().any(|p| p.index == *wanted))
+        options.partition.filter(|wanted| !topic.partitions.iter().any(|p| p.index == *wanted))
     {
         let count = topic.partitions.len();
         return Err(Exit::Client(format!(
             "topic {:?} has {count} partitions, and none {partition}",
-            how.topic
+            options.topic
         )));
     }
-    let format =
-        stdin_lines::Format { keep_bytes: how.keep_bytes, bytes_max: line_bytes_max(&mut admin, how).await };
+    let format = stdin_lines::Format {
+        keep_bytes: options.keep_bytes,
+        bytes_max: line_bytes_max(&mut admin, options).await,
+    };
     drop(admin);
     if std::io::stdin().is_terminal() {
-        eprintln_escaped!("each line becomes a record of topic {}; Ctrl-D ends it", how.topic);
+        eprintln_escaped!("each line becomes a record of topic {}; Ctrl-D ends it", options.topic);
     }
-    let producer = Producer::start(&rt, cluster, how.config(format.bytes_max))
+    let producer = Producer::start(&rt, cluster, options.config(format.bytes_max))
         .map_err(|error| Exit::Usage(error.to_string()))?;
-    let (tell, fates) = mpsc::channel(FATES_MAX);
-    let mut feed = Feed { rt, how, producer, signals: Signals::listen(), fates, report: Report::new(how) };
-    let trouble = feed.run(format, tell).await;
-    feed.flush(trouble).await
+    let (result_sender, results) = mpsc::channel(RESULTS_MAX);
+    let mut produce_loop = ProduceLoop {
+        rt,
+        options,
+        producer,
+        signals: Signals::listen(),
+        results,
+        report: Report::new(options),
+    };
+    let input_error = produce_loop.run(format, result_sender).await;
+    produce_loop.flush(input_error).await
 }
 
 /// The longest line that is sent: the topic's `max.message.bytes`, or more if the broker has to decide.
-async fn line_bytes_max(admin: &mut Admin<TokioRuntime>, how: &Produce) -> usize {
-    let described = admin.topic_config(&how.topic, "max.message.bytes").await.ok().flatten();
+async fn line_bytes_max(admin: &mut Admin<TokioRuntime>, options: &Produce) -> usize {
+    let described = admin.topic_config(&options.topic, "max.message.bytes").await.ok().flatten();
     let allowed = described.and_then(|text| text.trim().parse().ok()).unwrap_or(COMPRESSED_LINE_BYTES_MIN);
-    allowed.max(if how.compression_type == Codec::None { LINE_BYTES_MIN } else { COMPRESSED_LINE_BYTES_MIN })
+    allowed.max(if options.compression_type == Codec::None {
+        LINE_BYTES_MIN
+    } else {
+        COMPRESSED_LINE_BYTES_MIN
+    })
 }
 
 /// A line number and the delivery result of its record.
-type Fate = (u64, Result<Delivered, Undelivered>);
+type DeliveryResult = (u64, Result<Delivered, Undelivered>);
 
 /// The loop that passes lines to the producer. It handles delivery results and signals during every wait.
-struct Feed<'a> {
+struct ProduceLoop<'a> {
     rt: TokioRuntime,
-    how: &'a Produce,
+    options: &'a Produce,
     producer: Producer,
     signals: Signals,
-    fates: mpsc::Receiver<Fate>,
+    results: mpsc::Receiver<DeliveryResult>,
     report: Report,
 }
 
-impl Feed<'_> {
+impl ProduceLoop<'_> {
     /// Sends lines until the input ends, a signal arrives or a line is invalid. Returns a message if any
     /// input was read but not sent.
-    async fn run(&mut self, format: stdin_lines::Format, tell: mpsc::Sender<Fate>) -> Option<String> {
+    async fn run(
+        &mut self,
+        format: stdin_lines::Format,
+        result_sender: mpsc::Sender<DeliveryResult>,
+    ) -> Option<String> {
         let mut lines = stdin_lines::read(format);
         let mut number = 0_u64;
         loop {
             let line = tokio::select! { biased;
-                Some(fate) = self.fates.recv() => {
-                    self.report.told(fate, self.rt.now());
+                Some(result) = self.results.recv() => {
+                    self.report.on_result(result, self.rt.now());
                     continue;
                 }
                 line = lines.recv() => line?,
-                () = self.signals.next() => return left_behind(number + 1, 0, &mut lines),
+                () = self.signals.next() => return unsent_lines_message(number + 1, 0, &mut lines),
             };
             number += 1;
-            let given = match line {
+            let parsed = match line {
                 // An empty line holds neither a key nor a value, and editors leave one at the end of a file.
-                Ok(Line { bytes: Ok(bytes), .. }) if bytes.is_empty() && self.how.key_separator.is_some() => {
+                Ok(Line { bytes: Ok(bytes), .. })
+                    if bytes.is_empty() && self.options.key_separator.is_some() =>
+                {
                     continue;
                 }
-                Ok(Line { bytes: Ok(bytes), share }) => {
-                    record(self.how, bytes.into()).map(|record| (record, share))
+                Ok(Line { bytes: Ok(bytes), reservation }) => {
+                    record(self.options, bytes.into()).map(|record| (record, reservation))
                 }
                 Ok(Line { bytes: Err(length), .. }) => {
                     self.report.too_long(number, length, format.bytes_max);
@@ -217,11 +235,13 @@ impl Feed<'_> {
                 }
                 Err(why) => Err(format!("standard input: {why}")),
             };
-            match given {
-                Ok((record, share)) => match self.give(number, record, share, &tell).await {
-                    true => {}
-                    false => return left_behind(number, 1, &mut lines),
-                },
+            match parsed {
+                Ok((record, reservation)) => {
+                    match self.send(number, record, reservation, &result_sender).await {
+                        true => {}
+                        false => return unsent_lines_message(number, 1, &mut lines),
+                    }
+                }
                 Err(why) => return Some(format!("line {number}: {why}")),
             }
         }
@@ -229,47 +249,53 @@ impl Feed<'_> {
 
     /// Passes a record to the producer once it has buffer space. The delivery result arrives later on the
     /// channel. Returns false if a signal arrives first.
-    async fn give(&mut self, number: u64, record: Record, share: Share, tell: &mpsc::Sender<Fate>) -> bool {
-        let mut giving = std::pin::pin!(self.producer.send(record));
+    async fn send(
+        &mut self,
+        number: u64,
+        record: Record,
+        reservation: Reservation,
+        result_sender: &mpsc::Sender<DeliveryResult>,
+    ) -> bool {
+        let mut sending = std::pin::pin!(self.producer.send(record));
         let delivery = loop {
             tokio::select! { biased;
-                Some(fate) = self.fates.recv() => self.report.told(fate, self.rt.now()),
-                delivery = &mut giving => break delivery,
+                Some(result) = self.results.recv() => self.report.on_result(result, self.rt.now()),
+                delivery = &mut sending => break delivery,
                 () = self.signals.next() => return false,
             }
         };
-        self.report.given(self.rt.now());
-        let tell = tell.clone();
+        self.report.sent(self.rt.now());
+        let result_sender = result_sender.clone();
         self.rt.spawn_detached("delivery", async move {
-            let fate = delivery.await;
+            let result = delivery.await;
             // The send fails only if the command has already exited.
-            let _ = tell.send((number, fate)).await;
-            drop(share);
+            let _ = result_sender.send((number, result)).await;
+            drop(reservation);
         });
         true
     }
 
     /// Waits for the delivery results of all sent records. A signal during this wait counts as the second one
     /// and ends it.
-    async fn flush(mut self, trouble: Option<String>) -> Result<(), Exit> {
+    async fn flush(mut self, input_error: Option<String>) -> Result<(), Exit> {
         let mut flushing = std::pin::pin!(self.producer.flush());
         let mut flushed = false;
         loop {
             tokio::select! { biased;
-                fate = self.fates.recv() => match fate {
-                    Some(fate) => self.report.told(fate, self.rt.now()),
-                    None => return self.report.end(trouble),
+                result = self.results.recv() => match result {
+                    Some(result) => self.report.on_result(result, self.rt.now()),
+                    None => return self.report.end(input_error),
                 },
                 () = &mut flushing, if !flushed => flushed = true,
-                () = self.signals.next() => return Err(Exit::Cut(self.report.cut(trouble))),
+                () = self.signals.next() => return Err(Exit::ClientInterrupted(self.report.interrupted_message(input_error))),
             }
         }
     }
 }
 
 /// Parses a line into a record.
-fn record(how: &Produce, line: Bytes) -> Result<Record, String> {
-    let (key, value) = match &how.key_separator {
+fn record(options: &Produce, line: Bytes) -> Result<Record, String> {
+    let (key, value) = match &options.key_separator {
         None => (None, line),
         Some(Separator(separator)) => {
             let at = line.windows(separator.len()).position(|window| window == separator);
@@ -278,8 +304,8 @@ fn record(how: &Produce, line: Bytes) -> Result<Record, String> {
         }
     };
     Ok(Record {
-        topic: how.topic.clone(),
-        partition: how.partition,
+        topic: options.topic.clone(),
+        partition: options.partition,
         key,
         value: Some(value),
         ..Record::default()
@@ -315,9 +341,9 @@ impl Produce {
 
 /// Delivery counts, and the messages about them.
 struct Report {
-    wanted: bool,
+    report_gaps: bool,
     gaps: Gaps,
-    given: u64,
+    sent: u64,
     delivered: u64,
     /// Records that were definitely not written.
     undelivered: u64,
@@ -326,39 +352,39 @@ struct Report {
 }
 
 impl Report {
-    fn new(how: &Produce) -> Report {
-        let (wanted, gaps) = (how.report_gaps, Gaps::default());
-        Report { wanted, gaps, given: 0, delivered: 0, undelivered: 0, unknown: 0 }
+    fn new(options: &Produce) -> Report {
+        let (report_gaps, gaps) = (options.report_gaps, Gaps::default());
+        Report { report_gaps, gaps, sent: 0, delivered: 0, undelivered: 0, unknown: 0 }
     }
 
-    fn given(&mut self, now: Instant) {
-        self.given += 1;
-        self.gaps.given(now);
+    fn sent(&mut self, now: Instant) {
+        self.sent += 1;
+        self.gaps.on_send(now);
     }
 
-    fn told(&mut self, (line, fate): Fate, now: Instant) {
-        let gap = self.gaps.told(fate.is_ok(), now);
-        match fate {
+    fn on_result(&mut self, (line, result): DeliveryResult, now: Instant) {
+        let gap = self.gaps.on_result(result.is_ok(), now);
+        match result {
             Ok(_) => self.delivered += 1,
             Err(why) => self.failed(line, &why),
         }
-        if let Some(gap) = gap.filter(|gap| self.wanted && gap.length >= GAP_MIN) {
-            eprintln_escaped!("nothing was acknowledged for {}", shown(gap));
+        if let Some(gap) = gap.filter(|gap| self.report_gaps && gap.length >= GAP_MIN) {
+            eprintln_escaped!("nothing was acknowledged for {}", format_gap(gap));
         }
     }
 
     /// Counts a line that was not sent because of its length.
     fn too_long(&mut self, line: u64, length: usize, bytes_max: usize) {
-        self.given += 1;
+        self.sent += 1;
         let why = format!(
             "it has {length} bytes, and the limit is {bytes_max}: raise the topic's max.message.bytes"
         );
-        self.complain(line, &why);
+        self.print_error(line, &why);
         self.undelivered += 1;
     }
 
     fn failed(&mut self, line: u64, why: &Undelivered) {
-        self.complain(line, why);
+        self.print_error(line, why);
         if matches!(why.cause, producer::Cause::NoProducerId(_)) && self.undelivered + self.unknown == 0 {
             eprintln_escaped!("(this cluster has no idempotent producers: --no-idempotence does without)");
         }
@@ -368,37 +394,37 @@ impl Report {
         }
     }
 
-    fn complain(&self, line: u64, why: &dyn std::fmt::Display) {
-        let said = self.undelivered + self.unknown;
-        if said < COMPLAINTS_MAX {
+    fn print_error(&self, line: u64, why: &dyn std::fmt::Display) {
+        let reported = self.undelivered + self.unknown;
+        if reported < REPORTED_ERRORS_MAX {
             eprintln_escaped!("line {line} was not delivered: {why}");
-        } else if said == COMPLAINTS_MAX {
+        } else if reported == REPORTED_ERRORS_MAX {
             eprintln_escaped!("and more");
         }
     }
 
     /// The final message after a second signal.
-    fn cut(&self, trouble: Option<String>) -> String {
-        let Report { given, delivered, undelivered, .. } = self;
-        let unknown = given - delivered - undelivered;
-        let trouble = trouble.map_or(String::new(), |trouble| trouble + "; ");
+    fn interrupted_message(&self, input_error: Option<String>) -> String {
+        let Report { sent, delivered, undelivered, .. } = self;
+        let unknown = sent - delivered - undelivered;
+        let input_error = input_error.map_or(String::new(), |input_error| input_error + "; ");
         format!(
-            "{trouble}a second signal: of {given} records {delivered} are told as delivered, {undelivered} as not, of {unknown} nobody knows"
+            "{input_error}a second signal: of {sent} records {delivered} are told as delivered, {undelivered} as not, of {unknown} nobody knows"
         )
     }
 
-    fn end(self, trouble: Option<String>) -> Result<(), Exit> {
-        let Report { wanted, gaps, delivered, undelivered, unknown, .. } = self;
-        if wanted {
+    fn end(self, input_error: Option<String>) -> Result<(), Exit> {
+        let Report { report_gaps, gaps, delivered, undelivered, unknown, .. } = self;
+        if report_gaps {
             eprintln_escaped!("{delivered} records delivered");
             if let Some(gap) = gaps.longest() {
-                eprintln_escaped!("the longest time without an acknowledgement: {}", shown(gap));
+                eprintln_escaped!("the longest time without an acknowledgement: {}", format_gap(gap));
             }
         }
-        if undelivered + unknown == 0 && trouble.is_none() {
+        if undelivered + unknown == 0 && input_error.is_none() {
             return Ok(());
         }
-        let trouble = trouble.map_or(String::new(), |trouble| trouble + "; ");
+        let input_error = input_error.map_or(String::new(), |input_error| input_error + "; ");
         let undelivered = match undelivered + unknown {
             0 => String::new(),
             _ => format!(", {undelivered} were not"),
@@ -407,11 +433,11 @@ impl Report {
             0 => String::new(),
             unknown => format!(", and of {unknown} nobody knows"),
         };
-        Err(Exit::Client(format!("{trouble}{delivered} records were delivered{undelivered}{unknown}")))
+        Err(Exit::Client(format!("{input_error}{delivered} records were delivered{undelivered}{unknown}")))
     }
 }
 
-fn shown(gap: Gap) -> String {
+fn format_gap(gap: Gap) -> String {
     let (length, at) = (gap.length.as_millis(), gap.at.as_secs_f64());
     format!("{length} ms, {at:.1} s after the first record")
 }

@@ -5,7 +5,7 @@ use model::time::{Duration, Instant};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Time after which a wait is reported.
-pub const SAID_AFTER: Duration = Duration::from_secs(1);
+pub const REPORT_AFTER: Duration = Duration::from_secs(1);
 
 /// A condition that a command waits for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -17,29 +17,29 @@ pub enum Wait {
     /// A leader for this partition.
     Leader(i32),
     /// A new record.
-    News,
+    NewRecords,
 }
 
 /// Tracks how long a command has waited for each condition, and which waits it has reported.
 #[derive(Debug)]
 pub struct Waits<W> {
     since: BTreeMap<W, Instant>,
-    said: BTreeSet<W>,
+    reported: BTreeSet<W>,
 }
 
 impl<W: Copy + Ord> Waits<W> {
     /// Creates a tracker with no waits.
     pub fn new() -> Waits<W> {
-        Waits { since: BTreeMap::new(), said: BTreeSet::new() }
+        Waits { since: BTreeMap::new(), reported: BTreeSet::new() }
     }
 
     /// Sets the current waits, and returns those that are due to be reported. Each is returned only once.
-    pub fn look(&mut self, waits: &BTreeSet<W>, now: Instant) -> Vec<W> {
+    pub fn update(&mut self, waits: &BTreeSet<W>, now: Instant) -> Vec<W> {
         self.since.retain(|wait, _| waits.contains(wait));
         let mut due = Vec::new();
         for wait in waits {
             let since = *self.since.entry(*wait).or_insert(now);
-            if now - since >= SAID_AFTER && self.said.insert(*wait) {
+            if now - since >= REPORT_AFTER && self.reported.insert(*wait) {
                 due.push(*wait);
             }
         }

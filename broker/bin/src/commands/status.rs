@@ -24,29 +24,29 @@ pub struct Status {
 }
 
 /// Prints the cluster's status.
-pub fn run(arguments: &Arguments, how: &Status) -> Result<(), Exit> {
-    bootstrap::no_settings(arguments)?;
-    bootstrap::run(arguments, |rt| status(rt, how))
+pub fn run(arguments: &Arguments, options: &Status) -> Result<(), Exit> {
+    bootstrap::reject_settings(arguments)?;
+    bootstrap::run(arguments, |rt| status(rt, options))
 }
 
-async fn status(rt: TokioRuntime, how: &Status) -> Result<(), Exit> {
-    let mut admin = bootstrap::connect(&rt, &how.bootstrap.cluster("tidemark-status")).await?;
+async fn status(rt: TokioRuntime, options: &Status) -> Result<(), Exit> {
+    let mut admin = bootstrap::connect(&rt, &options.bootstrap.cluster("tidemark-status")).await?;
     let slow = || "some answers take long: waiting".to_owned();
-    let status = bootstrap::patiently(&rt, slow, admin.status()).await;
+    let status = bootstrap::with_progress(&rt, slow, admin.status()).await;
     let status = status.map_err(|error: AdminError| Exit::Client(error.to_string()))?;
-    match io::stdout().write_all(screen(&status).as_bytes()) {
+    match io::stdout().write_all(render(&status).as_bytes()) {
         Err(why) if why.kind() != ErrorKind::BrokenPipe => {
             Err(Exit::Client(format!("standard output: {why}")))
         }
-        _ if status.is_well() => Ok(()),
-        _ => Err(Exit::Unwell),
+        _ if status.is_healthy() => Ok(()),
+        _ => Err(Exit::Unhealthy),
     }
 }
 
-fn screen(status: &ClusterStatus) -> String {
+fn render(status: &ClusterStatus) -> String {
     let ClusterStatus { cluster_id, controller, behind, brokers, topics, groups, .. } = status;
-    let mut told = String::new();
-    let mut line = |line: String| writeln!(told, "{}", escape(&line)).expect("a string takes everything");
+    let mut output = String::new();
+    let mut line = |line: String| writeln!(output, "{}", escape(&line)).expect("a string takes everything");
     let cluster = cluster_id.as_deref().unwrap_or("without an id");
     line(match controller {
         Some(id) => format!("cluster {cluster}, active controller {id}"),
@@ -57,35 +57,44 @@ fn screen(status: &ClusterStatus) -> String {
     }
     line(String::new());
     line(format!("{:<8}{:<28}{:>8}{:>10}{:>12}", "broker", "address", "leads", "replicas", "stored"));
-    let partitions =
-        || topics.iter().flat_map(|topic| topic.partitions.iter().map(move |at| (&topic.name, at)));
+    let partitions = || {
+        topics.iter().flat_map(|topic| topic.partitions.iter().map(move |partition| (&topic.name, partition)))
+    };
     for BrokerStatus { id, endpoint, bytes } in brokers {
-        let leads = partitions().filter(|(_, at)| at.leader == Some(*id)).count();
-        let replicas = partitions().filter(|(_, at)| at.replicas.contains(id)).count();
+        let leads = partitions().filter(|(_, partition)| partition.leader == Some(*id)).count();
+        let replicas = partitions().filter(|(_, partition)| partition.replicas.contains(id)).count();
         let address = endpoint.as_ref().map_or("away".to_owned(), ToString::to_string);
-        let stored = bytes.map_or("no answer".to_owned(), size);
+        let stored = bytes.map_or("no answer".to_owned(), format_size);
         line(format!("{id:<8}{address:<28}{leads:>8}{replicas:>10}{stored:>12}"));
     }
     line(String::new());
-    let mut lacking: Vec<_> = partitions().filter(|(_, at)| at.lacks_something()).collect();
-    let is_short = |name: &str, at: &PartitionDescription| at.leader.is_some() && status.is_short(name, at);
+    let mut unhealthy: Vec<_> =
+        partitions().filter(|(_, partition)| partition.is_offline_or_under_replicated()).collect();
+    let is_below_min_isr = |name: &str, partition: &PartitionDescription| {
+        partition.leader.is_some() && status.is_under_min_isr(name, partition)
+    };
     // List offline partitions first, then those below `min.insync.replicas`.
-    lacking.sort_by_key(|(name, at)| (at.leader.is_some(), !is_short(name, at)));
+    unhealthy
+        .sort_by_key(|(name, partition)| (partition.leader.is_some(), !is_below_min_isr(name, partition)));
     let (topics, all) = (count(topics.len(), "topic"), count(partitions().count(), "partition"));
-    line(match lacking.len() {
+    line(match unhealthy.len() {
         // Without an active controller, the ISRs do not reflect later broker failures.
         0 if controller.is_none() => {
             format!("{topics}, {all}: all replicas were in sync when there was a controller")
         }
         0 if !behind.is_empty() => format!("{topics}, {all}: in sync, but not all controllers are"),
         0 => format!("{topics}, {all}: all replicas are in sync"),
-        lacking => format!("{topics}, {all}, {lacking} of which lack something:"),
+        unhealthy => format!("{topics}, {all}, {unhealthy} of which lack something:"),
     });
-    for (name, at) in lacking.iter().take(LINES_MAX) {
-        let refuses = if is_short(name, at) { "; below min.insync.replicas: refuses acks=all" } else { "" };
-        line(format!("  {name}-{}: {}{refuses}", at.index, lack(at)));
+    for (name, partition) in unhealthy.iter().take(LINES_MAX) {
+        let min_isr_warning = if is_below_min_isr(name, partition) {
+            "; below min.insync.replicas: refuses acks=all"
+        } else {
+            ""
+        };
+        line(format!("  {name}-{}: {}{min_isr_warning}", partition.index, describe_problem(partition)));
     }
-    rest(lacking.len()).into_iter().for_each(&mut line);
+    overflow_line(unhealthy.len()).into_iter().for_each(&mut line);
     line(String::new());
     line(match groups.len() {
         0 => "no groups".to_owned(),
@@ -98,20 +107,22 @@ fn screen(status: &ClusterStatus) -> String {
         let name = escape(name);
         line(format!("{name:<36}{state:<22}{members:>8}{lag:>12}"));
     }
-    rest(groups.len()).into_iter().for_each(&mut line);
-    told
+    overflow_line(groups.len()).into_iter().for_each(&mut line);
+    output
 }
 
 /// The line that counts the entries beyond [`LINES_MAX`].
-fn rest(all: usize) -> Option<String> {
+fn overflow_line(all: usize) -> Option<String> {
     all.checked_sub(LINES_MAX).filter(|more| *more > 0).map(|more| format!("  and {more} more"))
 }
 
 /// Describes the problem of an unhealthy partition.
-fn lack(at: &PartitionDescription) -> String {
-    match at.leader {
+fn describe_problem(partition: &PartitionDescription) -> String {
+    match partition.leader {
         None => "nobody leads".to_owned(),
-        Some(leader) => format!("led by {leader}, not in sync: {}", list(&at.missing().collect::<Vec<_>>())),
+        Some(leader) => {
+            format!("led by {leader}, not in sync: {}", list(&partition.missing().collect::<Vec<_>>()))
+        }
     }
 }
 
@@ -124,7 +135,7 @@ fn count(number: usize, noun: &str) -> String {
 }
 
 /// Formats a byte count with a decimal unit.
-fn size(bytes: u64) -> String {
+fn format_size(bytes: u64) -> String {
     let units = ["B", "KB", "MB", "GB", "TB", "PB"];
     let unit = (bytes.max(1).ilog10() / 3).min(5);
     match unit {

@@ -39,25 +39,25 @@ fn cluster(in_sync: &[i32], partitions: i32) -> ClusterStatus {
 
 #[test]
 fn what_is_well_is_counted() {
-    let told = screen(&cluster(&[1, 2], 1));
-    assert!(told.contains("cluster id, active controller 1\n"), "{told}");
-    assert!(told.contains("host2:9092"), "{told}");
-    assert!(told.contains("1.2 MB\n"), "{told}");
-    assert!(told.contains("1 topic, 1 partition: all replicas are in sync\n"), "{told}");
+    let output = render(&cluster(&[1, 2], 1));
+    assert!(output.contains("cluster id, active controller 1\n"), "{output}");
+    assert!(output.contains("host2:9092"), "{output}");
+    assert!(output.contains("1.2 MB\n"), "{output}");
+    assert!(output.contains("1 topic, 1 partition: all replicas are in sync\n"), "{output}");
     assert!(
-        told.find("b   ").unwrap() < told.find("a   ").unwrap(),
-        "who has most to read comes first: {told}"
+        output.find("b   ").unwrap() < output.find("a   ").unwrap(),
+        "who has most to read comes first: {output}"
     );
 }
 
 #[test]
 fn what_is_not_is_named_as_far_as_there_is_room() {
-    let told = screen(&cluster(&[1], 12));
-    assert!(told.contains("away"), "{told}");
-    assert!(told.contains("12 of which lack something:\n  tide-0: led by 1, not in sync: 2\n"), "{told}");
-    assert!(told.contains("  and 2 more\n"), "{told}");
-    assert!(screen(&cluster(&[], 1)).contains("tide-0: nobody leads\n"));
-    assert!(told.lines().count() <= 40, "{told}");
+    let output = render(&cluster(&[1], 12));
+    assert!(output.contains("away"), "{output}");
+    assert!(output.contains("12 of which lack something:\n  tide-0: led by 1, not in sync: 2\n"), "{output}");
+    assert!(output.contains("  and 2 more\n"), "{output}");
+    assert!(render(&cluster(&[], 1)).contains("tide-0: nobody leads\n"));
+    assert!(output.lines().count() <= 40, "{output}");
 }
 
 #[test]
@@ -67,36 +67,39 @@ fn partitions_that_refuse_what_is_to_be_safe_are_marked_and_come_first() {
     let partitions = &mut status.topics[0].partitions;
     partitions.iter_mut().for_each(|at| at.replicas.push(3));
     partitions[11].in_sync.pop();
-    let told = screen(&status);
+    let output = render(&status);
     let marked = "  tide-11: led by 1, not in sync: 2, 3; below min.insync.replicas: refuses acks=all\n";
     let first = format!("lack something:\n{marked}  tide-0: led by 1, not in sync: 3\n");
-    assert!(told.contains(&first), "{told}");
+    assert!(output.contains(&first), "{output}");
     status.topics[0].partitions[5].leader = None;
-    let told = screen(&status);
-    assert!(told.contains("lack something:\n  tide-5: nobody leads\n  tide-11: "), "{told}");
+    let output = render(&status);
+    assert!(output.contains("lack something:\n  tide-5: nobody leads\n  tide-11: "), "{output}");
 }
 
 /// A rolling upgrade waits for this line, or for the exit code, after each node.
 #[test]
 fn all_is_in_sync_only_while_somebody_would_notice_otherwise() {
-    let well = "all replicas are in sync";
-    let sound = cluster(&[1, 2], 1);
-    assert!(screen(&sound).contains(well) && sound.is_well());
-    let without = ClusterStatus { controller: None, ..sound.clone() };
-    let told = screen(&without);
-    assert!(told.starts_with("cluster id, no active controller: ") && !told.contains(well), "{told}");
-    let behind = ClusterStatus { behind: vec![3], ..sound.clone() };
-    let told = screen(&behind);
-    assert!(told.contains("away or behind: 3\n") && !told.contains(well), "{told}");
-    let mut mute = sound;
-    mute.brokers[1].bytes = None;
-    for unwell in [without, behind, mute, cluster(&[1], 1), cluster(&[], 1)] {
-        assert!(!unwell.is_well(), "{unwell:?}");
+    let all_in_sync = "all replicas are in sync";
+    let healthy = cluster(&[1, 2], 1);
+    assert!(render(&healthy).contains(all_in_sync) && healthy.is_healthy());
+    let without = ClusterStatus { controller: None, ..healthy.clone() };
+    let output = render(&without);
+    assert!(
+        output.starts_with("cluster id, no active controller: ") && !output.contains(all_in_sync),
+        "{output}"
+    );
+    let behind = ClusterStatus { behind: vec![3], ..healthy.clone() };
+    let output = render(&behind);
+    assert!(output.contains("away or behind: 3\n") && !output.contains(all_in_sync), "{output}");
+    let mut unresponsive = healthy;
+    unresponsive.brokers[1].bytes = None;
+    for unhealthy in [without, behind, unresponsive, cluster(&[1], 1), cluster(&[], 1)] {
+        assert!(!unhealthy.is_healthy(), "{unhealthy:?}");
     }
 }
 
 #[test]
 fn sizes_are_for_people() {
-    let told: Vec<String> = [0, 999, 1_000, 1_500_000, u64::MAX].into_iter().map(size).collect();
-    assert_eq!(told, ["0 B", "999 B", "1.0 KB", "1.5 MB", "18446.7 PB"]);
+    let output: Vec<String> = [0, 999, 1_000, 1_500_000, u64::MAX].into_iter().map(format_size).collect();
+    assert_eq!(output, ["0 B", "999 B", "1.0 KB", "1.5 MB", "18446.7 PB"]);
 }

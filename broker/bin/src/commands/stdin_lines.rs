@@ -12,9 +12,9 @@ use tokio::sync::mpsc;
 /// Maximum number of lines that have been read but not yet passed to the producer.
 const LINES_MAX: usize = 1_024;
 /// Memory for lines without a delivery result, in bytes.
-const ROOM_BYTES: usize = 64 << 20;
+const BUDGET_BYTES: usize = 64 << 20;
 /// Memory per line besides its content, in bytes: the task that awaits its delivery, and its queue entries.
-const LINE_COST: usize = 512;
+const LINE_OVERHEAD: usize = 512;
 
 /// How standard input is divided into lines.
 #[derive(Clone, Copy, Debug)]
@@ -31,7 +31,7 @@ pub struct Line {
     /// The line's bytes, or its length if that exceeds [`Format::bytes_max`].
     pub bytes: Result<Vec<u8>, usize>,
     /// The line's share of the memory budget. Hold it until the delivery result is known.
-    pub share: Share,
+    pub reservation: Reservation,
 }
 
 /// The stream of lines. It ends after the first error.
@@ -41,11 +41,13 @@ pub type Lines = mpsc::Receiver<io::Result<Line>>;
 pub fn read(format: Format) -> Lines {
     let (sender, lines) = mpsc::channel(LINES_MAX);
     std::thread::spawn(move || {
-        let (mut reader, room) = (Reader::new(io::stdin().lock(), format), Arc::new(Room::new(ROOM_BYTES)));
+        let (mut reader, budget) =
+            (Reader::new(io::stdin().lock(), format), Arc::new(MemoryBudget::new(BUDGET_BYTES)));
         while let Some(line) = reader.next().transpose() {
             let line = line.map(|bytes| {
-                let share = Room::take(&room, bytes.as_ref().map_or(0, Vec::capacity) + LINE_COST);
-                Line { bytes, share }
+                let reservation =
+                    MemoryBudget::reserve(&budget, bytes.as_ref().map_or(0, Vec::capacity) + LINE_OVERHEAD);
+                Line { bytes, reservation }
             });
             let failed = line.is_err();
             if sender.blocking_send(line).is_err() || failed {
@@ -58,7 +60,7 @@ pub fn read(format: Format) -> Lines {
 
 /// The message about lines that were read but not sent because of a signal: the `held` lines starting at line
 /// number `first`, and all lines still queued.
-pub fn left_behind(first: u64, held: u64, lines: &mut Lines) -> Option<String> {
+pub fn unsent_lines_message(first: u64, held: u64, lines: &mut Lines) -> Option<String> {
     // Close the channel first, or the reader thread could refill it as fast as it is drained.
     lines.close();
     let mut count = held;
@@ -134,37 +136,37 @@ fn check_encoding(first_line: &[u8]) -> io::Result<()> {
 }
 
 /// The memory budget that all buffered lines share.
-struct Room {
+struct MemoryBudget {
     bytes: usize,
-    taken: Mutex<usize>,
-    given_back: Condvar,
+    reserved: Mutex<usize>,
+    released: Condvar,
 }
 
 /// A reservation in the memory budget, released on drop.
-pub struct Share {
-    room: Arc<Room>,
+pub struct Reservation {
+    budget: Arc<MemoryBudget>,
     bytes: usize,
 }
 
-impl Room {
-    fn new(bytes: usize) -> Room {
-        Room { bytes, taken: Mutex::new(0), given_back: Condvar::new() }
+impl MemoryBudget {
+    fn new(bytes: usize) -> MemoryBudget {
+        MemoryBudget { bytes, reserved: Mutex::new(0), released: Condvar::new() }
     }
 
     /// Reserves `bytes`, blocking until they are available or nothing else is reserved.
-    fn take(room: &Arc<Room>, bytes: usize) -> Share {
-        let taken = room.taken.lock().expect("nobody panics with it");
-        let is_short = |taken: &mut usize| *taken > 0 && *taken + bytes > room.bytes;
-        let mut taken = room.given_back.wait_while(taken, is_short).expect("nobody panics with it");
-        *taken += bytes;
-        Share { room: room.clone(), bytes }
+    fn reserve(budget: &Arc<MemoryBudget>, bytes: usize) -> Reservation {
+        let reserved = budget.reserved.lock().expect("nobody panics with it");
+        let is_short = |reserved: &mut usize| *reserved > 0 && *reserved + bytes > budget.bytes;
+        let mut reserved = budget.released.wait_while(reserved, is_short).expect("nobody panics with it");
+        *reserved += bytes;
+        Reservation { budget: budget.clone(), bytes }
     }
 }
 
-impl Drop for Share {
+impl Drop for Reservation {
     fn drop(&mut self) {
-        *self.room.taken.lock().expect("nobody panics with it") -= self.bytes;
-        self.room.given_back.notify_one();
+        *self.budget.reserved.lock().expect("nobody panics with it") -= self.bytes;
+        self.budget.released.notify_one();
     }
 }
 

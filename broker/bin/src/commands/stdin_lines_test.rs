@@ -22,8 +22,8 @@ fn assert_lines(input: &str, keep_bytes: bool, expected: &[&str]) {
 }
 
 fn line() -> io::Result<Line> {
-    let share = Room::take(&Arc::new(Room::new(1)), 1);
-    Ok(Line { bytes: Ok(b"line".to_vec()), share })
+    let reservation = MemoryBudget::reserve(&Arc::new(MemoryBudget::new(1)), 1);
+    Ok(Line { bytes: Ok(b"line".to_vec()), reservation })
 }
 
 #[test]
@@ -63,34 +63,34 @@ fn a_line_over_the_limit_is_measured_and_the_next_one_is_read() {
 
 #[test]
 fn whoever_brings_too_much_waits_until_others_have_gone() {
-    let room = Arc::new(Room::new(10));
-    let (first, second) = (Room::take(&room, 6), Room::take(&room, 4));
-    let (told, comes) = std::sync::mpsc::channel();
-    let waiting = room.clone();
+    let budget = Arc::new(MemoryBudget::new(10));
+    let (first, second) = (MemoryBudget::reserve(&budget, 6), MemoryBudget::reserve(&budget, 4));
+    let (sender, receiver) = std::sync::mpsc::channel();
+    let waiting = budget.clone();
     let third = std::thread::spawn(move || {
-        let share = Room::take(&waiting, 20);
-        told.send(()).expect("the test waits");
-        drop(share);
+        let reservation = MemoryBudget::reserve(&waiting, 20);
+        sender.send(()).expect("the test waits");
+        drop(reservation);
     });
     drop(first);
-    assert!(comes.recv_timeout(Duration::from_millis(50)).is_err(), "somebody else has some");
+    assert!(receiver.recv_timeout(Duration::from_millis(50)).is_err(), "somebody else has some");
     drop(second);
-    comes.recv_timeout(Duration::from_secs(60)).expect("what is larger than all of it goes alone");
+    receiver.recv_timeout(Duration::from_secs(60)).expect("what is larger than all of it goes alone");
     third.join().expect("it has its part");
-    assert_eq!(*room.taken.lock().unwrap(), 0);
+    assert_eq!(*budget.reserved.lock().unwrap(), 0);
 }
 
 #[test]
 fn lines_that_were_read_and_not_sent_are_counted() {
     let (sender, mut lines) = mpsc::channel(3);
     (0..3).for_each(|_| assert!(sender.try_send(line()).is_ok(), "there is room"));
-    let told = left_behind(8, 1, &mut lines).expect("four lines");
-    assert_eq!(told, "stopped before line 8: at least 4 that had been read were not sent");
+    let message = unsent_lines_message(8, 1, &mut lines).expect("four lines");
+    assert_eq!(message, "stopped before line 8: at least 4 that had been read were not sent");
     assert!(sender.try_send(line()).is_err(), "no more are taken");
 }
 
 #[test]
 fn a_signal_between_lines_leaves_nothing_behind() {
     let (_sender, mut lines) = mpsc::channel(3);
-    assert_eq!(left_behind(8, 0, &mut lines), None);
+    assert_eq!(unsent_lines_message(8, 0, &mut lines), None);
 }

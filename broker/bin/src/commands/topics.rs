@@ -59,17 +59,17 @@ pub enum Command {
 }
 
 /// Runs the subcommand.
-pub fn run(arguments: &Arguments, how: &Topics) -> Result<(), Exit> {
-    if !matches!(how.command, Some(Command::Create { .. })) {
-        bootstrap::no_settings(arguments)?;
+pub fn run(arguments: &Arguments, options: &Topics) -> Result<(), Exit> {
+    if !matches!(options.command, Some(Command::Create { .. })) {
+        bootstrap::reject_settings(arguments)?;
     }
-    bootstrap::run(arguments, |rt| topics(rt, arguments, how))
+    bootstrap::run(arguments, |rt| topics(rt, arguments, options))
 }
 
-async fn topics(rt: TokioRuntime, arguments: &Arguments, how: &Topics) -> Result<(), Exit> {
-    let mut admin = bootstrap::connect(&rt, &how.bootstrap.cluster("tidemark-topics")).await?;
+async fn topics(rt: TokioRuntime, arguments: &Arguments, options: &Topics) -> Result<(), Exit> {
+    let mut admin = bootstrap::connect(&rt, &options.bootstrap.cluster("tidemark-topics")).await?;
     let failed = |error: AdminError| Exit::Client(error.to_string());
-    let told = match &how.command {
+    let output = match &options.command {
         None | Some(Command::List) => {
             let topics = admin.topics().await.map_err(failed)?;
             topics.into_iter().map(|topic| format!("{}\n", escape(&topic.name))).collect()
@@ -82,10 +82,10 @@ async fn topics(rt: TokioRuntime, arguments: &Arguments, how: &Topics) -> Result
                 configs: arguments.set.clone(),
             };
             let creating = admin.create_topic(&new);
-            match bootstrap::patiently(&rt, bootstrap::waiting_for_controller, creating).await {
+            match bootstrap::with_progress(&rt, bootstrap::waiting_for_controller, creating).await {
                 Err(error) if *if_not_exists && error.is_existing_topic() => String::new(),
                 created => {
-                    created.map_err(|error| not_created(&new, &error))?;
+                    created.map_err(|error| creation_error(&new, &error))?;
                     warn_of_ignored(&new);
                     format!("created topic {}\n", escape(topic))
                 }
@@ -94,28 +94,28 @@ async fn topics(rt: TokioRuntime, arguments: &Arguments, how: &Topics) -> Result
         Some(Command::Describe { topic }) => {
             let topics = match topic {
                 Some(name) => {
-                    vec![admin.topic(name).await.map_err(|error| bootstrap::about_topic(name, &error))?]
+                    vec![admin.topic(name).await.map_err(|error| bootstrap::topic_error(name, &error))?]
                 }
                 None => admin.topics().await.map_err(failed)?,
             };
-            let mut told = String::new();
+            let mut output = String::new();
             for topic in topics {
-                told += &described(&mut admin, &topic).await.map_err(failed)?;
+                output += &describe_topic(&mut admin, &topic).await.map_err(failed)?;
             }
-            told
+            output
         }
         Some(Command::Delete { topic, if_exists }) => {
             let deleting = admin.delete_topic(topic);
-            match bootstrap::patiently(&rt, bootstrap::waiting_for_controller, deleting).await {
+            match bootstrap::with_progress(&rt, bootstrap::waiting_for_controller, deleting).await {
                 Err(error) if *if_exists && error.is_unknown_topic() => String::new(),
                 deleted => {
-                    deleted.map_err(|error| bootstrap::about_topic(topic, &error))?;
+                    deleted.map_err(|error| bootstrap::topic_error(topic, &error))?;
                     format!("deleted topic {}\n", escape(topic))
                 }
             }
         }
     };
-    match io::stdout().write_all(told.as_bytes()) {
+    match io::stdout().write_all(output.as_bytes()) {
         Err(why) if why.kind() != ErrorKind::BrokenPipe => {
             Err(Exit::Client(format!("standard output: {why}")))
         }
@@ -133,39 +133,42 @@ fn warn_of_ignored(new: &NewTopic) {
 }
 
 /// The exit for a failed topic creation, with a suggestion if an unknown config looks misspelt.
-fn not_created(new: &NewTopic, error: &AdminError) -> Exit {
-    let why = bootstrap::about_topic(&new.name, error);
-    let told = why.to_string();
+fn creation_error(new: &NewTopic, error: &AdminError) -> Exit {
+    let why = bootstrap::topic_error(&new.name, error);
+    let message = why.to_string();
     let is_unknown = |name: &&str| matches!(lookup(Scope::Topic, name), Lookup::Unknown);
     let names = new.configs.iter().map(|(name, _)| name.as_str());
-    let refused = names.filter(is_unknown).find(|name| told.contains(*name));
-    match refused.and_then(|name| settings::meant(Scope::Topic, name)) {
-        Some(meant) => Exit::Client(format!("{told}; did you mean {meant}?")),
+    let rejected = names.filter(is_unknown).find(|name| message.contains(*name));
+    match rejected.and_then(|name| settings::closest_name(Scope::Topic, name)) {
+        Some(suggestion) => Exit::Client(format!("{message}; did you mean {suggestion}?")),
         None => why,
     }
 }
 
 /// Formats a topic as `kafka-topics --describe` does.
-async fn described(admin: &mut Admin<TokioRuntime>, topic: &TopicDescription) -> Result<String, AdminError> {
+async fn describe_topic(
+    admin: &mut Admin<TokioRuntime>,
+    topic: &TopicDescription,
+) -> Result<String, AdminError> {
     let TopicDescription { name, id, partitions, .. } = topic;
     let configs = admin.topic_configs(name).await?;
     let configs: Vec<String> = configs.iter().map(|(key, value)| format!("{key}={value}")).collect();
     let (name, configs) = (escape(name), escape(&configs.join(",")).into_owned());
     let replicas = partitions.first().map_or(0, |partition| partition.replicas.len());
-    let mut told = format!(
+    let mut output = format!(
         "Topic: {name}\tTopicId: {id}\tPartitionCount: {}\tReplicationFactor: {replicas}\tConfigs: {configs}\n",
         partitions.len(),
     );
     for partition in partitions {
         let leader = partition.leader.map_or("none".to_owned(), |leader| leader.to_string());
-        told += &format!(
+        output += &format!(
             "\tTopic: {name}\tPartition: {}\tLeader: {leader}\tReplicas: {}\tIsr: {}\n",
             partition.index,
             list(&partition.replicas),
             list(&partition.in_sync)
         );
     }
-    Ok(told)
+    Ok(output)
 }
 
 fn list(brokers: &[i32]) -> String {

@@ -4,7 +4,7 @@ use model::config::{BrokerSettings, Notice, Roles, Scope, table};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Prefixes of the settings that only a controller reads.
-const OF_CONTROLLERS: &[&str] = &[
+const CONTROLLER_PREFIXES: &[&str] = &[
     "auto.leader.rebalance.enable",
     "broker.session.timeout.ms",
     "controller.quota.",
@@ -13,7 +13,7 @@ const OF_CONTROLLERS: &[&str] = &[
 ];
 
 /// Prefixes of the settings that only a broker reads. A controller reads the defaults of topics too.
-const OF_BROKERS: &[&str] =
+const BROKER_PREFIXES: &[&str] =
     &["auto.create.topics.enable", "broker.rack", "group.", "offset.metadata.", "offsets.", "replica."];
 
 /// One warning for each kind of notice, because Kafka's own file has ten settings of one kind.
@@ -27,24 +27,24 @@ pub fn grouped(notices: &[Notice]) -> Vec<String> {
 
 /// The setting's name, with a suggestion if the name is unknown and close to a known one.
 fn named(notice: &Notice) -> String {
-    let meant = match notice {
-        Notice::Unknown(name) => meant(Scope::Broker, name),
+    let suggestion = match notice {
+        Notice::Unknown(name) => closest_name(Scope::Broker, name),
         _ => None,
     };
-    match meant {
-        Some(meant) => format!("{notice} (did you mean {meant}?)"),
+    match suggestion {
+        Some(suggestion) => format!("{notice} (did you mean {suggestion}?)"),
         None => notice.to_string(),
     }
 }
 
 /// The config whose name is closest to a misspelt one, if at most one letter in five differs.
-pub fn meant(scope: Scope, misspelt: &str) -> Option<&'static str> {
-    let wrong_max = misspelt.len() / 5;
+pub fn closest_name(scope: Scope, misspelt: &str) -> Option<&'static str> {
+    let distance_max = misspelt.len() / 5;
     let names = table(scope).iter().map(|entry| entry.name);
     // A line of a file may be very long, and the distance takes quadratic time.
-    let near = names.filter(|name| name.len().abs_diff(misspelt.len()) <= wrong_max);
-    let (wrong, name) = near.map(|name| (strsim::damerau_levenshtein(misspelt, name), name)).min()?;
-    (wrong <= wrong_max).then_some(name)
+    let near = names.filter(|name| name.len().abs_diff(misspelt.len()) <= distance_max);
+    let (distance, name) = near.map(|name| (strsim::damerau_levenshtein(misspelt, name), name)).min()?;
+    (distance <= distance_max).then_some(name)
 }
 
 /// Names the settings that a file sets to several different values.
@@ -77,10 +77,10 @@ pub fn superseded(settings: &BrokerSettings) -> Option<String> {
 }
 
 /// Names the settings for a role that the node does not have.
-pub fn of_other_role(settings: &BrokerSettings) -> Option<String> {
+pub fn for_other_role(settings: &BrokerSettings) -> Option<String> {
     let (role, prefixes) = match settings.roles {
-        Roles { controller: false, .. } => ("controller", OF_CONTROLLERS),
-        Roles { broker: false, .. } => ("broker", OF_BROKERS),
+        Roles { controller: false, .. } => ("controller", CONTROLLER_PREFIXES),
+        Roles { broker: false, .. } => ("broker", BROKER_PREFIXES),
         Roles { .. } => return None,
     };
     let names = settings.given.keys().map(|name| &**name);

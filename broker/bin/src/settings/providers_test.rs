@@ -18,7 +18,7 @@ fn resolved(text: &str, extra: &[(&str, &str)]) -> Result<String, String> {
 }
 
 #[track_caller]
-fn assert_refused(result: Result<String, String>, part: &str) {
+fn assert_rejected(result: Result<String, String>, part: &str) {
     assert!(result.as_ref().is_err_and(|error| error.contains(part)), "{result:?}");
 }
 
@@ -31,10 +31,10 @@ fn references_are_replaced_once_and_other_text_stays() {
 
 #[test]
 fn an_unknown_provider_class_or_variable_is_refused_by_name() {
-    assert_refused(resolved("${vault:a:b}", &[]), "unknown config provider vault");
-    assert_refused(resolved("r", &[("env.class", "com.example.Vault")]), "env: the class com.example.Vault");
-    assert_refused(resolved("${env:A}${env:B}", &[]), "A is not set; broker.rack: cannot resolve ${env:B}");
-    assert_refused(resolved("${env:ZONE:-east}", &[]), "no path or default");
+    assert_rejected(resolved("${vault:a:b}", &[]), "unknown config provider vault");
+    assert_rejected(resolved("r", &[("env.class", "com.example.Vault")]), "env: the class com.example.Vault");
+    assert_rejected(resolved("${env:A}${env:B}", &[]), "A is not set; broker.rack: cannot resolve ${env:B}");
+    assert_rejected(resolved("${env:ZONE:-east}", &[]), "no path or default");
 }
 
 #[test]
@@ -48,8 +48,8 @@ fn an_unresolved_reference_in_an_ignored_setting_is_kept() {
 fn the_allowlist_must_match_the_whole_variable_name() {
     let allowlist = [("env.param.allowlist.pattern", "Z.NE|OTHER")];
     assert_eq!(resolved("${env:ZONE}", &allowlist).unwrap(), "west");
-    assert_refused(resolved("${env:ZONE_ID}", &allowlist), "allowlist.pattern");
-    assert_refused(resolved("r", &[("env.param.allowlist.pattern", "a)(b")]), "invalid allowlist.pattern");
+    assert_rejected(resolved("${env:ZONE_ID}", &allowlist), "allowlist.pattern");
+    assert_rejected(resolved("r", &[("env.param.allowlist.pattern", "a)(b")]), "invalid allowlist.pattern");
 }
 
 #[test]
@@ -67,13 +67,13 @@ fn files_and_directories_are_read_within_their_allowed_paths() {
     let read = |provider: &str, rest: &str| resolved(&format!("${{{provider}:{at}{rest}}}"), &allowed);
     assert_eq!(read("file", "/app.properties:rack").unwrap(), "r1");
     assert_eq!(read("dir", ":rack").unwrap(), "r2\n");
-    assert_refused(read("file", "/app.properties:other"), "no key other");
-    assert_refused(read("dir", ":other"), "No such file");
-    assert_refused(read("dir", ":../secrets-other/rack"), "name of a file");
+    assert_rejected(read("file", "/app.properties:other"), "no key other");
+    assert_rejected(read("dir", ":other"), "No such file");
+    assert_rejected(read("dir", ":../secrets-other/rack"), "name of a file");
     for path in ["-other", "/../secrets-other", "/link"] {
-        assert_refused(read("file", &format!("{path}/app.properties:rack")), "outside");
-        assert_refused(read("dir", &format!("{path}:rack")), "outside");
+        assert_rejected(read("file", &format!("{path}/app.properties:rack")), "outside");
+        assert_rejected(read("dir", &format!("{path}:rack")), "outside");
     }
     assert_eq!(resolved(&format!("${{dir:{at}-other:rack}}"), &[]).unwrap(), "r2\n");
-    assert_refused(resolved("r", &[("file.param.allowed.paths", "secrets")]), "not absolute");
+    assert_rejected(resolved("r", &[("file.param.allowed.paths", "secrets")]), "not absolute");
 }

@@ -107,12 +107,12 @@ pub struct ConsumeError {
     /// The partition's position, or -1 if unknown.
     pub offset: i64,
     /// The cause of the error.
-    pub trouble: Trouble,
+    pub trouble: ConsumeErrorKind,
 }
 
 /// The cause of a [`ConsumeError`].
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Trouble {
+pub enum ConsumeErrorKind {
     /// The offset is out of range, and automatic reset is disabled.
     OutOfRange,
     /// Records that were already read have been truncated from the log (KIP-320), and automatic reset is
@@ -138,16 +138,16 @@ impl fmt::Display for ConsumeError {
         let ConsumeError { topic, partition, offset, trouble } = self;
         write!(f, "{topic}-{partition} at offset {offset}: ")?;
         match trouble {
-            Trouble::OutOfRange => f.write_str("there is nothing at this offset"),
-            Trouble::Truncated { diverges_at: Some(at) } => {
+            ConsumeErrorKind::OutOfRange => f.write_str("there is nothing at this offset"),
+            ConsumeErrorKind::Truncated { diverges_at: Some(at) } => {
                 write!(f, "the log was truncated: it is another one from offset {at} on")
             }
-            Trouble::Truncated { diverges_at: None } => f.write_str("the log was truncated"),
-            Trouble::Recreated => f.write_str("the topic was deleted and created anew"),
-            Trouble::NoTopic => f.write_str("the topic does not exist, or was deleted"),
-            Trouble::NothingCommitted => f.write_str("the group has committed nothing"),
-            Trouble::Corrupt(why) => write!(f, "the records are damaged: {why}"),
-            Trouble::Refused(code) => write!(f, "{code:?}: {}", code.description()),
+            ConsumeErrorKind::Truncated { diverges_at: None } => f.write_str("the log was truncated"),
+            ConsumeErrorKind::Recreated => f.write_str("the topic was deleted and created anew"),
+            ConsumeErrorKind::NoTopic => f.write_str("the topic does not exist, or was deleted"),
+            ConsumeErrorKind::NothingCommitted => f.write_str("the group has committed nothing"),
+            ConsumeErrorKind::Corrupt(why) => write!(f, "the records are damaged: {why}"),
+            ConsumeErrorKind::Refused(code) => write!(f, "{code:?}: {}", code.description()),
         }
     }
 }

@@ -1,9 +1,9 @@
 //! The consumer's pure core: decides which requests to send to each broker and applies the responses to
 //! positions.
 
-use super::config::{ConsumeError, ConsumerConfig, Start, Trouble};
+use super::config::{ConsumeError, ConsumeErrorKind, ConsumerConfig, Start};
 use super::position::{Position, Task};
-use super::reading::{Consumed, Fetched, Next};
+use super::reading::{Consumed, FetchBuffer, Next};
 use crate::metadata::Metadata;
 use bytes::Bytes;
 use model::time::Instant;
@@ -13,63 +13,63 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Bound;
 
 /// A topic name and a partition index.
-pub(super) type Place = (String, i32);
+pub(super) type TopicPartition = (String, i32);
 
 /// A request for one broker. Each partition carries the leader epoch that the consumer believes is current.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Ask {
-    pub(super) request: u64,
-    pub(super) what: Wanted,
+pub(super) struct BrokerRequest {
+    pub(super) id: u64,
+    pub(super) query: Query,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Wanted {
+pub(super) enum Query {
     /// ListOffsets, with the timestamp to look up (or -1 or -2).
-    Offsets(Vec<(Place, LeaderEpoch, i64)>),
+    Offsets(Vec<(TopicPartition, LeaderEpoch, i64)>),
     /// OffsetForLeaderEpoch, with the epoch whose end offset is needed.
-    Ends(Vec<(Place, LeaderEpoch, LeaderEpoch)>),
+    EpochEnds(Vec<(TopicPartition, LeaderEpoch, LeaderEpoch)>),
     /// Fetch, with the fetch offset.
-    Records(Vec<(Place, LeaderEpoch, i64)>),
+    Records(Vec<(TopicPartition, LeaderEpoch, i64)>),
 }
 
-impl Wanted {
+impl Query {
     /// The partitions in the request.
-    pub(super) fn places(&self) -> Vec<Place> {
+    pub(super) fn partitions(&self) -> Vec<TopicPartition> {
         match self {
-            Wanted::Offsets(wanted) | Wanted::Records(wanted) => {
-                wanted.iter().map(|(place, ..)| place.clone()).collect()
+            Query::Offsets(entries) | Query::Records(entries) => {
+                entries.iter().map(|(key, ..)| key.clone()).collect()
             }
-            Wanted::Ends(wanted) => wanted.iter().map(|(place, ..)| place.clone()).collect(),
+            Query::EpochEnds(entries) => entries.iter().map(|(key, ..)| key.clone()).collect(),
         }
     }
 }
 
 /// The result for one partition in a response.
 #[derive(Debug)]
-pub(super) enum Told {
+pub(super) enum PartitionResult {
     Offset { offset: Option<i64>, epoch: LeaderEpoch },
-    End(Option<(LeaderEpoch, i64)>),
+    EpochEnd(Option<(LeaderEpoch, i64)>),
     Records { records: Bytes, high_watermark: i64 },
     Error(ErrorCode),
 }
 
 /// An in-flight request.
 #[derive(Debug)]
-struct UnderWay {
+struct InFlight {
     node: i32,
     since: Instant,
     is_fetch: bool,
-    places: Vec<Place>,
+    partitions: Vec<TopicPartition>,
 }
 
 #[derive(Debug)]
 pub(super) struct Core {
     config: ConsumerConfig,
-    positions: BTreeMap<Place, Position>,
-    under_way: BTreeMap<u64, UnderWay>,
+    positions: BTreeMap<TopicPartition, Position>,
+    in_flight: BTreeMap<u64, InFlight>,
     next_request: u64,
     /// The partition at which the last full poll stopped. The next poll starts after it.
-    served: Option<Place>,
+    last_served: Option<TopicPartition>,
     errors: VecDeque<ConsumeError>,
 }
 
@@ -78,9 +78,9 @@ impl Core {
         Core {
             config,
             positions: BTreeMap::new(),
-            under_way: BTreeMap::new(),
+            in_flight: BTreeMap::new(),
             next_request: 0,
-            served: None,
+            last_served: None,
             errors: VecDeque::new(),
         }
     }
@@ -90,13 +90,13 @@ impl Core {
     }
 
     /// Starts reading a partition at `start`, replacing any existing position.
-    pub(super) fn assign(&mut self, place: Place, start: Start) {
-        self.positions.insert(place, Position::new(start));
+    pub(super) fn assign(&mut self, key: TopicPartition, start: Start) {
+        self.positions.insert(key, Position::new(start));
     }
 
     /// Resolves `start` to an offset without fetching records.
-    pub(super) fn locate(&mut self, place: Place, start: Start) {
-        self.positions.insert(place, Position::locating(start));
+    pub(super) fn locate(&mut self, key: TopicPartition, start: Start) {
+        self.positions.insert(key, Position::locating(start));
     }
 
     /// Whether every partition has a known offset.
@@ -104,12 +104,12 @@ impl Core {
         self.positions.values().all(|position| position.offset().is_some())
     }
 
-    pub(super) fn unassign(&mut self, place: &Place) {
-        self.positions.remove(place);
+    pub(super) fn unassign(&mut self, key: &TopicPartition) {
+        self.positions.remove(key);
     }
 
-    pub(super) fn position(&self, place: &Place) -> Option<&Position> {
-        self.positions.get(place)
+    pub(super) fn position(&self, key: &TopicPartition) -> Option<&Position> {
+        self.positions.get(key)
     }
 
     /// Whether every partition was at its high watermark as of its last fetch.
@@ -123,136 +123,147 @@ impl Core {
     }
 
     /// Builds the requests to send now to the `ready` brokers.
-    pub(super) fn asks(
+    pub(super) fn next_requests(
         &mut self,
         metadata: &Metadata,
         now: Instant,
         ready: &BTreeSet<i32>,
-    ) -> Vec<(i32, Ask)> {
+    ) -> Vec<(i32, BrokerRequest)> {
         let tasks = self.tasks(metadata, now);
         let fetching: BTreeSet<i32> = self
-            .under_way
+            .in_flight
             .values()
-            .filter(|under_way| under_way.is_fetch)
-            .map(|under_way| under_way.node)
+            .filter(|in_flight| in_flight.is_fetch)
+            .map(|in_flight| in_flight.node)
             .collect();
-        let mut asks = Vec::new();
+        let mut next_requests = Vec::new();
         for (node, tasks) in tasks {
             if !ready.contains(&node) {
                 continue;
             }
             let (mut offsets, mut ends, mut records) = (Vec::new(), Vec::new(), Vec::new());
-            for (place, epoch, task) in tasks {
+            for (key, epoch, task) in tasks {
                 match task {
-                    Task::List(timestamp) => offsets.push((place, epoch, timestamp)),
-                    Task::Validate(last) => ends.push((place, epoch, last)),
-                    Task::Fetch(offset) => records.push((place, epoch, offset)),
+                    Task::List(timestamp) => offsets.push((key, epoch, timestamp)),
+                    Task::Validate(last) => ends.push((key, epoch, last)),
+                    Task::Fetch(offset) => records.push((key, epoch, offset)),
                 }
             }
             if !offsets.is_empty() {
-                asks.push((node, self.ask(node, Wanted::Offsets(offsets), now)));
+                next_requests.push((node, self.start_request(node, Query::Offsets(offsets), now)));
             }
             if !ends.is_empty() {
-                asks.push((node, self.ask(node, Wanted::Ends(ends), now)));
+                next_requests.push((node, self.start_request(node, Query::EpochEnds(ends), now)));
             }
             if !records.is_empty() && !fetching.contains(&node) {
-                asks.push((node, self.ask(node, Wanted::Records(records), now)));
+                next_requests.push((node, self.start_request(node, Query::Records(records), now)));
             }
         }
-        asks
+        next_requests
     }
 
     /// The pending work, grouped by leader.
-    fn tasks(&mut self, metadata: &Metadata, now: Instant) -> BTreeMap<i32, Vec<(Place, LeaderEpoch, Task)>> {
-        let mut tasks: BTreeMap<i32, Vec<(Place, LeaderEpoch, Task)>> = BTreeMap::new();
-        for place in in_turn(&self.positions, self.served.as_ref()) {
-            let position = self.positions.get_mut(&place).expect("listed");
-            let topic = metadata.topic(&place.0);
-            let met = position
-                .meets(topic.map_or(TopicId::default(), |topic| topic.id), &self.config)
-                .and(position.misses(metadata.unknown_for(&place.0).unwrap_or_default(), &self.config));
-            if let Err(trouble) = met {
-                self.error(&place, trouble);
+    fn tasks(
+        &mut self,
+        metadata: &Metadata,
+        now: Instant,
+    ) -> BTreeMap<i32, Vec<(TopicPartition, LeaderEpoch, Task)>> {
+        let mut tasks: BTreeMap<i32, Vec<(TopicPartition, LeaderEpoch, Task)>> = BTreeMap::new();
+        for key in round_robin(&self.positions, self.last_served.as_ref()) {
+            let position = self.positions.get_mut(&key).expect("listed");
+            let topic = metadata.topic(&key.0);
+            let checked = position
+                .check_topic_id(topic.map_or(TopicId::default(), |topic| topic.id), &self.config)
+                .and(
+                    position
+                        .check_topic_exists(metadata.unknown_for(&key.0).unwrap_or_default(), &self.config),
+                );
+            if let Err(kind) = checked {
+                self.error(&key, kind);
                 continue;
             }
-            let Some(leader) = topic.and_then(|topic| topic.partitions.get(&place.1)).copied() else {
+            let Some(leader) = topic.and_then(|topic| topic.partitions.get(&key.1)).copied() else {
                 continue;
             };
             let Some(node) = leader.node else { continue };
             if let Some(task) = position.task(leader, now) {
-                tasks.entry(node).or_default().push((place, position.epoch(), task));
+                tasks.entry(node).or_default().push((key, position.epoch(), task));
             }
         }
         tasks
     }
 
-    fn ask(&mut self, node: i32, what: Wanted, now: Instant) -> Ask {
+    fn start_request(&mut self, node: i32, query: Query, now: Instant) -> BrokerRequest {
         let request = self.next_request;
         self.next_request += 1;
-        let places = what.places();
-        for place in &places {
-            self.positions.get_mut(place).expect("it has a task").asked(request, node);
+        let keys = query.partitions();
+        for key in &keys {
+            self.positions.get_mut(key).expect("it has a task").in_flight(request, node);
         }
-        let is_fetch = matches!(what, Wanted::Records(_));
-        self.under_way.insert(request, UnderWay { node, since: now, is_fetch, places });
-        Ask { request, what }
+        let is_fetch = matches!(query, Query::Records(_));
+        self.in_flight.insert(request, InFlight { node, since: now, is_fetch, partitions: keys });
+        BrokerRequest { id: request, query }
     }
 
     /// Applies a response. Partitions missing from it are retried after a backoff. Returns true if the
     /// metadata may be stale.
-    pub(super) fn answered(
+    pub(super) fn handle_response(
         &mut self,
         request: u64,
-        mut told: BTreeMap<Place, Told>,
+        mut results: BTreeMap<TopicPartition, PartitionResult>,
         now: Instant,
-        draw: u64,
+        random: u64,
     ) -> bool {
-        let under_way = self.under_way.remove(&request).expect("a request under way");
+        let in_flight = self.in_flight.remove(&request).expect("a request under way");
         let mut stale = false;
-        for place in under_way.places {
+        for key in in_flight.partitions {
             // The partition may have been reassigned or unassigned since the request.
-            let Some(position) = self.positions.get_mut(&place) else { continue };
-            if !position.is_answer(request) {
+            let Some(position) = self.positions.get_mut(&key) else { continue };
+            if !position.accept_response(request) {
                 continue;
             }
-            let outcome = match told.remove(&place) {
+            let outcome = match results.remove(&key) {
                 None => {
-                    position.failed(now, &self.config, draw);
+                    position.failed(now, &self.config, random);
                     Ok(())
                 }
-                Some(Told::Offset { offset, epoch }) => {
-                    position.listed(offset, epoch);
+                Some(PartitionResult::Offset { offset, epoch }) => {
+                    position.on_offset_listed(offset, epoch);
                     Ok(())
                 }
                 // The broker is a former leader with stale metadata. Only the current leader can validate the
                 // position.
-                Some(Told::End(_)) if position.is_ahead() => {
+                Some(PartitionResult::EpochEnd(_)) if position.is_ahead_of_leader() => {
                     stale = true;
-                    position.failed(now, &self.config, draw);
+                    position.failed(now, &self.config, random);
                     Ok(())
                 }
-                Some(Told::End(end)) => position.validated(end, &self.config),
-                Some(Told::Records { records, high_watermark }) => {
-                    position.fetch_answered(Fetched::new(records), high_watermark);
+                Some(PartitionResult::EpochEnd(end)) => position.on_epoch_end(end, &self.config),
+                Some(PartitionResult::Records { records, high_watermark }) => {
+                    position.on_fetched(FetchBuffer::new(records), high_watermark);
                     Ok(())
                 }
-                Some(Told::Error(ErrorCode::OffsetOutOfRange)) => position.out_of_range(&self.config),
-                Some(Told::Error(code)) if code.is_retriable() => {
+                Some(PartitionResult::Error(ErrorCode::OffsetOutOfRange)) => {
+                    position.out_of_range(&self.config)
+                }
+                Some(PartitionResult::Error(code)) if code.is_retriable() => {
                     stale = true;
-                    position.failed(now, &self.config, draw);
+                    position.failed(now, &self.config, random);
                     Ok(())
                 }
                 // An unknown server error may be transient.
-                Some(Told::Error(ErrorCode::UnknownServerError)) => {
-                    position.failed(now, &self.config, draw);
+                Some(PartitionResult::Error(ErrorCode::UnknownServerError)) => {
+                    position.failed(now, &self.config, random);
                     Ok(())
                 }
                 // The broker does not support OffsetForLeaderEpoch.
-                Some(Told::Error(ErrorCode::UnsupportedVersion)) if position.not_validated() => Ok(()),
-                Some(Told::Error(code)) => Err(position.refused(code)),
+                Some(PartitionResult::Error(ErrorCode::UnsupportedVersion)) if position.skip_validation() => {
+                    Ok(())
+                }
+                Some(PartitionResult::Error(code)) => Err(position.on_fatal_error(code)),
             };
-            if let Err(trouble) = outcome {
-                self.error(&place, trouble);
+            if let Err(kind) = outcome {
+                self.error(&key, kind);
             }
         }
         stale
@@ -261,26 +272,26 @@ impl Core {
     /// Returns fetched records up to the poll limit, visiting the partitions in round-robin order.
     pub(super) fn poll(&mut self) -> Vec<Consumed> {
         let mut polled = Vec::new();
-        for place in in_turn(&self.positions, self.served.as_ref()) {
-            let position = self.positions.get_mut(&place).expect("listed");
+        for key in round_robin(&self.positions, self.last_served.as_ref()) {
+            let position = self.positions.get_mut(&key).expect("listed");
             while position.has_fetched() && polled.len() < self.config.poll_records_max {
                 let from = position.offset().expect("it was fetched from there");
                 match position.fetched().next(from, self.config.batch_bytes_max) {
                     Ok(Next::Record(record, epoch, next)) => {
                         position.advance(next, epoch);
-                        polled.push(consumed(&place, *record, epoch));
+                        polled.push(consumed(&key, *record, epoch));
                     }
-                    Ok(Next::Passed(epoch, next)) => position.advance(next, epoch),
+                    Ok(Next::Skipped(epoch, next)) => position.advance(next, epoch),
                     Ok(Next::End) => {}
                     Err(error) => {
-                        let trouble = position.corrupt(error.to_string());
-                        self.error(&place, trouble);
+                        let kind = position.corrupt(error.to_string());
+                        self.error(&key, kind);
                         break;
                     }
                 }
             }
             if polled.len() >= self.config.poll_records_max {
-                self.served = Some(place);
+                self.last_served = Some(key);
                 break;
             }
         }
@@ -294,37 +305,49 @@ impl Core {
 
     /// The brokers whose responses are so late that the consumer should refresh its metadata from other
     /// brokers.
-    pub(super) fn suspects(&self, now: Instant) -> BTreeSet<i32> {
-        self.suspicions().filter(|(_, at)| *at <= now).map(|(node, _)| node).collect()
+    pub(super) fn unresponsive_brokers(&self, now: Instant) -> BTreeSet<i32> {
+        self.response_deadlines().filter(|(_, at)| *at <= now).map(|(node, _)| node).collect()
     }
 
     /// The next time after `now` at which a timer creates new work.
     pub(super) fn wake(&self, now: Instant) -> Option<Instant> {
         let positions = self.positions.values().filter_map(Position::wake);
-        positions.chain(self.suspicions().map(|(_, at)| at)).filter(|at| *at > now).min()
+        positions.chain(self.response_deadlines().map(|(_, at)| at)).filter(|at| *at > now).min()
     }
 
     /// The broker of each in-flight request, and the time at which it counts as unresponsive.
-    fn suspicions(&self) -> impl Iterator<Item = (i32, Instant)> {
-        let patience = self.config.max_wait + self.config.patience;
-        self.under_way.values().map(move |under_way| (under_way.node, under_way.since + patience))
+    fn response_deadlines(&self) -> impl Iterator<Item = (i32, Instant)> {
+        let timeout = self.config.max_wait + self.config.patience;
+        self.in_flight.values().map(move |in_flight| (in_flight.node, in_flight.since + timeout))
     }
 
-    fn error(&mut self, (topic, partition): &Place, trouble: Trouble) {
+    fn error(&mut self, (topic, partition): &TopicPartition, kind: ConsumeErrorKind) {
         let offset = self.positions[&(topic.clone(), *partition)].offset().unwrap_or(-1);
-        self.errors.push_back(ConsumeError { topic: topic.clone(), partition: *partition, offset, trouble });
+        self.errors.push_back(ConsumeError {
+            topic: topic.clone(),
+            partition: *partition,
+            offset,
+            trouble: kind,
+        });
     }
 }
 
 /// All partitions in round-robin order, starting after `last_served`.
-fn in_turn(positions: &BTreeMap<Place, Position>, served: Option<&Place>) -> Vec<Place> {
-    let Some(served) = served else { return positions.keys().cloned().collect() };
-    let behind = positions.range((Bound::Excluded(served), Bound::Unbounded));
-    let before = positions.range((Bound::Unbounded, Bound::Included(served)));
-    behind.chain(before).map(|(place, _)| place.clone()).collect()
+fn round_robin(
+    positions: &BTreeMap<TopicPartition, Position>,
+    last_served: Option<&TopicPartition>,
+) -> Vec<TopicPartition> {
+    let Some(last_served) = last_served else { return positions.keys().cloned().collect() };
+    let after = positions.range((Bound::Excluded(last_served), Bound::Unbounded));
+    let before = positions.range((Bound::Unbounded, Bound::Included(last_served)));
+    after.chain(before).map(|(key, _)| key.clone()).collect()
 }
 
-fn consumed((topic, partition): &Place, record: records::batch::Record, epoch: LeaderEpoch) -> Consumed {
+fn consumed(
+    (topic, partition): &TopicPartition,
+    record: records::batch::Record,
+    epoch: LeaderEpoch,
+) -> Consumed {
     Consumed {
         topic: topic.clone(),
         partition: *partition,

@@ -26,18 +26,18 @@ enum Step {
         records: usize,
     },
     /// Appends a control batch.
-    Mark,
+    AppendControl,
     /// Elects a leader whose log lacks the last `lost` batches.
-    Lead {
+    Elect {
         node: i32,
         lost: usize,
     },
-    Learn,
-    Turn,
+    RefreshMetadata,
+    SendRequests,
     /// Serves the oldest request and queues its response.
     Serve,
     /// Delivers or drops the oldest response.
-    Answer {
+    Deliver {
         lost: bool,
     },
     Poll,
@@ -61,10 +61,10 @@ struct World {
     log: Vec<Entry>,
     leader: i32,
     epoch: i32,
-    requests: VecDeque<(i32, Ask)>,
-    answers: VecDeque<(u64, BTreeMap<Place, Told>)>,
+    requests: VecDeque<(i32, BrokerRequest)>,
+    responses: VecDeque<(u64, BTreeMap<TopicPartition, PartitionResult>)>,
     now: u64,
-    draw: u64,
+    random: u64,
     values: u64,
     /// The value most recently read at each offset.
     seen: BTreeMap<i64, u64>,
@@ -91,9 +91,9 @@ impl World {
             leader: 0,
             epoch: 0,
             requests: VecDeque::new(),
-            answers: VecDeque::new(),
+            responses: VecDeque::new(),
             now: 0,
-            draw: 0,
+            random: 0,
             values: 0,
             seen: BTreeMap::new(),
             next: 0,
@@ -101,7 +101,7 @@ impl World {
         };
         world.metadata.want("t");
         world.core.assign(("t".into(), 0), Start::Earliest);
-        world.step(Step::Learn);
+        world.step(Step::RefreshMetadata);
         world
     }
 
@@ -114,30 +114,30 @@ impl World {
     }
 
     fn step(&mut self, step: Step) {
-        self.draw += 7;
+        self.random += 7;
         match step {
             Step::Append { records } => self.append(records, false),
-            Step::Mark => self.append(1, true),
-            Step::Lead { node, lost } => {
+            Step::AppendControl => self.append(1, true),
+            Step::Elect { node, lost } => {
                 self.log.truncate(self.log.len().saturating_sub(lost));
                 self.truncated += usize::from(lost > 0);
                 (self.leader, self.epoch) = (node, self.epoch + 1);
             }
-            Step::Learn => self.learn(),
-            Step::Turn => {
+            Step::RefreshMetadata => self.refresh_metadata(),
+            Step::SendRequests => {
                 let ready = self.core.nodes(&self.metadata, self.now()).into_iter().collect();
-                self.requests.extend(self.core.asks(&self.metadata, self.now(), &ready));
+                self.requests.extend(self.core.next_requests(&self.metadata, self.now(), &ready));
             }
             Step::Serve => {
-                if let Some((node, ask)) = self.requests.pop_front() {
-                    let told = self.serve(node, ask.what);
-                    self.answers.push_back((ask.request, told));
+                if let Some((node, sent)) = self.requests.pop_front() {
+                    let results = self.serve(node, sent.query);
+                    self.responses.push_back((sent.id, results));
                 }
             }
-            Step::Answer { lost } => {
-                if let Some((request, told)) = self.answers.pop_front() {
-                    let told = if lost { BTreeMap::new() } else { told };
-                    self.core.answered(request, told, self.now(), self.draw);
+            Step::Deliver { lost } => {
+                if let Some((request, results)) = self.responses.pop_front() {
+                    let results = if lost { BTreeMap::new() } else { results };
+                    self.core.handle_response(request, results, self.now(), self.random);
                 }
             }
             Step::Poll => self.poll(),
@@ -160,7 +160,7 @@ impl World {
         self.log.push(Entry { base: self.end(), epoch: self.epoch, values, control });
     }
 
-    fn learn(&mut self) {
+    fn refresh_metadata(&mut self) {
         let broker =
             |node_id| MetadataResponseBroker { node_id, host: "b".into(), port: 1, ..Default::default() };
         let partition = MetadataResponsePartition {
@@ -173,31 +173,31 @@ impl World {
             partitions: vec![partition],
             ..Default::default()
         };
-        let answer = MetadataResponse {
+        let response = MetadataResponse {
             brokers: (0..NODES).map(broker).collect(),
             topics: vec![topic],
             ..Default::default()
         };
-        self.metadata.learn(&answer, self.now(), 0);
+        self.metadata.update(&response, self.now(), 0);
     }
 
-    fn serve(&self, node: i32, what: Wanted) -> BTreeMap<Place, Told> {
-        let (place, epoch) = match &what {
-            Wanted::Offsets(wanted) | Wanted::Records(wanted) => (wanted[0].0.clone(), wanted[0].1),
-            Wanted::Ends(wanted) => (wanted[0].0.clone(), wanted[0].1),
+    fn serve(&self, node: i32, query: Query) -> BTreeMap<TopicPartition, PartitionResult> {
+        let (key, epoch) = match &query {
+            Query::Offsets(entries) | Query::Records(entries) => (entries[0].0.clone(), entries[0].1),
+            Query::EpochEnds(entries) => (entries[0].0.clone(), entries[0].1),
         };
-        let told = if node != self.leader {
-            Told::Error(ErrorCode::NotLeaderOrFollower)
+        let result = if node != self.leader {
+            PartitionResult::Error(ErrorCode::NotLeaderOrFollower)
         } else if epoch.0 < self.epoch {
-            Told::Error(ErrorCode::FencedLeaderEpoch)
+            PartitionResult::Error(ErrorCode::FencedLeaderEpoch)
         } else {
-            match what {
-                Wanted::Offsets(_) => Told::Offset { offset: Some(0), epoch: LeaderEpoch::UNKNOWN },
-                Wanted::Ends(wanted) => Told::End(self.end_of(wanted[0].2)),
-                Wanted::Records(wanted) => self.records(wanted[0].2),
+            match query {
+                Query::Offsets(_) => PartitionResult::Offset { offset: Some(0), epoch: LeaderEpoch::UNKNOWN },
+                Query::EpochEnds(entries) => PartitionResult::EpochEnd(self.end_of(entries[0].2)),
+                Query::Records(entries) => self.records(entries[0].2),
             }
         };
-        BTreeMap::from([(place, told)])
+        BTreeMap::from([(key, result)])
     }
 
     fn end_of(&self, epoch: LeaderEpoch) -> Option<(LeaderEpoch, i64)> {
@@ -206,13 +206,13 @@ impl World {
         Some((LeaderEpoch(self.log[last].epoch), end))
     }
 
-    fn records(&self, from: i64) -> Told {
+    fn records(&self, from: i64) -> PartitionResult {
         if from > self.end() {
-            return Told::Error(ErrorCode::OffsetOutOfRange);
+            return PartitionResult::Error(ErrorCode::OffsetOutOfRange);
         }
-        let wanted = self.log.iter().filter(|entry| entry.base + entry.values.len() as i64 > from).take(2);
+        let entries = self.log.iter().filter(|entry| entry.base + entry.values.len() as i64 > from).take(2);
         let mut bytes = Vec::new();
-        for entry in wanted {
+        for entry in entries {
             let mut builder = BatchBuilder::new(Offset(entry.base), LeaderEpoch(entry.epoch));
             if entry.control {
                 builder = builder.control();
@@ -222,7 +222,7 @@ impl World {
             }
             bytes.extend_from_slice(&builder.build());
         }
-        Told::Records { records: bytes.into(), high_watermark: self.end() }
+        PartitionResult::Records { records: bytes.into(), high_watermark: self.end() }
     }
 
     fn poll(&mut self) {
@@ -237,10 +237,10 @@ impl World {
     fn settle(&mut self) {
         for _ in 0..80 {
             [
-                Step::Learn,
-                Step::Turn,
+                Step::RefreshMetadata,
+                Step::SendRequests,
                 Step::Serve,
-                Step::Answer { lost: false },
+                Step::Deliver { lost: false },
                 Step::Poll,
                 Step::Wait { ms: 20 },
             ]
@@ -250,27 +250,28 @@ impl World {
     }
 
     fn check(&self) {
-        let place = ("t".to_string(), 0);
-        assert_eq!(self.core.position(&place).and_then(Position::offset), Some(self.end()));
-        let mut there = BTreeMap::new();
+        let key = ("t".to_string(), 0);
+        assert_eq!(self.core.position(&key).and_then(Position::offset), Some(self.end()));
+        let mut expected = BTreeMap::new();
         for entry in self.log.iter().filter(|entry| !entry.control) {
-            there.extend(entry.values.iter().enumerate().map(|(at, value)| (entry.base + at as i64, *value)));
+            expected
+                .extend(entry.values.iter().enumerate().map(|(at, value)| (entry.base + at as i64, *value)));
         }
         let seen: BTreeMap<i64, u64> =
             self.seen.range(..self.end()).map(|(at, value)| (*at, *value)).collect();
-        assert_eq!(seen, there);
+        assert_eq!(seen, expected);
     }
 }
 
 fn steps() -> impl Strategy<Value = Vec<Step>> {
     let step = prop_oneof![
         5 => (1..4usize).prop_map(|records| Step::Append { records }),
-        1 => Just(Step::Mark),
-        2 => (0..NODES, prop_oneof![2 => Just(0), 1 => 1..4usize]).prop_map(|(node, lost)| Step::Lead { node, lost }),
-        3 => Just(Step::Learn),
-        6 => Just(Step::Turn),
+        1 => Just(Step::AppendControl),
+        2 => (0..NODES, prop_oneof![2 => Just(0), 1 => 1..4usize]).prop_map(|(node, lost)| Step::Elect { node, lost }),
+        3 => Just(Step::RefreshMetadata),
+        6 => Just(Step::SendRequests),
         6 => Just(Step::Serve),
-        6 => prop::bool::weighted(0.15).prop_map(|lost| Step::Answer { lost }),
+        6 => prop::bool::weighted(0.15).prop_map(|lost| Step::Deliver { lost }),
         5 => Just(Step::Poll),
         4 => (0..25u64).prop_map(|ms| Step::Wait { ms }),
     ];

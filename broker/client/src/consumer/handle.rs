@@ -1,9 +1,9 @@
 //! The consumer's public handle. It performs I/O when the application polls it.
 
 use super::config::{ConsumeError, ConsumerConfig, Progress, Start};
-use super::core::{Core, Place, Told};
+use super::core::{Core, PartitionResult, TopicPartition};
 use super::reading::Consumed;
-use super::requests::{self, Question};
+use super::requests::{self, WireRequest};
 use crate::cluster::{Cluster, ClusterConfig, Event, Peer};
 use crate::error::CallError;
 use crate::metadata::Metadata;
@@ -16,53 +16,53 @@ use runtime::Runtime;
 use std::collections::BTreeMap;
 
 /// A response, with the ID of its request.
-enum Answer {
-    Fetched(u64, Result<FetchResponse, CallError>),
-    Listed(u64, Result<ListOffsetsResponse, CallError>),
-    Ended(u64, Result<OffsetForLeaderEpochResponse, CallError>),
+enum ConsumerResponse {
+    Fetch(u64, Result<FetchResponse, CallError>),
+    ListOffsets(u64, Result<ListOffsetsResponse, CallError>),
+    EpochEnds(u64, Result<OffsetForLeaderEpochResponse, CallError>),
 }
 
 /// A consumer. It sends requests only while it is polled, but responses to earlier requests arrive in the
 /// background.
 pub struct Consumer<R: Runtime> {
     runtime: R,
-    cluster: Cluster<R, Answer>,
+    cluster: Cluster<R, ConsumerResponse>,
     core: Core,
     /// The time of the last metadata refresh caused by an unresponsive broker.
-    suspected: Instant,
+    last_suspected: Instant,
 }
 
 impl<R: Runtime> Consumer<R> {
     /// Creates a consumer with no assigned partitions.
     pub fn new(runtime: R, cluster: ClusterConfig, config: ConsumerConfig) -> Consumer<R> {
         let cluster = Cluster::new(runtime.clone(), cluster);
-        Consumer { runtime, cluster, core: Core::new(config), suspected: Instant(0) }
+        Consumer { runtime, cluster, core: Core::new(config), last_suspected: Instant(0) }
     }
 
     /// Starts reading a partition at `start`, replacing any existing position. Returns false if too many
     /// topics are tracked.
     pub fn assign(&mut self, topic: &str, partition: i32, start: Start) -> bool {
-        let followed = self.cluster.metadata_mut().want(topic);
-        if followed {
+        let tracked = self.cluster.metadata_mut().want(topic);
+        if tracked {
             self.core.assign((topic.to_string(), partition), start);
         }
-        followed
+        tracked
     }
 
     /// Resolves `start` to an offset without fetching records. Wait with [`Consumer::located`], then read the
     /// result with [`Consumer::position`].
     pub fn locate(&mut self, topic: &str, partition: i32, start: Start) -> bool {
-        let followed = self.cluster.metadata_mut().want(topic);
-        if followed {
+        let tracked = self.cluster.metadata_mut().want(topic);
+        if tracked {
             self.core.locate((topic.to_string(), partition), start);
         }
-        followed
+        tracked
     }
 
     /// Waits until every partition has a known offset. Returns false if `deadline` passes first.
     pub async fn located(&mut self, deadline: Instant) -> Result<bool, ConsumeError> {
         loop {
-            self.turn();
+            self.send_requests();
             if let Some(error) = self.core.next_error() {
                 return Err(error);
             }
@@ -86,8 +86,8 @@ impl<R: Runtime> Consumer<R> {
     }
 
     /// Describes the most recent connection failure.
-    pub fn trouble(&self) -> Option<String> {
-        self.cluster.trouble()
+    pub fn last_connection_error(&self) -> Option<String> {
+        self.cluster.last_connection_error()
     }
 
     /// The next offset to read, if the partition is assigned and its position is known.
@@ -102,8 +102,8 @@ impl<R: Runtime> Consumer<R> {
 
     /// The position that ListOffsets returned, if the start was not an explicit offset or the position was
     /// reset.
-    pub fn found(&self, topic: &str, partition: i32) -> Option<Progress> {
-        self.core.position(&(topic.to_string(), partition))?.found()
+    pub fn resolved_start(&self, topic: &str, partition: i32) -> Option<Progress> {
+        self.core.position(&(topic.to_string(), partition))?.resolved_start()
     }
 
     /// The high watermark in the partition's last Fetch response.
@@ -127,16 +127,16 @@ impl<R: Runtime> Consumer<R> {
             return Err(ErrorCode::InvalidRequest);
         }
         loop {
-            self.turn();
+            self.send_requests();
             if let Some(known) = self.cluster.metadata().topic(topic) {
                 return Ok(Some(known.partitions.keys().copied().collect()));
             }
-            let told = self.cluster.metadata().error(topic);
-            if let Some(refused) = told.filter(|code| !code.is_retriable()) {
-                return Err(refused);
+            let error = self.cluster.metadata().error(topic);
+            if let Some(fatal) = error.filter(|code| !code.is_retriable()) {
+                return Err(fatal);
             }
             if !self.step(deadline).await {
-                return told.map_or(Ok(None), Err);
+                return error.map_or(Ok(None), Err);
             }
         }
     }
@@ -150,7 +150,7 @@ impl<R: Runtime> Consumer<R> {
         loop {
             let records = self.core.poll();
             // Send the next fetch now, so that it overlaps with the processing of these records.
-            self.turn();
+            self.send_requests();
             if !records.is_empty() {
                 return Ok(records);
             }
@@ -170,81 +170,81 @@ impl<R: Runtime> Consumer<R> {
         tokio::select! {
             biased;
             event = self.cluster.event() => {
-                self.happened(event);
+                self.handle_event(event);
                 true
             }
             () = runtime.sleep_until(wake) => runtime.now() < deadline,
         }
     }
 
-    fn happened(&mut self, event: Event<R, Answer>) {
-        let Some(answer) = self.cluster.handle(event) else { return };
-        let (request, told) = match answer {
-            Answer::Fetched(request, result) => {
+    fn handle_event(&mut self, event: Event<R, ConsumerResponse>) {
+        let Some(response) = self.cluster.handle(event) else { return };
+        let (request, results) = match response {
+            ConsumerResponse::Fetch(request, result) => {
                 let metadata = self.cluster.metadata_mut();
-                (request, result.map(|answer| requests::fetched(answer, metadata)))
+                (request, result.map(|response| requests::fetch_results(response, metadata)))
             }
-            Answer::Listed(request, result) => (request, result.map(requests::listed)),
-            Answer::Ended(request, result) => (request, result.map(requests::ended)),
+            ConsumerResponse::ListOffsets(request, result) => (request, result.map(requests::listed)),
+            ConsumerResponse::EpochEnds(request, result) => {
+                (request, result.map(requests::epoch_end_results))
+            }
         };
         // If the request failed, all of its partitions are retried.
-        self.answered(request, told.unwrap_or_default());
+        self.handle_results(request, results.unwrap_or_default());
     }
 
-    fn answered(&mut self, request: u64, told: BTreeMap<Place, Told>) {
-        let (now, draw) = (self.runtime.now(), self.runtime.draw());
-        if self.core.answered(request, told, now, draw) {
+    fn handle_results(&mut self, request: u64, results: BTreeMap<TopicPartition, PartitionResult>) {
+        let (now, random) = (self.runtime.now(), self.runtime.draw());
+        if self.core.handle_response(request, results, now, random) {
             self.cluster.metadata_mut().stale();
         }
     }
 
     /// Sends all requests that can be sent now.
-    fn turn(&mut self) {
+    fn send_requests(&mut self) {
         let now = self.runtime.now();
-        let silent = self.core.suspects(now);
-        if !silent.is_empty() && self.suspected + self.core.config().patience <= now {
-            self.suspected = now;
-            self.cluster.suspect(silent);
+        let unresponsive = self.core.unresponsive_brokers(now);
+        if !unresponsive.is_empty() && self.last_suspected + self.core.config().patience <= now {
+            self.last_suspected = now;
+            self.cluster.suspect(unresponsive);
         }
-        self.cluster.turn();
+        self.cluster.refresh_metadata();
         let (core, cluster) = (&mut self.core, &mut self.cluster);
         let nodes = core.nodes(cluster.metadata(), now).into_iter();
         let ready = nodes.filter(|node| cluster.ready(*node)).collect();
-        for (node, ask) in core.asks(cluster.metadata(), now, &ready) {
-            let (request, peer) = (ask.request, Peer::Node(node));
-            let partitions = ask.what.places();
-            let sent = match requests::question(ask.what, core.config(), cluster.metadata()) {
-                Question::Fetch(question, newest) => {
-                    cluster.ask(peer, newest, &question, move |result| Answer::Fetched(request, result))
+        for (node, outgoing) in core.next_requests(cluster.metadata(), now, &ready) {
+            let (request, peer) = (outgoing.id, Peer::Node(node));
+            let partitions = outgoing.query.partitions();
+            let sent = match requests::build(outgoing.query, core.config(), cluster.metadata()) {
+                WireRequest::Fetch(body, newest) => {
+                    cluster.send(peer, newest, &body, move |result| ConsumerResponse::Fetch(request, result))
                 }
-                Question::ListOffsets(question) => {
-                    cluster.ask(peer, i16::MAX, &question, move |result| Answer::Listed(request, result))
-                }
-                Question::Ends(question) => {
-                    cluster.ask(peer, i16::MAX, &question, move |result| Answer::Ended(request, result))
-                }
+                WireRequest::ListOffsets(body) => cluster.send(peer, i16::MAX, &body, move |result| {
+                    ConsumerResponse::ListOffsets(request, result)
+                }),
+                WireRequest::EpochEnds(body) => cluster
+                    .send(peer, i16::MAX, &body, move |result| ConsumerResponse::EpochEnds(request, result)),
             };
-            let told: BTreeMap<Place, Told> = match sent {
+            let results: BTreeMap<TopicPartition, PartitionResult> = match sent {
                 Ok(()) => continue,
                 Err(CallError::Unspoken) => {
-                    let unspoken = |place| (place, Told::Error(ErrorCode::UnsupportedVersion));
-                    partitions.into_iter().map(unspoken).collect()
+                    let unsupported = |key| (key, PartitionResult::Error(ErrorCode::UnsupportedVersion));
+                    partitions.into_iter().map(unsupported).collect()
                 }
                 Err(_) => BTreeMap::new(),
             };
-            core.answered(request, told, now, self.runtime.draw());
+            core.handle_response(request, results, now, self.runtime.draw());
         }
     }
 
     /// The time of the next timer.
     fn wake(&self) -> Instant {
         let now = self.runtime.now();
-        let silent = self.core.suspects(now);
-        let suspicion = (!silent.is_empty()).then(|| self.suspected + self.core.config().patience);
+        let unresponsive = self.core.unresponsive_brokers(now);
+        let recheck = (!unresponsive.is_empty()).then(|| self.last_suspected + self.core.config().patience);
         let nodes = self.cluster.metadata().nodes().keys();
         let retries = nodes.filter_map(|node| self.cluster.retry_at(*node));
-        let all =
-            self.core.wake(now).into_iter().chain(suspicion).chain(retries).chain([self.cluster.wake()]);
+        let all = self.core.wake(now).into_iter().chain(recheck).chain(retries).chain([self.cluster.wake()]);
         // Work that is already due but blocked waits for an event.
         all.filter(|at| *at > now).min().unwrap_or(Instant(u64::MAX))
     }

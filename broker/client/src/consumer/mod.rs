@@ -11,6 +11,9 @@
 //! have been polled, so memory is bounded by one response per broker. The consumer sends full fetches and
 //! does not use fetch sessions (KIP-227).
 
+#[doc(hidden)]
+pub use crate::deprecated::consumer::*;
+
 mod config;
 mod core;
 mod handle;
@@ -18,6 +21,6 @@ mod position;
 mod reading;
 mod requests;
 
-pub use config::{ConsumeError, ConsumerConfig, Progress, Reset, Start, Trouble};
+pub use config::{ConsumeError, ConsumeErrorKind, ConsumerConfig, Progress, Reset, Start};
 pub use handle::Consumer;
 pub use reading::Consumed;

@@ -16,8 +16,8 @@
 //! A new leader may lack records that the old one served (KIP-320). Before fetching from it, the consumer
 //! requests the end offset of the position's epoch. A position beyond that offset was truncated.
 
-use super::config::{ConsumerConfig, Progress, Reset, Start, Trouble};
-use super::reading::Fetched;
+use super::config::{ConsumeErrorKind, ConsumerConfig, Progress, Reset, Start};
+use super::reading::FetchBuffer;
 use crate::metadata::Leader;
 use model::time::{Duration, Instant};
 use model::{LeaderEpoch, TopicId};
@@ -25,7 +25,7 @@ use protocol::ErrorCode;
 
 /// The number of attempts to validate with an apparently outdated leader before its response is accepted.
 /// This takes about ten seconds with the default backoff.
-const PAST_LEADERS_MAX: u32 = 15;
+const STALE_LEADER_ATTEMPTS_MAX: u32 = 15;
 
 /// The next request that a partition needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -49,7 +49,7 @@ enum State {
 
 /// An in-flight request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Asked {
+struct PendingRequest {
     request: u64,
     node: i32,
 }
@@ -59,9 +59,9 @@ struct Asked {
 pub(super) struct Position {
     state: State,
     /// Whether to stop once the offset is known, without fetching.
-    located: bool,
+    locate_only: bool,
     /// The position that ListOffsets returned, if a lookup was needed.
-    found: Option<Progress>,
+    resolved_start: Option<Progress>,
     /// The topic ID, or zero until it is known.
     topic: TopicId,
     /// The offset of the next record to return. It is meaningless while resetting.
@@ -70,10 +70,10 @@ pub(super) struct Position {
     last_epoch: LeaderEpoch,
     /// The current leader epoch, against which the position is validated.
     epoch: LeaderEpoch,
-    asked: Option<Asked>,
+    in_flight: Option<PendingRequest>,
     not_before: Instant,
     failures: u32,
-    fetched: Fetched,
+    fetched: FetchBuffer,
     high_watermark: Option<i64>,
 }
 
@@ -88,23 +88,23 @@ impl Position {
         };
         Position {
             state,
-            located: false,
-            found: None,
+            locate_only: false,
+            resolved_start: None,
             topic: TopicId::default(),
             offset,
             last_epoch,
             epoch: LeaderEpoch::UNKNOWN,
-            asked: None,
+            in_flight: None,
             not_before: Instant(0),
             failures: 0,
-            fetched: Fetched::default(),
+            fetched: FetchBuffer::default(),
             high_watermark: None,
         }
     }
 
     /// Creates a position that stops as soon as its offset is known.
     pub(super) fn locating(start: Start) -> Position {
-        Position { located: true, ..Position::new(start) }
+        Position { locate_only: true, ..Position::new(start) }
     }
 
     /// The offset of the next record to return, if known.
@@ -118,8 +118,8 @@ impl Position {
     }
 
     /// The position that ListOffsets returned, for a start by timestamp or after a reset.
-    pub(super) fn found(&self) -> Option<Progress> {
-        self.found
+    pub(super) fn resolved_start(&self) -> Option<Progress> {
+        self.resolved_start
     }
 
     /// The current leader epoch to send in requests.
@@ -139,7 +139,7 @@ impl Position {
         self.high_watermark
     }
 
-    pub(super) fn fetched(&mut self) -> &mut Fetched {
+    pub(super) fn fetched(&mut self) -> &mut FetchBuffer {
         &mut self.fetched
     }
 
@@ -150,11 +150,15 @@ impl Position {
 
     /// The time at which the backoff ends, unless the partition is stopped or has a request in flight.
     pub(super) fn wake(&self) -> Option<Instant> {
-        (self.state != State::Stopped && self.asked.is_none()).then_some(self.not_before)
+        (self.state != State::Stopped && self.in_flight.is_none()).then_some(self.not_before)
     }
 
     /// Compares the current topic ID (zero if unknown) with the stored one, and handles a recreated topic.
-    pub(super) fn meets(&mut self, topic: TopicId, config: &ConsumerConfig) -> Result<(), Trouble> {
+    pub(super) fn check_topic_id(
+        &mut self,
+        topic: TopicId,
+        config: &ConsumerConfig,
+    ) -> Result<(), ConsumeErrorKind> {
         let first = self.topic == TopicId::default();
         // Buffered records of the old topic are returned first. The reset happens afterwards.
         if topic == TopicId::default() || topic == self.topic || !(first || self.fetched.is_empty()) {
@@ -165,14 +169,14 @@ impl Position {
             return Ok(());
         }
         // An in-flight request refers to the old topic.
-        (self.asked, self.not_before, self.failures) = (None, Instant(0), 0);
+        (self.in_flight, self.not_before, self.failures) = (None, Instant(0), 0);
         (self.last_epoch, self.epoch) = (LeaderEpoch::UNKNOWN, LeaderEpoch::UNKNOWN);
         match (self.state, config.reset) {
             // Reading has not started, so the original start still applies.
             (State::Resetting(_), _) => {}
             (_, Reset::Error) => {
                 self.state = State::Stopped;
-                return Err(Trouble::Recreated);
+                return Err(ConsumeErrorKind::Recreated);
             }
             (_, reset) => self.reset(reset),
         }
@@ -180,23 +184,27 @@ impl Position {
     }
 
     /// Stops the partition once brokers have reported its topic as unknown for long enough.
-    pub(super) fn misses(&mut self, so_long: Duration, config: &ConsumerConfig) -> Result<(), Trouble> {
-        if so_long < config.topic_patience || !self.fetched.is_empty() || self.state == State::Stopped {
+    pub(super) fn check_topic_exists(
+        &mut self,
+        unknown_for: Duration,
+        config: &ConsumerConfig,
+    ) -> Result<(), ConsumeErrorKind> {
+        if unknown_for < config.topic_patience || !self.fetched.is_empty() || self.state == State::Stopped {
             return Ok(());
         }
-        (self.state, self.asked) = (State::Stopped, None);
-        Err(Trouble::NoTopic)
+        (self.state, self.in_flight) = (State::Stopped, None);
+        Err(ConsumeErrorKind::NoTopic)
     }
 
     /// Returns the next request to send to `leader`, if any.
     pub(super) fn task(&mut self, leader: Leader, now: Instant) -> Option<Task> {
         let moved = leader.epoch > self.epoch;
-        if let Some(Asked { node, .. }) = self.asked {
+        if let Some(PendingRequest { node, .. }) = self.in_flight {
             if !(moved && leader.node != Some(node)) {
                 return None;
             }
             // The in-flight request went to a former leader, which may not respond for a long time.
-            self.asked = None;
+            self.in_flight = None;
         }
         if self.not_before > now && !moved {
             return None;
@@ -226,37 +234,37 @@ impl Position {
         }
     }
 
-    pub(super) fn asked(&mut self, request: u64, node: i32) {
-        self.asked = Some(Asked { request, node });
+    pub(super) fn in_flight(&mut self, request: u64, node: i32) {
+        self.in_flight = Some(PendingRequest { request, node });
     }
 
     /// Clears the in-flight request if it is `request`. Returns false if the response is outdated.
-    pub(super) fn is_answer(&mut self, request: u64) -> bool {
-        self.asked.take_if(|asked| asked.request == request).is_some()
+    pub(super) fn accept_response(&mut self, request: u64) -> bool {
+        self.in_flight.take_if(|pending| pending.request == request).is_some()
     }
 
     /// Records a failed request and starts a backoff. `random` selects the jitter.
-    pub(super) fn failed(&mut self, now: Instant, config: &ConsumerConfig, draw: u64) {
+    pub(super) fn failed(&mut self, now: Instant, config: &ConsumerConfig, random: u64) {
         self.failures = self.failures.saturating_add(1);
-        self.not_before = now + config.backoff.after(self.failures, draw);
+        self.not_before = now + config.backoff.after(self.failures, random);
     }
 
     /// Whether the last record read has a newer epoch than the known leader, which therefore cannot validate
     /// it. If no newer leader appears after many attempts, the log must have been replaced and this returns
     /// false.
-    pub(super) fn is_ahead(&self) -> bool {
-        self.last_epoch > self.epoch && self.failures < PAST_LEADERS_MAX
+    pub(super) fn is_ahead_of_leader(&self) -> bool {
+        self.last_epoch > self.epoch && self.failures < STALE_LEADER_ATTEMPTS_MAX
     }
 
     /// Applies a ListOffsets result.
-    pub(super) fn listed(&mut self, offset: Option<i64>, epoch: LeaderEpoch) {
+    pub(super) fn on_offset_listed(&mut self, offset: Option<i64>, epoch: LeaderEpoch) {
         assert!(matches!(self.state, State::Resetting(_)), "nobody asked");
         self.failures = 0;
         match offset {
             Some(offset) => {
-                let state = if self.located { State::Stopped } else { State::Fetching };
+                let state = if self.locate_only { State::Stopped } else { State::Fetching };
                 (self.state, self.offset, self.last_epoch) = (state, offset, epoch);
-                self.found = self.progress();
+                self.resolved_start = self.progress();
             }
             // No record has a timestamp that late, so use the latest offset.
             None => self.state = State::Resetting(-1),
@@ -265,11 +273,11 @@ impl Position {
 
     /// Applies an OffsetForLeaderEpoch result: the leader's last epoch up to the position's epoch, and its
     /// end offset. `end` is `None` if the leader has no such epoch.
-    pub(super) fn validated(
+    pub(super) fn on_epoch_end(
         &mut self,
         end: Option<(LeaderEpoch, i64)>,
         config: &ConsumerConfig,
-    ) -> Result<(), Trouble> {
+    ) -> Result<(), ConsumeErrorKind> {
         assert_eq!(self.state, State::Validating, "nobody asked");
         self.failures = 0;
         match end {
@@ -280,7 +288,7 @@ impl Position {
             None if config.reset != Reset::Error => self.reset(config.reset),
             end => {
                 self.state = State::Stopped;
-                return Err(Trouble::Truncated { diverges_at: end.map(|(_, end)| end) });
+                return Err(ConsumeErrorKind::Truncated { diverges_at: end.map(|(_, end)| end) });
             }
         }
         Ok(())
@@ -288,7 +296,7 @@ impl Position {
 
     /// Skips validation because the broker does not support it. Returns false if the position was not
     /// validating.
-    pub(super) fn not_validated(&mut self) -> bool {
+    pub(super) fn skip_validation(&mut self) -> bool {
         let validating = self.state == State::Validating;
         if validating {
             self.state = State::Fetching;
@@ -297,7 +305,7 @@ impl Position {
     }
 
     /// Applies a Fetch result, which may be empty.
-    pub(super) fn fetch_answered(&mut self, fetched: Fetched, high_watermark: i64) {
+    pub(super) fn on_fetched(&mut self, fetched: FetchBuffer, high_watermark: i64) {
         assert!(self.fetched.is_empty(), "what is left would be lost");
         self.failures = 0;
         self.fetched = fetched;
@@ -305,25 +313,25 @@ impl Position {
     }
 
     /// Handles OFFSET_OUT_OF_RANGE.
-    pub(super) fn out_of_range(&mut self, config: &ConsumerConfig) -> Result<(), Trouble> {
+    pub(super) fn out_of_range(&mut self, config: &ConsumerConfig) -> Result<(), ConsumeErrorKind> {
         if config.reset == Reset::Error {
             self.state = State::Stopped;
-            return Err(Trouble::OutOfRange);
+            return Err(ConsumeErrorKind::OutOfRange);
         }
         self.reset(config.reset);
         Ok(())
     }
 
     /// Stops the partition after a non-retriable error.
-    pub(super) fn refused(&mut self, code: ErrorCode) -> Trouble {
+    pub(super) fn on_fatal_error(&mut self, code: ErrorCode) -> ConsumeErrorKind {
         self.state = State::Stopped;
-        Trouble::Refused(code)
+        ConsumeErrorKind::Refused(code)
     }
 
     /// Stops the partition after a corrupt batch.
-    pub(super) fn corrupt(&mut self, why: String) -> Trouble {
+    pub(super) fn corrupt(&mut self, reason: String) -> ConsumeErrorKind {
         self.state = State::Stopped;
-        Trouble::Corrupt(why)
+        ConsumeErrorKind::Corrupt(reason)
     }
 
     /// Moves the position forward. All records before `to` have been returned or skipped.

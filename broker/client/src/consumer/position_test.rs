@@ -27,8 +27,8 @@ fn fetching() -> Position {
 fn validating() -> Position {
     let mut position = fetching();
     assert_eq!(position.task(leader(2, 4), NOW), Some(Task::Validate(LeaderEpoch(3))));
-    position.asked(1, 2);
-    assert!(position.is_answer(1));
+    position.in_flight(1, 2);
+    assert!(position.accept_response(1));
     position
 }
 
@@ -48,37 +48,37 @@ fn it_begins_where_it_is_told_to() {
 fn an_offset_that_is_listed_is_fetched_from() {
     let mut position = Position::new(Start::Time(5));
     assert_eq!(position.offset(), None);
-    position.listed(None, LeaderEpoch::UNKNOWN);
+    position.on_offset_listed(None, LeaderEpoch::UNKNOWN);
     assert_eq!(position.task(leader(1, 0), NOW), Some(Task::List(-1)), "nothing is as late: the end");
-    position.listed(Some(8), LeaderEpoch(0));
+    position.on_offset_listed(Some(8), LeaderEpoch(0));
     assert_eq!((position.offset(), position.task(leader(1, 0), NOW)), (Some(8), Some(Task::Fetch(8))));
 }
 
 #[test]
 fn where_it_was_found_stays_known_while_it_is_read() {
     let mut position = Position::new(Start::Latest);
-    assert_eq!(position.found(), None);
-    position.listed(Some(8), LeaderEpoch(2));
+    assert_eq!(position.resolved_start(), None);
+    position.on_offset_listed(Some(8), LeaderEpoch(2));
     position.advance(10, LeaderEpoch(3));
-    assert_eq!(position.found(), Some(Progress { offset: 8, leader_epoch: 2 }));
-    assert_eq!(fetching().found(), None, "nobody had to look for it");
+    assert_eq!(position.resolved_start(), Some(Progress { offset: 8, leader_epoch: 2 }));
+    assert_eq!(fetching().resolved_start(), None, "nobody had to look for it");
 }
 
 #[test]
 fn one_thing_is_asked_at_a_time_unless_another_leads() {
     let mut position = fetching();
-    position.asked(7, 1);
+    position.in_flight(7, 1);
     assert_eq!(position.task(leader(1, 3), NOW), None);
     // The same broker leads in a newer epoch, so its response is still expected.
     assert_eq!(position.task(leader(1, 4), NOW), None);
     assert_eq!(position.task(leader(2, 4), NOW), Some(Task::Validate(LeaderEpoch(3))));
-    assert!(!position.is_answer(7), "given up");
+    assert!(!position.accept_response(7), "given up");
 }
 
 #[test]
 fn a_newer_epoch_is_validated_before_anything_is_fetched() {
     let mut position = validating();
-    position.validated(Some((LeaderEpoch(3), 10)), &config(Reset::Error)).unwrap();
+    position.on_epoch_end(Some((LeaderEpoch(3), 10)), &config(Reset::Error)).unwrap();
     assert_eq!(position.task(leader(2, 4), NOW), Some(Task::Fetch(10)));
     // A position that has read nothing needs no validation.
     let mut fresh = Position::new(Start::At(0));
@@ -92,9 +92,9 @@ fn a_newer_epoch_is_validated_before_anything_is_fetched() {
 fn what_was_fetched_from_another_leader_is_validated_afterwards() {
     let mut position = Position::new(Start::At(0));
     assert_eq!(position.task(leader(1, 3), NOW), Some(Task::Fetch(0)));
-    position.fetch_answered(Fetched::new(Bytes::from_static(b"left")), 9);
+    position.on_fetched(FetchBuffer::new(Bytes::from_static(b"left")), 9);
     assert_eq!(position.task(leader(2, 4), NOW), None);
-    *position.fetched() = Fetched::default();
+    *position.fetched() = FetchBuffer::default();
     position.advance(5, LeaderEpoch(3));
     assert_eq!(position.task(leader(2, 4), NOW), Some(Task::Validate(LeaderEpoch(3))));
 }
@@ -102,15 +102,18 @@ fn what_was_fetched_from_another_leader_is_validated_afterwards() {
 #[test]
 fn a_log_that_was_truncated_is_read_from_where_it_diverges() {
     let mut position = validating();
-    position.validated(Some((LeaderEpoch(2), 6)), &config(Reset::Latest)).unwrap();
+    position.on_epoch_end(Some((LeaderEpoch(2), 6)), &config(Reset::Latest)).unwrap();
     assert_eq!(position.task(leader(2, 4), NOW), Some(Task::Fetch(6)));
     let mut unknown = validating();
-    unknown.validated(None, &config(Reset::Earliest)).unwrap();
+    unknown.on_epoch_end(None, &config(Reset::Earliest)).unwrap();
     assert_eq!(unknown.task(leader(2, 4), NOW), Some(Task::List(-2)));
     for end in [Some((LeaderEpoch(2), 6)), None] {
         let mut stopped = validating();
         let diverges_at = end.map(|(_, at)| at);
-        assert_eq!(stopped.validated(end, &config(Reset::Error)), Err(Trouble::Truncated { diverges_at }));
+        assert_eq!(
+            stopped.on_epoch_end(end, &config(Reset::Error)),
+            Err(ConsumeErrorKind::Truncated { diverges_at })
+        );
         assert_eq!((stopped.task(leader(2, 5), NOW), stopped.wake()), (None, None));
     }
 }
@@ -123,51 +126,54 @@ fn what_is_out_of_range_is_reset_or_stops() {
         assert_eq!(position.task(leader(1, 3), NOW), Some(Task::List(task)));
     }
     let mut position = fetching();
-    assert_eq!(position.out_of_range(&config(Reset::Error)), Err(Trouble::OutOfRange));
+    assert_eq!(position.out_of_range(&config(Reset::Error)), Err(ConsumeErrorKind::OutOfRange));
     assert_eq!(position.task(leader(1, 3), NOW), None);
 }
 
 /// Recreates the position's topic under the same name, and returns the result of the topic ID check.
-fn replaced(mut position: Position, reset: Reset) -> (Position, Result<(), Trouble>) {
+fn replaced(mut position: Position, reset: Reset) -> (Position, Result<(), ConsumeErrorKind>) {
     let (old, new) = (TopicId(Uuid([1; 16])), TopicId(Uuid([2; 16])));
-    assert_eq!(position.meets(old, &config(reset)), Ok(()));
-    position.asked(7, 1);
-    let met = position.meets(new, &config(reset));
-    assert_eq!(position.meets(new, &config(reset)), Ok(()), "told once");
-    (position, met)
+    assert_eq!(position.check_topic_id(old, &config(reset)), Ok(()));
+    position.in_flight(7, 1);
+    let checked = position.check_topic_id(new, &config(reset));
+    assert_eq!(position.check_topic_id(new, &config(reset)), Ok(()), "told once");
+    (position, checked)
 }
 
 #[test]
 fn a_topic_that_was_created_anew_is_begun_anew_or_stops() {
     for (reset, name) in [(Reset::Earliest, -2), (Reset::Latest, -1)] {
-        let (mut position, met) = replaced(fetching(), reset);
-        assert_eq!((met, position.is_answer(7)), (Ok(()), false), "the old topic's");
+        let (mut position, checked) = replaced(fetching(), reset);
+        assert_eq!((checked, position.accept_response(7)), (Ok(()), false), "the old topic's");
         assert_eq!(position.task(leader(2, 0), NOW), Some(Task::List(name)));
         assert_eq!(position.epoch(), LeaderEpoch(0), "epochs count anew");
     }
-    let (mut stopped, met) = replaced(fetching(), Reset::Error);
-    assert_eq!((met, stopped.task(leader(2, 0), NOW)), (Err(Trouble::Recreated), None));
+    let (mut stopped, checked) = replaced(fetching(), Reset::Error);
+    assert_eq!((checked, stopped.task(leader(2, 0), NOW)), (Err(ConsumeErrorKind::Recreated), None));
     // A position that has read nothing keeps its original start.
-    let (mut fresh, met) = replaced(Position::new(Start::Time(5)), Reset::Error);
-    assert_eq!((met, fresh.task(leader(2, 0), NOW)), (Ok(()), Some(Task::List(5))));
+    let (mut fresh, checked) = replaced(Position::new(Start::Time(5)), Reset::Error);
+    assert_eq!((checked, fresh.task(leader(2, 0), NOW)), (Ok(()), Some(Task::List(5))));
 }
 
 /// Buffered records of the old topic are returned first. An unknown topic ID is ignored.
 #[test]
 fn a_new_topic_waits_for_what_is_left_of_the_old_one() {
     let mut position = fetching();
-    position.fetch_answered(Fetched::new(Bytes::from_static(b"left")), 12);
-    let (mut position, met) = replaced(position, Reset::Error);
-    assert_eq!((met, position.has_fetched()), (Ok(()), true));
-    *position.fetched() = Fetched::default();
-    assert_eq!(position.meets(TopicId::default(), &config(Reset::Error)), Ok(()));
-    assert_eq!(position.meets(TopicId(Uuid([2; 16])), &config(Reset::Error)), Err(Trouble::Recreated));
+    position.on_fetched(FetchBuffer::new(Bytes::from_static(b"left")), 12);
+    let (mut position, checked) = replaced(position, Reset::Error);
+    assert_eq!((checked, position.has_fetched()), (Ok(()), true));
+    *position.fetched() = FetchBuffer::default();
+    assert_eq!(position.check_topic_id(TopicId::default(), &config(Reset::Error)), Ok(()));
+    assert_eq!(
+        position.check_topic_id(TopicId(Uuid([2; 16])), &config(Reset::Error)),
+        Err(ConsumeErrorKind::Recreated)
+    );
 }
 
 #[test]
 fn nothing_is_asked_while_something_is_left_or_before_its_time() {
     let mut position = fetching();
-    position.fetch_answered(Fetched::new(Bytes::from_static(b"left")), 12);
+    position.on_fetched(FetchBuffer::new(Bytes::from_static(b"left")), 12);
     assert_eq!((position.task(leader(1, 3), NOW), position.is_at_end()), (None, false));
     // The backoff applies unless the leader changes.
     let mut failed = fetching();
@@ -183,18 +189,18 @@ fn nothing_is_asked_while_something_is_left_or_before_its_time() {
 fn the_end_is_where_nothing_was_left() {
     let mut position = fetching();
     assert!(!position.is_at_end());
-    position.fetch_answered(Fetched::new(Bytes::new()), 10);
+    position.on_fetched(FetchBuffer::new(Bytes::new()), 10);
     assert!(position.is_at_end());
-    position.fetch_answered(Fetched::new(Bytes::new()), 11);
+    position.on_fetched(FetchBuffer::new(Bytes::new()), 11);
     assert!(!position.is_at_end());
 }
 
 #[test]
 fn a_broker_that_does_not_validate_is_believed() {
     let mut position = validating();
-    assert!(position.not_validated());
+    assert!(position.skip_validation());
     assert_eq!(position.task(leader(2, 4), NOW), Some(Task::Fetch(10)));
-    assert!(!Position::new(Start::Latest).not_validated());
+    assert!(!Position::new(Start::Latest).skip_validation());
 }
 
 /// After an election only ListOffsets is reliable, because the high watermark in a Fetch response may be
@@ -206,7 +212,7 @@ fn a_position_that_is_only_located_reads_nothing() {
     position.failed(NOW, &config(Reset::Error), 200);
     let later = NOW + Duration::from_millis(50);
     assert_eq!(position.task(leader(1, 0), later), Some(Task::List(-1)), "OFFSET_NOT_AVAILABLE: again");
-    position.listed(Some(8), LeaderEpoch(0));
+    position.on_offset_listed(Some(8), LeaderEpoch(0));
     assert_eq!((position.offset(), position.task(leader(1, 0), later)), (Some(8), None));
     assert_eq!((position.task(leader(2, 1), later), position.wake()), (None, None));
 }

@@ -39,7 +39,7 @@ impl Consumed {
 
 /// The fetched data of one partition that has not been returned yet.
 #[derive(Debug, Default)]
-pub(super) struct Fetched {
+pub(super) struct FetchBuffer {
     rest: Bytes,
     /// The remaining records of the current batch.
     records: VecDeque<Record>,
@@ -54,14 +54,14 @@ pub(super) enum Next {
     /// A record, its leader epoch and the position after it.
     Record(Box<Record>, LeaderEpoch, i64),
     /// A batch with no records to return: its leader epoch and the position after it.
-    Passed(LeaderEpoch, i64),
+    Skipped(LeaderEpoch, i64),
     /// The fetched data is exhausted.
     End,
 }
 
-impl Fetched {
-    pub(super) fn new(rest: Bytes) -> Fetched {
-        Fetched { rest, ..Fetched::default() }
+impl FetchBuffer {
+    pub(super) fn new(rest: Bytes) -> FetchBuffer {
+        FetchBuffer { rest, ..FetchBuffer::default() }
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -90,7 +90,7 @@ impl Fetched {
                 Err(error) => return Err(error),
             }
             if self.records.is_empty() && self.next > from {
-                return Ok(Next::Passed(self.epoch, self.next));
+                return Ok(Next::Skipped(self.epoch, self.next));
             }
         }
     }

@@ -17,19 +17,19 @@ type Values = Vec<(i64, String)>;
 
 /// Reads all records from `from` on. Returns them with the final position and leader epoch.
 fn read(bytes: Vec<Bytes>, from: i64) -> Result<(Values, i64, i32), BatchError> {
-    let mut fetched = Fetched::new(bytes.concat().into());
-    let (mut read, mut at, mut of) = (Vec::new(), from, LeaderEpoch::UNKNOWN);
+    let mut fetched = FetchBuffer::new(bytes.concat().into());
+    let (mut read, mut at, mut last_epoch) = (Vec::new(), from, LeaderEpoch::UNKNOWN);
     loop {
         match fetched.next(at, MAX)? {
             Next::Record(record, epoch, next) => {
                 let value = String::from_utf8(record.value.unwrap().to_vec()).unwrap();
                 read.push((record.offset.0, value));
-                (at, of) = (next, epoch);
+                (at, last_epoch) = (next, epoch);
             }
-            Next::Passed(epoch, next) => (at, of) = (next, epoch),
+            Next::Skipped(epoch, next) => (at, last_epoch) = (next, epoch),
             Next::End => {
                 assert!(fetched.is_empty());
-                return Ok((read, at, of.0));
+                return Ok((read, at, last_epoch.0));
             }
         }
     }
@@ -68,9 +68,9 @@ fn control_batches_and_gaps_are_passed_over() {
 #[test]
 fn half_a_batch_at_the_end_is_left_for_later() {
     let whole = batch(0, 0, &["a"]).build();
-    for cut in [1, 17, 60, whole.len() - 1] {
-        let half = batch(1, 0, &["b"]).build().slice(..cut.min(whole.len() - 1));
-        assert_eq!(read(vec![whole.clone(), half], 0).unwrap().1, 1, "{cut}");
+    for len in [1, 17, 60, whole.len() - 1] {
+        let half = batch(1, 0, &["b"]).build().slice(..len.min(whole.len() - 1));
+        assert_eq!(read(vec![whole.clone(), half], 0).unwrap().1, 1, "{len}");
     }
 }
 
@@ -95,9 +95,9 @@ fn nothing_of_a_damaged_batch_is_handed_out_after_its_error() {
     header.record_count += 1;
     header.last_offset_delta += 1;
     header.crc = header.computed_crc(&whole[HEADER_LEN..]);
-    let damaged = [&header.to_bytes()[..], &whole[HEADER_LEN..]].concat();
-    let bytes = [damaged, batch(3, 0, &["c"]).build().to_vec()].concat();
-    let mut fetched = Fetched::new(bytes.into());
+    let corrupt = [&header.to_bytes()[..], &whole[HEADER_LEN..]].concat();
+    let bytes = [corrupt, batch(3, 0, &["c"]).build().to_vec()].concat();
+    let mut fetched = FetchBuffer::new(bytes.into());
     fetched.next(0, MAX).unwrap_err();
     assert!(fetched.is_empty());
     assert_eq!(fetched.next(0, MAX), Ok(Next::End));

@@ -1,7 +1,7 @@
 //! Converts between the consumer core's types and the protocol's requests and responses.
 
 use super::config::ConsumerConfig;
-use super::core::{Place, Told, Wanted};
+use super::core::{PartitionResult, Query, TopicPartition};
 use crate::metadata::Metadata;
 use model::{LeaderEpoch, TopicId};
 use protocol::ErrorCode;
@@ -17,46 +17,53 @@ use std::collections::BTreeMap;
 /// The last Fetch version that identifies topics by name. It is used when a topic ID is unknown.
 const NAMED_VERSION: i16 = 12;
 /// The replica ID that a consumer sends.
-const CONSUMER: i32 = -1;
+const CONSUMER_REPLICA_ID: i32 = -1;
 
 /// A protocol request built from the core's query.
-pub(super) enum Question {
+pub(super) enum WireRequest {
     /// A Fetch request and the highest version at which it may be sent.
     Fetch(FetchRequest, i16),
     ListOffsets(ListOffsetsRequest),
-    Ends(OffsetForLeaderEpochRequest),
+    EpochEnds(OffsetForLeaderEpochRequest),
 }
 
-pub(super) fn question(wanted: Wanted, config: &ConsumerConfig, metadata: &Metadata) -> Question {
-    match wanted {
-        Wanted::Records(wanted) => fetch(wanted, config, metadata),
-        Wanted::Offsets(wanted) => {
+pub(super) fn build(query: Query, config: &ConsumerConfig, metadata: &Metadata) -> WireRequest {
+    match query {
+        Query::Records(query) => fetch(query, config, metadata),
+        Query::Offsets(query) => {
             let partition = |(index, epoch, timestamp): (i32, LeaderEpoch, i64)| ListOffsetsPartition {
                 partition_index: index,
                 current_leader_epoch: epoch.0,
                 timestamp,
             };
-            let topics = by_topic(wanted, partition);
+            let topics = by_topic(query, partition);
             let topics = topics.map(|(name, partitions)| ListOffsetsTopic { name, partitions });
             let topics = topics.collect();
-            Question::ListOffsets(ListOffsetsRequest {
-                replica_id: CONSUMER,
+            WireRequest::ListOffsets(ListOffsetsRequest {
+                replica_id: CONSUMER_REPLICA_ID,
                 topics,
                 ..ListOffsetsRequest::default()
             })
         }
-        Wanted::Ends(wanted) => {
+        Query::EpochEnds(query) => {
             let partition = |(partition, epoch, last): (i32, LeaderEpoch, LeaderEpoch)| {
                 OffsetForLeaderPartition { partition, current_leader_epoch: epoch.0, leader_epoch: last.0 }
             };
-            let topics = by_topic(wanted, partition);
+            let topics = by_topic(query, partition);
             let topics = topics.map(|(topic, partitions)| OffsetForLeaderTopic { topic, partitions });
-            Question::Ends(OffsetForLeaderEpochRequest { replica_id: CONSUMER, topics: topics.collect() })
+            WireRequest::EpochEnds(OffsetForLeaderEpochRequest {
+                replica_id: CONSUMER_REPLICA_ID,
+                topics: topics.collect(),
+            })
         }
     }
 }
 
-fn fetch(wanted: Vec<(Place, LeaderEpoch, i64)>, config: &ConsumerConfig, metadata: &Metadata) -> Question {
+fn fetch(
+    entries: Vec<(TopicPartition, LeaderEpoch, i64)>,
+    config: &ConsumerConfig,
+    metadata: &Metadata,
+) -> WireRequest {
     let mut newest = i16::MAX;
     let partition = |(partition, epoch, offset): (i32, LeaderEpoch, i64)| FetchPartition {
         partition,
@@ -66,7 +73,7 @@ fn fetch(wanted: Vec<(Place, LeaderEpoch, i64)>, config: &ConsumerConfig, metada
         ..FetchPartition::default()
     };
     let mut topics = Vec::new();
-    for (topic, partitions) in by_topic(wanted, partition) {
+    for (topic, partitions) in by_topic(entries, partition) {
         let id = metadata.topic(&topic).map_or(TopicId::default(), |known| known.id);
         if id == TopicId::default() {
             newest = NAMED_VERSION;
@@ -82,19 +89,22 @@ fn fetch(wanted: Vec<(Place, LeaderEpoch, i64)>, config: &ConsumerConfig, metada
         topics,
         ..FetchRequest::default()
     };
-    Question::Fetch(request, newest)
+    WireRequest::Fetch(request, newest)
 }
 
 /// Extracts the partition results of a Fetch response, and applies its leader hints to `metadata`.
-pub(super) fn fetched(answer: FetchResponse, metadata: &mut Metadata) -> BTreeMap<Place, Told> {
-    for node in &answer.node_endpoints {
+pub(super) fn fetch_results(
+    response: FetchResponse,
+    metadata: &mut Metadata,
+) -> BTreeMap<TopicPartition, PartitionResult> {
+    for node in &response.node_endpoints {
         metadata.hint_node(node.node_id, &node.host, node.port);
     }
-    let mut told = BTreeMap::new();
-    if ErrorCode::from_code(answer.error_code) != ErrorCode::None {
-        return told;
+    let mut results = BTreeMap::new();
+    if ErrorCode::from_code(response.error_code) != ErrorCode::None {
+        return results;
     }
-    for topic in answer.responses {
+    for topic in response.responses {
         let name = match topic.topic.as_str() {
             "" => metadata.name(TopicId(topic.topic_id)).map(str::to_string),
             _ => Some(topic.topic),
@@ -104,62 +114,65 @@ pub(super) fn fetched(answer: FetchResponse, metadata: &mut Metadata) -> BTreeMa
         for data in topic.partitions {
             let leader = &data.current_leader;
             metadata.hint(&name, data.partition_index, leader.leader_id, LeaderEpoch(leader.leader_epoch));
-            told.insert((name.clone(), data.partition_index), records(data));
+            results.insert((name.clone(), data.partition_index), records(data));
         }
     }
-    told
+    results
 }
 
-fn records(data: PartitionData) -> Told {
+fn records(data: PartitionData) -> PartitionResult {
     match ErrorCode::from_code(data.error_code) {
-        ErrorCode::None => {
-            Told::Records { high_watermark: data.high_watermark, records: data.records.into_bytes() }
-        }
-        code => Told::Error(code),
+        ErrorCode::None => PartitionResult::Records {
+            high_watermark: data.high_watermark,
+            records: data.records.into_bytes(),
+        },
+        code => PartitionResult::Error(code),
     }
 }
 
-pub(super) fn listed(answer: ListOffsetsResponse) -> BTreeMap<Place, Told> {
-    let mut told = BTreeMap::new();
-    for topic in answer.topics {
+pub(super) fn listed(response: ListOffsetsResponse) -> BTreeMap<TopicPartition, PartitionResult> {
+    let mut results = BTreeMap::new();
+    for topic in response.topics {
         for listed in topic.partitions {
-            let what = match ErrorCode::from_code(listed.error_code) {
-                ErrorCode::None => Told::Offset {
+            let result = match ErrorCode::from_code(listed.error_code) {
+                ErrorCode::None => PartitionResult::Offset {
                     offset: (listed.offset >= 0).then_some(listed.offset),
                     epoch: LeaderEpoch(listed.leader_epoch),
                 },
-                code => Told::Error(code),
+                code => PartitionResult::Error(code),
             };
-            told.insert((topic.name.clone(), listed.partition_index), what);
+            results.insert((topic.name.clone(), listed.partition_index), result);
         }
     }
-    told
+    results
 }
 
-pub(super) fn ended(answer: OffsetForLeaderEpochResponse) -> BTreeMap<Place, Told> {
-    let mut told = BTreeMap::new();
-    for topic in answer.topics {
+pub(super) fn epoch_end_results(
+    response: OffsetForLeaderEpochResponse,
+) -> BTreeMap<TopicPartition, PartitionResult> {
+    let mut results = BTreeMap::new();
+    for topic in response.topics {
         for end in topic.partitions {
             let known = end.end_offset >= 0 && end.leader_epoch >= 0;
-            let what = match ErrorCode::from_code(end.error_code) {
-                ErrorCode::None => {
-                    Told::End(known.then_some((LeaderEpoch(end.leader_epoch), end.end_offset)))
-                }
-                code => Told::Error(code),
+            let result = match ErrorCode::from_code(end.error_code) {
+                ErrorCode::None => PartitionResult::EpochEnd(
+                    known.then_some((LeaderEpoch(end.leader_epoch), end.end_offset)),
+                ),
+                code => PartitionResult::Error(code),
             };
-            told.insert((topic.topic.clone(), end.partition), what);
+            results.insert((topic.topic.clone(), end.partition), result);
         }
     }
-    told
+    results
 }
 
 /// Groups partitions by topic, preserving the order of first appearance.
 fn by_topic<A, B, T>(
-    wanted: Vec<(Place, A, B)>,
+    entries: Vec<(TopicPartition, A, B)>,
     partition: impl Fn((i32, A, B)) -> T,
 ) -> impl Iterator<Item = (String, Vec<T>)> {
     let mut topics: Vec<(String, Vec<T>)> = Vec::new();
-    for ((topic, index), a, b) in wanted {
+    for ((topic, index), a, b) in entries {
         let entry = partition((index, a, b));
         match topics.iter_mut().find(|(known, _)| *known == topic) {
             Some((_, partitions)) => partitions.push(entry),

@@ -13,7 +13,7 @@
 mod range;
 mod sticky;
 
-use super::config::Place;
+use super::config::TopicPartition;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A partition assignment strategy.
@@ -35,13 +35,13 @@ pub(super) struct Subscriber {
     /// The subscribed topics.
     pub(super) topics: BTreeSet<String>,
     /// The partitions that the member currently owns.
-    pub(super) owned: BTreeSet<Place>,
+    pub(super) owned: BTreeSet<TopicPartition>,
     /// The generation in which `owned` was assigned.
     pub(super) generation: i32,
 }
 
 /// The partitions assigned to each member. Every member has an entry.
-pub(super) type Plan = BTreeMap<String, BTreeSet<Place>>;
+pub(super) type Plan = BTreeMap<String, BTreeSet<TopicPartition>>;
 
 impl Assignor {
     /// All supported assignors.

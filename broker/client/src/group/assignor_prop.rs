@@ -30,28 +30,35 @@ fn group() -> impl Strategy<Value = (Vec<Subscriber>, BTreeMap<String, i32>)> {
 
 /// Checks that each partition of a subscribed topic has exactly one owner, which subscribes to the topic.
 fn check_complete(members: &[Subscriber], topics: &BTreeMap<String, i32>, plan: &Plan) {
-    let wanted = |topic: &&String| members.iter().any(|member| member.topics.contains(*topic));
-    for topic in topics.keys().filter(wanted) {
+    let subscribed = |topic: &&String| members.iter().any(|member| member.topics.contains(*topic));
+    for topic in topics.keys().filter(subscribed) {
         for partition in 0..topics[topic] {
             let place = (topic.clone(), partition);
-            let readers: Vec<&String> =
-                plan.iter().filter(|(_, places)| places.contains(&place)).map(|(name, _)| name).collect();
+            let readers: Vec<&String> = plan
+                .iter()
+                .filter(|(_, partitions)| partitions.contains(&place))
+                .map(|(name, _)| name)
+                .collect();
             assert_eq!(readers.len(), 1, "{place:?} is read by {readers:?}");
             let reader = members.iter().find(|member| member.member == *readers[0]).expect("a member");
             assert!(reader.topics.contains(topic), "{readers:?} does not want {topic}");
         }
     }
     let given: usize = plan.values().map(BTreeSet::len).sum();
-    let there: i32 = topics.iter().filter(|(topic, _)| wanted(topic)).map(|(_, count)| count).sum();
-    assert_eq!(given, there as usize, "something else was given");
+    let expected: i32 = topics.iter().filter(|(topic, _)| subscribed(topic)).map(|(_, count)| count).sum();
+    assert_eq!(given, expected as usize, "something else was given");
 }
 
 /// Checks that no member has two more partitions than another member that could take one of them.
 fn check_fair(members: &[Subscriber], plan: &Plan) {
-    for places in plan.values() {
-        for (topic, _) in places {
+    for partitions in plan.values() {
+        for (topic, _) in partitions {
             for other in members.iter().filter(|member| member.topics.contains(topic)) {
-                assert!(places.len() <= plan[&other.member].len() + 1, "{topic} belongs to {}", other.member);
+                assert!(
+                    partitions.len() <= plan[&other.member].len() + 1,
+                    "{topic} belongs to {}",
+                    other.member
+                );
             }
         }
     }
@@ -79,15 +86,15 @@ proptest! {
     fn a_cooperative_group_comes_to_rest((mut members, topics) in group()) {
         for generation in 4.. {
             let plan = Assignor::CooperativeSticky.assign(&members, &topics);
-            for (name, places) in &plan {
+            for (name, partitions) in &plan {
                 for other in members.iter().filter(|member| member.member != *name) {
                     let own = &members.iter().find(|member| member.member == *name).expect("a member").owned;
-                    let mut taken = places.difference(own).filter(|place| other.owned.contains(place));
+                    let mut taken = partitions.difference(own).filter(|place| other.owned.contains(place));
                     prop_assert_eq!(taken.next(), None, "{} still reads it", other.member);
                 }
             }
-            let at_rest = members.iter().all(|member| member.owned == plan[&member.member]);
-            if at_rest {
+            let converged = members.iter().all(|member| member.owned == plan[&member.member]);
+            if converged {
                 check_complete(&members, &topics, &plan);
                 check_fair(&members, &plan);
                 break;

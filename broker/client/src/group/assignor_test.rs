@@ -7,13 +7,13 @@ fn member(name: &str, instance: Option<&str>, topics: &[&str], owned: &[(&str, i
         member: name.into(),
         instance: instance.map(str::to_string),
         topics: topics.iter().map(|topic| topic.to_string()).collect(),
-        owned: places(owned),
+        owned: partitions(owned),
         generation: 1,
     }
 }
 
-fn places(places: &[(&str, i32)]) -> BTreeSet<Place> {
-    places.iter().map(|(topic, partition)| (topic.to_string(), *partition)).collect()
+fn partitions(partitions: &[(&str, i32)]) -> BTreeSet<TopicPartition> {
+    partitions.iter().map(|(topic, partition)| (topic.to_string(), *partition)).collect()
 }
 
 fn topics(topics: &[(&str, i32)]) -> BTreeMap<String, i32> {
@@ -25,8 +25,8 @@ fn topics(topics: &[(&str, i32)]) -> BTreeMap<String, i32> {
 fn range_gives_neighbours_of_every_topic_and_the_rest_to_the_first() {
     let members = [member("c0", None, &["t0", "t1"], &[]), member("c1", None, &["t0", "t1"], &[])];
     let plan = Assignor::Range.assign(&members, &topics(&[("t0", 3), ("t1", 3)]));
-    assert_eq!(plan["c0"], places(&[("t0", 0), ("t0", 1), ("t1", 0), ("t1", 1)]));
-    assert_eq!(plan["c1"], places(&[("t0", 2), ("t1", 2)]));
+    assert_eq!(plan["c0"], partitions(&[("t0", 0), ("t0", 1), ("t1", 0), ("t1", 1)]));
+    assert_eq!(plan["c1"], partitions(&[("t0", 2), ("t1", 2)]));
 }
 
 #[test]
@@ -37,9 +37,9 @@ fn range_knows_static_members_by_the_names_that_they_keep() {
         member("b-then", Some("i2"), &["t"], &[]),
     ];
     let plan = Assignor::Range.assign(&members, &topics(&[("t", 3)]));
-    assert_eq!(plan["z-first"], places(&[("t", 0)]));
-    assert_eq!(plan["b-then"], places(&[("t", 1)]));
-    assert_eq!(plan["a"], places(&[("t", 2)]));
+    assert_eq!(plan["z-first"], partitions(&[("t", 0)]));
+    assert_eq!(plan["b-then"], partitions(&[("t", 1)]));
+    assert_eq!(plan["a"], partitions(&[("t", 2)]));
 }
 
 /// KIP-429: the old owner revokes a partition before the new owner gets it.
@@ -48,7 +48,7 @@ fn what_somebody_reads_goes_to_nobody_else_in_the_same_generation() {
     let (all, rest) = (&[("t", 0), ("t", 1), ("t", 2), ("t", 3)], &[("t", 0), ("t", 1)]);
     let mut members = [member("a", None, &["t"], all), member("b", None, &["t"], &[])];
     let plan = Assignor::CooperativeSticky.assign(&members, &topics(&[("t", 4)]));
-    assert_eq!(plan["b"], places(&[]));
+    assert_eq!(plan["b"], partitions(&[]));
     assert_eq!(plan["a"].len(), 2);
     members[0].owned = plan["a"].clone();
     let plan = Assignor::CooperativeSticky.assign(&members, &topics(&[("t", 4)]));

@@ -9,10 +9,10 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 /// A topic name and a partition index.
-pub type Place = (String, i32);
+pub type TopicPartition = (String, i32);
 
 /// Positions by partition, as a group commits them.
-pub type Offsets = BTreeMap<Place, Progress>;
+pub type Offsets = BTreeMap<TopicPartition, Progress>;
 
 /// The group settings of a member. Its consumer is configured separately.
 #[derive(Clone, Debug)]
@@ -110,10 +110,10 @@ pub enum Change {
     /// The group has started a new generation.
     Assigned(Assignment),
     /// The next poll releases these partitions. Until then, their offsets can still be committed.
-    Revoked(Vec<Place>),
+    Revoked(Vec<TopicPartition>),
     /// These partitions may already belong to another member, because this one was evicted or not polled in
     /// time. Uncommitted records will be read again.
-    Lost(Vec<Place>),
+    Lost(Vec<TopicPartition>),
 }
 
 /// A member's assignment in one generation.
@@ -122,9 +122,9 @@ pub struct Assignment {
     /// The generation.
     pub generation: i32,
     /// The partitions that the member already owned and keeps.
-    pub kept: Vec<Place>,
+    pub kept: Vec<TopicPartition>,
     /// The new partitions, each with its committed offset if there is one.
-    pub added: Vec<(Place, Option<Progress>)>,
+    pub added: Vec<(TopicPartition, Option<Progress>)>,
 }
 
 /// The reason a poll failed.

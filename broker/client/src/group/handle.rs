@@ -12,7 +12,7 @@ use tokio::sync::{mpsc, oneshot};
 pub(super) enum Command {
     Poll { deadline: Instant, polled: oneshot::Sender<Result<Polled, MemberError>> },
     Commit { offsets: Offsets, deadline: Instant, committed: oneshot::Sender<Result<(), CommitError>> },
-    Starts { told: oneshot::Sender<Offsets> },
+    Starts { reply: oneshot::Sender<Offsets> },
     Leave { deadline: Instant, left: oneshot::Sender<()> },
 }
 
@@ -35,8 +35,8 @@ impl Member {
         group: GroupConfig,
     ) -> Result<Member, GroupConfigError> {
         group.check()?;
-        let (commands, given) = mpsc::channel(1);
-        runtime.spawn_detached("member", task::run(runtime.clone(), cluster, consumer, group, given));
+        let (commands, command_rx) = mpsc::channel(1);
+        runtime.spawn_detached("member", task::run(runtime.clone(), cluster, consumer, group, command_rx));
         Ok(Member { commands, polling: None })
     }
 
@@ -61,8 +61,8 @@ impl Member {
     /// application that commits manually should commit these too. Otherwise the partition's next owner resets
     /// the position again and may skip records written in between.
     pub async fn starts(&mut self) -> Offsets {
-        let (told, starts) = oneshot::channel();
-        let _ = self.commands.send(Command::Starts { told }).await;
+        let (reply, starts) = oneshot::channel();
+        let _ = self.commands.send(Command::Starts { reply }).await;
         starts.await.unwrap_or_default()
     }
 

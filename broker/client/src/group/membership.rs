@@ -19,10 +19,10 @@
 //!
 //! Responses are handled in `responses`.
 
-mod answers;
+mod responses;
 
 use super::assignor::{Assignor, Subscriber};
-use super::config::{Assignment, Change, CommitError, GroupConfig, Offsets, Place};
+use super::config::{Assignment, Change, CommitError, GroupConfig, Offsets, TopicPartition};
 use super::coordinator::Coordinator;
 use crate::consumer::Progress;
 use crate::metadata::Metadata;
@@ -34,11 +34,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// A topic counts as deleted after brokers have reported it as unknown for this long. Consumers use a shorter
 /// timeout, so they have notified their applications by then.
-const TOPIC_PATIENCE: Duration = Duration::from_secs(15);
+const TOPIC_DELETED_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// A member's identity in requests to the coordinator.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Who {
+pub(super) struct MemberGeneration {
     /// The member ID, or empty before one is assigned.
     pub(super) member: String,
     /// The generation, or -1 for none.
@@ -47,44 +47,44 @@ pub(super) struct Who {
 
 /// A request to the coordinator.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Question {
+pub(super) enum GroupRequest {
     /// JoinGroup, with the subscription for each assignor.
-    Join(Who, Vec<(Assignor, Bytes)>),
+    Join(MemberGeneration, Vec<(Assignor, Bytes)>),
     /// SyncGroup. The leader includes every member's assignment.
-    Sync(Who, Assignor, Vec<(String, Bytes)>),
-    Heartbeat(Who),
-    Leave(Who),
-    Commit(Who, Offsets),
+    Sync(MemberGeneration, Assignor, Vec<(String, Bytes)>),
+    Heartbeat(MemberGeneration),
+    Leave(MemberGeneration),
+    Commit(MemberGeneration, Offsets),
     /// OffsetFetch for these partitions.
-    Fetch(Vec<Place>),
+    FetchOffsets(Vec<TopicPartition>),
 }
 
 /// A request with the ID that matches it to its response.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Ask {
-    pub(super) request: u64,
-    pub(super) question: Question,
+pub(super) struct NumberedRequest {
+    pub(super) id: u64,
+    pub(super) body: GroupRequest,
 }
 
 /// The outcome of a request to the coordinator.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) enum Told {
+pub(super) enum GroupResponse {
     Joined(Joined),
     /// The member must rejoin with this member ID (KIP-394).
-    Named(String),
+    MemberIdRequired(String),
     Synced(Bytes),
     /// Success, for responses that carry no data.
     Done,
-    Offsets(BTreeMap<Place, Option<Progress>>),
-    Refused(ErrorCode),
+    Offsets(BTreeMap<TopicPartition, Option<Progress>>),
+    Error(ErrorCode),
     /// No response arrived.
-    Nothing,
+    NoResponse,
 }
 
 /// The result of a successful JoinGroup request.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Joined {
-    pub(super) who: Who,
+    pub(super) identity: MemberGeneration,
     /// The name of the selected assignor.
     pub(super) assignor: String,
     /// The ID, instance ID and subscription of every member. Only the leader receives them.
@@ -95,9 +95,9 @@ pub(super) struct Joined {
 
 /// The reason for an offset commit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Why {
+pub(super) enum CommitReason {
     /// The application requested it.
-    Owner,
+    Application,
     /// The auto-commit interval has elapsed.
     Interval,
     /// Partitions are about to be revoked.
@@ -116,7 +116,7 @@ enum State {
     Syncing(Vec<(String, Bytes)>),
     Stable,
     /// A fatal error, which lasts until the member is dropped.
-    Refused(ErrorCode),
+    Failed(ErrorCode),
 }
 
 /// The progress of a partition revocation.
@@ -128,20 +128,20 @@ enum Handover {
     /// The commit has succeeded or failed permanently.
     Committed,
     /// The application has been notified. Its next poll releases the partitions.
-    Told,
+    Notified,
 }
 
 /// An in-flight heartbeat.
 #[derive(Debug)]
-struct Beat {
+struct PendingHeartbeat {
     request: u64,
     since: Instant,
-    who: Who,
+    identity: MemberGeneration,
 }
 
 #[derive(Debug)]
 struct Commit {
-    why: Why,
+    reason: CommitReason,
     offsets: Offsets,
 }
 
@@ -151,21 +151,21 @@ pub(super) struct Membership {
     config: GroupConfig,
     coordinator: Coordinator,
     state: State,
-    who: Who,
+    identity: MemberGeneration,
     /// The assignor of the current generation.
     assignor: Assignor,
     /// The partitions that the application owns.
-    held: BTreeSet<Place>,
+    held: BTreeSet<TopicPartition>,
     /// The subset of `held` that the new assignment takes away.
-    revoked: BTreeSet<Place>,
+    revoked: BTreeSet<TopicPartition>,
     /// Newly assigned partitions whose committed offsets have not been fetched yet.
-    added: Vec<Place>,
+    added: Vec<TopicPartition>,
     /// The lost partitions to report to the application, before any new `assignment`.
-    lost: BTreeSet<Place>,
+    lost: BTreeSet<TopicPartition>,
     assignment: Option<Assignment>,
     handover: Handover,
     /// Whether the member must rejoin the group.
-    rejoins: bool,
+    needs_rejoin: bool,
     /// On the leader: the group's subscribed topics and their partition counts at the last assignment.
     watched: Option<BTreeMap<String, i32>>,
     /// The last time the application called poll or was waiting in it.
@@ -174,17 +174,17 @@ pub(super) struct Membership {
     next_request: u64,
     /// The in-flight JoinGroup or SyncGroup request, and the time at which its delay triggers a coordinator
     /// lookup.
-    entering: Option<(u64, Instant)>,
-    beat: Option<Beat>,
-    next_beat: Instant,
+    joining: Option<(u64, Instant)>,
+    heartbeat: Option<PendingHeartbeat>,
+    next_heartbeat: Instant,
     fetching: Option<u64>,
     commit: Option<Commit>,
-    committing: Option<(u64, Why, Who)>,
+    committing: Option<(u64, CommitReason, MemberGeneration)>,
     /// The result of the application's commit.
     committed: Option<Result<(), CommitError>>,
     next_commit: Instant,
     /// The identity for a LeaveGroup request that has not been sent yet.
-    farewell: Option<Who>,
+    pending_leave: Option<MemberGeneration>,
     leaving: Option<u64>,
     /// The end of the backoff for JoinGroup, OffsetFetch and OffsetCommit, after `failures` consecutive
     /// failures.
@@ -199,26 +199,26 @@ impl Membership {
             config,
             coordinator: Coordinator::default(),
             state: State::Idle,
-            who: Who::nobody(),
+            identity: MemberGeneration::unassigned(),
             held: BTreeSet::new(),
             revoked: BTreeSet::new(),
             added: Vec::new(),
             lost: BTreeSet::new(),
             assignment: None,
             handover: Handover::None,
-            rejoins: false,
+            needs_rejoin: false,
             watched: None,
             polled: now,
             next_request: 0,
-            entering: None,
-            beat: None,
-            next_beat: now,
+            joining: None,
+            heartbeat: None,
+            next_heartbeat: now,
             fetching: None,
             commit: None,
             committing: None,
             committed: None,
             next_commit: now,
-            farewell: None,
+            pending_leave: None,
             leaving: None,
             not_before: now,
             failures: 0,
@@ -235,19 +235,19 @@ impl Membership {
     }
 
     /// The partitions that the application may read.
-    pub(super) fn held(&self) -> &BTreeSet<Place> {
+    pub(super) fn held(&self) -> &BTreeSet<TopicPartition> {
         &self.held
     }
 
     /// Whether more records may be returned. False from the final commit of a revocation until the rejoin.
-    pub(super) fn reads_on(&self) -> bool {
+    pub(super) fn may_return_records(&self) -> bool {
         self.handover == Handover::None
     }
 
     /// The fatal error, if the member has failed.
-    pub(super) fn refusal(&self) -> Option<ErrorCode> {
+    pub(super) fn fatal_error(&self) -> Option<ErrorCode> {
         match self.state {
-            State::Refused(code) => Some(code),
+            State::Failed(code) => Some(code),
             _ => None,
         }
     }
@@ -255,26 +255,26 @@ impl Membership {
     /// Records a poll, which acknowledges all records and changes returned earlier.
     pub(super) fn polled(&mut self, now: Instant) {
         self.polled = now;
-        if self.state == State::Stable && self.handover == Handover::Told {
-            let given: BTreeSet<Place> = self.departing().into_iter().collect();
-            self.held.retain(|place| !given.contains(place));
+        if self.state == State::Stable && self.handover == Handover::Notified {
+            let released: BTreeSet<TopicPartition> = self.to_revoke().into_iter().collect();
+            self.held.retain(|key| !released.contains(key));
             self.join();
         }
     }
 
     /// The next assignment change for the polling application. It takes priority over records.
-    pub(super) fn news(&mut self, now: Instant) -> Option<Change> {
+    pub(super) fn next_change(&mut self, now: Instant) -> Option<Change> {
         self.polled = now;
         if !self.lost.is_empty() {
             return Some(Change::Lost(std::mem::take(&mut self.lost).into_iter().collect()));
         }
         if let Some(assignment) = self.assignment.take() {
-            self.held.extend(assignment.added.iter().map(|(place, _)| place.clone()));
+            self.held.extend(assignment.added.iter().map(|(key, _)| key.clone()));
             return Some(Change::Assigned(assignment));
         }
         match self.state {
             State::Idle => self.join(),
-            State::Stable if self.rejoins => return self.hand_over(now),
+            State::Stable if self.needs_rejoin => return self.hand_over(now),
             _ => {}
         }
         self.assert_invariants();
@@ -293,27 +293,27 @@ impl Membership {
                 return None;
             }
         }
-        let departing = self.departing();
-        if departing.is_empty() {
+        let to_revoke = self.to_revoke();
+        if to_revoke.is_empty() {
             self.join();
             return None;
         }
-        self.handover = Handover::Told;
-        Some(Change::Revoked(departing))
+        self.handover = Handover::Notified;
+        Some(Change::Revoked(to_revoke))
     }
 
     /// The partitions that the application must release before the member rejoins.
-    fn departing(&self) -> Vec<Place> {
-        let departing = if self.config.is_cooperative() { &self.revoked } else { &self.held };
-        departing.iter().cloned().collect()
+    fn to_revoke(&self) -> Vec<TopicPartition> {
+        let to_revoke = if self.config.is_cooperative() { &self.revoked } else { &self.held };
+        to_revoke.iter().cloned().collect()
     }
 
     fn join(&mut self) {
-        if matches!(self.commit.take(), Some(Commit { why: Why::Owner, .. })) {
+        if matches!(self.commit.take(), Some(Commit { reason: CommitReason::Application, .. })) {
             self.committed = Some(Err(CommitError::Rebalancing));
         }
         self.state = State::Joining;
-        (self.handover, self.rejoins) = (Handover::None, false);
+        (self.handover, self.needs_rejoin) = (Handover::None, false);
         self.revoked.clear();
         // Partitions that were never started are not claimed as owned, so another member may get them.
         self.added.clear();
@@ -322,13 +322,13 @@ impl Membership {
 
     /// Resets the generation, sets the member ID to `member` and marks all partitions as lost.
     fn reset(&mut self, member: String) {
-        let told = if self.handover == Handover::Told { self.departing() } else { Vec::new() };
+        let already_revoked = if self.handover == Handover::Notified { self.to_revoke() } else { Vec::new() };
         self.join();
         self.state = State::Idle;
-        self.who = Who { member, generation: -1 };
+        self.identity = MemberGeneration { member, generation: -1 };
         self.lost.append(&mut self.held);
-        told.iter().for_each(|place| _ = self.lost.remove(place));
-        (self.entering, self.beat) = (None, None);
+        already_revoked.iter().for_each(|key| _ = self.lost.remove(key));
+        (self.joining, self.heartbeat) = (None, None);
     }
 
     /// Advances the shutdown. Returns true when no request is left to send or await.
@@ -341,44 +341,44 @@ impl Membership {
                     return false;
                 }
                 Handover::Committing(_) => return false,
-                Handover::Committed | Handover::Told => {}
+                Handover::Committed | Handover::Notified => {}
             }
         }
-        self.walk_out();
-        self.farewell.is_none() && self.leaving.is_none()
+        self.leave_group();
+        self.pending_leave.is_none() && self.leaving.is_none()
     }
 
     /// Leaves the group. A static member sends no LeaveGroup request, because it may return within its
     /// session.
-    fn walk_out(&mut self) {
-        if matches!(self.state, State::Idle | State::Refused(_)) {
+    fn leave_group(&mut self) {
+        if matches!(self.state, State::Idle | State::Failed(_)) {
             return;
         }
-        if !self.who.member.is_empty() && self.config.instance.is_none() {
-            self.farewell = Some(self.who.clone());
+        if !self.identity.member.is_empty() && self.config.instance.is_none() {
+            self.pending_leave = Some(self.identity.clone());
         }
         self.reset(String::new());
     }
 
     /// Processes timeouts. `random` selects the backoff jitter.
-    pub(super) fn tick(&mut self, now: Instant, draw: u64) {
+    pub(super) fn tick(&mut self, now: Instant, random: u64) {
         if self.state != State::Idle && now - self.polled >= self.config.poll_interval_max {
-            self.walk_out();
+            self.leave_group();
         }
-        if self.beat.as_ref().is_some_and(|beat| now >= self.overdue(beat)) {
-            self.lose_coordinator(now, draw);
+        if self.heartbeat.as_ref().is_some_and(|heartbeat| now >= self.heartbeat_deadline(heartbeat)) {
+            self.lose_coordinator(now, random);
         }
-        if let Some((_, doubt)) = self.entering.as_mut().filter(|(_, doubt)| *doubt <= now) {
+        if let Some((_, lookup_at)) = self.joining.as_mut().filter(|(_, lookup_at)| *lookup_at <= now) {
             // The coordinator may be waiting for other members, or it may have lost its role and be unable to
             // respond.
-            *doubt = now + self.config.heartbeat_interval;
-            self.coordinator.doubt();
+            *lookup_at = now + self.config.heartbeat_interval;
+            self.coordinator.suspect();
         }
     }
 
     /// The deadline of a heartbeat. It leaves time for another heartbeat within the session.
-    fn overdue(&self, beat: &Beat) -> Instant {
-        beat.since + self.config.session_timeout / 2
+    fn heartbeat_deadline(&self, heartbeat: &PendingHeartbeat) -> Instant {
+        heartbeat.since + self.config.session_timeout / 2
     }
 
     /// The topics whose metadata the member needs.
@@ -394,59 +394,60 @@ impl Membership {
 
     /// Applies new metadata. The leader computes a pending assignment, or rejoins if a partition count
     /// changed.
-    pub(super) fn learn(&mut self, metadata: &Metadata) {
+    pub(super) fn on_metadata(&mut self, metadata: &Metadata) {
         let topics = self.topics();
         let is_known = |topic: &String| metadata.topic(topic).is_some() || metadata.error(topic).is_some();
         if topics.is_empty() || !topics.iter().all(is_known) {
             return;
         }
-        let is_gone = |topic: &str| metadata.unknown_for(topic).is_some_and(|long| long >= TOPIC_PATIENCE);
+        let is_deleted =
+            |topic: &str| metadata.unknown_for(topic).is_some_and(|long| long >= TOPIC_DELETED_TIMEOUT);
         let count = |topic: String| {
-            let known = metadata.topic(&topic).filter(|_| !is_gone(&topic));
+            let known = metadata.topic(&topic).filter(|_| !is_deleted(&topic));
             (topic, known.map_or(0, |known| known.partitions.len()) as i32)
         };
         let counts: BTreeMap<String, i32> = topics.into_iter().map(count).collect();
         match &self.state {
             State::Assigning { members, skip } => {
                 let plan = if *skip { BTreeMap::new() } else { self.assignor.assign(members, &counts) };
-                self.state = State::Syncing(answers::written(plan));
+                self.state = State::Syncing(responses::encode(plan));
                 self.watched = Some(counts);
             }
-            State::Stable => self.rejoins |= self.watched.as_ref() != Some(&counts),
+            State::Stable => self.needs_rejoin |= self.watched.as_ref() != Some(&counts),
             _ => {}
         }
     }
 
     /// The reason for an automatic commit, if one is due. It applies only while the application waits in a
     /// poll.
-    pub(super) fn wants_commit(&self, now: Instant) -> Option<Why> {
+    pub(super) fn wants_commit(&self, now: Instant) -> Option<CommitReason> {
         let is_busy = self.commit.is_some() || self.committing.is_some();
         if self.state != State::Stable || is_busy || self.not_before > now {
             return None;
         }
         match self.handover {
-            Handover::Committing(_) => Some(Why::Handover),
+            Handover::Committing(_) => Some(CommitReason::Handover),
             Handover::None if self.config.auto_commit.is_some() && self.next_commit <= now => {
-                (!self.held.is_empty()).then_some(Why::Interval)
+                (!self.held.is_empty()).then_some(CommitReason::Interval)
             }
             _ => None,
         }
     }
 
     /// Queues a commit. [`Membership::committed`] returns the result of one that the application requested.
-    pub(super) fn commit(&mut self, why: Why, offsets: Offsets, now: Instant) {
-        if let Some(interval) = self.config.auto_commit.filter(|_| why != Why::Owner) {
+    pub(super) fn commit(&mut self, reason: CommitReason, offsets: Offsets, now: Instant) {
+        if let Some(interval) = self.config.auto_commit.filter(|_| reason != CommitReason::Application) {
             self.next_commit = now + interval;
         }
-        let refused = match self.state {
-            State::Stable if offsets.keys().all(|place| self.held.contains(place)) => None,
+        let rejection = match self.state {
+            State::Stable if offsets.keys().all(|key| self.held.contains(key)) => None,
             State::Joining | State::Assigning { .. } | State::Syncing(_) => Some(CommitError::Rebalancing),
             _ => Some(CommitError::NotOwned),
         };
-        match refused {
-            None if offsets.is_empty() => self.done(why, Ok(())),
-            None => self.commit = Some(Commit { why, offsets }),
-            Some(error) => self.done(why, Err(error)),
+        match rejection {
+            None if offsets.is_empty() => self.finish_commit(reason, Ok(())),
+            None => self.commit = Some(Commit { reason, offsets }),
+            Some(error) => self.finish_commit(reason, Err(error)),
         }
     }
 
@@ -456,49 +457,49 @@ impl Membership {
     }
 
     /// Cancels the application's queued commit. Returns false if it is already in flight.
-    pub(super) fn withdraw(&mut self) -> bool {
-        self.commit.take_if(|commit| commit.why == Why::Owner);
-        !matches!(self.committing, Some((_, Why::Owner, _)))
+    pub(super) fn cancel_commit(&mut self) -> bool {
+        self.commit.take_if(|commit| commit.reason == CommitReason::Application);
+        !matches!(self.committing, Some((_, CommitReason::Application, _)))
     }
 
     /// The next request for the coordinator, if one is due.
-    pub(super) fn ask(&mut self, now: Instant) -> Option<Ask> {
+    pub(super) fn next_request_to_send(&mut self, now: Instant) -> Option<NumberedRequest> {
         let request = self.next_request;
-        let question = self.question(request, now)?;
+        let body = self.build_request(request, now)?;
         self.next_request += 1;
-        Some(Ask { request, question })
+        Some(NumberedRequest { id: request, body })
     }
 
-    fn question(&mut self, request: u64, now: Instant) -> Option<Question> {
-        if let Some(who) = self.farewell.take() {
+    fn build_request(&mut self, request: u64, now: Instant) -> Option<GroupRequest> {
+        if let Some(identity) = self.pending_leave.take() {
             self.leaving = Some(request);
-            return Some(Question::Leave(who));
+            return Some(GroupRequest::Leave(identity));
         }
-        let (calm, who) = (self.not_before <= now, self.who.clone());
-        let beats = matches!(self.state, State::Assigning { .. } | State::Stable);
+        let (backoff_over, identity) = (self.not_before <= now, self.identity.clone());
+        let sends_heartbeats = matches!(self.state, State::Assigning { .. } | State::Stable);
         // Heartbeats go first, so that an evicted member finds out before it sends other requests.
-        if beats && self.beat.is_none() && self.next_beat <= now {
-            self.next_beat = now + self.config.heartbeat_interval;
-            self.beat = Some(Beat { request, since: now, who: who.clone() });
-            return Some(Question::Heartbeat(who));
+        if sends_heartbeats && self.heartbeat.is_none() && self.next_heartbeat <= now {
+            self.next_heartbeat = now + self.config.heartbeat_interval;
+            self.heartbeat = Some(PendingHeartbeat { request, since: now, identity: identity.clone() });
+            return Some(GroupRequest::Heartbeat(identity));
         }
         match &self.state {
-            State::Joining if self.entering.is_none() && calm => {
-                self.entering = Some((request, now + self.config.heartbeat_interval));
-                Some(Question::Join(who, self.subscriptions()))
+            State::Joining if self.joining.is_none() && backoff_over => {
+                self.joining = Some((request, now + self.config.heartbeat_interval));
+                Some(GroupRequest::Join(identity, self.subscriptions()))
             }
-            State::Syncing(assignments) if self.entering.is_none() => {
-                self.entering = Some((request, now + self.config.heartbeat_interval));
-                Some(Question::Sync(who, self.assignor, assignments.clone()))
+            State::Syncing(assignments) if self.joining.is_none() => {
+                self.joining = Some((request, now + self.config.heartbeat_interval));
+                Some(GroupRequest::Sync(identity, self.assignor, assignments.clone()))
             }
-            State::Stable if !self.added.is_empty() && self.fetching.is_none() && calm => {
+            State::Stable if !self.added.is_empty() && self.fetching.is_none() && backoff_over => {
                 self.fetching = Some(request);
-                Some(Question::Fetch(self.added.clone()))
+                Some(GroupRequest::FetchOffsets(self.added.clone()))
             }
-            State::Stable if self.committing.is_none() && calm => {
-                let Commit { why, offsets } = self.commit.take()?;
-                self.committing = Some((request, why, who.clone()));
-                Some(Question::Commit(who, offsets))
+            State::Stable if self.committing.is_none() && backoff_over => {
+                let Commit { reason, offsets } = self.commit.take()?;
+                self.committing = Some((request, reason, identity.clone()));
+                Some(GroupRequest::Commit(identity, offsets))
             }
             _ => None,
         }
@@ -520,12 +521,12 @@ impl Membership {
         }
         let subscription = |assignor: &Assignor| {
             // Leaders that decode only version 0 or 1 read the generation from the user data.
-            let generation = Bytes::copy_from_slice(&self.who.generation.to_be_bytes());
+            let generation = Bytes::copy_from_slice(&self.identity.generation.to_be_bytes());
             let subscription = ConsumerProtocolSubscription {
                 topics: topics.clone(),
                 user_data: assignor.is_cooperative().then_some(generation),
                 owned_partitions: owned.clone(),
-                generation_id: self.who.generation,
+                generation_id: self.identity.generation,
                 rack_id: None,
             };
             (*assignor, consumer_protocol::encode(&subscription).expect("names of topics are short"))
@@ -538,9 +539,9 @@ impl Membership {
         let is_member = self.state != State::Idle;
         let times = [
             is_member.then(|| self.polled + self.config.poll_interval_max),
-            is_member.then_some(self.next_beat),
-            self.beat.as_ref().map(|beat| self.overdue(beat)),
-            self.entering.map(|(_, doubt)| doubt),
+            is_member.then_some(self.next_heartbeat),
+            self.heartbeat.as_ref().map(|heartbeat| self.heartbeat_deadline(heartbeat)),
+            self.joining.map(|(_, lookup_at)| lookup_at),
             Some(self.not_before),
             Some(self.next_commit),
             Some(self.coordinator.wake()),
@@ -551,18 +552,18 @@ impl Membership {
     fn assert_invariants(&self) {
         assert!(self.revoked.is_subset(&self.held), "the group takes what the owner has");
         assert!(self.held.is_disjoint(&self.lost), "what is lost is not read");
-        let entering = matches!(self.state, State::Joining | State::Assigning { .. } | State::Syncing(_));
+        let joining = matches!(self.state, State::Joining | State::Assigning { .. } | State::Syncing(_));
         assert!(
-            !entering || self.config.is_cooperative() || self.held.is_empty(),
+            !joining || self.config.is_cooperative() || self.held.is_empty(),
             "it has let go of everything"
         );
-        assert!(self.held.is_empty() || self.who.generation >= 0, "a generation gave it what it has");
+        assert!(self.held.is_empty() || self.identity.generation >= 0, "a generation gave it what it has");
     }
 }
 
-impl Who {
-    pub(super) fn nobody() -> Who {
-        Who { member: String::new(), generation: -1 }
+impl MemberGeneration {
+    pub(super) fn unassigned() -> MemberGeneration {
+        MemberGeneration { member: String::new(), generation: -1 }
     }
 }
 

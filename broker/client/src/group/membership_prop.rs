@@ -26,7 +26,7 @@ enum Step {
         member: usize,
     },
     /// The member receives its oldest response, or loses its connection.
-    Answer {
+    Deliver {
         member: usize,
         lost: bool,
     },
@@ -34,29 +34,29 @@ enum Step {
         ms: u64,
     },
     /// A member is killed and replaced by a new one.
-    Die {
+    Crash {
         member: usize,
     },
     /// Another broker becomes the coordinator.
     FailOver,
     /// The topic gains a partition.
-    Grow,
+    AddPartition,
 }
 
 /// A member and its application.
 struct Client {
     /// Distinguishes successive members at the same index.
-    life: u64,
+    incarnation: u64,
     core: Membership,
     waits: bool,
     /// The partitions that the application believes it owns.
-    reads: BTreeSet<Place>,
+    reads: BTreeSet<TopicPartition>,
     /// The next offset to return for each partition.
-    positions: BTreeMap<Place, i64>,
+    positions: BTreeMap<TopicPartition, i64>,
     /// The records returned by the last poll.
-    handed: Vec<(Place, i64)>,
-    questions: VecDeque<(i32, Ask)>,
-    answers: VecDeque<(u64, Told)>,
+    handed: Vec<(TopicPartition, i64)>,
+    requests: VecDeque<(i32, NumberedRequest)>,
+    responses: VecDeque<(u64, GroupResponse)>,
 }
 
 struct World {
@@ -64,14 +64,14 @@ struct World {
     model: Model,
     metadata: Metadata,
     clients: Vec<Client>,
-    lives: u64,
+    incarnations: u64,
     partitions: i32,
     now: Instant,
-    draw: u64,
+    random: u64,
     /// The owner of each partition in each generation.
-    owners: BTreeMap<(i32, Place), u64>,
+    owners: BTreeMap<(i32, TopicPartition), u64>,
     /// The records that applications have finished processing.
-    done: BTreeSet<(Place, i64)>,
+    done: BTreeSet<(TopicPartition, i64)>,
 }
 
 fn config(assignors: &[Assignor]) -> GroupConfig {
@@ -96,34 +96,34 @@ impl World {
             config,
             metadata: Metadata::new(freshness),
             clients: Vec::new(),
-            lives: 0,
+            incarnations: 0,
             partitions: 3,
             now: Instant(0) + 1_000 * MS,
-            draw: 0,
+            random: 0,
             owners: BTreeMap::new(),
             done: BTreeSet::new(),
         };
         world.metadata.want("t");
-        world.learn();
+        world.refresh_metadata();
         world.clients = (0..MEMBERS).map(|_| world.client()).collect();
         world
     }
 
     fn client(&mut self) -> Client {
-        self.lives += 1;
+        self.incarnations += 1;
         Client {
-            life: self.lives,
+            incarnation: self.incarnations,
             core: Membership::new(self.config.clone(), self.now),
             waits: false,
             reads: BTreeSet::new(),
             positions: BTreeMap::new(),
             handed: Vec::new(),
-            questions: VecDeque::new(),
-            answers: VecDeque::new(),
+            requests: VecDeque::new(),
+            responses: VecDeque::new(),
         }
     }
 
-    fn learn(&mut self) {
+    fn refresh_metadata(&mut self) {
         let broker = MetadataResponseBroker { host: "b".into(), port: 1, ..Default::default() };
         let partition = |partition_index| MetadataResponsePartition { partition_index, ..Default::default() };
         let topic = MetadataResponseTopic {
@@ -131,56 +131,58 @@ impl World {
             partitions: (0..self.partitions).map(partition).collect(),
             ..Default::default()
         };
-        let answer = MetadataResponse { brokers: vec![broker], topics: vec![topic], ..Default::default() };
-        self.metadata.learn(&answer, self.now, 0);
+        let response = MetadataResponse { brokers: vec![broker], topics: vec![topic], ..Default::default() };
+        self.metadata.update(&response, self.now, 0);
     }
 
     fn step(&mut self, step: Step) {
-        self.draw += 7;
+        self.random += 7;
         match step {
             Step::Poll { member } => self.poll(member),
             Step::Serve { member } => {
-                if let Some((node, Ask { request, question })) = self.clients[member].questions.pop_front() {
-                    let asker = (self.clients[member].life, request);
+                if let Some((node, NumberedRequest { id: request, body: question })) =
+                    self.clients[member].requests.pop_front()
+                {
+                    let caller = (self.clients[member].incarnation, request);
                     match node == self.model.node {
-                        true => self.model.ask(asker, question, self.now),
-                        false => self.answer(asker, Told::Refused(ErrorCode::NotCoordinator)),
+                        true => self.model.handle(caller, question, self.now),
+                        false => self.queue_response(caller, GroupResponse::Error(ErrorCode::NotCoordinator)),
                     }
                 }
             }
-            Step::Answer { member, lost } => self.hear(member, lost),
+            Step::Deliver { member, lost } => self.deliver(member, lost),
             Step::Wait { ms } => self.now = self.now + Duration::from_millis(ms),
-            Step::Die { member } => self.clients[member] = self.client(),
+            Step::Crash { member } => self.clients[member] = self.client(),
             Step::FailOver => {
                 self.model.fail_over(self.now);
-                (0..MEMBERS).for_each(|member| self.hear(member, true));
+                (0..MEMBERS).for_each(|member| self.deliver(member, true));
             }
-            Step::Grow => {
+            Step::AddPartition => {
                 self.partitions += 1;
-                self.learn();
+                self.refresh_metadata();
             }
         }
         self.model.tick(self.now);
-        for (asker, told) in self.model.answers() {
-            self.answer(asker, told);
+        for (caller, response) in self.model.responses() {
+            self.queue_response(caller, response);
         }
-        (0..MEMBERS).for_each(|member| self.turn(member));
+        (0..MEMBERS).for_each(|member| self.run_member(member));
     }
 
-    fn answer(&mut self, (life, request): (u64, u64), told: Told) {
-        if let Some(client) = self.clients.iter_mut().find(|client| client.life == life) {
-            client.answers.push_back((request, told));
+    fn queue_response(&mut self, (incarnation, request): (u64, u64), response: GroupResponse) {
+        if let Some(client) = self.clients.iter_mut().find(|client| client.incarnation == incarnation) {
+            client.responses.push_back((request, response));
         }
     }
 
-    fn hear(&mut self, member: usize, lost: bool) {
+    fn deliver(&mut self, member: usize, lost: bool) {
         let client = &mut self.clients[member];
         if lost {
-            client.questions.clear();
-            client.answers.clear();
-            client.core.lose_coordinator(self.now, self.draw);
-        } else if let Some((request, told)) = client.answers.pop_front() {
-            client.core.answered(request, told, self.now, self.draw);
+            client.requests.clear();
+            client.responses.clear();
+            client.core.lose_coordinator(self.now, self.random);
+        } else if let Some((request, response)) = client.responses.pop_front() {
+            client.core.handle_response(request, response, self.now, self.random);
         }
     }
 
@@ -197,27 +199,28 @@ impl World {
     }
 
     /// Runs one iteration of the member task's loop.
-    fn turn(&mut self, member: usize) {
+    fn run_member(&mut self, member: usize) {
         let client = &mut self.clients[member];
-        let news = client.waits.then(|| client.core.news(self.now)).flatten();
-        client.waits &= news.is_none();
-        client.core.tick(self.now, self.draw);
-        if let Some(why) = client.core.wants_commit(self.now).filter(|_| client.waits) {
-            let read = |place: &Place| Progress { offset: client.positions[place], leader_epoch: -1 };
+        let change = client.waits.then(|| client.core.next_change(self.now)).flatten();
+        client.waits &= change.is_none();
+        client.core.tick(self.now, self.random);
+        if let Some(reason) = client.core.wants_commit(self.now).filter(|_| client.waits) {
+            let read =
+                |place: &TopicPartition| Progress { offset: client.positions[place], leader_epoch: -1 };
             let offsets = client.core.held().iter().map(|place| (place.clone(), read(place))).collect();
-            client.core.commit(why, offsets, self.now);
+            client.core.commit(reason, offsets, self.now);
         }
-        client.core.learn(&self.metadata);
-        if client.core.coordinator().is_wanted(self.now) {
+        client.core.on_metadata(&self.metadata);
+        if client.core.coordinator().needs_lookup(self.now) {
             client.core.coordinator_found(self.model.node, self.now);
         }
         if let Some(node) = client.core.coordinator().node() {
-            while let Some(ask) = client.core.ask(self.now) {
-                client.questions.push_back((node, ask));
+            while let Some(request) = client.core.next_request_to_send(self.now) {
+                client.requests.push_back((node, request));
             }
         }
-        match news {
-            Some(news) => self.told(member, news),
+        match change {
+            Some(change) => self.apply_change(member, change),
             None => self.read(member),
         }
     }
@@ -226,7 +229,7 @@ impl World {
     fn read(&mut self, member: usize) {
         let client = &mut self.clients[member];
         let next = client.core.held().iter().min_by_key(|place| client.positions[*place]).cloned();
-        if let Some(place) = next.filter(|_| client.waits && client.core.reads_on()) {
+        if let Some(place) = next.filter(|_| client.waits && client.core.may_return_records()) {
             let position = client.positions.get_mut(&place).expect("it was begun");
             client.handed.push((place, *position));
             *position += 1;
@@ -234,18 +237,19 @@ impl World {
         }
     }
 
-    fn told(&mut self, member: usize, change: Change) {
+    fn apply_change(&mut self, member: usize, change: Change) {
         match change {
             Change::Lost(places) => {
                 places.iter().for_each(|place| _ = self.clients[member].reads.remove(place))
             }
             Change::Revoked(_) => {}
             Change::Assigned(assignment) => {
-                let life = self.clients[member].life;
+                let incarnation = self.clients[member].incarnation;
                 for place in assignment.kept.iter().chain(assignment.added.iter().map(|(place, _)| place)) {
-                    let owner = *self.owners.entry((assignment.generation, place.clone())).or_insert(life);
+                    let owner =
+                        *self.owners.entry((assignment.generation, place.clone())).or_insert(incarnation);
                     assert_eq!(
-                        owner, life,
+                        owner, incarnation,
                         "{place:?} has two owners in generation {}",
                         assignment.generation
                     );
@@ -257,13 +261,13 @@ impl World {
         }
     }
 
-    fn begin(&mut self, member: usize, place: Place, from: i64) {
-        let passed_over = (0..from).find(|offset| !self.done.contains(&(place.clone(), *offset)));
-        assert_eq!(passed_over, None, "nobody has dealt with it, and {place:?} goes on at {from}");
+    fn begin(&mut self, member: usize, place: TopicPartition, from: i64) {
+        let skipped = (0..from).find(|offset| !self.done.contains(&(place.clone(), *offset)));
+        assert_eq!(skipped, None, "nobody has dealt with it, and {place:?} goes on at {from}");
         // An evicted member may not know it yet. It can still read, but it cannot commit.
-        let counts = |client: &Client| self.model.knows(&client.core.who.member);
+        let is_member = |client: &Client| self.model.has_member(&client.core.identity.member);
         for (at, other) in self.clients.iter().enumerate().filter(|(at, _)| *at != member) {
-            let both = counts(&self.clients[member]) && counts(other) && other.reads.contains(&place);
+            let both = is_member(&self.clients[member]) && is_member(other) && other.reads.contains(&place);
             assert!(!both, "{place:?} is read by {at}, too");
         }
         let client = &mut self.clients[member];
@@ -275,7 +279,7 @@ impl World {
         for _ in 0..150 {
             for member in 0..MEMBERS {
                 let steps =
-                    [Step::Poll { member }, Step::Serve { member }, Step::Answer { member, lost: false }];
+                    [Step::Poll { member }, Step::Serve { member }, Step::Deliver { member, lost: false }];
                 steps.into_iter().for_each(|step| self.step(step));
             }
             self.step(Step::Wait { ms: 20 });
@@ -302,11 +306,11 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
     let step = prop_oneof![
         12 => member.clone().prop_map(|member| Step::Poll { member }),
         14 => member.clone().prop_map(|member| Step::Serve { member }),
-        14 => (member.clone(), prop::bool::weighted(0.05)).prop_map(|(member, lost)| Step::Answer { member, lost }),
+        14 => (member.clone(), prop::bool::weighted(0.05)).prop_map(|(member, lost)| Step::Deliver { member, lost }),
         6 => prop_oneof![9 => 0..60u64, 1 => 500..2_500u64].prop_map(|ms| Step::Wait { ms }),
-        1 => member.prop_map(|member| Step::Die { member }),
+        1 => member.prop_map(|member| Step::Crash { member }),
         1 => Just(Step::FailOver),
-        1 => Just(Step::Grow),
+        1 => Just(Step::AddPartition),
     ];
     prop::collection::vec(step, 1..250)
 }

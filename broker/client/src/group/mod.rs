@@ -18,6 +18,9 @@
 //! Delivery is at least once, provided that no offset is committed before its record is processed.
 //! Auto-commit covers only the records of earlier polls, when the application polls again.
 
+#[doc(hidden)]
+pub use crate::deprecated::group::*;
+
 mod assignor;
 mod config;
 mod coordinator;
@@ -31,6 +34,7 @@ mod task;
 
 pub use assignor::Assignor;
 pub use config::{
-    Assignment, Change, CommitError, GroupConfig, GroupConfigError, MemberError, Offsets, Place, Polled,
+    Assignment, Change, CommitError, GroupConfig, GroupConfigError, MemberError, Offsets, Polled,
+    TopicPartition,
 };
 pub use handle::Member;

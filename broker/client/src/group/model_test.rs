@@ -2,14 +2,14 @@
 //! synced generation and the offsets survive a failover.
 
 use super::config::{GroupConfig, Offsets};
-use super::membership::{Joined, Question, Told, Who};
+use super::membership::{GroupRequest, GroupResponse, Joined, MemberGeneration};
 use bytes::Bytes;
 use model::time::Instant;
 use protocol::ErrorCode;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A client incarnation and its request ID.
-type Asker = (u64, u64);
+type Caller = (u64, u64);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Phase {
@@ -21,10 +21,10 @@ enum Phase {
 }
 
 #[derive(Clone, Debug)]
-struct Known {
+struct ModelMember {
     subscription: Bytes,
     assignment: Bytes,
-    heard: Instant,
+    last_heartbeat: Instant,
 }
 
 #[derive(Clone, Debug)]
@@ -32,7 +32,7 @@ struct Group {
     phase: Phase,
     generation: i32,
     assignor: String,
-    members: BTreeMap<String, Known>,
+    members: BTreeMap<String, ModelMember>,
 }
 
 /// The model coordinator.
@@ -41,14 +41,14 @@ pub(super) struct Model {
     /// The coordinator's node ID.
     pub(super) node: i32,
     group: Group,
-    written: Group,
+    persisted: Group,
     offsets: Offsets,
     /// Member IDs that were issued but have not joined yet.
-    named: BTreeSet<String>,
+    pending_ids: BTreeSet<String>,
     next_name: u64,
-    joining: BTreeMap<String, Asker>,
-    syncing: BTreeMap<String, Asker>,
-    answers: Vec<(Asker, Told)>,
+    joining: BTreeMap<String, Caller>,
+    syncing: BTreeMap<String, Caller>,
+    responses: Vec<(Caller, GroupResponse)>,
 }
 
 impl Model {
@@ -58,121 +58,130 @@ impl Model {
         Model {
             config,
             node: 0,
-            written: group.clone(),
+            persisted: group.clone(),
             group,
             offsets: Offsets::new(),
-            named: BTreeSet::new(),
+            pending_ids: BTreeSet::new(),
             next_name: 0,
             joining: BTreeMap::new(),
             syncing: BTreeMap::new(),
-            answers: Vec::new(),
+            responses: Vec::new(),
         }
     }
 
     /// Whether `member` is a current member of the group.
-    pub(super) fn knows(&self, member: &str) -> bool {
+    pub(super) fn has_member(&self, member: &str) -> bool {
         self.group.members.contains_key(member)
     }
 
-    pub(super) fn answers(&mut self) -> Vec<(Asker, Told)> {
-        std::mem::take(&mut self.answers)
+    pub(super) fn responses(&mut self) -> Vec<(Caller, GroupResponse)> {
+        std::mem::take(&mut self.responses)
     }
 
     /// Moves the coordinator to another broker, keeping only the persisted state.
     pub(super) fn fail_over(&mut self, now: Instant) {
         self.node += 1;
-        self.group = self.written.clone();
-        self.group.members.values_mut().for_each(|known| known.heard = now);
+        self.group = self.persisted.clone();
+        self.group.members.values_mut().for_each(|state| state.last_heartbeat = now);
         (self.joining, self.syncing) = (BTreeMap::new(), BTreeMap::new());
     }
 
     pub(super) fn tick(&mut self, now: Instant) {
-        let (session, patience) = (self.config.session_timeout, self.config.poll_interval_max);
+        let (session, rebalance_timeout) = (self.config.session_timeout, self.config.poll_interval_max);
         let waits = |name: &String| self.joining.contains_key(name) || self.syncing.contains_key(name);
-        let dead = |(name, known): (&String, &Known)| {
-            (!waits(name) && now - known.heard >= session).then(|| name.clone())
+        let dead = |(name, state): (&String, &ModelMember)| {
+            (!waits(name) && now - state.last_heartbeat >= session).then(|| name.clone())
         };
-        let mut gone: Vec<String> = self.group.members.iter().filter_map(dead).collect();
-        if matches!(self.group.phase, Phase::Preparing(since) if now - since >= patience) {
-            gone.extend(self.group.members.keys().filter(|name| !self.joining.contains_key(*name)).cloned());
+        let mut expired: Vec<String> = self.group.members.iter().filter_map(dead).collect();
+        if matches!(self.group.phase, Phase::Preparing(since) if now - since >= rebalance_timeout) {
+            expired
+                .extend(self.group.members.keys().filter(|name| !self.joining.contains_key(*name)).cloned());
         }
-        gone.iter().for_each(|name| self.remove(name, now));
+        expired.iter().for_each(|name| self.remove(name, now));
         self.try_join(now);
     }
 
-    pub(super) fn ask(&mut self, asker: Asker, question: Question, now: Instant) {
-        let told = match question {
-            Question::Join(who, subscriptions) => {
-                if who.member.is_empty() {
+    pub(super) fn handle(&mut self, caller: Caller, request: GroupRequest, now: Instant) {
+        let response = match request {
+            GroupRequest::Join(identity, subscriptions) => {
+                if identity.member.is_empty() {
                     self.next_name += 1;
-                    let name = format!("m{}-{}", asker.0, self.next_name);
-                    self.named.insert(name.clone());
-                    Told::Named(name)
-                } else if !self.named.remove(&who.member) && !self.knows(&who.member) {
-                    Told::Refused(ErrorCode::UnknownMemberId)
+                    let name = format!("m{}-{}", caller.0, self.next_name);
+                    self.pending_ids.insert(name.clone());
+                    GroupResponse::MemberIdRequired(name)
+                } else if !self.pending_ids.remove(&identity.member) && !self.has_member(&identity.member) {
+                    GroupResponse::Error(ErrorCode::UnknownMemberId)
                 } else {
                     let (assignor, subscription) = subscriptions[0].clone();
                     self.group.assignor = assignor.name().to_string();
-                    let known = Known { subscription, assignment: Bytes::new(), heard: now };
-                    self.group.members.insert(who.member.clone(), known);
+                    let state = ModelMember { subscription, assignment: Bytes::new(), last_heartbeat: now };
+                    self.group.members.insert(identity.member.clone(), state);
                     self.prepare(now);
-                    self.joining.insert(who.member, asker);
+                    self.joining.insert(identity.member, caller);
                     return self.try_join(now);
                 }
             }
-            Question::Sync(who, _, assignments) => match (self.refusal(&who, now), self.group.phase) {
-                (Some(code), _) => Told::Refused(code),
-                (None, Phase::Preparing(_)) => Told::Refused(ErrorCode::RebalanceInProgress),
-                (None, Phase::Stable) => Told::Synced(self.group.members[&who.member].assignment.clone()),
-                (None, Phase::Completing) => {
-                    let leads = self.group.members.keys().next() == Some(&who.member);
-                    self.syncing.insert(who.member, asker);
-                    if leads {
-                        self.assign(assignments);
+            GroupRequest::Sync(identity, _, assignments) => {
+                match (self.validate_member(&identity, now), self.group.phase) {
+                    (Some(code), _) => GroupResponse::Error(code),
+                    (None, Phase::Preparing(_)) => GroupResponse::Error(ErrorCode::RebalanceInProgress),
+                    (None, Phase::Stable) => {
+                        GroupResponse::Synced(self.group.members[&identity.member].assignment.clone())
                     }
-                    return;
+                    (None, Phase::Completing) => {
+                        let leads = self.group.members.keys().next() == Some(&identity.member);
+                        self.syncing.insert(identity.member, caller);
+                        if leads {
+                            self.assign(assignments);
+                        }
+                        return;
+                    }
                 }
-            },
-            Question::Heartbeat(who) => match (self.refusal(&who, now), self.group.phase) {
-                (Some(code), _) => Told::Refused(code),
-                (None, Phase::Preparing(_)) => Told::Refused(ErrorCode::RebalanceInProgress),
-                _ => Told::Done,
-            },
-            Question::Leave(who) => {
-                self.remove(&who.member, now);
-                self.try_join(now);
-                Told::Done
             }
-            Question::Commit(who, offsets) => match (self.refusal(&who, now), self.group.phase) {
-                (Some(code), _) => Told::Refused(code),
-                (None, Phase::Completing) => Told::Refused(ErrorCode::RebalanceInProgress),
-                _ => {
-                    self.offsets.extend(offsets);
-                    Told::Done
+            GroupRequest::Heartbeat(identity) => {
+                match (self.validate_member(&identity, now), self.group.phase) {
+                    (Some(code), _) => GroupResponse::Error(code),
+                    (None, Phase::Preparing(_)) => GroupResponse::Error(ErrorCode::RebalanceInProgress),
+                    _ => GroupResponse::Done,
                 }
-            },
-            Question::Fetch(places) => {
-                let offset = |place| (self.offsets.get(&place).copied(), place);
-                let offsets = places.into_iter().map(offset).map(|(offset, place)| (place, offset));
-                Told::Offsets(offsets.collect())
+            }
+            GroupRequest::Leave(identity) => {
+                self.remove(&identity.member, now);
+                self.try_join(now);
+                GroupResponse::Done
+            }
+            GroupRequest::Commit(identity, offsets) => {
+                match (self.validate_member(&identity, now), self.group.phase) {
+                    (Some(code), _) => GroupResponse::Error(code),
+                    (None, Phase::Completing) => GroupResponse::Error(ErrorCode::RebalanceInProgress),
+                    _ => {
+                        self.offsets.extend(offsets);
+                        GroupResponse::Done
+                    }
+                }
+            }
+            GroupRequest::FetchOffsets(keys) => {
+                let offset = |key| (self.offsets.get(&key).copied(), key);
+                let offsets = keys.into_iter().map(offset).map(|(offset, key)| (key, offset));
+                GroupResponse::Offsets(offsets.collect())
             }
         };
-        self.answers.push((asker, told));
+        self.responses.push((caller, response));
     }
 
-    fn refusal(&mut self, who: &Who, now: Instant) -> Option<ErrorCode> {
-        let Some(known) = self.group.members.get_mut(&who.member) else {
+    fn validate_member(&mut self, identity: &MemberGeneration, now: Instant) -> Option<ErrorCode> {
+        let Some(state) = self.group.members.get_mut(&identity.member) else {
             return Some(ErrorCode::UnknownMemberId);
         };
-        known.heard = now;
-        (who.generation != self.group.generation).then_some(ErrorCode::IllegalGeneration)
+        state.last_heartbeat = now;
+        (identity.generation != self.group.generation).then_some(ErrorCode::IllegalGeneration)
     }
 
     fn prepare(&mut self, now: Instant) {
         if !matches!(self.group.phase, Phase::Preparing(_)) {
             self.group.phase = Phase::Preparing(now);
-            for (_, asker) in std::mem::take(&mut self.syncing) {
-                self.answers.push((asker, Told::Refused(ErrorCode::RebalanceInProgress)));
+            for (_, caller) in std::mem::take(&mut self.syncing) {
+                self.responses.push((caller, GroupResponse::Error(ErrorCode::RebalanceInProgress)));
             }
         }
     }
@@ -186,40 +195,41 @@ impl Model {
 
     /// Starts the next generation once all members have joined.
     fn try_join(&mut self, now: Instant) {
-        let everybody = self.group.members.keys().all(|name| self.joining.contains_key(name));
-        if !matches!(self.group.phase, Phase::Preparing(_)) || !everybody {
+        let all_joined = self.group.members.keys().all(|name| self.joining.contains_key(name));
+        if !matches!(self.group.phase, Phase::Preparing(_)) || !all_joined {
             return;
         }
         self.group.generation += 1;
         self.group.phase = Phase::Completing;
         if self.group.members.is_empty() {
             self.group.phase = Phase::Stable;
-            self.written = self.group.clone();
+            self.persisted = self.group.clone();
         }
         let leader = self.group.members.keys().next().cloned();
         let subscription =
-            |(name, known): (&String, &Known)| (name.clone(), None, known.subscription.clone());
-        for (member, asker) in std::mem::take(&mut self.joining) {
-            self.group.members.get_mut(&member).expect("it joins").heard = now;
+            |(name, state): (&String, &ModelMember)| (name.clone(), None, state.subscription.clone());
+        for (member, caller) in std::mem::take(&mut self.joining) {
+            self.group.members.get_mut(&member).expect("it joins").last_heartbeat = now;
             let members = (Some(&member) == leader.as_ref())
                 .then(|| self.group.members.iter().map(subscription).collect());
-            let who = Who { member, generation: self.group.generation };
+            let identity = MemberGeneration { member, generation: self.group.generation };
             let assignor = self.group.assignor.clone();
-            let joined = Joined { who, assignor, members, skip_assignment: false };
-            self.answers.push((asker, Told::Joined(joined)));
+            let joined = Joined { identity, assignor, members, skip_assignment: false };
+            self.responses.push((caller, GroupResponse::Joined(joined)));
         }
     }
 
     fn assign(&mut self, assignments: Vec<(String, Bytes)>) {
         for (name, assignment) in assignments {
-            if let Some(known) = self.group.members.get_mut(&name) {
-                known.assignment = assignment;
+            if let Some(state) = self.group.members.get_mut(&name) {
+                state.assignment = assignment;
             }
         }
         self.group.phase = Phase::Stable;
-        self.written = self.group.clone();
-        for (name, asker) in std::mem::take(&mut self.syncing) {
-            self.answers.push((asker, Told::Synced(self.group.members[&name].assignment.clone())));
+        self.persisted = self.group.clone();
+        for (name, caller) in std::mem::take(&mut self.syncing) {
+            self.responses
+                .push((caller, GroupResponse::Synced(self.group.members[&name].assignment.clone())));
         }
     }
 }

@@ -4,8 +4,8 @@
 //! supports several groups per request.
 
 use super::assignor::Assignor;
-use super::config::{GroupConfig, Offsets, Place};
-use super::membership::{Joined, Told, Who};
+use super::config::{GroupConfig, Offsets, TopicPartition};
+use super::membership::{GroupResponse, Joined, MemberGeneration};
 use crate::consumer::Progress;
 use bytes::Bytes;
 use model::time::Duration;
@@ -26,19 +26,21 @@ use records::consumer_protocol::PROTOCOL_TYPE;
 /// The last version of OffsetCommit and OffsetFetch that identifies topics by name, as the core does.
 pub(super) const NAMED_VERSION: i16 = 9;
 /// The FindCoordinator key type for groups.
-const GROUPS: i8 = 0;
+const KEY_TYPE_GROUP: i8 = 0;
 
 pub(super) fn find(config: &GroupConfig) -> FindCoordinatorRequest {
     FindCoordinatorRequest {
-        key_type: GROUPS,
+        key_type: KEY_TYPE_GROUP,
         coordinator_keys: vec![config.group.clone()],
         ..FindCoordinatorRequest::default()
     }
 }
 
 /// Returns the coordinator's node ID, host and port.
-pub(super) fn found(answer: FindCoordinatorResponse) -> Result<(i32, String, i32), ErrorCode> {
-    let coordinator = answer.coordinators.into_iter().next().ok_or(ErrorCode::UnknownServerError)?;
+pub(super) fn parse_find_coordinator(
+    response: FindCoordinatorResponse,
+) -> Result<(i32, String, i32), ErrorCode> {
+    let coordinator = response.coordinators.into_iter().next().ok_or(ErrorCode::UnknownServerError)?;
     match ErrorCode::from_code(coordinator.error_code) {
         ErrorCode::None => Ok((coordinator.node_id, coordinator.host, coordinator.port)),
         code => Err(code),
@@ -47,7 +49,7 @@ pub(super) fn found(answer: FindCoordinatorResponse) -> Result<(i32, String, i32
 
 pub(super) fn join(
     config: &GroupConfig,
-    who: Who,
+    identity: MemberGeneration,
     subscriptions: Vec<(Assignor, Bytes)>,
 ) -> JoinGroupRequest {
     let protocol = |(assignor, metadata): (Assignor, Bytes)| JoinGroupRequestProtocol {
@@ -58,7 +60,7 @@ pub(super) fn join(
         group_id: config.group.clone(),
         session_timeout_ms: millis(config.session_timeout),
         rebalance_timeout_ms: millis(config.poll_interval_max),
-        member_id: who.member,
+        member_id: identity.member,
         group_instance_id: config.instance.clone(),
         protocol_type: PROTOCOL_TYPE.to_string(),
         protocols: subscriptions.into_iter().map(protocol).collect(),
@@ -66,36 +68,36 @@ pub(super) fn join(
     }
 }
 
-pub(super) fn joined(answer: JoinGroupResponse) -> Told {
-    match ErrorCode::from_code(answer.error_code) {
+pub(super) fn parse_join(response: JoinGroupResponse) -> GroupResponse {
+    match ErrorCode::from_code(response.error_code) {
         ErrorCode::None => {}
-        ErrorCode::MemberIdRequired => return Told::Named(answer.member_id),
-        code => return Told::Refused(code),
+        ErrorCode::MemberIdRequired => return GroupResponse::MemberIdRequired(response.member_id),
+        code => return GroupResponse::Error(code),
     }
-    if answer.protocol_type.is_some_and(|kind| kind != PROTOCOL_TYPE) {
-        return Told::Refused(ErrorCode::InconsistentGroupProtocol);
+    if response.protocol_type.is_some_and(|kind| kind != PROTOCOL_TYPE) {
+        return GroupResponse::Error(ErrorCode::InconsistentGroupProtocol);
     }
-    let members = answer.members.into_iter();
+    let members = response.members.into_iter();
     let members = members.map(|member| (member.member_id, member.group_instance_id, member.metadata));
-    Told::Joined(Joined {
-        members: (answer.leader == answer.member_id).then(|| members.collect()),
-        who: Who { member: answer.member_id, generation: answer.generation_id },
-        assignor: answer.protocol_name.unwrap_or_default(),
-        skip_assignment: answer.skip_assignment,
+    GroupResponse::Joined(Joined {
+        members: (response.leader == response.member_id).then(|| members.collect()),
+        identity: MemberGeneration { member: response.member_id, generation: response.generation_id },
+        assignor: response.protocol_name.unwrap_or_default(),
+        skip_assignment: response.skip_assignment,
     })
 }
 
 pub(super) fn sync(
     config: &GroupConfig,
-    who: Who,
+    identity: MemberGeneration,
     assignor: Assignor,
     assignments: Vec<(String, Bytes)>,
 ) -> SyncGroupRequest {
     let assignment = |(member_id, assignment)| SyncGroupRequestAssignment { member_id, assignment };
     SyncGroupRequest {
         group_id: config.group.clone(),
-        generation_id: who.generation,
-        member_id: who.member,
+        generation_id: identity.generation,
+        member_id: identity.member,
         group_instance_id: config.instance.clone(),
         protocol_type: Some(PROTOCOL_TYPE.to_string()),
         protocol_name: Some(assignor.name().to_string()),
@@ -103,28 +105,28 @@ pub(super) fn sync(
     }
 }
 
-pub(super) fn synced(answer: SyncGroupResponse) -> Told {
-    match ErrorCode::from_code(answer.error_code) {
-        ErrorCode::None => Told::Synced(answer.assignment),
-        code => Told::Refused(code),
+pub(super) fn parse_sync(response: SyncGroupResponse) -> GroupResponse {
+    match ErrorCode::from_code(response.error_code) {
+        ErrorCode::None => GroupResponse::Synced(response.assignment),
+        code => GroupResponse::Error(code),
     }
 }
 
-pub(super) fn heartbeat(config: &GroupConfig, who: Who) -> HeartbeatRequest {
+pub(super) fn heartbeat(config: &GroupConfig, identity: MemberGeneration) -> HeartbeatRequest {
     HeartbeatRequest {
         group_id: config.group.clone(),
-        generation_id: who.generation,
-        member_id: who.member,
+        generation_id: identity.generation,
+        member_id: identity.member,
         group_instance_id: config.instance.clone(),
     }
 }
 
-pub(super) fn beaten(answer: HeartbeatResponse) -> Told {
-    done(answer.error_code)
+pub(super) fn parse_heartbeat(response: HeartbeatResponse) -> GroupResponse {
+    done(response.error_code)
 }
 
-pub(super) fn leave(config: &GroupConfig, who: Who) -> LeaveGroupRequest {
-    let member = MemberIdentity { member_id: who.member, ..MemberIdentity::default() };
+pub(super) fn leave(config: &GroupConfig, identity: MemberGeneration) -> LeaveGroupRequest {
+    let member = MemberIdentity { member_id: identity.member, ..MemberIdentity::default() };
     LeaveGroupRequest {
         group_id: config.group.clone(),
         members: vec![member],
@@ -133,11 +135,15 @@ pub(super) fn leave(config: &GroupConfig, who: Who) -> LeaveGroupRequest {
 }
 
 /// The member has left regardless of the error code.
-pub(super) fn left(_: LeaveGroupResponse) -> Told {
-    Told::Done
+pub(super) fn parse_leave(_: LeaveGroupResponse) -> GroupResponse {
+    GroupResponse::Done
 }
 
-pub(super) fn commit(config: &GroupConfig, who: Who, offsets: Offsets) -> OffsetCommitRequest {
+pub(super) fn commit(
+    config: &GroupConfig,
+    identity: MemberGeneration,
+    offsets: Offsets,
+) -> OffsetCommitRequest {
     let mut topics: Vec<OffsetCommitRequestTopic> = Vec::new();
     for ((name, partition_index), read) in offsets {
         let partition = OffsetCommitRequestPartition {
@@ -157,8 +163,8 @@ pub(super) fn commit(config: &GroupConfig, who: Who, offsets: Offsets) -> Offset
     }
     OffsetCommitRequest {
         group_id: config.group.clone(),
-        generation_id_or_member_epoch: who.generation,
-        member_id: who.member,
+        generation_id_or_member_epoch: identity.generation,
+        member_id: identity.member,
         group_instance_id: config.instance.clone(),
         topics,
         ..OffsetCommitRequest::default()
@@ -167,15 +173,15 @@ pub(super) fn commit(config: &GroupConfig, who: Who, offsets: Offsets) -> Offset
 
 /// Returns the first partition error, because a retry commits all offsets again. UNKNOWN_TOPIC_OR_PARTITION
 /// does not affect other partitions, so it is returned only if there is no other error.
-pub(super) fn committed(answer: OffsetCommitResponse) -> Told {
-    let partitions = answer.topics.iter().flat_map(|topic| &topic.partitions);
-    let refusals = partitions.map(|partition| partition.error_code).filter(|code| *code != 0);
-    done(refusals.min_by_key(|code| *code == ErrorCode::UnknownTopicOrPartition as i16).unwrap_or(0))
+pub(super) fn parse_commit(response: OffsetCommitResponse) -> GroupResponse {
+    let partitions = response.topics.iter().flat_map(|topic| &topic.partitions);
+    let errors = partitions.map(|partition| partition.error_code).filter(|code| *code != 0);
+    done(errors.min_by_key(|code| *code == ErrorCode::UnknownTopicOrPartition as i16).unwrap_or(0))
 }
 
-pub(super) fn fetch(config: &GroupConfig, places: Vec<Place>) -> OffsetFetchRequest {
+pub(super) fn fetch(config: &GroupConfig, keys: Vec<TopicPartition>) -> OffsetFetchRequest {
     let mut topics: Vec<OffsetFetchRequestTopics> = Vec::new();
-    for (name, partition) in places {
+    for (name, partition) in keys {
         match topics.last_mut().filter(|last| last.name == name) {
             Some(last) => last.partition_indexes.push(partition),
             None => topics.push(OffsetFetchRequestTopics {
@@ -193,28 +199,30 @@ pub(super) fn fetch(config: &GroupConfig, places: Vec<Place>) -> OffsetFetchRequ
     OffsetFetchRequest { groups: vec![group], require_stable: true, ..OffsetFetchRequest::default() }
 }
 
-pub(super) fn fetched(answer: OffsetFetchResponse) -> Told {
-    let Some(group) = answer.groups.into_iter().next() else {
-        return Told::Refused(ErrorCode::UnknownServerError);
+pub(super) fn parse_offset_fetch(response: OffsetFetchResponse) -> GroupResponse {
+    let Some(group) = response.groups.into_iter().next() else {
+        return GroupResponse::Error(ErrorCode::UnknownServerError);
     };
     let partitions =
-        group.topics.iter().flat_map(|topic| topic.partitions.iter().map(|told| (&topic.name, told)));
-    let mut codes = [group.error_code].into_iter().chain(partitions.clone().map(|(_, told)| told.error_code));
+        group.topics.iter().flat_map(|topic| topic.partitions.iter().map(|entry| (&topic.name, entry)));
+    let mut codes =
+        [group.error_code].into_iter().chain(partitions.clone().map(|(_, entry)| entry.error_code));
     if let Some(code) = codes.find(|code| *code != 0) {
-        return Told::Refused(ErrorCode::from_code(code));
+        return GroupResponse::Error(ErrorCode::from_code(code));
     }
     let offset =
-        |(name, told): (&String, &protocol::messages::offset_fetch::OffsetFetchResponsePartitions)| {
-            let read = Progress { offset: told.committed_offset, leader_epoch: told.committed_leader_epoch };
-            ((name.clone(), told.partition_index), (read.offset >= 0).then_some(read))
+        |(name, entry): (&String, &protocol::messages::offset_fetch::OffsetFetchResponsePartitions)| {
+            let read =
+                Progress { offset: entry.committed_offset, leader_epoch: entry.committed_leader_epoch };
+            ((name.clone(), entry.partition_index), (read.offset >= 0).then_some(read))
         };
-    Told::Offsets(partitions.map(offset).collect())
+    GroupResponse::Offsets(partitions.map(offset).collect())
 }
 
-fn done(code: i16) -> Told {
+fn done(code: i16) -> GroupResponse {
     match ErrorCode::from_code(code) {
-        ErrorCode::None => Told::Done,
-        code => Told::Refused(code),
+        ErrorCode::None => GroupResponse::Done,
+        code => GroupResponse::Error(code),
     }
 }
 

@@ -6,7 +6,7 @@ use crate::ClusterConfig;
 use crate::consumer::{Consumed, ConsumerConfig, Progress};
 use crate::endpoint::Endpoint;
 use crate::group::{Assignment, Change, GroupConfig, Member, MemberError, Offsets, Polled};
-use crate::stage::{self, Answering, Stage};
+use crate::mock_runtime::{self, MockHost, MockRuntime};
 use model::time::Duration;
 use model::{LeaderEpoch, Offset, Timestamp};
 use protocol::messages::fetch::{FetchResponse, FetchableTopicResponse, PartitionData};
@@ -43,32 +43,32 @@ const APIS: [(ApiKey, i16); 10] = [
 ];
 
 /// The requests that the broker received, except ApiVersions, Metadata and Fetch.
-type Heard = Arc<Mutex<Vec<ApiKey>>>;
+type RequestLog = Arc<Mutex<Vec<ApiKey>>>;
 
 /// A broker with one three-record partition, committed at offset 2. It responds to JoinGroup with
 /// `join_error` and assigns the partition to the member.
-fn broker(heard: Heard, refusal: ErrorCode) -> Answering {
-    Box::new(move |asked| {
-        let api = ApiKey::from_key(asked.api_key).expect("an API");
+fn broker(received: RequestLog, join_error: ErrorCode) -> MockHost {
+    Box::new(move |request| {
+        let api = ApiKey::from_key(request.api_key).expect("an API");
         if !matches!(api, ApiKey::ApiVersions | ApiKey::Metadata | ApiKey::Fetch) {
-            heard.lock().expect("nobody panicked").push(api);
+            received.lock().expect("nobody panicked").push(api);
         }
         match api {
-            ApiKey::ApiVersions => stage::hello(asked, &APIS),
-            ApiKey::Metadata => stage::answer(asked, &metadata()),
-            ApiKey::Fetch => stage::answer(asked, &records()),
+            ApiKey::ApiVersions => mock_runtime::api_versions(request, &APIS),
+            ApiKey::Metadata => mock_runtime::respond(request, &metadata()),
+            ApiKey::Fetch => mock_runtime::respond(request, &records()),
             ApiKey::FindCoordinator => {
                 let found =
                     Coordinator { node_id: 1, host: "10.0.0.1".into(), port: 9092, ..Default::default() };
-                stage::answer(
-                    asked,
+                mock_runtime::respond(
+                    request,
                     &FindCoordinatorResponse { coordinators: vec![found], ..Default::default() },
                 )
             }
-            ApiKey::JoinGroup => stage::answer(
-                asked,
+            ApiKey::JoinGroup => mock_runtime::respond(
+                request,
                 &JoinGroupResponse {
-                    error_code: refusal as i16,
+                    error_code: join_error as i16,
                     generation_id: 4,
                     protocol_name: Some("range".into()),
                     leader: "other".into(),
@@ -80,12 +80,12 @@ fn broker(heard: Heard, refusal: ErrorCode) -> Answering {
                 let topic = AssignedTopicPartition { topic: "t".into(), partitions: vec![0] };
                 let given = ConsumerProtocolAssignment { assigned_partitions: vec![topic], user_data: None };
                 let assignment = consumer_protocol::encode(&given).expect("it is short");
-                stage::answer(asked, &SyncGroupResponse { assignment, ..Default::default() })
+                mock_runtime::respond(request, &SyncGroupResponse { assignment, ..Default::default() })
             }
-            ApiKey::OffsetFetch => stage::answer(asked, &committed()),
-            ApiKey::OffsetCommit => stage::answer(asked, &OffsetCommitResponse::default()),
-            ApiKey::Heartbeat => stage::answer(asked, &HeartbeatResponse::default()),
-            ApiKey::LeaveGroup => stage::answer(asked, &LeaveGroupResponse::default()),
+            ApiKey::OffsetFetch => mock_runtime::respond(request, &committed()),
+            ApiKey::OffsetCommit => mock_runtime::respond(request, &OffsetCommitResponse::default()),
+            ApiKey::Heartbeat => mock_runtime::respond(request, &HeartbeatResponse::default()),
+            ApiKey::LeaveGroup => mock_runtime::respond(request, &LeaveGroupResponse::default()),
             other => panic!("a member asked {other:?}"),
         }
     })
@@ -121,65 +121,69 @@ fn records() -> FetchResponse {
     FetchResponse { responses: vec![topic], ..Default::default() }
 }
 
-fn member(stage: &Stage) -> Member {
+fn member(runtime: &MockRuntime) -> Member {
     let cluster = ClusterConfig::new(Endpoint::parse_list(HOST).unwrap(), "test");
     let group = GroupConfig::new("g", vec!["t".into()]);
-    Member::start(stage, cluster, ConsumerConfig::default(), group).unwrap()
+    Member::start(runtime, cluster, ConsumerConfig::default(), group).unwrap()
 }
 
-async fn poll(stage: &Stage, member: &mut Member) -> Result<Polled, MemberError> {
-    member.poll(stage.now() + Duration::from_secs(10)).await
+async fn poll(runtime: &MockRuntime, member: &mut Member) -> Result<Polled, MemberError> {
+    member.poll(runtime.now() + Duration::from_secs(10)).await
 }
 
-fn run(refusal: ErrorCode, test: impl AsyncFnOnce(Stage, Member)) -> Vec<ApiKey> {
-    let heard = Heard::default();
-    stage::run(&[], vec![(HOST, broker(heard.clone(), refusal))], async |stage: Stage| {
-        let member = member(&stage);
-        test(stage, member).await;
-    });
-    std::mem::take(&mut heard.lock().expect("nobody panicked"))
+fn run(join_error: ErrorCode, test: impl AsyncFnOnce(MockRuntime, Member)) -> Vec<ApiKey> {
+    let received = RequestLog::default();
+    mock_runtime::run(
+        &[],
+        vec![(HOST, broker(received.clone(), join_error))],
+        async |runtime: MockRuntime| {
+            let member = member(&runtime);
+            test(runtime, member).await;
+        },
+    );
+    std::mem::take(&mut received.lock().expect("nobody panicked"))
 }
 
 #[test]
 fn it_goes_on_where_the_group_is_and_commits_what_was_read_before_it_leaves() {
-    let heard = run(ErrorCode::None, async |stage, mut member| {
-        let place = ("t".to_string(), 0);
-        let added = vec![(place, Some(Progress { offset: 2, leader_epoch: -1 }))];
+    let received = run(ErrorCode::None, async |runtime, mut member| {
+        let key = ("t".to_string(), 0);
+        let added = vec![(key, Some(Progress { offset: 2, leader_epoch: -1 }))];
         let assigned = Change::Assigned(Assignment { generation: 4, kept: vec![], added });
-        assert_eq!(poll(&stage, &mut member).await, Ok(Polled::Change(assigned)));
-        let Ok(Polled::Records(records)) = poll(&stage, &mut member).await else { panic!("no records") };
+        assert_eq!(poll(&runtime, &mut member).await, Ok(Polled::Change(assigned)));
+        let Ok(Polled::Records(records)) = poll(&runtime, &mut member).await else { panic!("no records") };
         assert_eq!(records.iter().map(|record| record.offset).collect::<Vec<_>>(), [2]);
-        member.leave(stage.now() + Duration::from_secs(10)).await;
+        member.leave(runtime.now() + Duration::from_secs(10)).await;
     });
     use ApiKey::*;
-    assert_eq!(heard, [FindCoordinator, JoinGroup, SyncGroup, OffsetFetch, OffsetCommit, LeaveGroup]);
+    assert_eq!(received, [FindCoordinator, JoinGroup, SyncGroup, OffsetFetch, OffsetCommit, LeaveGroup]);
 }
 
 #[test]
 fn heartbeats_go_on_while_its_owner_is_busy() {
-    let heard = run(ErrorCode::None, async |stage, mut member| {
-        poll(&stage, &mut member).await.unwrap();
-        stage.sleep_until(stage.now() + Duration::from_secs(31)).await;
+    let received = run(ErrorCode::None, async |runtime, mut member| {
+        poll(&runtime, &mut member).await.unwrap();
+        runtime.sleep_until(runtime.now() + Duration::from_secs(31)).await;
     });
-    assert_eq!(heard.iter().filter(|api| **api == ApiKey::Heartbeat).count(), 10);
+    assert_eq!(received.iter().filter(|api| **api == ApiKey::Heartbeat).count(), 10);
 }
 
 #[test]
 fn an_owner_hears_why_its_member_is_refused() {
-    run(ErrorCode::GroupMaxSizeReached, async |stage, mut member| {
-        let refused = Err(MemberError::Refused(ErrorCode::GroupMaxSizeReached));
-        assert_eq!(poll(&stage, &mut member).await, refused);
+    run(ErrorCode::GroupMaxSizeReached, async |runtime, mut member| {
+        let result = Err(MemberError::Refused(ErrorCode::GroupMaxSizeReached));
+        assert_eq!(poll(&runtime, &mut member).await, result);
     });
 }
 
 #[test]
 fn a_commit_that_nobody_can_take_in_time_is_not_sent() {
-    let heard = run(ErrorCode::None, async |stage, mut member| {
+    let received = run(ErrorCode::None, async |runtime, mut member| {
         let offsets = Offsets::from([(("t".to_string(), 0), Progress { offset: 1, leader_epoch: -1 })]);
-        let refused = member.commit(&offsets, stage.now() + Duration::from_secs(1)).await;
-        assert_eq!(refused, Err(crate::group::CommitError::NotOwned));
+        let result = member.commit(&offsets, runtime.now() + Duration::from_secs(1)).await;
+        assert_eq!(result, Err(crate::group::CommitError::NotOwned));
     });
-    assert!(!heard.contains(&ApiKey::OffsetCommit));
+    assert!(!received.contains(&ApiKey::OffsetCommit));
 }
 
 #[test]

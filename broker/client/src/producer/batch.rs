@@ -13,20 +13,20 @@ use records::batch::{BatchBuilder, BatchHeader, Compression, HEADER_LEN};
 
 /// A producer ID and epoch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Identity {
+pub(super) struct ProducerIdAndEpoch {
     pub(super) id: ProducerId,
     pub(super) epoch: i16,
 }
 
 /// The delivery state of a batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Stand {
+pub(super) enum BatchState {
     /// Not sent yet, or waiting for a new sequence number after an epoch bump.
     Waiting,
     /// Sent in `request` to `node`, the leader in `epoch`.
     InFlight { request: u64, node: i32, epoch: LeaderEpoch },
     /// Waiting for a retry at `not_before`, or earlier if the leader epoch exceeds `epoch`.
-    Back { not_before: Instant, epoch: LeaderEpoch },
+    BackingOff { not_before: Instant, epoch: LeaderEpoch },
 }
 
 /// A batch of records for one partition.
@@ -34,15 +34,15 @@ pub(super) enum Stand {
 pub(super) struct Batch {
     /// The batch ID, which increases in submission order.
     pub(super) id: u64,
-    pub(super) stand: Stand,
+    pub(super) state: BatchState,
     /// The base sequence, or `None` until one is assigned.
     pub(super) sequence: Option<i32>,
     /// Whether an earlier attempt may have appended the batch.
-    pub(super) doubt: bool,
+    pub(super) maybe_written: bool,
     /// The number of failed attempts.
     pub(super) failures: u32,
     /// The error code of the last failed attempt, if it got a response.
-    pub(super) last: Option<ErrorCode>,
+    pub(super) last_error: Option<ErrorCode>,
     /// The time at which the first record was submitted.
     pub(super) created: Instant,
     /// The bytes that the batch counts against the buffer limit.
@@ -62,11 +62,11 @@ impl Batch {
     pub(super) fn new(id: u64, compression: Compression, now: Instant) -> Batch {
         Batch {
             id,
-            stand: Stand::Waiting,
+            state: BatchState::Waiting,
             sequence: None,
-            doubt: false,
+            maybe_written: false,
             failures: 0,
-            last: None,
+            last_error: None,
             created: now,
             charge: 0,
             tickets: Vec::new(),
@@ -122,7 +122,7 @@ impl Batch {
     }
 
     /// Closes the batch and returns its bytes, stamped with the producer and sequence if it has one.
-    pub(super) fn bytes(&mut self, identity: Option<Identity>) -> Bytes {
+    pub(super) fn bytes(&mut self, identity: Option<ProducerIdAndEpoch>) -> Bytes {
         self.close();
         let Body::Closed { batch, .. } = &mut self.body else { unreachable!("closed above") };
         if let (Some(identity), Some(sequence)) = (identity, self.sequence) {
@@ -134,16 +134,16 @@ impl Batch {
                 header.producer_epoch = identity.epoch;
                 header.base_sequence = sequence;
                 header.crc = header.computed_crc(&batch[HEADER_LEN..]);
-                let mut signed = BytesMut::with_capacity(batch.len());
-                signed.extend_from_slice(&header.to_bytes());
-                signed.extend_from_slice(&batch[HEADER_LEN..]);
-                *batch = signed.freeze();
+                let mut stamped = BytesMut::with_capacity(batch.len());
+                stamped.extend_from_slice(&header.to_bytes());
+                stamped.extend_from_slice(&batch[HEADER_LEN..]);
+                *batch = stamped.freeze();
             }
         }
         batch.clone()
     }
 
     pub(super) fn is_in_flight(&self) -> bool {
-        matches!(self.stand, Stand::InFlight { .. })
+        matches!(self.state, BatchState::InFlight { .. })
     }
 }

@@ -62,7 +62,7 @@ pub struct ProducerConfig {
 
 /// An invalid producer configuration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum RulesError {
+pub enum ProducerConfigError {
     /// Idempotence is enabled without acks=all.
     IdempotentWithoutAll,
     /// The in-flight limit is outside the range 1 to 5.
@@ -92,30 +92,32 @@ impl Default for ProducerConfig {
 
 impl ProducerConfig {
     /// Validates the configuration.
-    pub fn check(&self) -> Result<(), RulesError> {
+    pub fn check(&self) -> Result<(), ProducerConfigError> {
         if self.idempotent && self.acks != Acks::All {
-            return Err(RulesError::IdempotentWithoutAll);
+            return Err(ProducerConfigError::IdempotentWithoutAll);
         }
         // A broker keeps a producer's last five batches per partition, and cannot return the offset of an
         // older one.
         if !(1..=5).contains(&self.in_flight_max) {
-            return Err(RulesError::InFlight(self.in_flight_max));
+            return Err(ProducerConfigError::InFlight(self.in_flight_max));
         }
         if self.batch_bytes > self.request_bytes_max {
-            return Err(RulesError::BatchBytes);
+            return Err(ProducerConfigError::BatchBytes);
         }
         Ok(())
     }
 }
 
-impl fmt::Display for RulesError {
+impl fmt::Display for ProducerConfigError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            RulesError::IdempotentWithoutAll => f.write_str("an idempotent producer needs acks=all"),
-            RulesError::InFlight(given) => write!(f, "{given} requests under way where 1 to 5 are allowed"),
-            RulesError::BatchBytes => f.write_str("a batch may not be larger than a request"),
+            ProducerConfigError::IdempotentWithoutAll => f.write_str("an idempotent producer needs acks=all"),
+            ProducerConfigError::InFlight(given) => {
+                write!(f, "{given} requests under way where 1 to 5 are allowed")
+            }
+            ProducerConfigError::BatchBytes => f.write_str("a batch may not be larger than a request"),
         }
     }
 }
 
-impl std::error::Error for RulesError {}
+impl std::error::Error for ProducerConfigError {}

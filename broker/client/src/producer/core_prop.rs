@@ -33,18 +33,18 @@ enum Step {
         partition: usize,
     },
     /// The producer sends its ready batches.
-    Turn,
+    SendRequests,
     /// A broker processes the oldest request on one of its connections.
     Process {
         connection: usize,
-        whim: Whim,
+        fault: Fault,
     },
     /// A partition's whole log is committed.
     Commit {
         partition: usize,
     },
     /// A response reaches the producer.
-    Answer {
+    Respond {
         node: usize,
     },
     /// The producer's connection to a broker breaks.
@@ -52,13 +52,13 @@ enum Step {
         node: usize,
     },
     /// A partition gets a new leader that lacks up to `lost` uncommitted batches.
-    Lead {
+    Elect {
         partition: usize,
         node: usize,
         lost: usize,
     },
     /// The producer refreshes its metadata.
-    Learn,
+    RefreshMetadata,
     Wait {
         ms: u64,
     },
@@ -66,7 +66,7 @@ enum Step {
 
 /// A fault that a broker injects while it handles a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Whim {
+enum Fault {
     None,
     TooLarge,
     NotEnoughReplicas,
@@ -91,7 +91,7 @@ struct Written {
 
 /// A model partition.
 #[derive(Debug, Default)]
-struct Part {
+struct ModelPartition {
     log: Vec<Written>,
     committed: usize,
     leader: usize,
@@ -100,7 +100,7 @@ struct Part {
 
 /// The response for one partition, which may still be pending.
 #[derive(Clone, Debug)]
-enum Due {
+enum PendingResponse {
     Now(Attempt),
     /// Ready once the log is committed up to `end` in this epoch.
     Committed {
@@ -115,7 +115,7 @@ struct Request {
     request: u64,
     batches: Vec<(usize, Bytes)>,
     /// The responses by partition. The list is empty until the request is processed.
-    due: Vec<(usize, Due)>,
+    due: Vec<(usize, PendingResponse)>,
 }
 
 #[derive(Debug)]
@@ -130,12 +130,12 @@ struct Connection {
 struct World {
     core: Core,
     metadata: Metadata,
-    parts: Vec<Part>,
+    parts: Vec<ModelPartition>,
     connections: Vec<Connection>,
     now: u64,
-    draws: u64,
+    rng_state: u64,
     pushed: Vec<(u64, usize)>,
-    fates: BTreeMap<u64, Result<super::super::record::Delivered, Undelivered>>,
+    outcomes: BTreeMap<u64, Result<super::super::record::Delivered, Undelivered>>,
 }
 
 impl World {
@@ -143,7 +143,7 @@ impl World {
         let backoff = Backoff { first: Duration::from_millis(20), most: Duration::from_millis(200) };
         let freshness =
             Freshness { age_max: Duration::from_secs(300), patience: Duration::from_millis(500), backoff };
-        let rules = ProducerConfig {
+        let config = ProducerConfig {
             in_flight_max,
             linger: Duration::from_millis(2),
             batch_bytes: 250,
@@ -152,43 +152,43 @@ impl World {
             ..ProducerConfig::default()
         };
         let mut world = World {
-            core: Core::new(rules),
+            core: Core::new(config),
             metadata: Metadata::new(freshness),
-            parts: (0..PARTITIONS).map(|_| Part::default()).collect(),
+            parts: (0..PARTITIONS).map(|_| ModelPartition::default()).collect(),
             connections: Vec::new(),
             now: 0,
-            draws: seed,
+            rng_state: seed,
             pushed: Vec::new(),
-            fates: BTreeMap::new(),
+            outcomes: BTreeMap::new(),
         };
         world.metadata.want("t");
-        world.learn();
+        world.refresh_metadata();
         world
     }
 
     fn moment(&mut self) -> Moment {
-        self.draws =
-            self.draws.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-        Moment { now: Instant(self.now * MS), draw: self.draws >> 33 }
+        self.rng_state =
+            self.rng_state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
+        Moment { now: Instant(self.now * MS), random: self.rng_state >> 33 }
     }
 
     fn step(&mut self, step: Step) {
         match step {
             Step::Push { partition } => self.push(partition),
-            Step::Turn => self.turn(),
-            Step::Process { connection, whim } => self.process(connection, whim),
+            Step::SendRequests => self.send_requests(),
+            Step::Process { connection, fault } => self.process(connection, fault),
             Step::Commit { partition } => {
                 let part = &mut self.parts[partition];
                 part.committed = part.log.len();
             }
-            Step::Answer { node } => self.answer(node),
-            Step::Break { node } => self.break_off(node),
-            Step::Lead { partition, node, lost } => {
+            Step::Respond { node } => self.respond(node),
+            Step::Break { node } => self.disconnect(node),
+            Step::Elect { partition, node, lost } => {
                 let part = &mut self.parts[partition];
                 part.lose(lost);
                 (part.leader, part.epoch) = (node, part.epoch + 1);
             }
-            Step::Learn => self.learn(),
+            Step::RefreshMetadata => self.refresh_metadata(),
             Step::Wait { ms } => self.now += ms,
         }
         self.tick();
@@ -197,8 +197,8 @@ impl World {
     fn tick(&mut self) {
         let moment = self.moment();
         self.core.tick(&self.metadata, moment);
-        for (ticket, fate) in self.core.fates() {
-            assert!(self.fates.insert(ticket, fate).is_none(), "record {ticket} has two fates");
+        for (ticket, outcome) in self.core.take_outcomes() {
+            assert!(self.outcomes.insert(ticket, outcome).is_none(), "record {ticket} has two fates");
         }
     }
 
@@ -216,19 +216,20 @@ impl World {
         self.pushed.push((ticket, partition));
     }
 
-    fn turn(&mut self) {
+    fn send_requests(&mut self) {
         self.tick();
         let moment = self.moment();
-        if self.core.wants_name(moment.now) {
-            self.core.name_asked(moment.now);
-            let id = ProducerId(self.draws as i64 & i64::MAX);
-            self.core.named(Ok(Identity { id, epoch: 0 }), moment);
+        if self.core.needs_producer_id(moment.now) {
+            self.core.producer_id_requested(moment.now);
+            let id = ProducerId(self.rng_state as i64 & i64::MAX);
+            self.core.on_producer_id(Ok(ProducerIdAndEpoch { id, epoch: 0 }), moment);
         }
         for node in self.core.nodes(&self.metadata, moment) {
-            while let Some(ask) = self.core.request(node, &self.metadata, moment) {
+            while let Some(outgoing) = self.core.request(node, &self.metadata, moment) {
                 let batches =
-                    ask.batches.into_iter().map(|((_, partition), batch)| (partition as usize, batch));
-                let request = Request { request: ask.request, batches: batches.collect(), due: Vec::new() };
+                    outgoing.batches.into_iter().map(|((_, partition), batch)| (partition as usize, batch));
+                let request =
+                    Request { request: outgoing.request, batches: batches.collect(), due: Vec::new() };
                 self.connection(node as usize).requests.push_back(request);
             }
         }
@@ -245,7 +246,7 @@ impl World {
         &mut self.connections[at]
     }
 
-    fn process(&mut self, connection: usize, whim: Whim) {
+    fn process(&mut self, connection: usize, fault: Fault) {
         let busy: Vec<usize> =
             (0..self.connections.len()).filter(|at| !self.connections[*at].requests.is_empty()).collect();
         if busy.is_empty() {
@@ -255,7 +256,7 @@ impl World {
         let node = self.connections[at].node;
         let mut request = self.connections[at].requests.pop_front().expect("it is busy");
         for (partition, batch) in std::mem::take(&mut request.batches) {
-            let due = self.parts[partition].append(node, &batch, whim);
+            let due = self.parts[partition].append(node, &batch, fault);
             request.due.push((partition, due));
         }
         if self.connections[at].open {
@@ -263,20 +264,20 @@ impl World {
         }
     }
 
-    fn answer(&mut self, node: usize) {
+    fn respond(&mut self, node: usize) {
         let open = |connection: &Connection| connection.open && connection.node == node;
         let Some(at) = self.connections.iter().position(open) else { return };
         let Some(first) = self.connections[at].processed.front() else { return };
         let mut attempts = BTreeMap::new();
         for (partition, due) in &first.due {
             let attempt = match due {
-                Due::Now(attempt) => attempt.clone(),
-                Due::Committed { epoch, base, end } => {
+                PendingResponse::Now(attempt) => attempt.clone(),
+                PendingResponse::Committed { epoch, base, end } => {
                     let part = &self.parts[*partition];
                     match (part.epoch == *epoch, part.committed >= *end) {
-                        (true, true) => Attempt::Taken { base: Some(*base as i64) },
+                        (true, true) => Attempt::Acknowledged { base: Some(*base as i64) },
                         (true, false) => return,
-                        (false, _) => refused(ErrorCode::NotLeaderOrFollower),
+                        (false, _) => rejected(ErrorCode::NotLeaderOrFollower),
                     }
                 }
             };
@@ -284,11 +285,11 @@ impl World {
         }
         let request = self.connections[at].processed.pop_front().expect("looked at");
         let moment = self.moment();
-        self.core.answered(request.request, attempts, &Attempt::Lost, moment);
+        self.core.handle_response(request.request, attempts, &Attempt::Lost, moment);
     }
 
     /// Breaks a connection. Its queued requests may still be processed, but their responses are lost.
-    fn break_off(&mut self, node: usize) {
+    fn disconnect(&mut self, node: usize) {
         let open = |connection: &&mut Connection| connection.open && connection.node == node;
         let Some(connection) = self.connections.iter_mut().find(open) else { return };
         connection.open = false;
@@ -300,11 +301,11 @@ impl World {
             .collect();
         for request in lost {
             let moment = self.moment();
-            self.core.answered(request, BTreeMap::new(), &Attempt::Lost, moment);
+            self.core.handle_response(request, BTreeMap::new(), &Attempt::Lost, moment);
         }
     }
 
-    fn learn(&mut self) {
+    fn refresh_metadata(&mut self) {
         let moment = self.moment();
         let broker = |node: usize| MetadataResponseBroker {
             node_id: node as i32,
@@ -312,7 +313,7 @@ impl World {
             port: 9092,
             ..Default::default()
         };
-        let partition = |(index, part): (usize, &Part)| MetadataResponsePartition {
+        let partition = |(index, part): (usize, &ModelPartition)| MetadataResponsePartition {
             partition_index: index as i32,
             leader_id: part.leader as i32,
             leader_epoch: part.epoch,
@@ -323,12 +324,12 @@ impl World {
             partitions: self.parts.iter().enumerate().map(partition).collect(),
             ..Default::default()
         };
-        let answer = MetadataResponse {
+        let response = MetadataResponse {
             brokers: (0..NODES).map(broker).collect(),
             topics: vec![topic],
             ..Default::default()
         };
-        self.metadata.learn(&answer, moment.now, moment.draw);
+        self.metadata.update(&response, moment.now, moment.random);
     }
 
     /// Runs without faults until every record has an outcome.
@@ -338,11 +339,11 @@ impl World {
                 return;
             }
             let requests = self.connections.iter().map(|connection| connection.requests.len()).sum::<usize>();
-            let steps = [Step::Learn, Step::Turn].into_iter();
+            let steps = [Step::RefreshMetadata, Step::SendRequests].into_iter();
             let steps =
-                steps.chain((0..requests + 1).map(|_| Step::Process { connection: 0, whim: Whim::None }));
+                steps.chain((0..requests + 1).map(|_| Step::Process { connection: 0, fault: Fault::None }));
             let steps = steps.chain((0..PARTITIONS).map(|partition| Step::Commit { partition }));
-            let steps = steps.chain((0..5 * NODES).map(|n| Step::Answer { node: n % NODES }));
+            let steps = steps.chain((0..5 * NODES).map(|n| Step::Respond { node: n % NODES }));
             steps.chain([Step::Wait { ms: 50 }]).for_each(|step| self.step(step));
         }
         panic!("it does not come to an end: {:?}", self.core);
@@ -352,11 +353,14 @@ impl World {
         for (ticket, partition) in &self.pushed {
             let log = &self.parts[*partition].log;
             let offsets: Vec<usize> = (0..log.len()).filter(|at| log[*at].ticket == *ticket).collect();
-            let fate = self.fates.get(ticket).unwrap_or_else(|| panic!("record {ticket} has no fate"));
-            match fate {
+            let outcome = self.outcomes.get(ticket).unwrap_or_else(|| panic!("record {ticket} has no fate"));
+            match outcome {
                 Ok(delivered) => {
                     assert_eq!(offsets.len(), 1, "record {ticket} was delivered and is at {offsets:?}");
-                    assert!(delivered.offset.is_none_or(|told| told == offsets[0] as i64), "record {ticket}");
+                    assert!(
+                        delivered.offset.is_none_or(|reported| reported == offsets[0] as i64),
+                        "record {ticket}"
+                    );
                 }
                 Err(undelivered) if undelivered.definite => {
                     assert_eq!(offsets, [], "record {ticket} is definitely undelivered: {undelivered:?}");
@@ -371,53 +375,53 @@ impl World {
     }
 }
 
-impl Part {
+impl ModelPartition {
     /// Removes up to `batches` uncommitted batches from the end of the log.
     fn lose(&mut self, batches: usize) {
         for _ in 0..batches {
             let Some(last) = self.log.get(self.committed..).and_then(|open| open.last().copied()) else {
                 return;
             };
-            let of = |written: &Written| {
+            let matches = |written: &Written| {
                 written.producer == last.producer && written.base_sequence == last.base_sequence
             };
-            let end = self.log.iter().rposition(|written| !of(written)).map_or(0, |at| at + 1);
+            let end = self.log.iter().rposition(|written| !matches(written)).map_or(0, |at| at + 1);
             self.log.truncate(end);
         }
     }
 
     /// Models the relevant parts of Kafka's `ProducerAppendInfo` and
     /// `UnifiedLog.analyzeAndValidateProducerState`.
-    fn append(&mut self, node: usize, bytes: &Bytes, whim: Whim) -> Due {
+    fn append(&mut self, node: usize, bytes: &Bytes, fault: Fault) -> PendingResponse {
         if node != self.leader {
-            return Due::Now(refused(ErrorCode::NotLeaderOrFollower));
+            return PendingResponse::Now(rejected(ErrorCode::NotLeaderOrFollower));
         }
-        match whim {
-            Whim::TooLarge => return Due::Now(refused(ErrorCode::MessageTooLarge)),
-            Whim::NotEnoughReplicas => return Due::Now(refused(ErrorCode::NotEnoughReplicas)),
-            Whim::Unknown => return Due::Now(refused(ErrorCode::UnknownServerError)),
+        match fault {
+            Fault::TooLarge => return PendingResponse::Now(rejected(ErrorCode::MessageTooLarge)),
+            Fault::NotEnoughReplicas => return PendingResponse::Now(rejected(ErrorCode::NotEnoughReplicas)),
+            Fault::Unknown => return PendingResponse::Now(rejected(ErrorCode::UnknownServerError)),
             _ => {}
         }
         batch::check_crc(bytes).expect("a batch is signed");
         let header = BatchHeader::parse(bytes).unwrap();
         let producer = (header.producer_id.0, header.producer_epoch);
         let (first, last) = (header.base_sequence, header.last_sequence());
-        let of = |written: &&Written| written.producer.0 == producer.0;
-        let newest = self.log.iter().rev().find(of).copied();
+        let matches = |written: &&Written| written.producer.0 == producer.0;
+        let newest = self.log.iter().rev().find(matches).copied();
         if let Some(newest) = newest {
             if newest.producer.1 > producer.1 {
-                return Due::Now(refused(ErrorCode::InvalidProducerEpoch));
+                return PendingResponse::Now(rejected(ErrorCode::InvalidProducerEpoch));
             }
             let due = if newest.producer.1 == producer.1 {
                 newest.last_sequence.wrapping_add(1) & i32::MAX
             } else {
                 0
             };
-            if let Some(base) = self.again(producer, first, last) {
-                return self.wait(base, (last - first + 1) as usize, whim);
+            if let Some(base) = self.find_duplicate(producer, first, last) {
+                return self.wait(base, (last - first + 1) as usize, fault);
             }
             if first != due {
-                return Due::Now(refused(ErrorCode::OutOfOrderSequenceNumber));
+                return PendingResponse::Now(rejected(ErrorCode::OutOfOrderSequenceNumber));
             }
         }
         let base = self.log.len();
@@ -426,11 +430,11 @@ impl Part {
             let ticket = std::str::from_utf8(&value).unwrap().parse().unwrap();
             self.log.push(Written { ticket, producer, base_sequence: first, last_sequence: last });
         }
-        self.wait(base, self.log.len() - base, whim)
+        self.wait(base, self.log.len() - base, fault)
     }
 
     /// Returns the offset of a duplicate among the producer's last five batches.
-    fn again(&self, producer: (i64, i16), first: i32, last: i32) -> Option<usize> {
+    fn find_duplicate(&self, producer: (i64, i16), first: i32, last: i32) -> Option<usize> {
         let mut batches: Vec<(usize, i32, i32)> = Vec::new();
         for (at, written) in self.log.iter().enumerate().filter(|(_, written)| written.producer == producer) {
             if batches.last().is_none_or(|(_, base, _)| *base != written.base_sequence) {
@@ -441,43 +445,45 @@ impl Part {
         found.map(|(at, ..)| *at)
     }
 
-    fn wait(&self, base: usize, count: usize, whim: Whim) -> Due {
-        match whim {
-            Whim::StorageAfterAppend => Due::Now(refused(ErrorCode::KafkaStorageError)),
-            Whim::UnknownAfterAppend => Due::Now(refused(ErrorCode::UnknownServerError)),
-            Whim::ReplicasAfterAppend => Due::Now(refused(ErrorCode::NotEnoughReplicasAfterAppend)),
-            _ => Due::Committed { epoch: self.epoch, base, end: base + count },
+    fn wait(&self, base: usize, count: usize, fault: Fault) -> PendingResponse {
+        match fault {
+            Fault::StorageAfterAppend => PendingResponse::Now(rejected(ErrorCode::KafkaStorageError)),
+            Fault::UnknownAfterAppend => PendingResponse::Now(rejected(ErrorCode::UnknownServerError)),
+            Fault::ReplicasAfterAppend => {
+                PendingResponse::Now(rejected(ErrorCode::NotEnoughReplicasAfterAppend))
+            }
+            _ => PendingResponse::Committed { epoch: self.epoch, base, end: base + count },
         }
     }
 }
 
-fn refused(code: ErrorCode) -> Attempt {
-    Attempt::Refused { code, words: None }
+fn rejected(code: ErrorCode) -> Attempt {
+    Attempt::Rejected { code, message: None }
 }
 
-fn whims() -> impl Strategy<Value = Whim> {
+fn faults() -> impl Strategy<Value = Fault> {
     prop_oneof![
-        12 => Just(Whim::None),
-        1 => Just(Whim::TooLarge),
-        1 => Just(Whim::NotEnoughReplicas),
-        1 => Just(Whim::StorageAfterAppend),
-        1 => Just(Whim::ReplicasAfterAppend),
-        1 => Just(Whim::Unknown),
-        1 => Just(Whim::UnknownAfterAppend),
+        12 => Just(Fault::None),
+        1 => Just(Fault::TooLarge),
+        1 => Just(Fault::NotEnoughReplicas),
+        1 => Just(Fault::StorageAfterAppend),
+        1 => Just(Fault::ReplicasAfterAppend),
+        1 => Just(Fault::Unknown),
+        1 => Just(Fault::UnknownAfterAppend),
     ]
 }
 
 fn steps() -> impl Strategy<Value = Vec<Step>> {
     let step = prop_oneof![
         8 => (0..PARTITIONS).prop_map(|partition| Step::Push { partition }),
-        8 => Just(Step::Turn),
-        8 => (0..10usize, whims()).prop_map(|(connection, whim)| Step::Process { connection, whim }),
+        8 => Just(Step::SendRequests),
+        8 => (0..10usize, faults()).prop_map(|(connection, fault)| Step::Process { connection, fault }),
         4 => (0..PARTITIONS).prop_map(|partition| Step::Commit { partition }),
-        6 => (0..NODES).prop_map(|node| Step::Answer { node }),
+        6 => (0..NODES).prop_map(|node| Step::Respond { node }),
         2 => (0..NODES).prop_map(|node| Step::Break { node }),
         2 => (0..PARTITIONS, 0..NODES, 0..4usize)
-            .prop_map(|(partition, node, lost)| Step::Lead { partition, node, lost }),
-        3 => Just(Step::Learn),
+            .prop_map(|(partition, node, lost)| Step::Elect { partition, node, lost }),
+        3 => Just(Step::RefreshMetadata),
         5 => (0..60u64).prop_map(|ms| Step::Wait { ms }),
         1 => (0..1_500u64).prop_map(|ms| Step::Wait { ms }),
     ];
@@ -503,7 +509,7 @@ proptest! {
         (0..6).for_each(|n| world.step(Step::Push { partition: n % PARTITIONS }));
         world.settle();
         world.check();
-        assert!(world.fates.range(before..).all(|(_, fate)| fate.is_ok()), "{:?}", world.fates);
+        assert!(world.outcomes.range(before..).all(|(_, outcome)| outcome.is_ok()), "{:?}", world.outcomes);
     }
 }
 
@@ -512,9 +518,9 @@ fn without_trouble_everything_is_delivered() {
     let mut world = World::new(5, 1);
     for n in 0..40 {
         world.step(Step::Push { partition: n % PARTITIONS });
-        world.step(Step::Turn);
+        world.step(Step::SendRequests);
     }
     world.settle();
     world.check();
-    assert!(world.fates.values().all(Result::is_ok), "{:?}", world.fates);
+    assert!(world.outcomes.values().all(Result::is_ok), "{:?}", world.outcomes);
 }

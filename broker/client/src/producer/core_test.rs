@@ -16,12 +16,12 @@ use records::batch::BatchHeader;
 const BACKOFF: Backoff = Backoff { first: Duration::from_millis(100), most: Duration::from_millis(100) };
 
 /// A producer core with its metadata and clock.
-struct Scene {
+struct Fixture {
     core: Core,
     metadata: Metadata,
     now_ms: u64,
-    told: BTreeMap<u64, Result<Delivered, Undelivered>>,
-    names: i64,
+    outcomes: BTreeMap<u64, Result<Delivered, Undelivered>>,
+    producer_ids: i64,
 }
 
 /// A sent batch: its request, partition, producer and base sequence.
@@ -33,29 +33,35 @@ struct Sent {
     sequence: i32,
 }
 
-impl Scene {
+impl Fixture {
     /// Uses a topic with two partitions, both led by broker 1, and one record per batch.
-    fn new() -> Scene {
-        Scene::with(ProducerConfig::default())
+    fn new() -> Fixture {
+        Fixture::with(ProducerConfig::default())
     }
 
-    fn with(config: ProducerConfig) -> Scene {
-        let rules = ProducerConfig { batch_bytes: 1, linger: Duration::ZERO, backoff: BACKOFF, ..config };
-        rules.check().unwrap();
+    fn with(config: ProducerConfig) -> Fixture {
+        let checked_config =
+            ProducerConfig { batch_bytes: 1, linger: Duration::ZERO, backoff: BACKOFF, ..config };
+        checked_config.check().unwrap();
         let freshness = Freshness {
             age_max: Duration::from_secs(300),
             patience: Duration::from_millis(500),
             backoff: BACKOFF,
         };
         let metadata = Metadata::new(freshness);
-        let mut scene =
-            Scene { core: Core::new(rules), metadata, now_ms: 1, told: BTreeMap::new(), names: 0 };
-        scene.metadata.want("t");
-        scene.learn(1, 0);
-        scene
+        let mut fixture = Fixture {
+            core: Core::new(checked_config),
+            metadata,
+            now_ms: 1,
+            outcomes: BTreeMap::new(),
+            producer_ids: 0,
+        };
+        fixture.metadata.want("t");
+        fixture.set_leader(1, 0);
+        fixture
     }
 
-    fn learn(&mut self, leader: i32, epoch: i32) {
+    fn set_leader(&mut self, leader: i32, epoch: i32) {
         let broker =
             |node_id| MetadataResponseBroker { node_id, host: "b".into(), port: 1, ..Default::default() };
         let partition = |partition_index| MetadataResponsePartition {
@@ -69,73 +75,81 @@ impl Scene {
             partitions: (0..2).map(partition).collect(),
             ..Default::default()
         };
-        let answer = MetadataResponse {
+        let response = MetadataResponse {
             brokers: vec![broker(1), broker(2)],
             topics: vec![topic],
             ..Default::default()
         };
         let moment = self.moment();
-        self.metadata.learn(&answer, moment.now, 0);
+        self.metadata.update(&response, moment.now, 0);
     }
 
     fn moment(&self) -> Moment {
-        Moment { now: Instant(self.now_ms * 1_000_000), draw: 200 }
+        Moment { now: Instant(self.now_ms * 1_000_000), random: 200 }
     }
 
     fn push(&mut self, partition: i32) -> u64 {
-        self.give(Record { topic: "t".into(), partition: Some(partition), ..Record::default() })
+        self.submit(Record { topic: "t".into(), partition: Some(partition), ..Record::default() })
     }
 
-    fn give(&mut self, record: Record) -> u64 {
+    fn submit(&mut self, record: Record) -> u64 {
         let moment = self.moment();
         self.core.push(record, 0, &mut self.metadata, moment)
     }
 
     /// Returns all batches that the core sends to `node` now.
-    fn turn(&mut self, node: i32) -> Vec<Sent> {
+    fn send_to(&mut self, node: i32) -> Vec<Sent> {
         let moment = self.moment();
         self.core.tick(&self.metadata, moment);
-        if self.core.wants_name(moment.now) {
-            self.core.name_asked(moment.now);
-            self.names += 1;
-            self.core.named(Ok(Identity { id: ProducerId(self.names), epoch: 0 }), moment);
+        if self.core.needs_producer_id(moment.now) {
+            self.core.producer_id_requested(moment.now);
+            self.producer_ids += 1;
+            self.core.on_producer_id(
+                Ok(ProducerIdAndEpoch { id: ProducerId(self.producer_ids), epoch: 0 }),
+                moment,
+            );
         }
         let mut sent = Vec::new();
-        while let Some(ask) = self.core.request(node, &self.metadata, moment) {
-            for ((_, partition), batch) in ask.batches {
+        while let Some(outgoing) = self.core.request(node, &self.metadata, moment) {
+            for ((_, partition), batch) in outgoing.batches {
                 records::batch::check_crc(&batch).unwrap();
                 let header = BatchHeader::parse(&batch).unwrap();
                 let producer = (header.producer_id.0, header.producer_epoch);
-                sent.push(Sent { request: ask.request, partition, producer, sequence: header.base_sequence });
+                sent.push(Sent {
+                    request: outgoing.request,
+                    partition,
+                    producer,
+                    sequence: header.base_sequence,
+                });
             }
         }
-        self.tell();
+        self.collect_outcomes();
         sent
     }
 
-    fn answer(&mut self, request: u64, partition: i32, attempt: Attempt) {
+    fn respond(&mut self, request: u64, partition: i32, attempt: Attempt) {
         let moment = self.moment();
         let attempts = BTreeMap::from([(("t".to_string(), partition), attempt)]);
-        self.core.answered(request, attempts, &Attempt::Lost, moment);
+        self.core.handle_response(request, attempts, &Attempt::Lost, moment);
         self.core.tick(&self.metadata, moment);
-        self.tell();
+        self.collect_outcomes();
     }
 
-    fn refuse(&mut self, request: u64, partition: i32, code: ErrorCode) {
-        self.answer(request, partition, Attempt::Refused { code, words: None });
+    fn reject(&mut self, request: u64, partition: i32, code: ErrorCode) {
+        self.respond(request, partition, Attempt::Rejected { code, message: None });
     }
 
-    fn tell(&mut self) {
-        self.told.extend(self.core.fates());
+    fn collect_outcomes(&mut self) {
+        self.outcomes.extend(self.core.take_outcomes());
     }
 
     /// A producer whose first record for partition 0 has been acknowledged.
-    fn established() -> Scene {
-        let mut scene = Scene::new();
-        scene.push(0);
-        assert_eq!(scene.turn(1), [Sent { request: 0, partition: 0, producer: (1, 0), sequence: 0 }]);
-        scene.answer(0, 0, Attempt::Taken { base: Some(0) });
-        scene
+    fn established() -> Fixture {
+        let mut fixture = Fixture::new();
+        fixture.push(0);
+        assert_eq!(fixture.send_to(1), [Sent { request: 0, partition: 0, producer: (1, 0), sequence: 0 }]);
+        fixture.respond(0, 0, Attempt::Acknowledged { base: Some(0) });
+        fixture
     }
 }
 
@@ -145,181 +159,181 @@ fn sequences(sent: &[Sent]) -> Vec<(i16, i32)> {
 
 #[test]
 fn a_first_batch_goes_alone_and_then_five_are_under_way() {
-    let mut scene = Scene::new();
-    (0..8).for_each(|_| _ = scene.push(0));
-    assert_eq!(sequences(&scene.turn(1)), [(0, 0)]);
-    scene.answer(0, 0, Attempt::Taken { base: Some(40) });
-    assert_eq!(scene.told[&0], Ok(Delivered { partition: 0, offset: Some(40) }));
-    assert_eq!(sequences(&scene.turn(1)), [(0, 1), (0, 2), (0, 3), (0, 4), (0, 5)]);
-    assert_eq!(scene.core.nodes(&scene.metadata, scene.moment()), BTreeSet::new());
-    scene.answer(1, 0, Attempt::Taken { base: Some(41) });
-    assert_eq!(sequences(&scene.turn(1)), [(0, 6)]);
+    let mut fixture = Fixture::new();
+    (0..8).for_each(|_| _ = fixture.push(0));
+    assert_eq!(sequences(&fixture.send_to(1)), [(0, 0)]);
+    fixture.respond(0, 0, Attempt::Acknowledged { base: Some(40) });
+    assert_eq!(fixture.outcomes[&0], Ok(Delivered { partition: 0, offset: Some(40) }));
+    assert_eq!(sequences(&fixture.send_to(1)), [(0, 1), (0, 2), (0, 3), (0, 4), (0, 5)]);
+    assert_eq!(fixture.core.nodes(&fixture.metadata, fixture.moment()), BTreeSet::new());
+    fixture.respond(1, 0, Attempt::Acknowledged { base: Some(41) });
+    assert_eq!(sequences(&fixture.send_to(1)), [(0, 6)]);
 }
 
 #[test]
 fn what_is_refused_for_good_lets_those_behind_it_begin_anew() {
-    let mut scene = Scene::established();
-    let tickets: Vec<u64> = (0..3).map(|_| scene.push(0)).collect();
-    assert_eq!(sequences(&scene.turn(1)), [(0, 1), (0, 2), (0, 3)]);
-    scene.refuse(1, 0, ErrorCode::MessageTooLarge);
-    assert!(scene.told[&tickets[0]].as_ref().is_err_and(|why| why.definite));
-    scene.push(0);
-    assert_eq!(scene.turn(1), [], "no broker would take what comes now");
-    scene.refuse(2, 0, ErrorCode::OutOfOrderSequenceNumber);
-    assert_eq!(scene.turn(1), [], "another attempt is under way");
-    scene.refuse(3, 0, ErrorCode::OutOfOrderSequenceNumber);
-    let again = scene.turn(1);
+    let mut fixture = Fixture::established();
+    let tickets: Vec<u64> = (0..3).map(|_| fixture.push(0)).collect();
+    assert_eq!(sequences(&fixture.send_to(1)), [(0, 1), (0, 2), (0, 3)]);
+    fixture.reject(1, 0, ErrorCode::MessageTooLarge);
+    assert!(fixture.outcomes[&tickets[0]].as_ref().is_err_and(|error| error.definite));
+    fixture.push(0);
+    assert_eq!(fixture.send_to(1), [], "no broker would take what comes now");
+    fixture.reject(2, 0, ErrorCode::OutOfOrderSequenceNumber);
+    assert_eq!(fixture.send_to(1), [], "another attempt is under way");
+    fixture.reject(3, 0, ErrorCode::OutOfOrderSequenceNumber);
+    let again = fixture.send_to(1);
     assert_eq!(again, [Sent { request: 4, partition: 0, producer: (1, 1), sequence: 0 }]);
-    scene.answer(4, 0, Attempt::Taken { base: Some(1) });
-    assert_eq!(sequences(&scene.turn(1)), [(1, 1), (1, 2)]);
-    scene.answer(5, 0, Attempt::Taken { base: Some(2) });
-    scene.answer(6, 0, Attempt::Taken { base: Some(3) });
-    assert_eq!(scene.told[&tickets[2]], Ok(Delivered { partition: 0, offset: Some(2) }));
-    assert_eq!(scene.core.charge(), 0);
+    fixture.respond(4, 0, Attempt::Acknowledged { base: Some(1) });
+    assert_eq!(sequences(&fixture.send_to(1)), [(1, 1), (1, 2)]);
+    fixture.respond(5, 0, Attempt::Acknowledged { base: Some(2) });
+    fixture.respond(6, 0, Attempt::Acknowledged { base: Some(3) });
+    assert_eq!(fixture.outcomes[&tickets[2]], Ok(Delivered { partition: 0, offset: Some(2) }));
+    assert_eq!(fixture.core.charge(), 0);
 }
 
 #[test]
 fn what_may_have_been_written_is_not_sent_in_another_epoch() {
-    let mut scene = Scene::established();
-    let (lost, behind) = (scene.push(0), scene.push(0));
-    assert_eq!(sequences(&scene.turn(1)), [(0, 1), (0, 2)]);
-    scene.answer(1, 0, Attempt::Lost);
-    scene.refuse(2, 0, ErrorCode::OutOfOrderSequenceNumber);
-    scene.now_ms += 100;
-    assert_eq!(sequences(&scene.turn(1)), [(0, 1)], "under its own sequence, and alone");
+    let mut fixture = Fixture::established();
+    let (lost, behind) = (fixture.push(0), fixture.push(0));
+    assert_eq!(sequences(&fixture.send_to(1)), [(0, 1), (0, 2)]);
+    fixture.respond(1, 0, Attempt::Lost);
+    fixture.reject(2, 0, ErrorCode::OutOfOrderSequenceNumber);
+    fixture.now_ms += 100;
+    assert_eq!(sequences(&fixture.send_to(1)), [(0, 1)], "under its own sequence, and alone");
     // The broker has lost the producer's state.
-    scene.refuse(3, 0, ErrorCode::OutOfOrderSequenceNumber);
-    let fate = scene.told[&lost].clone().unwrap_err();
-    assert_eq!((fate.cause, fate.definite), (Cause::Forgotten, false));
-    assert_eq!(sequences(&scene.turn(1)), [(1, 0)]);
-    scene.answer(4, 0, Attempt::Taken { base: Some(2) });
-    assert!(scene.told[&behind].is_ok());
+    fixture.reject(3, 0, ErrorCode::OutOfOrderSequenceNumber);
+    let error = fixture.outcomes[&lost].clone().unwrap_err();
+    assert_eq!((error.cause, error.definite), (Cause::Forgotten, false));
+    assert_eq!(sequences(&fixture.send_to(1)), [(1, 0)]);
+    fixture.respond(4, 0, Attempt::Acknowledged { base: Some(2) });
+    assert!(fixture.outcomes[&behind].is_ok());
 }
 
 #[test]
 fn a_duplicate_is_delivered_nobody_knows_where() {
-    let mut scene = Scene::established();
-    let ticket = scene.push(0);
-    scene.turn(1);
-    scene.refuse(1, 0, ErrorCode::DuplicateSequenceNumber);
-    assert_eq!(scene.told[&ticket], Ok(Delivered { partition: 0, offset: None }));
+    let mut fixture = Fixture::established();
+    let ticket = fixture.push(0);
+    fixture.send_to(1);
+    fixture.reject(1, 0, ErrorCode::DuplicateSequenceNumber);
+    assert_eq!(fixture.outcomes[&ticket], Ok(Delivered { partition: 0, offset: None }));
 }
 
 #[test]
 fn a_producer_that_is_not_known_any_more_begins_anew() {
     for code in [ErrorCode::UnknownProducerId, ErrorCode::OutOfOrderSequenceNumber] {
-        let mut scene = Scene::established();
-        scene.push(0);
-        scene.turn(1);
-        scene.refuse(1, 0, code);
-        assert_eq!(scene.turn(1)[0], Sent { request: 2, partition: 0, producer: (1, 1), sequence: 0 });
+        let mut fixture = Fixture::established();
+        fixture.push(0);
+        fixture.send_to(1);
+        fixture.reject(1, 0, code);
+        assert_eq!(fixture.send_to(1)[0], Sent { request: 2, partition: 0, producer: (1, 1), sequence: 0 });
     }
 }
 
 #[test]
 fn a_producer_that_is_fenced_gets_another_id() {
-    let mut scene = Scene::established();
-    let ticket = scene.push(0);
-    scene.turn(1);
-    scene.refuse(1, 0, ErrorCode::InvalidProducerEpoch);
-    assert_eq!(scene.turn(1)[0], Sent { request: 2, partition: 0, producer: (2, 0), sequence: 0 });
-    scene.answer(2, 0, Attempt::Taken { base: Some(9) });
-    assert!(scene.told[&ticket].is_ok());
+    let mut fixture = Fixture::established();
+    let ticket = fixture.push(0);
+    fixture.send_to(1);
+    fixture.reject(1, 0, ErrorCode::InvalidProducerEpoch);
+    assert_eq!(fixture.send_to(1)[0], Sent { request: 2, partition: 0, producer: (2, 0), sequence: 0 });
+    fixture.respond(2, 0, Attempt::Acknowledged { base: Some(9) });
+    assert!(fixture.outcomes[&ticket].is_ok());
     // Another partition also starts with the new ID.
-    scene.push(1);
-    assert_eq!(scene.turn(1)[0].producer, (2, 0));
+    fixture.push(1);
+    assert_eq!(fixture.send_to(1)[0].producer, (2, 0));
 }
 
 #[test]
 fn what_is_overdue_is_told_and_what_was_never_sent_is_told_for_sure() {
-    let mut scene = Scene::established();
-    let (under_way, lost) = (scene.push(0), scene.push(0));
-    scene.turn(1);
-    scene.answer(2, 0, Attempt::Lost);
-    let waiting = scene.push(1);
-    scene.now_ms += 120_000;
-    scene.turn(2);
-    let definite = |scene: &Scene, ticket| scene.told[&ticket].clone().unwrap_err().definite;
-    assert_eq!((definite(&scene, under_way), definite(&scene, lost)), (false, false));
-    assert!(definite(&scene, waiting));
+    let mut fixture = Fixture::established();
+    let (in_flight, lost) = (fixture.push(0), fixture.push(0));
+    fixture.send_to(1);
+    fixture.respond(2, 0, Attempt::Lost);
+    let waiting = fixture.push(1);
+    fixture.now_ms += 120_000;
+    fixture.send_to(2);
+    let definite = |fixture: &Fixture, ticket| fixture.outcomes[&ticket].clone().unwrap_err().definite;
+    assert_eq!((definite(&fixture, in_flight), definite(&fixture, lost)), (false, false));
+    assert!(definite(&fixture, waiting));
     // The in-flight batch keeps its slot, because its result determines the next sequence.
-    let next = scene.push(0);
-    assert_eq!(scene.turn(1), []);
-    scene.answer(1, 0, Attempt::Lost);
-    assert_eq!(sequences(&scene.turn(1)), [(1, 0)]);
-    scene.answer(3, 0, Attempt::Taken { base: Some(5) });
-    assert!(scene.told[&next].is_ok());
+    let next = fixture.push(0);
+    assert_eq!(fixture.send_to(1), []);
+    fixture.respond(1, 0, Attempt::Lost);
+    assert_eq!(sequences(&fixture.send_to(1)), [(1, 0)]);
+    fixture.respond(3, 0, Attempt::Acknowledged { base: Some(5) });
+    assert!(fixture.outcomes[&next].is_ok());
 }
 
 #[test]
 fn a_later_batch_that_is_taken_vouches_for_those_before_it() {
-    let mut scene = Scene::established();
-    (0..2).for_each(|_| _ = scene.push(0));
-    scene.turn(1);
-    scene.answer(1, 0, Attempt::Lost);
-    scene.now_ms += 120_000;
+    let mut fixture = Fixture::established();
+    (0..2).for_each(|_| _ = fixture.push(0));
+    fixture.send_to(1);
+    fixture.respond(1, 0, Attempt::Lost);
+    fixture.now_ms += 120_000;
     // The first batch expires, but the second is acknowledged, so the sequence continues.
-    scene.turn(2);
-    scene.answer(2, 0, Attempt::Taken { base: Some(2) });
-    scene.push(0);
-    assert_eq!(sequences(&scene.turn(1)), [(0, 3)]);
+    fixture.send_to(2);
+    fixture.respond(2, 0, Attempt::Acknowledged { base: Some(2) });
+    fixture.push(0);
+    assert_eq!(sequences(&fixture.send_to(1)), [(0, 3)]);
 }
 
 #[test]
 fn another_leader_is_asked_at_once_and_the_silent_one_is_given_up() {
-    let mut scene = Scene::established();
-    let ticket = scene.push(0);
-    scene.turn(1);
-    assert!(scene.core.suspects(scene.moment().now).is_empty());
-    scene.now_ms += 500;
-    assert_eq!(scene.core.suspects(scene.moment().now), BTreeSet::from([1]));
-    scene.learn(2, 1);
-    assert_eq!(sequences(&scene.turn(2)), [(0, 1)], "the same sequence, elsewhere");
-    scene.answer(2, 0, Attempt::Taken { base: Some(1) });
+    let mut fixture = Fixture::established();
+    let ticket = fixture.push(0);
+    fixture.send_to(1);
+    assert!(fixture.core.unresponsive_brokers(fixture.moment().now).is_empty());
+    fixture.now_ms += 500;
+    assert_eq!(fixture.core.unresponsive_brokers(fixture.moment().now), BTreeSet::from([1]));
+    fixture.set_leader(2, 1);
+    assert_eq!(sequences(&fixture.send_to(2)), [(0, 1)], "the same sequence, elsewhere");
+    fixture.respond(2, 0, Attempt::Acknowledged { base: Some(1) });
     // A late response from the old leader is ignored.
-    scene.refuse(1, 0, ErrorCode::NotLeaderOrFollower);
-    assert_eq!(scene.told[&ticket], Ok(Delivered { partition: 0, offset: Some(1) }));
-    assert_eq!(scene.core.charge(), 0);
+    fixture.reject(1, 0, ErrorCode::NotLeaderOrFollower);
+    assert_eq!(fixture.outcomes[&ticket], Ok(Delivered { partition: 0, offset: Some(1) }));
+    assert_eq!(fixture.core.charge(), 0);
 }
 
 #[test]
 fn a_refusal_that_may_pass_is_waited_out() {
-    let mut scene = Scene::established();
-    let ticket = scene.push(0);
-    scene.turn(1);
-    scene.refuse(1, 0, ErrorCode::NotEnoughReplicas);
-    scene.push(0);
-    assert_eq!(scene.turn(1), [], "nothing overtakes it");
-    assert_eq!(scene.core.wake(scene.moment().now), Some(Instant((scene.now_ms + 100) * 1_000_000)));
-    scene.now_ms += 100;
-    assert_eq!(sequences(&scene.turn(1)), [(0, 1), (0, 2)]);
-    scene.now_ms += 120_000;
-    scene.refuse(2, 0, ErrorCode::NotEnoughReplicas);
-    let fate = scene.told[&ticket].clone().unwrap_err();
-    assert_eq!(fate.cause, Cause::Overdue { last: Some(ErrorCode::NotEnoughReplicas) });
-    assert!(fate.definite, "every attempt was refused before anything was written");
+    let mut fixture = Fixture::established();
+    let ticket = fixture.push(0);
+    fixture.send_to(1);
+    fixture.reject(1, 0, ErrorCode::NotEnoughReplicas);
+    fixture.push(0);
+    assert_eq!(fixture.send_to(1), [], "nothing overtakes it");
+    assert_eq!(fixture.core.wake(fixture.moment().now), Some(Instant((fixture.now_ms + 100) * 1_000_000)));
+    fixture.now_ms += 100;
+    assert_eq!(sequences(&fixture.send_to(1)), [(0, 1), (0, 2)]);
+    fixture.now_ms += 120_000;
+    fixture.reject(2, 0, ErrorCode::NotEnoughReplicas);
+    let error = fixture.outcomes[&ticket].clone().unwrap_err();
+    assert_eq!(error.cause, Cause::Overdue { last: Some(ErrorCode::NotEnoughReplicas) });
+    assert!(error.definite, "every attempt was refused before anything was written");
 }
 
 #[test]
 fn without_idempotence_there_is_no_producer() {
     let config = ProducerConfig { idempotent: false, acks: Acks::Leader, ..ProducerConfig::default() };
-    let mut scene = Scene::with(config);
-    (0..3).for_each(|_| _ = scene.push(0));
-    assert_eq!(sequences(&scene.turn(1)), [(-1, -1), (-1, -1), (-1, -1)]);
-    assert_eq!(scene.names, 0);
-    scene.refuse(0, 0, ErrorCode::MessageTooLarge);
-    scene.answer(1, 0, Attempt::Taken { base: Some(0) });
-    scene.answer(2, 0, Attempt::Taken { base: Some(1) });
-    assert_eq!(scene.told.values().filter(|fate| fate.is_ok()).count(), 2);
+    let mut fixture = Fixture::with(config);
+    (0..3).for_each(|_| _ = fixture.push(0));
+    assert_eq!(sequences(&fixture.send_to(1)), [(-1, -1), (-1, -1), (-1, -1)]);
+    assert_eq!(fixture.producer_ids, 0);
+    fixture.reject(0, 0, ErrorCode::MessageTooLarge);
+    fixture.respond(1, 0, Attempt::Acknowledged { base: Some(0) });
+    fixture.respond(2, 0, Attempt::Acknowledged { base: Some(1) });
+    assert_eq!(fixture.outcomes.values().filter(|error| error.is_ok()).count(), 2);
 }
 
 #[test]
 fn records_wait_for_their_topic_and_hear_when_it_can_never_be() {
-    let mut scene = Scene::new();
+    let mut fixture = Fixture::new();
     let record = |topic: &str| Record { topic: topic.into(), ..Record::default() };
-    let (waiting, invalid) = (scene.give(record("later")), scene.give(record("in valid")));
-    let topic = |name: &str, code: ErrorCode| MetadataResponseTopic {
-        name: Some(name.into()),
+    let (waiting, invalid) = (fixture.submit(record("later")), fixture.submit(record("in valid")));
+    let topic = |topic_name: &str, code: ErrorCode| MetadataResponseTopic {
+        name: Some(topic_name.into()),
         error_code: code as i16,
         ..Default::default()
     };
@@ -328,73 +342,73 @@ fn records_wait_for_their_topic_and_hear_when_it_can_never_be() {
         topic("in valid", ErrorCode::InvalidTopicException),
     ];
     let brokers = vec![MetadataResponseBroker { host: "b".into(), port: 1, ..Default::default() }];
-    let moment = scene.moment();
-    scene.metadata.learn(&MetadataResponse { brokers, topics, ..Default::default() }, moment.now, 0);
-    scene.turn(1);
+    let moment = fixture.moment();
+    fixture.metadata.update(&MetadataResponse { brokers, topics, ..Default::default() }, moment.now, 0);
+    fixture.send_to(1);
     assert_eq!(
-        scene.told[&invalid].clone().unwrap_err().cause,
+        fixture.outcomes[&invalid].clone().unwrap_err().cause,
         Cause::Refused { code: ErrorCode::InvalidTopicException, words: None }
     );
-    assert!(!scene.told.contains_key(&waiting));
-    scene.now_ms += 120_000;
-    scene.turn(1);
+    assert!(!fixture.outcomes.contains_key(&waiting));
+    fixture.now_ms += 120_000;
+    fixture.send_to(1);
     let cause = Cause::Overdue { last: Some(ErrorCode::UnknownTopicOrPartition) };
-    assert_eq!(scene.told[&waiting], Err(Undelivered { cause, definite: true }));
-    assert_eq!(scene.core.charge(), 0);
+    assert_eq!(fixture.outcomes[&waiting], Err(Undelivered { cause, definite: true }));
+    assert_eq!(fixture.core.charge(), 0);
 }
 
 #[test]
 fn what_can_never_be_sent_is_told_at_once() {
-    let mut scene = Scene::new();
-    let ticket = scene.push(7);
+    let mut fixture = Fixture::new();
+    let ticket = fixture.push(7);
     let record = Record { topic: "t".into(), value: Some(vec![0; 2 << 20].into()), ..Record::default() };
-    let large = scene.give(record);
-    scene.tell();
-    assert_eq!(scene.told[&ticket].clone().unwrap_err().cause, Cause::NoPartition);
-    assert!(matches!(scene.told[&large].clone().unwrap_err().cause, Cause::TooLarge { .. }));
+    let large = fixture.submit(record);
+    fixture.collect_outcomes();
+    assert_eq!(fixture.outcomes[&ticket].clone().unwrap_err().cause, Cause::NoPartition);
+    assert!(matches!(fixture.outcomes[&large].clone().unwrap_err().cause, Cause::TooLarge { .. }));
 }
 
 #[test]
 fn brokers_that_give_no_id_end_it_with_that_reason() {
-    let mut scene = Scene::new();
-    let ticket = scene.push(0);
-    let moment = scene.moment();
-    scene.core.tick(&scene.metadata, moment);
-    assert!(scene.core.wants_name(moment.now));
-    scene.core.name_asked(moment.now);
-    scene.core.named(Err(Some(ErrorCode::CoordinatorLoadInProgress)), moment);
-    assert!(!scene.core.wants_name(moment.now));
-    scene.now_ms += 100;
-    let moment = scene.moment();
-    assert!(scene.core.wants_name(moment.now));
-    scene.core.name_asked(moment.now);
-    scene.core.named(Err(Some(ErrorCode::UnsupportedVersion)), moment);
-    scene.turn(1);
+    let mut fixture = Fixture::new();
+    let ticket = fixture.push(0);
+    let moment = fixture.moment();
+    fixture.core.tick(&fixture.metadata, moment);
+    assert!(fixture.core.needs_producer_id(moment.now));
+    fixture.core.producer_id_requested(moment.now);
+    fixture.core.on_producer_id(Err(Some(ErrorCode::CoordinatorLoadInProgress)), moment);
+    assert!(!fixture.core.needs_producer_id(moment.now));
+    fixture.now_ms += 100;
+    let moment = fixture.moment();
+    assert!(fixture.core.needs_producer_id(moment.now));
+    fixture.core.producer_id_requested(moment.now);
+    fixture.core.on_producer_id(Err(Some(ErrorCode::UnsupportedVersion)), moment);
+    fixture.send_to(1);
     let cause = Cause::NoProducerId(ErrorCode::UnsupportedVersion);
-    assert_eq!(scene.told[&ticket], Err(Undelivered { cause, definite: true }));
+    assert_eq!(fixture.outcomes[&ticket], Err(Undelivered { cause, definite: true }));
 }
 
 /// Any broker can serve InitProducerId. If one hangs, the producer tries another and uses the first response.
 #[test]
 fn nobody_waits_for_one_broker_alone_to_be_named() {
-    let mut scene = Scene::new();
-    scene.push(0);
-    let moment = scene.moment();
-    scene.core.tick(&scene.metadata, moment);
-    scene.core.name_asked(moment.now);
-    assert!(!scene.core.wants_name(moment.now));
-    scene.now_ms += 250;
-    assert_eq!(scene.core.wake(moment.now), Some(scene.moment().now));
-    let moment = scene.moment();
-    assert!(scene.core.wants_name(moment.now));
-    scene.core.name_asked(moment.now);
-    let name = |id| Ok(Identity { id: ProducerId(id), epoch: 0 });
-    scene.core.named(name(7), moment);
-    for late in [name(8), Err(None), Err(Some(ErrorCode::UnsupportedVersion))] {
-        scene.core.named(late, moment);
-        assert!(!scene.core.wants_name(moment.now));
+    let mut fixture = Fixture::new();
+    fixture.push(0);
+    let moment = fixture.moment();
+    fixture.core.tick(&fixture.metadata, moment);
+    fixture.core.producer_id_requested(moment.now);
+    assert!(!fixture.core.needs_producer_id(moment.now));
+    fixture.now_ms += 250;
+    assert_eq!(fixture.core.wake(moment.now), Some(fixture.moment().now));
+    let moment = fixture.moment();
+    assert!(fixture.core.needs_producer_id(moment.now));
+    fixture.core.producer_id_requested(moment.now);
+    let assigned = |id| Ok(ProducerIdAndEpoch { id: ProducerId(id), epoch: 0 });
+    fixture.core.on_producer_id(assigned(7), moment);
+    for late in [assigned(8), Err(None), Err(Some(ErrorCode::UnsupportedVersion))] {
+        fixture.core.on_producer_id(late, moment);
+        assert!(!fixture.core.needs_producer_id(moment.now));
     }
-    assert_eq!(scene.turn(1), [Sent { request: 0, partition: 0, producer: (7, 0), sequence: 0 }]);
+    assert_eq!(fixture.send_to(1), [Sent { request: 0, partition: 0, producer: (7, 0), sequence: 0 }]);
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! The application's handle to a producer: accepts records and returns their outcomes.
 
-use super::config::{ProducerConfig, RulesError};
+use super::config::{ProducerConfig, ProducerConfigError};
 use super::record::{Cause, Delivered, Record, Undelivered};
 use super::task;
 use crate::cluster::ClusterConfig;
@@ -15,7 +15,7 @@ const COMMANDS_MAX: usize = 1_024;
 
 /// A command from the handle to the producer's task.
 pub(super) enum Command {
-    Send { record: Record, fate: oneshot::Sender<Result<Delivered, Undelivered>> },
+    Send { record: Record, outcome: oneshot::Sender<Result<Delivered, Undelivered>> },
     Flush { done: oneshot::Sender<()> },
 }
 
@@ -35,19 +35,19 @@ impl Producer {
         runtime: &R,
         cluster: ClusterConfig,
         config: ProducerConfig,
-    ) -> Result<Producer, RulesError> {
+    ) -> Result<Producer, ProducerConfigError> {
         config.check()?;
-        let (commands, given) = mpsc::channel(COMMANDS_MAX);
-        runtime.spawn_detached("producer", task::run(runtime.clone(), cluster, config, given));
+        let (commands, command_rx) = mpsc::channel(COMMANDS_MAX);
+        runtime.spawn_detached("producer", task::run(runtime.clone(), cluster, config, command_rx));
         Ok(Producer { commands })
     }
 
     /// Submits a record, waiting for buffer space if necessary. The [`Delivery`] resolves within
     /// `delivery.timeout.ms`. Records are sent in submission order.
     pub async fn send(&self, record: Record) -> Delivery {
-        let (fate, delivery) = oneshot::channel();
+        let (outcome, delivery) = oneshot::channel();
         // If the task has ended, the dropped sender reports that through the `Delivery`.
-        let _ = self.commands.send(Command::Send { record, fate }).await;
+        let _ = self.commands.send(Command::Send { record, outcome }).await;
         Delivery(delivery)
     }
 
@@ -63,7 +63,7 @@ impl Future for Delivery {
     type Output = Result<Delivered, Undelivered>;
 
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
-        let told = ready!(Pin::new(&mut self.0).poll(cx));
-        Poll::Ready(told.unwrap_or(Err(Undelivered { cause: Cause::Closed, definite: false })))
+        let result = ready!(Pin::new(&mut self.0).poll(cx));
+        Poll::Ready(result.unwrap_or(Err(Undelivered { cause: Cause::Closed, definite: false })))
     }
 }

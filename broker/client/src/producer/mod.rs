@@ -16,6 +16,9 @@
 //!
 //! Without idempotence, retries can break the first guarantee, as in Kafka.
 
+#[doc(hidden)]
+pub use crate::deprecated::producer::*;
+
 mod batch;
 mod config;
 mod core;
@@ -28,7 +31,7 @@ mod retry_policy;
 mod task;
 
 pub use self::record::{Cause, Delivered, Record, Undelivered};
-pub use config::{Acks, ProducerConfig, RulesError};
+pub use config::{Acks, ProducerConfig, ProducerConfigError};
 pub use handle::{Delivery, Producer};
 pub use partitioner::murmur2;
 pub use records::batch::Compression;

@@ -29,10 +29,10 @@
 //! without a transactional ID, it bumps the epoch locally: InitProducerId would return a new ID, which fences
 //! nothing.
 
-use super::batch::{Batch, Identity, Stand};
+use super::batch::{Batch, BatchState, ProducerIdAndEpoch};
 use super::config::ProducerConfig;
 use super::record::{Cause, Delivered, Record, Undelivered};
-use super::retry_policy::{Attempt, Verdict, judge};
+use super::retry_policy::{Attempt, ErrorClass, classify};
 use crate::metadata::Leader;
 use bytes::Bytes;
 use model::ProducerId;
@@ -41,7 +41,7 @@ use protocol::ErrorCode;
 use std::collections::VecDeque;
 
 /// A record's ticket and its outcome.
-pub(super) type Fate = (u64, Result<Delivered, Undelivered>);
+pub(super) type RecordOutcome = (u64, Result<Delivered, Undelivered>);
 
 /// A gap in the sequence numbers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -49,12 +49,12 @@ enum Gap {
     /// A broker's response has confirmed the gap.
     Certain,
     /// There may be a gap after this batch, because its outcome is unknown.
-    Behind(u64),
+    After(u64),
 }
 
 /// The batches of one partition.
 #[derive(Debug)]
-pub(super) struct Lane {
+pub(super) struct PartitionQueue {
     partition: i32,
     /// The batches with a sequence number, oldest first.
     sent: VecDeque<Batch>,
@@ -62,7 +62,7 @@ pub(super) struct Lane {
     waiting: VecDeque<Batch>,
     next_batch: u64,
     /// The producer ID and epoch in use, or `None` before the first batch is sent.
-    identity: Option<Identity>,
+    identity: Option<ProducerIdAndEpoch>,
     next_sequence: i32,
     /// Whether a batch has been acknowledged in this epoch.
     established: bool,
@@ -77,18 +77,18 @@ pub(super) struct Lane {
 
 /// The inputs that a queue needs in addition to its own state.
 #[derive(Clone, Copy)]
-pub(super) struct Around<'a> {
+pub(super) struct QueueContext<'a> {
     pub(super) now: Instant,
-    pub(super) rules: &'a ProducerConfig,
+    pub(super) config: &'a ProducerConfig,
     /// Whether batches are sent without waiting for `linger`.
     pub(super) flushing: bool,
     /// A random value for the backoff jitter.
-    pub(super) draw: u64,
+    pub(super) random: u64,
 }
 
-impl Lane {
-    pub(super) fn new(partition: i32) -> Lane {
-        Lane {
+impl PartitionQueue {
+    pub(super) fn new(partition: i32) -> PartitionQueue {
+        PartitionQueue {
             partition,
             sent: VecDeque::new(),
             waiting: VecDeque::new(),
@@ -104,17 +104,17 @@ impl Lane {
     }
 
     /// Adds a record, which must fit into a request.
-    pub(super) fn push(&mut self, ticket: u64, record: &Record, wall_ms: i64, around: Around<'_>) {
-        let rules = around.rules;
+    pub(super) fn push(&mut self, ticket: u64, record: &Record, wall_ms: i64, context: QueueContext<'_>) {
+        let config = context.config;
         self.charge += record.bytes_max();
         if let Some(last) = self.waiting.back_mut()
-            && last.push(ticket, record, wall_ms, rules.batch_bytes)
+            && last.push(ticket, record, wall_ms, config.batch_bytes)
         {
             return;
         }
-        let mut batch = Batch::new(self.next_batch, rules.compression, around.now);
+        let mut batch = Batch::new(self.next_batch, config.compression, context.now);
         self.next_batch += 1;
-        assert!(batch.push(ticket, record, wall_ms, rules.batch_bytes), "a new batch takes a record");
+        assert!(batch.push(ticket, record, wall_ms, config.batch_bytes), "a new batch takes a record");
         self.waiting.push_back(batch);
     }
 
@@ -129,12 +129,12 @@ impl Lane {
     }
 
     /// Whether the queue is blocked until it gets a producer ID.
-    pub(super) fn needs_identity(&self, rules: &ProducerConfig) -> bool {
-        rules.idempotent && self.identity.is_none() && !self.waiting.is_empty()
+    pub(super) fn needs_identity(&self, config: &ProducerConfig) -> bool {
+        config.idempotent && self.identity.is_none() && !self.waiting.is_empty()
     }
 
     /// Whether the queue can no longer use this producer ID and needs a new one.
-    pub(super) fn has_spent(&self, identity: Identity) -> bool {
+    pub(super) fn has_spent(&self, identity: ProducerIdAndEpoch) -> bool {
         self.spent == Some(identity.id)
     }
 
@@ -142,33 +142,35 @@ impl Lane {
     pub(super) fn ready(
         &self,
         leader: Leader,
-        identity: Option<Identity>,
-        around: Around<'_>,
+        identity: Option<ProducerIdAndEpoch>,
+        context: QueueContext<'_>,
     ) -> Option<usize> {
         if self.gap == Some(Gap::Certain) {
             return None;
         }
-        let back = self.sent.iter().position(|batch| !batch.is_in_flight());
-        if let Some(at) = back {
+        let retrying = self.sent.iter().position(|batch| !batch.is_in_flight());
+        if let Some(at) = retrying {
             let batch = &self.sent[at];
-            let Stand::Back { not_before, epoch } = batch.stand else {
+            let BatchState::BackingOff { not_before, epoch } = batch.state else {
                 unreachable!("sent and not in flight")
             };
-            let due = not_before <= around.now || leader.epoch > epoch;
+            let due = not_before <= context.now || leader.epoch > epoch;
             return (at == 0 && due).then(|| batch.bytes_max());
         }
-        let first_of_all = around.rules.idempotent && !self.established;
-        let most = if first_of_all { 1 } else { around.rules.in_flight_max };
-        if self.gap.is_some() || self.sent.len() >= most {
+        let is_first_in_epoch = context.config.idempotent && !self.established;
+        let limit = if is_first_in_epoch { 1 } else { context.config.in_flight_max };
+        if self.gap.is_some() || self.sent.len() >= limit {
             return None;
         }
-        if around.rules.idempotent && self.identity.or(identity).is_none() {
+        if context.config.idempotent && self.identity.or(identity).is_none() {
             return None;
         }
         let first = self.waiting.front()?;
-        let lingered = first.created + around.rules.linger <= around.now;
-        let due =
-            lingered || around.flushing || self.waiting.len() > 1 || first.is_full(around.rules.batch_bytes);
+        let lingered = first.created + context.config.linger <= context.now;
+        let due = lingered
+            || context.flushing
+            || self.waiting.len() > 1
+            || first.is_full(context.config.batch_bytes);
         due.then(|| first.bytes_max())
     }
 
@@ -178,14 +180,14 @@ impl Lane {
         request: u64,
         node: i32,
         leader: Leader,
-        identity: Option<Identity>,
-        rules: &ProducerConfig,
+        identity: Option<ProducerIdAndEpoch>,
+        config: &ProducerConfig,
     ) -> (u64, Bytes) {
-        let again = self.sent.front().is_some_and(|first| !first.is_in_flight());
-        if !again {
+        let retry = self.sent.front().is_some_and(|first| !first.is_in_flight());
+        if !retry {
             let mut batch = self.waiting.pop_front().expect("one that is ready");
             let records = batch.close();
-            if rules.idempotent {
+            if config.idempotent {
                 self.identity = self.identity.or(identity);
                 batch.sequence = Some(self.next_sequence);
                 // Sequences wrap from the highest int32 to 0, as in Kafka.
@@ -194,54 +196,55 @@ impl Lane {
             self.sent.push_back(batch);
         }
         let identity = self.identity;
-        let batch = if again { self.sent.front_mut() } else { self.sent.back_mut() };
+        let batch = if retry { self.sent.front_mut() } else { self.sent.back_mut() };
         let batch = batch.expect("put there, or found there");
-        batch.stand = Stand::InFlight { request, node, epoch: leader.epoch };
+        batch.state = BatchState::InFlight { request, node, epoch: leader.epoch };
         let sent = (batch.id, batch.bytes(identity));
-        self.assert_invariants(rules);
+        self.assert_invariants(config);
         sent
     }
 
     /// Applies the result of an attempt.
-    pub(super) fn ended(
+    pub(super) fn on_attempt_ended(
         &mut self,
         (request, id): (u64, u64),
         attempt: Attempt,
-        around: Around<'_>,
-        fates: &mut Vec<Fate>,
+        context: QueueContext<'_>,
+        outcomes: &mut Vec<RecordOutcome>,
     ) {
         let sent = |batch: &Batch| {
-            batch.id == id && matches!(batch.stand, Stand::InFlight { request: of, .. } if of == request)
+            batch.id == id
+                && matches!(batch.state, BatchState::InFlight { request: sent_in, .. } if sent_in == request)
         };
         // Ignore a late response to an abandoned attempt.
         let Some(at) = self.sent.iter().position(sent) else { return };
         match attempt {
-            Attempt::Taken { base } => self.taken(at, base, fates),
-            Attempt::Lost => self.back(at, true, None, around),
-            Attempt::Unsent => self.back(at, false, None, around),
-            Attempt::Refused { code, words } => self.refused(at, code, words, around, fates),
+            Attempt::Acknowledged { base } => self.on_acknowledged(at, base, outcomes),
+            Attempt::Lost => self.schedule_retry(at, true, None, context),
+            Attempt::Unsent => self.schedule_retry(at, false, None, context),
+            Attempt::Rejected { code, message } => self.on_error(at, code, message, context, outcomes),
         }
-        self.assert_invariants(around.rules);
+        self.assert_invariants(context.config);
     }
 
     /// Abandons the attempts that were sent to a former leader, which is unlikely to respond in time.
-    pub(super) fn abandon(&mut self, leader: Leader, around: Around<'_>) {
-        let elsewhere = |batch: &Batch| match batch.stand {
-            Stand::InFlight { node, epoch, .. } => epoch < leader.epoch && leader.node != Some(node),
+    pub(super) fn abandon(&mut self, leader: Leader, context: QueueContext<'_>) {
+        let elsewhere = |batch: &Batch| match batch.state {
+            BatchState::InFlight { node, epoch, .. } => epoch < leader.epoch && leader.node != Some(node),
             _ => false,
         };
         while let Some(at) = self.sent.iter().position(elsewhere) {
-            self.back(at, true, None, around);
+            self.schedule_retry(at, true, None, context);
         }
     }
 
     /// Expires overdue batches, and bumps the epoch if there is a gap and all attempts have ended.
-    pub(super) fn tick(&mut self, around: Around<'_>, fates: &mut Vec<Fate>) {
-        let overdue = |batch: &Batch| batch.created + around.rules.delivery_timeout <= around.now;
+    pub(super) fn tick(&mut self, context: QueueContext<'_>, outcomes: &mut Vec<RecordOutcome>) {
+        let overdue = |batch: &Batch| batch.created + context.config.delivery_timeout <= context.now;
         while self.waiting.front().is_some_and(overdue) {
             let batch = self.waiting.pop_front().expect("a first one");
             self.charge -= batch.charge;
-            tell_lost(batch, false, fates);
+            report_expired(batch, false, outcomes);
         }
         while let Some(at) = self
             .sent
@@ -251,53 +254,53 @@ impl Lane {
             if self.sent[at].is_in_flight() {
                 // Keep the batch until the attempt ends, because the broker may still accept its sequence.
                 let batch = &mut self.sent[at];
-                let cause = Cause::Overdue { last: batch.last };
-                tell(&mut batch.tickets, &Undelivered { cause, definite: false }, fates);
+                let cause = Cause::Overdue { last: batch.last_error };
+                report_failure(&mut batch.tickets, &Undelivered { cause, definite: false }, outcomes);
             } else {
                 let batch = self.sent.remove(at).expect("found there");
                 self.charge -= batch.charge;
-                self.open_gap(Gap::Behind(batch.id), around.rules);
-                let doubt = batch.doubt;
-                tell_lost(batch, doubt, fates);
+                self.open_gap(Gap::After(batch.id), context.config);
+                let maybe_written = batch.maybe_written;
+                report_expired(batch, maybe_written, outcomes);
             }
         }
-        let over = match self.gap {
+        let should_bump = match self.gap {
             None => false,
-            Some(Gap::Behind(_)) => self.sent.is_empty(),
+            Some(Gap::After(_)) => self.sent.is_empty(),
             Some(Gap::Certain) => !self.sent.iter().any(Batch::is_in_flight),
         };
-        if over {
-            self.renew(fates);
+        if should_bump {
+            self.bump_epoch(outcomes);
         }
-        self.assert_invariants(around.rules);
+        self.assert_invariants(context.config);
     }
 
     /// Fails all records with `cause`, because the producer is closing or cannot continue.
-    pub(super) fn abort(&mut self, cause: &Cause, fates: &mut Vec<Fate>) {
+    pub(super) fn abort(&mut self, cause: &Cause, outcomes: &mut Vec<RecordOutcome>) {
         for mut batch in self.sent.drain(..).chain(self.waiting.drain(..)) {
-            let definite = !batch.doubt && !batch.is_in_flight();
-            tell(&mut batch.tickets, &Undelivered { cause: cause.clone(), definite }, fates);
+            let definite = !batch.maybe_written && !batch.is_in_flight();
+            report_failure(&mut batch.tickets, &Undelivered { cause: cause.clone(), definite }, outcomes);
         }
         (self.gap, self.charge) = (None, 0);
     }
 
     /// The times at which [`PartitionQueue::tick`] or [`PartitionQueue::ready`] may have new work.
-    pub(super) fn wakes(&self, rules: &ProducerConfig) -> impl Iterator<Item = Instant> {
-        let again = self.sent.front().and_then(|batch| match batch.stand {
-            Stand::Back { not_before, .. } => Some(not_before),
+    pub(super) fn wakes(&self, config: &ProducerConfig) -> impl Iterator<Item = Instant> {
+        let retry = self.sent.front().and_then(|batch| match batch.state {
+            BatchState::BackingOff { not_before, .. } => Some(not_before),
             _ => None,
         });
-        let untold = self.sent.iter().find(|batch| !batch.tickets.is_empty());
-        let overdue = |batch: &Batch| batch.created + rules.delivery_timeout;
-        let lingered = self.waiting.front().map(|batch| batch.created + rules.linger);
-        [again, untold.map(overdue), self.waiting.front().map(overdue), lingered].into_iter().flatten()
+        let unreported = self.sent.iter().find(|batch| !batch.tickets.is_empty());
+        let overdue = |batch: &Batch| batch.created + config.delivery_timeout;
+        let lingered = self.waiting.front().map(|batch| batch.created + config.linger);
+        [retry, unreported.map(overdue), self.waiting.front().map(overdue), lingered].into_iter().flatten()
     }
 
-    fn taken(&mut self, at: usize, base: Option<i64>, fates: &mut Vec<Fate>) {
+    fn on_acknowledged(&mut self, at: usize, base: Option<i64>, outcomes: &mut Vec<RecordOutcome>) {
         let batch = self.sent.remove(at).expect("found there");
         self.charge -= batch.charge;
         self.established = true;
-        if let Some(Gap::Behind(id)) = self.gap
+        if let Some(Gap::After(id)) = self.gap
             && id < batch.id
         {
             // The broker accepted a later sequence, so it had accepted the abandoned batch too.
@@ -305,87 +308,103 @@ impl Lane {
         }
         for (index, ticket) in batch.tickets.into_iter().enumerate() {
             let offset = base.map(|base| base + index as i64);
-            fates.push((ticket, Ok(Delivered { partition: self.partition, offset })));
+            outcomes.push((ticket, Ok(Delivered { partition: self.partition, offset })));
         }
     }
 
-    fn refused(
+    fn on_error(
         &mut self,
         at: usize,
         code: ErrorCode,
-        words: Option<String>,
-        around: Around<'_>,
-        fates: &mut Vec<Fate>,
+        message: Option<String>,
+        context: QueueContext<'_>,
+        outcomes: &mut Vec<RecordOutcome>,
     ) {
-        match judge(code) {
-            Verdict::Duplicate => self.taken(at, None, fates),
-            Verdict::Again { doubt } => self.back(at, doubt, Some(code), around),
+        match classify(code) {
+            ErrorClass::Duplicate => self.on_acknowledged(at, None, outcomes),
+            ErrorClass::Retriable { maybe_written } => {
+                self.schedule_retry(at, maybe_written, Some(code), context)
+            }
             // An earlier batch may still be accepted and fill the gap.
-            Verdict::OutOfOrder if at > 0 => self.back(at, false, Some(code), around),
-            Verdict::OutOfOrder | Verdict::Unknown => {
-                self.open_gap(Gap::Certain, around.rules);
-                self.back(at, false, Some(code), around);
+            ErrorClass::OutOfOrder if at > 0 => self.schedule_retry(at, false, Some(code), context),
+            ErrorClass::OutOfOrder | ErrorClass::UnknownProducer => {
+                self.open_gap(Gap::Certain, context.config);
+                self.schedule_retry(at, false, Some(code), context);
             }
-            Verdict::Fenced => {
-                self.fenced = around.rules.idempotent;
-                self.open_gap(Gap::Certain, around.rules);
-                self.back(at, false, Some(code), around);
+            ErrorClass::Fenced => {
+                self.fenced = context.config.idempotent;
+                self.open_gap(Gap::Certain, context.config);
+                self.schedule_retry(at, false, Some(code), context);
             }
-            Verdict::Never { doubt } => {
+            ErrorClass::Fatal { maybe_written } => {
                 let mut batch = self.sent.remove(at).expect("found there");
                 self.charge -= batch.charge;
-                let doubt = doubt || batch.doubt;
-                let gap = if doubt { Gap::Behind(batch.id) } else { Gap::Certain };
-                self.open_gap(gap, around.rules);
-                let cause = Cause::Refused { code, words };
-                tell(&mut batch.tickets, &Undelivered { cause, definite: !doubt }, fates);
+                let maybe_written = maybe_written || batch.maybe_written;
+                let gap = if maybe_written { Gap::After(batch.id) } else { Gap::Certain };
+                self.open_gap(gap, context.config);
+                let cause = Cause::Refused { code, words: message };
+                report_failure(
+                    &mut batch.tickets,
+                    &Undelivered { cause, definite: !maybe_written },
+                    outcomes,
+                );
             }
         }
     }
 
     /// Schedules a retry, or drops the batch if its outcome has already been reported.
-    fn back(&mut self, at: usize, doubt: bool, code: Option<ErrorCode>, around: Around<'_>) {
+    fn schedule_retry(
+        &mut self,
+        at: usize,
+        maybe_written: bool,
+        code: Option<ErrorCode>,
+        context: QueueContext<'_>,
+    ) {
         let batch = &mut self.sent[at];
-        let Stand::InFlight { epoch, .. } = batch.stand else { unreachable!("an attempt that ended") };
-        batch.doubt |= doubt;
+        let BatchState::InFlight { epoch, .. } = batch.state else { unreachable!("an attempt that ended") };
+        batch.maybe_written |= maybe_written;
         batch.failures = batch.failures.saturating_add(1);
-        batch.last = code;
-        let not_before = around.now + around.rules.backoff.after(batch.failures, around.draw);
-        batch.stand = Stand::Back { not_before, epoch };
+        batch.last_error = code;
+        let not_before = context.now + context.config.backoff.after(batch.failures, context.random);
+        batch.state = BatchState::BackingOff { not_before, epoch };
         if batch.tickets.is_empty() {
             let batch = self.sent.remove(at).expect("found there");
             self.charge -= batch.charge;
-            self.open_gap(Gap::Behind(batch.id), around.rules);
+            self.open_gap(Gap::After(batch.id), context.config);
         }
     }
 
-    fn open_gap(&mut self, gap: Gap, rules: &ProducerConfig) {
-        if !rules.idempotent {
+    fn open_gap(&mut self, gap: Gap, config: &ProducerConfig) {
+        if !config.idempotent {
             return;
         }
         self.gap = match (self.gap, gap) {
-            (Some(Gap::Behind(one)), Gap::Behind(other)) => Some(Gap::Behind(one.max(other))),
+            (Some(Gap::After(one)), Gap::After(other)) => Some(Gap::After(one.max(other))),
             (Some(Gap::Certain), _) | (_, Gap::Certain) => Some(Gap::Certain),
             (None, gap) => Some(gap),
         };
     }
 
     /// Restarts the sequence at 0 in a new epoch, or with a new producer ID.
-    fn renew(&mut self, fates: &mut Vec<Fate>) {
+    fn bump_epoch(&mut self, outcomes: &mut Vec<RecordOutcome>) {
         assert!(!self.sent.iter().any(Batch::is_in_flight), "attempts are under way");
         while let Some(mut batch) = self.sent.pop_back() {
-            if batch.doubt {
+            if batch.maybe_written {
                 // Resending it in a new epoch could write it twice.
                 self.charge -= batch.charge;
-                tell(&mut batch.tickets, &Undelivered { cause: Cause::Forgotten, definite: false }, fates);
+                report_failure(
+                    &mut batch.tickets,
+                    &Undelivered { cause: Cause::Forgotten, definite: false },
+                    outcomes,
+                );
             } else {
-                (batch.stand, batch.sequence) = (Stand::Waiting, None);
+                (batch.state, batch.sequence) = (BatchState::Waiting, None);
                 self.waiting.push_front(batch);
             }
         }
         self.identity = match self.identity {
-            Some(Identity { id, epoch }) if !self.fenced && epoch < i16::MAX => {
-                Some(Identity { id, epoch: epoch + 1 })
+            Some(ProducerIdAndEpoch { id, epoch }) if !self.fenced && epoch < i16::MAX => {
+                Some(ProducerIdAndEpoch { id, epoch: epoch + 1 })
             }
             // A new producer ID is needed.
             spent => {
@@ -396,25 +415,25 @@ impl Lane {
         (self.next_sequence, self.gap, self.fenced, self.established) = (0, None, false, false);
     }
 
-    fn assert_invariants(&self, rules: &ProducerConfig) {
-        assert!(self.sent.len() <= rules.in_flight_max, "more batches than a broker remembers");
+    fn assert_invariants(&self, config: &ProducerConfig) {
+        assert!(self.sent.len() <= config.in_flight_max, "more batches than a broker remembers");
         let ids = self.sent.iter().chain(&self.waiting).map(|batch| batch.id);
         assert!(ids.is_sorted(), "batches in the order of their records");
-        if rules.idempotent {
+        if config.idempotent {
             assert!(self.sent.iter().all(|batch| batch.sequence.is_some()), "what is sent has a sequence");
         }
-        assert!(self.waiting.iter().all(|batch| !batch.doubt), "what waits is nowhere");
+        assert!(self.waiting.iter().all(|batch| !batch.maybe_written), "what waits is nowhere");
         let charge: usize = self.sent.iter().chain(&self.waiting).map(|batch| batch.charge).sum();
         assert_eq!(self.charge, charge, "what is charged");
     }
 }
 
 /// Fails the records of a batch with a delivery timeout.
-fn tell_lost(mut batch: Batch, doubt: bool, fates: &mut Vec<Fate>) {
-    let cause = Cause::Overdue { last: batch.last };
-    tell(&mut batch.tickets, &Undelivered { cause, definite: !doubt }, fates);
+fn report_expired(mut batch: Batch, maybe_written: bool, outcomes: &mut Vec<RecordOutcome>) {
+    let cause = Cause::Overdue { last: batch.last_error };
+    report_failure(&mut batch.tickets, &Undelivered { cause, definite: !maybe_written }, outcomes);
 }
 
-fn tell(tickets: &mut Vec<u64>, fate: &Undelivered, fates: &mut Vec<Fate>) {
-    fates.extend(tickets.drain(..).map(|ticket| (ticket, Err(fate.clone()))));
+fn report_failure(tickets: &mut Vec<u64>, error: &Undelivered, outcomes: &mut Vec<RecordOutcome>) {
+    outcomes.extend(tickets.drain(..).map(|ticket| (ticket, Err(error.clone()))));
 }

@@ -23,13 +23,13 @@ struct Sticky {
 
 impl Partitioner {
     /// Chooses the partition for a record of `bytes` bytes. Returns `None` if the topic has no partitions.
-    pub(super) fn place(
+    pub(super) fn choose(
         &mut self,
         (name, topic): (&str, &Topic),
         key: Option<&[u8]>,
         bytes: usize,
         batch_bytes: usize,
-        draw: u64,
+        random: u64,
     ) -> Option<i32> {
         let count = topic.partitions.len();
         if count == 0 {
@@ -53,7 +53,7 @@ impl Partitioner {
             .collect();
         let all: Vec<i32> = topic.partitions.keys().copied().collect();
         let choice = if led.is_empty() { &all } else { &led };
-        let partition = choice[(draw % choice.len() as u64) as usize];
+        let partition = choice[(random % choice.len() as u64) as usize];
         self.sticky.insert(name.to_string(), Sticky { partition, bytes });
         Some(partition)
     }

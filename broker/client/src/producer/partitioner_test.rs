@@ -30,9 +30,9 @@ fn topic(leaders: &[Option<i32>]) -> Topic {
 fn a_key_has_one_partition_whoever_leads_it() {
     let mut partitioner = Partitioner::default();
     for topic in [topic(&[Some(1), Some(1), Some(1)]), topic(&[Some(1), None, None])] {
-        let mut place = |draw| partitioner.place(("t", &topic), Some(b"foobar"), 10, 100, draw);
+        let mut choose = |random| partitioner.choose(("t", &topic), Some(b"foobar"), 10, 100, random);
         assert_eq!(
-            (place(0), place(1)),
+            (choose(0), choose(1)),
             (Some((murmur2(b"foobar") % 3) as i32), Some((murmur2(b"foobar") % 3) as i32))
         );
     }
@@ -42,8 +42,8 @@ fn a_key_has_one_partition_whoever_leads_it() {
 fn without_a_key_a_partition_is_kept_for_a_batch_and_has_a_leader() {
     let mut partitioner = Partitioner::default();
     let topic = topic(&[Some(1), None, Some(2)]);
-    let placed: Vec<Option<i32>> =
-        (0..6).map(|draw| partitioner.place(("t", &topic), None, 40, 100, draw / 2)).collect();
-    assert_eq!(placed, [0, 0, 2, 2, 0, 0].map(Some));
-    assert_eq!(partitioner.place(("u", &Topic::default()), None, 1, 1, 0), None);
+    let chosen: Vec<Option<i32>> =
+        (0..6).map(|random| partitioner.choose(("t", &topic), None, 40, 100, random / 2)).collect();
+    assert_eq!(chosen, [0, 0, 2, 2, 0, 0].map(Some));
+    assert_eq!(partitioner.choose(("u", &Topic::default()), None, 1, 1, 0), None);
 }

@@ -27,22 +27,23 @@ fn metadata(id: Uuid) -> Metadata {
         partitions: vec![partition],
         ..Default::default()
     };
-    let answer = MetadataResponse { brokers: vec![broker], topics: vec![topic], ..Default::default() };
-    metadata.learn(&answer, Instant(0), 0);
+    let response = MetadataResponse { brokers: vec![broker], topics: vec![topic], ..Default::default() };
+    metadata.update(&response, Instant(0), 0);
     metadata
 }
 
-fn answer(code: ErrorCode, leader: Option<(i32, i32)>) -> ProduceResponse {
+fn response(code: ErrorCode, leader: Option<(i32, i32)>) -> ProduceResponse {
     let current_leader = leader.map_or(LeaderIdAndEpoch::default(), |(leader_id, leader_epoch)| {
         LeaderIdAndEpoch { leader_id, leader_epoch }
     });
-    let told = PartitionProduceResponse {
+    let result = PartitionProduceResponse {
         error_code: code as i16,
         base_offset: 7,
         current_leader,
         ..Default::default()
     };
-    let by_id = TopicProduceResponse { topic_id: ID, partition_responses: vec![told], ..Default::default() };
+    let by_id =
+        TopicProduceResponse { topic_id: ID, partition_responses: vec![result], ..Default::default() };
     let endpoint = NodeEndpoint { node_id: 2, host: "b".into(), port: 2, ..Default::default() };
     ProduceResponse { responses: vec![by_id], node_endpoints: vec![endpoint], ..Default::default() }
 }
@@ -53,22 +54,23 @@ fn fresh(metadata: &Metadata) -> bool {
 
 #[test]
 fn a_topic_without_an_id_is_asked_by_name() {
-    let ask = || Ask { request: 0, batches: vec![(("t".into(), 0), Bytes::from_static(b"batch"))] };
-    let rules = ProducerConfig::default();
-    assert_eq!(question(ask(), &rules, &metadata(Uuid::ZERO)).1, 12);
-    let (request, newest) = question(ask(), &rules, &metadata(ID));
+    let outgoing =
+        || ProduceBatches { request: 0, batches: vec![(("t".into(), 0), Bytes::from_static(b"batch"))] };
+    let config = ProducerConfig::default();
+    assert_eq!(build(outgoing(), &config, &metadata(Uuid::ZERO)).1, 12);
+    let (request, newest) = build(outgoing(), &config, &metadata(ID));
     assert_eq!((newest, request.acks, request.timeout_ms), (i16::MAX, -1, 30_000));
     assert_eq!((request.topic_data[0].topic_id, request.topic_data[0].name.as_str()), (ID, "t"));
 }
 
 #[test]
 fn an_answer_by_id_is_about_the_topic_of_that_id() {
-    let place = ("t".to_string(), 0);
+    let key = ("t".to_string(), 0);
     let mut known = metadata(ID);
-    let attempts = read(&answer(ErrorCode::None, None), &mut known);
-    assert_eq!(attempts[&place], Attempt::Taken { base: Some(7) });
+    let attempts = read(&response(ErrorCode::None, None), &mut known);
+    assert_eq!(attempts[&key], Attempt::Acknowledged { base: Some(7) });
     assert!(fresh(&known));
-    let attempts = read(&answer(ErrorCode::None, None), &mut metadata(Uuid([8; 16])));
+    let attempts = read(&response(ErrorCode::None, None), &mut metadata(Uuid([8; 16])));
     assert!(attempts.is_empty(), "of another topic of that name");
 }
 
@@ -76,13 +78,13 @@ fn an_answer_by_id_is_about_the_topic_of_that_id() {
 fn who_does_not_lead_says_who_does_or_makes_metadata_stale() {
     let code = ErrorCode::NotLeaderOrFollower;
     let mut hinted = metadata(ID);
-    read(&answer(code, Some((2, 4))), &mut hinted);
+    read(&response(code, Some((2, 4))), &mut hinted);
     assert_eq!(hinted.leader("t", 0).unwrap().node, Some(2));
     assert!(fresh(&hinted));
     for leader in [None, Some((2, 3))] {
         let mut stale = metadata(ID);
-        let attempts = read(&answer(code, leader), &mut stale);
-        assert_eq!(attempts[&("t".to_string(), 0)], Attempt::Refused { code, words: None });
+        let attempts = read(&response(code, leader), &mut stale);
+        assert_eq!(attempts[&("t".to_string(), 0)], Attempt::Rejected { code, message: None });
         assert_eq!(stale.leader("t", 0).unwrap().node, Some(1));
         assert!(!fresh(&stale), "{leader:?}");
     }

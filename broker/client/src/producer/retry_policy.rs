@@ -10,9 +10,9 @@ use protocol::ErrorCode;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Attempt {
     /// The batch is in the log, at offset `base` if the broker reported it.
-    Taken { base: Option<i64> },
+    Acknowledged { base: Option<i64> },
     /// The broker returned an error.
-    Refused { code: ErrorCode, words: Option<String> },
+    Rejected { code: ErrorCode, message: Option<String> },
     /// No response arrived, so the outcome is unknown.
     Lost,
     /// The request was never sent.
@@ -21,41 +21,41 @@ pub(super) enum Attempt {
 
 /// The class of a Produce error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Verdict {
+pub(super) enum ErrorClass {
     /// The batch is already in the log.
     Duplicate,
     /// The batch's sequence does not follow the last one that the broker has.
     OutOfOrder,
     /// The broker has no state for this producer.
-    Unknown,
+    UnknownProducer,
     /// The broker has seen a newer epoch of this producer.
     Fenced,
     /// A retry may succeed, later or on another broker.
-    Again {
+    Retriable {
         /// Whether the batch may be in the log.
-        doubt: bool,
+        maybe_written: bool,
     },
     /// No retry can succeed.
-    Never {
+    Fatal {
         /// Whether the batch may be in the log.
-        doubt: bool,
+        maybe_written: bool,
     },
 }
 
-pub(super) fn judge(code: ErrorCode) -> Verdict {
-    let doubt = !is_definite(code);
+pub(super) fn classify(code: ErrorCode) -> ErrorClass {
+    let maybe_written = !is_definite(code);
     match code {
-        ErrorCode::DuplicateSequenceNumber => Verdict::Duplicate,
-        ErrorCode::OutOfOrderSequenceNumber => Verdict::OutOfOrder,
-        ErrorCode::UnknownProducerId => Verdict::Unknown,
-        ErrorCode::InvalidProducerEpoch | ErrorCode::ProducerFenced => Verdict::Fenced,
-        code if code.is_retriable() => Verdict::Again { doubt },
-        _ => Verdict::Never { doubt },
+        ErrorCode::DuplicateSequenceNumber => ErrorClass::Duplicate,
+        ErrorCode::OutOfOrderSequenceNumber => ErrorClass::OutOfOrder,
+        ErrorCode::UnknownProducerId => ErrorClass::UnknownProducer,
+        ErrorCode::InvalidProducerEpoch | ErrorCode::ProducerFenced => ErrorClass::Fenced,
+        code if code.is_retriable() => ErrorClass::Retriable { maybe_written },
+        _ => ErrorClass::Fatal { maybe_written },
     }
 }
 
 /// Whether the error suggests that the leader or the topic has changed, so that metadata should be refreshed.
-pub(super) fn is_about_metadata(code: ErrorCode) -> bool {
+pub(super) fn indicates_stale_metadata(code: ErrorCode) -> bool {
     use ErrorCode as E;
     matches!(
         code,

@@ -2,8 +2,8 @@
 
 use crate::ClusterConfig;
 use crate::endpoint::Endpoint;
+use crate::mock_runtime::{self, MockHost};
 use crate::producer::{Producer, ProducerConfig, Record};
-use crate::stage::{self, Answering};
 use model::time::{Duration, Instant};
 use protocol::messages::init_producer_id::InitProducerIdResponse;
 use protocol::messages::metadata::{
@@ -20,16 +20,17 @@ fn at(node: i32) -> String {
 
 /// A broker that responds to InitProducerId with `init_result`, or not at all for `None`. Broker 3 leads the
 /// only partition.
-fn broker(names: Option<ErrorCode>) -> Answering {
-    Box::new(move |asked| match ApiKey::from_key(asked.api_key) {
-        Some(ApiKey::ApiVersions) => {
-            stage::hello(asked, &[(ApiKey::Metadata, 7), (ApiKey::InitProducerId, 2), (ApiKey::Produce, 8)])
-        }
-        Some(ApiKey::Metadata) => stage::answer(asked, &metadata()),
+fn broker(init_result: Option<ErrorCode>) -> MockHost {
+    Box::new(move |request| match ApiKey::from_key(request.api_key) {
+        Some(ApiKey::ApiVersions) => mock_runtime::api_versions(
+            request,
+            &[(ApiKey::Metadata, 7), (ApiKey::InitProducerId, 2), (ApiKey::Produce, 8)],
+        ),
+        Some(ApiKey::Metadata) => mock_runtime::respond(request, &metadata()),
         Some(ApiKey::InitProducerId) => {
-            let error_code = names? as i16;
-            let named = InitProducerIdResponse { error_code, producer_id: 7, ..Default::default() };
-            stage::answer(asked, &named)
+            let error_code = init_result? as i16;
+            let init = InitProducerIdResponse { error_code, producer_id: 7, ..Default::default() };
+            mock_runtime::respond(request, &init)
         }
         Some(ApiKey::Produce) => {
             let taken = PartitionProduceResponse { base_offset: 40, ..Default::default() };
@@ -38,7 +39,7 @@ fn broker(names: Option<ErrorCode>) -> Answering {
                 partition_responses: vec![taken],
                 ..Default::default()
             };
-            stage::answer(asked, &ProduceResponse { responses: vec![topic], ..Default::default() })
+            mock_runtime::respond(request, &ProduceResponse { responses: vec![topic], ..Default::default() })
         }
         other => panic!("a producer asked {other:?}"),
     })
@@ -59,16 +60,16 @@ fn metadata() -> MetadataResponse {
 
 /// The time to deliver the first record with the given brokers. Brokers that are not listed are down.
 fn time_to_deliver(brokers: &[(i32, Option<ErrorCode>)]) -> Duration {
-    let names: Vec<String> = brokers.iter().map(|(node, _)| at(*node)).collect();
-    let hosts = brokers.iter().zip(&names).map(|((_, named), at)| (at.as_str(), broker(*named)));
-    stage::run(&[], hosts.collect(), async |stage| {
+    let addresses: Vec<String> = brokers.iter().map(|(node, _)| at(*node)).collect();
+    let hosts = brokers.iter().zip(&addresses).map(|((_, init), at)| (at.as_str(), broker(*init)));
+    mock_runtime::run(&[], hosts.collect(), async |runtime| {
         let seeds = Endpoint::parse_list(&at(1)).unwrap();
         let cluster = ClusterConfig::new(seeds, "test");
-        let producer = Producer::start(&stage, cluster, ProducerConfig::default()).unwrap();
+        let producer = Producer::start(&runtime, cluster, ProducerConfig::default()).unwrap();
         let record = Record { topic: "t".into(), ..Record::default() };
         let delivered = producer.send(record).await.await.unwrap();
         assert_eq!(delivered.offset, Some(40));
-        stage.now() - Instant(0)
+        runtime.now() - Instant(0)
     })
 }
 
@@ -77,13 +78,13 @@ fn time_to_deliver(brokers: &[(i32, Option<ErrorCode>)]) -> Duration {
 #[test]
 fn an_id_comes_from_another_broker_when_one_gives_none() {
     let good = Some(ErrorCode::None);
-    for mute in [None, Some(ErrorCode::CoordinatorLoadInProgress)] {
-        let took = time_to_deliver(&[(1, mute), (2, good), (3, good)]);
-        assert!(took < Duration::from_millis(1_000), "{mute:?}: {took:?}");
-        let took = time_to_deliver(&[(1, mute), (2, mute), (3, good)]);
-        assert!(took < Duration::from_millis(2_000), "{mute:?}: {took:?}");
+    for failing in [None, Some(ErrorCode::CoordinatorLoadInProgress)] {
+        let took = time_to_deliver(&[(1, failing), (2, good), (3, good)]);
+        assert!(took < Duration::from_millis(1_000), "{failing:?}: {took:?}");
+        let took = time_to_deliver(&[(1, failing), (2, failing), (3, good)]);
+        assert!(took < Duration::from_millis(2_000), "{failing:?}: {took:?}");
         // Broker 2 is down and refuses connections.
-        let took = time_to_deliver(&[(1, mute), (3, good)]);
-        assert!(took < Duration::from_millis(2_000), "{mute:?}: {took:?}");
+        let took = time_to_deliver(&[(1, failing), (3, good)]);
+        assert!(took < Duration::from_millis(2_000), "{failing:?}: {took:?}");
     }
 }

@@ -42,28 +42,30 @@ pub(crate) fn moves(
 }
 
 fn moved(key: PartitionKey, partition: &Partition, broker: &Broker) -> Option<PartitionChangeRecord> {
-    let counts = [&partition.isr, &partition.elr, &partition.last_known_elr];
-    if counts.iter().any(|ids| ids.contains(&broker.id)) {
+    let candidate_sets = [&partition.isr, &partition.elr, &partition.last_known_elr];
+    if candidate_sets.iter().any(|ids| ids.contains(&broker.id)) {
         return None;
     }
     Some(PartitionChangeRecord {
         topic_id: key.topic.0,
         partition_id: key.index.0,
-        directories: Some(directory_ids(&present(partition, |id| (id == broker.id).then_some(broker))?)),
+        directories: Some(directory_ids(&current_directories(partition, |id| {
+            (id == broker.id).then_some(broker)
+        })?)),
         ..PartitionChangeRecord::default()
     })
 }
 
 /// A partition's directories, with each missing one replaced by its broker's default. Only brokers that
 /// `broker` returns are considered. Returns `None` if nothing changes.
-pub(crate) fn present<'a>(
+pub(crate) fn current_directories<'a>(
     partition: &Partition,
     broker: impl Fn(BrokerId) -> Option<&'a Broker>,
 ) -> Option<Vec<DirectoryId>> {
-    let of = |(id, directory): (&BrokerId, &DirectoryId)| match broker(*id) {
+    let current = |(id, directory): (&BrokerId, &DirectoryId)| match broker(*id) {
         Some(broker) if !broker.has_online(Some(*directory)) => broker.default_directory(),
         _ => *directory,
     };
-    let directories: Vec<_> = partition.replicas.iter().zip(&partition.directories).map(of).collect();
+    let directories: Vec<_> = partition.replicas.iter().zip(&partition.directories).map(current).collect();
     (directories != partition.directories).then_some(directories)
 }

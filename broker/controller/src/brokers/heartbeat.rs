@@ -16,7 +16,7 @@
 
 use super::registration;
 use super::sessions::Sessions;
-use crate::decision::{Decision, Refusal};
+use crate::decision::{ApiError, Decision};
 use crate::image::ClusterImage;
 use crate::settings::Settings;
 use model::{BrokerEpoch, BrokerId, Instant, Offset};
@@ -48,11 +48,11 @@ pub struct HeartbeatReply {
 }
 
 /// The broker's state after the heartbeat.
-enum Next {
+enum NextState {
     Fenced,
     Available,
-    Leaving,
-    Told,
+    ControlledShutdown,
+    ShutdownNow,
 }
 
 /// Handles a heartbeat and renews the broker's session.
@@ -62,60 +62,65 @@ pub(crate) fn heartbeat(
     now: Instant,
     request: &Heartbeat,
     settings: &Settings,
-) -> Result<Decision<HeartbeatReply>, Refusal> {
+) -> Result<Decision<HeartbeatReply>, ApiError> {
     let &Heartbeat { id, epoch, metadata_offset, .. } = request;
     registration::check_epoch(image, id, epoch)?;
-    sessions.heard_of(now, id, epoch, Some(metadata_offset));
+    sessions.record_contact(now, id, epoch, Some(metadata_offset));
     let next = next(image, sessions, request);
     let is_fenced = image.broker(id).is_none_or(|broker| broker.fenced);
-    let is_settled = !is_fenced && sessions.of(id, epoch).is_some_and(|session| session.settled);
+    let is_settled = !is_fenced && sessions.get_mut(id, epoch).is_some_and(|session| session.settled);
     let changes = match next {
-        Next::Available if is_settled => Decision::nothing(()),
-        Next::Fenced | Next::Told => registration::fence(image, id, epoch, settings)?,
-        Next::Available => registration::unfence(image, id, epoch, settings)?,
-        Next::Leaving => registration::shut_down(image, id, epoch, settings)?,
+        NextState::Available if is_settled => Decision::nothing(()),
+        NextState::Fenced | NextState::ShutdownNow => registration::fence(image, id, epoch, settings)?,
+        NextState::Available => registration::unfence(image, id, epoch, settings)?,
+        NextState::ControlledShutdown => registration::shut_down(image, id, epoch, settings)?,
     };
-    let session = sessions.of(id, epoch).expect("a broker that is registered has a session");
-    session.settled = matches!(next, Next::Available) && changes.records.is_empty();
+    let session = sessions.get_mut(id, epoch).expect("a broker that is registered has a session");
+    session.settled = matches!(next, NextState::Available) && changes.records.is_empty();
     match next {
-        Next::Leaving if !changes.records.is_empty() || session.shutdown_at.is_none() => {
+        NextState::ControlledShutdown if !changes.records.is_empty() || session.shutdown_at.is_none() => {
             session.shutdown_at = Some(Offset(image.end().0 + changes.records.len() as i64 - 1));
         }
-        Next::Leaving => {}
-        Next::Fenced | Next::Available | Next::Told => session.shutdown_at = None,
+        NextState::ControlledShutdown => {}
+        NextState::Fenced | NextState::Available | NextState::ShutdownNow => session.shutdown_at = None,
     }
     let reply = HeartbeatReply {
         caught_up: session.is_caught_up(metadata_offset),
-        fenced: matches!(next, Next::Fenced | Next::Told),
-        should_shut_down: matches!(next, Next::Told),
+        fenced: matches!(next, NextState::Fenced | NextState::ShutdownNow),
+        should_shut_down: matches!(next, NextState::ShutdownNow),
     };
     if reply.should_shut_down {
-        sessions.over(id, epoch);
+        sessions.end_session(id, epoch);
     }
     Ok(Decision::prefixes(changes.records, reply))
 }
 
-fn next(image: &ClusterImage, sessions: &mut Sessions, request: &Heartbeat) -> Next {
+fn next(image: &ClusterImage, sessions: &mut Sessions, request: &Heartbeat) -> NextState {
     let broker = image.broker(request.id).expect("its epoch was checked");
     let applied = sessions.applied_by_others(image, request.id);
-    let session = sessions.of(request.id, request.epoch).expect("a broker that is registered has a session");
+    let session =
+        sessions.get_mut(request.id, request.epoch).expect("a broker that is registered has a session");
     if broker.fenced {
         return match (request.want_shutdown, request.want_fence) {
-            (true, _) => Next::Told,
-            (false, false) if session.is_caught_up(request.metadata_offset) => Next::Available,
-            _ => Next::Fenced,
+            (true, _) => NextState::ShutdownNow,
+            (false, false) if session.is_caught_up(request.metadata_offset) => NextState::Available,
+            _ => NextState::Fenced,
         };
     }
     if broker.in_controlled_shutdown {
-        let seen = session.shutdown_at.is_some_and(|at| applied.is_some_and(|applied| applied >= at));
-        return if seen && !image.leads_any(request.id) { Next::Told } else { Next::Leaving };
+        let propagated = session.shutdown_at.is_some_and(|at| applied.is_some_and(|applied| applied >= at));
+        return if propagated && !image.leads_any(request.id) {
+            NextState::ShutdownNow
+        } else {
+            NextState::ControlledShutdown
+        };
     }
     match (request.want_fence, request.want_shutdown) {
-        (false, false) => Next::Available,
-        (true, false) => Next::Fenced,
-        (true, true) => Next::Told,
-        (false, true) if image.leads_any(request.id) => Next::Leaving,
-        (false, true) => Next::Told,
+        (false, false) => NextState::Available,
+        (true, false) => NextState::Fenced,
+        (true, true) => NextState::ShutdownNow,
+        (false, true) if image.leads_any(request.id) => NextState::ControlledShutdown,
+        (false, true) => NextState::ShutdownNow,
     }
 }
 

@@ -13,7 +13,7 @@
 //! (`directories`).
 
 use super::directories;
-use crate::decision::{Decision, Reason, Refusal};
+use crate::decision::{ApiError, Decision, Reason};
 use crate::features;
 use crate::image::ClusterImage;
 use crate::image::broker::{Broker, ControllerNode, FeatureRange, NodeEndpoint};
@@ -72,48 +72,48 @@ pub(crate) fn register(
     next: Offset,
     in_session: bool,
     settings: &Settings,
-) -> Result<Decision<BrokerEpoch>, Refusal> {
+) -> Result<Decision<BrokerEpoch>, ApiError> {
     if request.cluster_id != image.cluster_id {
         let message =
             format!("Expected cluster ID {}, but got cluster ID {}", image.cluster_id, request.cluster_id);
-        return Err(Refusal::new(Reason::InconsistentClusterId, message));
+        return Err(ApiError::new(Reason::InconsistentClusterId, message));
     }
     let existing = image.broker(request.id);
-    let amends = existing.filter(|broker| broker.incarnation == request.incarnation);
+    let same_incarnation = existing.filter(|broker| broker.incarnation == request.incarnation);
     if request.endpoints.is_empty() {
         // A lookup only: a restarted process checks whether its predecessor's registration was applied.
-        let unknown = || Refusal::new(Reason::StaleBrokerEpoch, "No such incarnation is registered");
-        return amends.map(|broker| Decision::nothing(broker.epoch)).ok_or_else(unknown);
+        let unknown = || ApiError::new(Reason::StaleBrokerEpoch, "No such incarnation is registered");
+        return same_incarnation.map(|broker| Decision::nothing(broker.epoch)).ok_or_else(unknown);
     }
-    check_shape(request.id, &request.endpoints, &request.features)?;
+    check_limits(request.id, &request.endpoints, &request.features)?;
     if request.directories.len() > DIRECTORIES_MAX {
-        return Err(Refusal::new(Reason::InvalidRegistration, "Too many log directories."));
+        return Err(ApiError::new(Reason::InvalidRegistration, "Too many log directories."));
     }
-    if existing.is_some() && amends.is_none() && in_session {
+    if existing.is_some() && same_incarnation.is_none() && in_session {
         let message = "Another broker is registered with that broker id. If the broker was recently restarted \
                        this should self-resolve once the heartbeat manager expires the broker's session.";
-        return Err(Refusal::new(Reason::DuplicateBrokerRegistration, message));
+        return Err(ApiError::new(Reason::DuplicateBrokerRegistration, message));
     }
-    let is_past = existing.is_some_and(|broker| {
+    let is_stale = existing.is_some_and(|broker| {
         broker.directories == request.directories
             && request.previous_epoch.is_some_and(|last| last < broker.epoch)
     });
-    if amends.is_none() && is_past {
+    if same_incarnation.is_none() && is_stale {
         // This is probably a delayed request, because the registered incarnation has the same directories and
         // is newer.
         let message = "A later incarnation with the same log directories is registered";
-        return Err(Refusal::new(Reason::StaleBrokerEpoch, message));
+        return Err(ApiError::new(Reason::StaleBrokerEpoch, message));
     }
     check_directories(image, request)?;
     check_features(image, &request.features)?;
-    let mut records = match amends {
+    let mut records = match same_incarnation {
         Some(_) => Vec::new(),
         None if existing.is_some_and(|broker| request.previous_epoch == Some(broker.epoch)) => {
-            election::changes(image, Event::Gone(request.id), settings)
+            election::changes(image, Event::Unavailable(request.id), settings)
         }
-        None => election::changes(image, Event::GoneWithLoss(request.id), settings),
+        None => election::changes(image, Event::UnavailableWithLoss(request.id), settings),
     };
-    let epoch = amends.map_or(BrokerEpoch(next.0), |broker| broker.epoch);
+    let epoch = same_incarnation.map_or(BrokerEpoch(next.0), |broker| broker.epoch);
     let broker = Broker {
         id: request.id,
         epoch,
@@ -121,13 +121,13 @@ pub(crate) fn register(
         endpoints: request.endpoints.clone(),
         features: request.features.clone(),
         rack: request.rack.clone(),
-        fenced: amends.is_none_or(|broker| broker.fenced),
-        in_controlled_shutdown: amends.is_some_and(|broker| broker.in_controlled_shutdown),
+        fenced: same_incarnation.is_none_or(|broker| broker.fenced),
+        in_controlled_shutdown: same_incarnation.is_some_and(|broker| broker.in_controlled_shutdown),
         directories: request.directories.clone(),
         cordoned: None,
         migrating_zk: false,
     };
-    if amends.is_none() {
+    if same_incarnation.is_none() {
         records.extend(directories::moves(image, &records, next, &broker));
     }
     records.push(broker.record().into());
@@ -141,13 +141,13 @@ pub(crate) fn unfence(
     id: BrokerId,
     epoch: BrokerEpoch,
     settings: &Settings,
-) -> Result<Decision<()>, Refusal> {
+) -> Result<Decision<()>, ApiError> {
     check_epoch(image, id, epoch)?;
     let mut records = Vec::new();
     if image.broker(id).is_some_and(|broker| broker.fenced) {
         records.push(registration_change(id, epoch, -1, 0));
     }
-    records.extend(election::changes(image, Event::Back(id), settings));
+    records.extend(election::changes(image, Event::Available(id), settings));
     Ok(Decision::prefixes(records, ()))
 }
 
@@ -157,12 +157,12 @@ pub(crate) fn fence(
     id: BrokerId,
     epoch: BrokerEpoch,
     settings: &Settings,
-) -> Result<Decision<()>, Refusal> {
+) -> Result<Decision<()>, ApiError> {
     check_epoch(image, id, epoch)?;
     if image.broker(id).is_some_and(|broker| broker.fenced) {
         return Ok(Decision::nothing(()));
     }
-    let mut records = election::changes(image, Event::Gone(id), settings);
+    let mut records = election::changes(image, Event::Unavailable(id), settings);
     records.push(registration_change(id, epoch, 1, 0));
     Ok(Decision::prefixes(records, ()))
 }
@@ -173,13 +173,13 @@ pub(crate) fn shut_down(
     id: BrokerId,
     epoch: BrokerEpoch,
     settings: &Settings,
-) -> Result<Decision<()>, Refusal> {
+) -> Result<Decision<()>, ApiError> {
     check_epoch(image, id, epoch)?;
     let mut records = Vec::new();
     if image.broker(id).is_some_and(|broker| !broker.in_controlled_shutdown) {
         records.push(registration_change(id, epoch, 0, 1));
     }
-    records.extend(election::changes(image, Event::Gone(id), settings));
+    records.extend(election::changes(image, Event::Unavailable(id), settings));
     Ok(Decision::prefixes(records, ()))
 }
 
@@ -188,12 +188,12 @@ pub(crate) fn unregister(
     image: &ClusterImage,
     id: BrokerId,
     settings: &Settings,
-) -> Result<Decision<()>, Refusal> {
+) -> Result<Decision<()>, ApiError> {
     let Some(broker) = image.broker(id) else {
         let message = format!("Broker ID {id} is not currently registered");
-        return Err(Refusal::new(Reason::BrokerIdNotRegistered, message));
+        return Err(ApiError::new(Reason::BrokerIdNotRegistered, message));
     };
-    let mut records = election::changes(image, Event::Gone(id), settings);
+    let mut records = election::changes(image, Event::Unavailable(id), settings);
     records.push(UnregisterBrokerRecord { broker_id: id.0, broker_epoch: broker.epoch.0 }.into());
     Ok(Decision::prefixes(records, ()))
 }
@@ -202,8 +202,8 @@ pub(crate) fn unregister(
 pub(crate) fn register_controller(
     image: &ClusterImage,
     request: &ControllerRegistration,
-) -> Result<Decision<()>, Refusal> {
-    check_shape(request.id, &request.endpoints, &request.features)?;
+) -> Result<Decision<()>, ApiError> {
+    check_limits(request.id, &request.endpoints, &request.features)?;
     let same = image.controller(request.id).is_some_and(|known| {
         known.incarnation == request.incarnation
             && known.endpoints == request.endpoints
@@ -218,76 +218,76 @@ pub(crate) fn register_controller(
         endpoints: request.endpoints.clone(),
         features: request.features.clone(),
     };
-    Ok(Decision::whole(vec![controller.record().into()], ()))
+    Ok(Decision::atomic(vec![controller.record().into()], ()))
 }
 
 /// Rejects a negative ID or an oversized registration. A record too large for a snapshot would prevent the
 /// log start offset from ever advancing.
-fn check_shape(
+fn check_limits(
     id: BrokerId,
     endpoints: &[NodeEndpoint],
     features: &BTreeMap<String, FeatureRange>,
-) -> Result<(), Refusal> {
+) -> Result<(), ApiError> {
     if id.0 >= 0 && endpoints.len() <= ENDPOINTS_MAX && features.len() <= FEATURES_MAX {
         return Ok(());
     }
-    Err(Refusal::new(
+    Err(ApiError::new(
         Reason::InvalidRegistration,
         "No node has such an id, or so many endpoints or features.",
     ))
 }
 
-pub(crate) fn check_epoch(image: &ClusterImage, id: BrokerId, epoch: BrokerEpoch) -> Result<(), Refusal> {
+pub(crate) fn check_epoch(image: &ClusterImage, id: BrokerId, epoch: BrokerEpoch) -> Result<(), ApiError> {
     let message = match image.broker(id) {
         Some(broker) if broker.epoch == epoch => return Ok(()),
         Some(broker) => format!("Expected broker epoch {}, but got broker epoch {epoch}", broker.epoch),
         None => format!("No broker registration found for broker id {id}"),
     };
-    Err(Refusal::new(Reason::StaleBrokerEpoch, message))
+    Err(ApiError::new(Reason::StaleBrokerEpoch, message))
 }
 
-fn check_directories(image: &ClusterImage, request: &BrokerRegistration) -> Result<(), Refusal> {
-    let refuse = |message: String| Err(Refusal::new(Reason::InvalidRegistration, message));
+fn check_directories(image: &ClusterImage, request: &BrokerRegistration) -> Result<(), ApiError> {
+    let reject = |message: String| Err(ApiError::new(Reason::InvalidRegistration, message));
     if request.directories.is_empty() {
-        return refuse("No directories specified in request".to_owned());
+        return reject("No directories specified in request".to_owned());
     }
     if request.directories.iter().any(|directory| directory.is_reserved()) {
-        return refuse("Reserved directory ID in request".to_owned());
+        return reject("Reserved directory ID in request".to_owned());
     }
     let mut sorted = request.directories.clone();
     sorted.sort_unstable();
     sorted.dedup();
     if sorted.len() != request.directories.len() {
-        return refuse("Duplicate directory ID in request".to_owned());
+        return reject("Duplicate directory ID in request".to_owned());
     }
     for other in image.brokers().filter(|other| other.id != request.id) {
         if let Some(taken) =
             request.directories.iter().find(|directory| other.directories.contains(directory))
         {
-            return refuse(format!("Broker {} is already registered with directory {taken}", other.id));
+            return reject(format!("Broker {} is already registered with directory {taken}", other.id));
         }
     }
     Ok(())
 }
 
 /// Checks that the node supports the finalized level of every feature.
-fn check_features(image: &ClusterImage, ranges: &BTreeMap<String, FeatureRange>) -> Result<(), Refusal> {
+fn check_features(image: &ClusterImage, ranges: &BTreeMap<String, FeatureRange>) -> Result<(), ApiError> {
     if !ranges.contains_key(features::METADATA_VERSION) {
         let message = format!("Request features do not contain '{}'", features::METADATA_VERSION);
-        return Err(Refusal::new(Reason::InvalidRegistration, message));
+        return Err(ApiError::new(Reason::InvalidRegistration, message));
     }
-    let lacking = FeatureRange { min: 0, max: 0 };
+    let unsupported = FeatureRange { min: 0, max: 0 };
     let finalized = image.finalized_features();
     let offered = ranges.keys().map(|name| (name.as_str(), image.feature_level(name)));
     for (name, level) in finalized.chain(offered) {
-        let range = ranges.get(name).copied().unwrap_or(lacking);
+        let range = ranges.get(name).copied().unwrap_or(unsupported);
         if !range.contains(level) {
             let message = format!(
                 "Unable to register because the broker does not support finalized version {level} of {name}. The \
                  broker wants a version between {} and {}, inclusive.",
                 range.min, range.max
             );
-            return Err(Refusal::new(Reason::UnsupportedVersion, message));
+            return Err(ApiError::new(Reason::UnsupportedVersion, message));
         }
     }
     Ok(())

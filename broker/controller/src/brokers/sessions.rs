@@ -18,7 +18,7 @@ use records::metadata::MetadataRecord;
 use std::collections::BTreeMap;
 
 /// The delay before a broker is fenced again if the first decision was not appended.
-const FENCE_AGAIN: Duration = Duration::from_secs(1);
+const FENCE_RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// The sessions of all registered brokers. Empty on a standby.
 #[derive(Clone, Debug)]
@@ -39,11 +39,11 @@ pub(crate) struct Session {
     /// The last metadata offset that the broker reported as applied, if any.
     applied: Option<Offset>,
     /// The time of the last contact.
-    heard: Option<Instant>,
+    last_contact: Option<Instant>,
     /// The time at which to check whether the broker must be fenced.
     deadline: Option<Instant>,
     /// Whether the broker was allowed to shut down or found dead, with no contact since.
-    over: bool,
+    ended: bool,
     /// Whether a check since the broker was unfenced found no leaderless partition that it could lead. The
     /// check is needed because an earlier decision may have been only partly appended.
     pub(crate) settled: bool,
@@ -58,9 +58,9 @@ impl Session {
             epoch,
             registered_at,
             applied: None,
-            heard: None,
+            last_contact: None,
             deadline: None,
-            over: false,
+            ended: false,
             settled: false,
             shutdown_at: None,
         }
@@ -84,7 +84,7 @@ impl Sessions {
         for broker in image.brokers() {
             let mut session = Session::new(broker.epoch, last);
             if !broker.fenced {
-                (session.heard, session.deadline) = (Some(now), Some(now + self.timeout));
+                (session.last_contact, session.deadline) = (Some(now), Some(now + self.timeout));
             }
             self.brokers.insert(broker.id, session);
         }
@@ -108,7 +108,9 @@ impl Sessions {
                 }
             }
             MetadataRecord::BrokerRegistrationChange(record) if record.fenced == 1 => {
-                if let Some(session) = self.of(BrokerId(record.broker_id), BrokerEpoch(record.broker_epoch)) {
+                if let Some(session) =
+                    self.get_mut(BrokerId(record.broker_id), BrokerEpoch(record.broker_epoch))
+                {
                     session.deadline = None;
                 }
             }
@@ -120,17 +122,17 @@ impl Sessions {
     }
 
     /// The session of an incarnation.
-    pub(crate) fn of(&mut self, id: BrokerId, epoch: BrokerEpoch) -> Option<&mut Session> {
+    pub(crate) fn get_mut(&mut self, id: BrokerId, epoch: BrokerEpoch) -> Option<&mut Session> {
         self.brokers.get_mut(&id).filter(|session| session.epoch == epoch)
     }
 
     /// The time of the last contact with an incarnation.
-    pub(crate) fn heard(&self, id: BrokerId, epoch: BrokerEpoch) -> Option<Instant> {
-        self.brokers.get(&id).filter(|session| session.epoch == epoch)?.heard
+    pub(crate) fn last_contact(&self, id: BrokerId, epoch: BrokerEpoch) -> Option<Instant> {
+        self.brokers.get(&id).filter(|session| session.epoch == epoch)?.last_contact
     }
 
     /// Renews a session. Contact from any incarnation but the registered one is ignored.
-    pub(crate) fn heard_of(
+    pub(crate) fn record_contact(
         &mut self,
         now: Instant,
         id: BrokerId,
@@ -138,13 +140,13 @@ impl Sessions {
         applied: Option<Offset>,
     ) {
         let timeout = self.timeout;
-        let Some(session) = self.of(id, epoch) else { return };
-        (session.heard, session.deadline, session.over) = (Some(now), Some(now + timeout), false);
+        let Some(session) = self.get_mut(id, epoch) else { return };
+        (session.last_contact, session.deadline, session.ended) = (Some(now), Some(now + timeout), false);
         session.applied = applied.or(session.applied);
     }
 
     /// Extends every running session to a full timeout from `now`, after the controller has stalled.
-    pub(crate) fn held_up(&mut self, now: Instant) {
+    pub(crate) fn extend_all(&mut self, now: Instant) {
         let end = now + self.timeout;
         for deadline in self.brokers.values_mut().filter_map(|session| session.deadline.as_mut()) {
             *deadline = end.max(*deadline);
@@ -152,16 +154,17 @@ impl Sessions {
     }
 
     /// Ends the session of a broker that was allowed to shut down or found dead.
-    pub(crate) fn over(&mut self, id: BrokerId, epoch: BrokerEpoch) {
-        if let Some(session) = self.of(id, epoch) {
-            session.over = true;
+    pub(crate) fn end_session(&mut self, id: BrokerId, epoch: BrokerEpoch) {
+        if let Some(session) = self.get_mut(id, epoch) {
+            session.ended = true;
         }
     }
 
     /// Whether the registered incarnation is known to be alive.
     pub(crate) fn is_alive(&self, now: Instant, id: BrokerId) -> bool {
-        let heard = self.brokers.get(&id).filter(|session| !session.over).and_then(|session| session.heard);
-        heard.is_some_and(|heard| now < heard + self.timeout)
+        let last_contact =
+            self.brokers.get(&id).filter(|session| !session.ended).and_then(|session| session.last_contact);
+        last_contact.is_some_and(|last_contact| now < last_contact + self.timeout)
     }
 
     /// The lowest applied offset of all active brokers except `leaving`, or `None` if one has not reported
@@ -189,7 +192,7 @@ impl Sessions {
             }
             let session = self.brokers.get_mut(&id).expect("just found");
             if image.broker(id).is_some_and(|broker| broker.epoch == session.epoch && !broker.fenced) {
-                session.deadline = Some(now + FENCE_AGAIN);
+                session.deadline = Some(now + FENCE_RETRY_DELAY);
                 return Some((id, session.epoch));
             }
             session.deadline = None;

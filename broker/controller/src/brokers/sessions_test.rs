@@ -1,7 +1,7 @@
 //! Tests session expiry and the registration of new incarnations.
 
-use crate::scene::{Scene, registration};
-use crate::{Decision, Due, Reason};
+use crate::fixture::{Fixture, registration};
+use crate::{Decision, Reason, TimedAction};
 use model::time::Duration;
 use model::{BrokerEpoch, BrokerId, Instant, Uuid};
 
@@ -9,135 +9,138 @@ fn seconds(count: u64) -> Duration {
     Duration::from_secs(count)
 }
 
-fn fenced(scene: &Scene, id: i32) -> bool {
-    scene.image().broker(BrokerId(id)).unwrap().fenced
+fn fenced(fixture: &Fixture, id: i32) -> bool {
+    fixture.image().broker(BrokerId(id)).unwrap().fenced
 }
 
 /// Brokers 1 to 3, unfenced by heartbeats at time zero.
-fn crowd() -> Scene {
-    let mut scene = Scene::new();
+fn three_brokers() -> Fixture {
+    let mut fixture = Fixture::new();
     for id in 1..=3 {
-        scene.register(id);
-        scene.commit();
-        assert!(!scene.heartbeat(id).fenced);
+        fixture.register(id);
+        fixture.commit();
+        assert!(!fixture.heartbeat(id).fenced);
     }
-    scene.commit();
-    scene
+    fixture.commit();
+    fixture
 }
 
 #[test]
 fn a_broker_that_falls_silent_is_fenced_when_its_session_ends() {
-    let mut scene = crowd();
-    assert_eq!(scene.controller.next_deadline(), Some(Instant(0) + seconds(9)));
-    assert_eq!(scene.pass(seconds(5)), []);
-    scene.heartbeat(1);
-    scene.controller.heard_of(scene.now, BrokerId(2), scene.epoch_of(2));
-    assert_eq!(scene.pass(Duration::from_millis(3999)), []);
-    assert_eq!(scene.pass(Duration::from_millis(1)), [3]);
-    assert!(fenced(&scene, 3) && !fenced(&scene, 1) && !fenced(&scene, 2));
-    assert_eq!(scene.controller.next_deadline(), Some(Instant(0) + seconds(14)));
-    assert_eq!(scene.pass(seconds(60)), [1, 2]);
+    let mut fixture = three_brokers();
+    assert_eq!(fixture.controller.next_deadline(), Some(Instant(0) + seconds(9)));
+    assert_eq!(fixture.advance(seconds(5)), []);
+    fixture.heartbeat(1);
+    fixture.controller.record_contact(fixture.now, BrokerId(2), fixture.epoch_of(2));
+    assert_eq!(fixture.advance(Duration::from_millis(3999)), []);
+    assert_eq!(fixture.advance(Duration::from_millis(1)), [3]);
+    assert!(fenced(&fixture, 3) && !fenced(&fixture, 1) && !fenced(&fixture, 2));
+    assert_eq!(fixture.controller.next_deadline(), Some(Instant(0) + seconds(14)));
+    assert_eq!(fixture.advance(seconds(60)), [1, 2]);
     let balance = Instant(0) + seconds(300);
-    assert_eq!(scene.controller.next_deadline(), Some(balance), "nobody is left to be watched");
-    scene.commit();
-    assert!(!scene.heartbeat(3).fenced, "a broker that is heard of again is available again");
+    assert_eq!(fixture.controller.next_deadline(), Some(balance), "nobody is left to be watched");
+    fixture.commit();
+    assert!(!fixture.heartbeat(3).fenced, "a broker that is heard of again is available again");
 }
 
 #[test]
 fn a_controller_that_was_held_up_fences_nobody_for_what_it_could_not_hear() {
-    let mut scene = crowd();
-    scene.now = scene.now + seconds(20);
-    scene.controller.held_up(scene.now);
-    assert_eq!(scene.controller.expire(scene.now), None);
-    assert_eq!(scene.controller.next_deadline(), Some(scene.now + seconds(9)));
-    scene.heartbeat(2);
-    assert_eq!(scene.pass(Duration::from_millis(8999)), []);
-    scene.heartbeat(1);
-    assert_eq!(scene.pass(Duration::from_millis(1)), [2, 3]);
-    scene.controller.held_up(scene.now);
-    assert!(fenced(&scene, 3), "who is fenced stays so");
+    let mut fixture = three_brokers();
+    fixture.now = fixture.now + seconds(20);
+    fixture.controller.extend_sessions(fixture.now);
+    assert_eq!(fixture.controller.expire(fixture.now), None);
+    assert_eq!(fixture.controller.next_deadline(), Some(fixture.now + seconds(9)));
+    fixture.heartbeat(2);
+    assert_eq!(fixture.advance(Duration::from_millis(8999)), []);
+    fixture.heartbeat(1);
+    assert_eq!(fixture.advance(Duration::from_millis(1)), [2, 3]);
+    fixture.controller.extend_sessions(fixture.now);
+    assert!(fenced(&fixture, 3), "who is fenced stays so");
 }
 
 #[test]
 fn brokers_are_fenced_one_after_the_other_the_longest_silent_first() {
-    let mut scene = crowd();
-    let mut topic = scene.topic("orders");
+    let mut fixture = three_brokers();
+    let mut topic = fixture.topic("orders");
     (topic.partitions, topic.replication_factor) = (1, 3);
-    scene.create(vec![topic]).unwrap();
-    scene.now = scene.now + seconds(1);
-    scene.heartbeat(1);
-    assert_eq!(scene.pass(seconds(30)), [2, 3, 1]);
-    let topic = scene.image().topic_named("orders").unwrap();
+    fixture.create(vec![topic]).unwrap();
+    fixture.now = fixture.now + seconds(1);
+    fixture.heartbeat(1);
+    assert_eq!(fixture.advance(seconds(30)), [2, 3, 1]);
+    let topic = fixture.image().topic_named("orders").unwrap();
     let partition = topic.partitions.values().next().unwrap();
     assert_eq!((partition.leader, partition.elr.as_slice()), (None, &[BrokerId(1)][..]));
 }
 
 #[test]
 fn a_fencing_that_was_not_appended_is_decided_again() {
-    let mut scene = crowd();
-    scene.now = scene.now + seconds(9);
-    let decision = scene.controller.expire(scene.now).unwrap();
-    assert!(matches!(decision.reply, Due::Fenced(BrokerId(1), _)));
-    scene.heartbeat(2);
-    scene.heartbeat(3);
-    assert_eq!(scene.controller.expire(scene.now), None, "not at once");
-    assert_eq!(scene.controller.next_deadline(), Some(scene.now + seconds(1)));
-    assert_eq!(scene.pass(seconds(1)), [1]);
+    let mut fixture = three_brokers();
+    fixture.now = fixture.now + seconds(9);
+    let decision = fixture.controller.expire(fixture.now).unwrap();
+    assert!(matches!(decision.reply, TimedAction::Fenced(BrokerId(1), _)));
+    fixture.heartbeat(2);
+    fixture.heartbeat(3);
+    assert_eq!(fixture.controller.expire(fixture.now), None, "not at once");
+    assert_eq!(fixture.controller.next_deadline(), Some(fixture.now + seconds(1)));
+    assert_eq!(fixture.advance(seconds(1)), [1]);
 }
 
 #[test]
 fn a_new_controller_gives_everybody_a_fresh_session() {
-    let mut scene = crowd();
-    scene.fence(3);
-    scene.commit();
-    scene.now = scene.now + seconds(8);
-    scene.resign();
-    assert_eq!(scene.controller.next_deadline(), None);
-    assert!(!scene.controller.in_session(scene.now, BrokerId(1)));
-    assert_eq!(scene.pass(seconds(100)), []);
-    scene.lead();
-    assert!(scene.controller.in_session(scene.now, BrokerId(1)));
-    assert!(!scene.controller.in_session(scene.now, BrokerId(3)), "nothing is known of a fenced one");
-    assert_eq!(scene.controller.next_deadline(), Some(scene.now + seconds(9)));
-    assert_eq!(scene.pass(seconds(9)), [1, 2]);
+    let mut fixture = three_brokers();
+    fixture.fence(3);
+    fixture.commit();
+    fixture.now = fixture.now + seconds(8);
+    fixture.resign();
+    assert_eq!(fixture.controller.next_deadline(), None);
+    assert!(!fixture.controller.in_session(fixture.now, BrokerId(1)));
+    assert_eq!(fixture.advance(seconds(100)), []);
+    fixture.lead();
+    assert!(fixture.controller.in_session(fixture.now, BrokerId(1)));
+    assert!(!fixture.controller.in_session(fixture.now, BrokerId(3)), "nothing is known of a fenced one");
+    assert_eq!(fixture.controller.next_deadline(), Some(fixture.now + seconds(9)));
+    assert_eq!(fixture.advance(seconds(9)), [1, 2]);
 }
 
 #[test]
 fn a_living_broker_keeps_its_place_and_a_dead_one_does_not() {
-    let mut scene = crowd();
-    let refused = |scene: &mut Scene| {
-        let request = registration(1, Uuid::from_draws(scene.draw(), 1));
-        let alive = scene.controller.in_session(scene.now, request.id);
-        let decided = scene.controller.register_broker(&request, scene.end, alive);
-        decided.err().map(|refusal| refusal.reason)
+    let mut fixture = three_brokers();
+    let rejected = |fixture: &mut Fixture| {
+        let request = registration(1, Uuid::from_random_bits(fixture.next_random(), 1));
+        let alive = fixture.controller.in_session(fixture.now, request.id);
+        let decided = fixture.controller.register_broker(&request, fixture.end, alive);
+        decided.err().map(|rejection| rejection.reason)
     };
-    assert_eq!(refused(&mut scene), Some(Reason::DuplicateBrokerRegistration));
-    let epoch = scene.epoch_of(1);
-    let gone = scene.controller.gone(BrokerId(1), epoch).unwrap();
-    scene.append(gone);
-    assert!(fenced(&scene, 1));
-    assert_eq!(refused(&mut scene), None, "found dead");
-    let again = scene.controller.gone(BrokerId(1), epoch).unwrap();
+    assert_eq!(rejected(&mut fixture), Some(Reason::DuplicateBrokerRegistration));
+    let epoch = fixture.epoch_of(1);
+    let decision = fixture.controller.fence_dead_broker(BrokerId(1), epoch).unwrap();
+    fixture.append(decision);
+    assert!(fenced(&fixture, 1));
+    assert_eq!(rejected(&mut fixture), None, "found dead");
+    let again = fixture.controller.fence_dead_broker(BrokerId(1), epoch).unwrap();
     assert_eq!(again, Decision::nothing(()));
-    scene.heartbeat(1);
-    assert_eq!(refused(&mut scene), Some(Reason::DuplicateBrokerRegistration), "it was not dead");
-    scene.now = scene.now + seconds(9);
-    assert_eq!(refused(&mut scene), None, "silent for too long");
+    fixture.heartbeat(1);
+    assert_eq!(rejected(&mut fixture), Some(Reason::DuplicateBrokerRegistration), "it was not dead");
+    fixture.now = fixture.now + seconds(9);
+    assert_eq!(rejected(&mut fixture), None, "silent for too long");
 }
 
 #[test]
 fn what_is_said_of_a_past_incarnation_changes_nothing() {
-    let mut scene = crowd();
-    let past = scene.epoch_of(1);
-    scene.register(1);
-    scene.commit();
-    assert!(!scene.controller.in_session(scene.now, BrokerId(1)), "a new incarnation has yet to be heard of");
-    scene.controller.heard_of(scene.now, BrokerId(1), past);
-    assert!(!scene.controller.in_session(scene.now, BrokerId(1)));
-    scene.heartbeat(1);
-    let refusal = scene.controller.gone(BrokerId(1), past).unwrap_err();
-    assert_eq!(refusal.reason, Reason::StaleBrokerEpoch);
-    assert!(scene.controller.in_session(scene.now, BrokerId(1)) && !fenced(&scene, 1));
-    let refusal = scene.controller.gone(BrokerId(9), BrokerEpoch(1)).unwrap_err();
-    assert_eq!(refusal.to_string(), "StaleBrokerEpoch: No broker registration found for broker id 9");
+    let mut fixture = three_brokers();
+    let old_epoch = fixture.epoch_of(1);
+    fixture.register(1);
+    fixture.commit();
+    assert!(
+        !fixture.controller.in_session(fixture.now, BrokerId(1)),
+        "a new incarnation has yet to be heard of"
+    );
+    fixture.controller.record_contact(fixture.now, BrokerId(1), old_epoch);
+    assert!(!fixture.controller.in_session(fixture.now, BrokerId(1)));
+    fixture.heartbeat(1);
+    let rejection = fixture.controller.fence_dead_broker(BrokerId(1), old_epoch).unwrap_err();
+    assert_eq!(rejection.reason, Reason::StaleBrokerEpoch);
+    assert!(fixture.controller.in_session(fixture.now, BrokerId(1)) && !fenced(&fixture, 1));
+    let rejection = fixture.controller.fence_dead_broker(BrokerId(9), BrokerEpoch(1)).unwrap_err();
+    assert_eq!(rejection.to_string(), "StaleBrokerEpoch: No broker registration found for broker id 9");
 }

@@ -90,7 +90,7 @@ impl Broker {
     }
 
     /// Whether the broker is in controlled shutdown and not fenced yet.
-    pub(crate) fn is_leaving(&self) -> bool {
+    pub(crate) fn is_shutting_down(&self) -> bool {
         self.in_controlled_shutdown && !self.fenced
     }
 

@@ -1,7 +1,7 @@
 //! Config overrides in the metadata log, and the effective configs that they produce.
 
 use super::topic::Topic;
-use crate::decision::{Reason, Refusal};
+use crate::decision::{ApiError, Reason};
 use crate::image::ClusterImage;
 use model::BrokerId;
 use model::config::{Layers, Overrides, Scope, TopicConfig};
@@ -131,12 +131,12 @@ impl ClusterImage {
 pub(crate) fn overrides_of_new_topic(
     configs: &[(String, Option<String>)],
     layers: Layers<'_>,
-) -> Result<Overrides, Refusal> {
+) -> Result<Overrides, ApiError> {
     let unset: Vec<&str> =
         configs.iter().filter(|(_, value)| value.is_none()).map(|(name, _)| name.as_str()).collect();
     if !unset.is_empty() {
         let message = format!("Null value not supported for topic configs: {}", unset.join(","));
-        return Err(Refusal::new(Reason::InvalidConfig, message));
+        return Err(ApiError::new(Reason::InvalidConfig, message));
     }
     let set = |(name, value): &(String, Option<String>)| {
         Some((Arc::from(name.as_str()), Arc::from(value.as_deref()?)))
@@ -144,12 +144,12 @@ pub(crate) fn overrides_of_new_topic(
     let overrides: Overrides = configs.iter().filter_map(set).collect();
     check_sizes(&overrides)?;
     TopicConfig::validate(&overrides, layers)
-        .map_err(|error| Refusal::new(Reason::InvalidConfig, error.to_string()))?;
+        .map_err(|error| ApiError::new(Reason::InvalidConfig, error.to_string()))?;
     Ok(overrides)
 }
 
 /// Checks that all values are short enough to be stored.
-pub(crate) fn check_sizes(overrides: &Overrides) -> Result<(), Refusal> {
+pub(crate) fn check_sizes(overrides: &Overrides) -> Result<(), ApiError> {
     if overrides.values().all(|value| value.len() <= VALUE_BYTES_MAX) {
         return Ok(());
     }
@@ -157,7 +157,7 @@ pub(crate) fn check_sizes(overrides: &Overrides) -> Result<(), Refusal> {
         "The configuration value cannot be added because it exceeds the maximum value size of \
          {VALUE_BYTES_MAX} bytes."
     );
-    Err(Refusal::new(Reason::InvalidConfig, message))
+    Err(ApiError::new(Reason::InvalidConfig, message))
 }
 
 /// Maximum size of a stored config value, in bytes.

@@ -42,7 +42,7 @@ pub struct PartitionChange {
 
 /// The effect of a partition change on one broker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Fate {
+pub enum ReplicaChange {
     /// The broker has a new replica.
     Gained,
     /// The broker no longer has a replica, because the topic was deleted or the replica was reassigned.
@@ -53,22 +53,22 @@ pub enum Fate {
 
 impl PartitionChange {
     /// The effect on `broker`, or `None` if it has no replica in either state.
-    pub fn fate(&self, broker: BrokerId) -> Option<Fate> {
+    pub fn replica_change(&self, broker: BrokerId) -> Option<ReplicaChange> {
         let on =
             |partition: &Option<Arc<Partition>>| partition.as_ref().is_some_and(|p| p.is_replica(broker));
         match (on(&self.before), on(&self.after)) {
             (false, false) => None,
-            (false, true) => Some(Fate::Gained),
-            (true, false) => Some(Fate::Lost),
-            (true, true) => Some(Fate::Changed),
+            (false, true) => Some(ReplicaChange::Gained),
+            (true, false) => Some(ReplicaChange::Lost),
+            (true, true) => Some(ReplicaChange::Changed),
         }
     }
 }
 
 impl Changes {
     /// The partition changes that affect `broker`, each with its effect.
-    pub fn of(&self, broker: BrokerId) -> impl Iterator<Item = (Fate, &PartitionChange)> {
-        self.partitions.iter().filter_map(move |change| Some((change.fate(broker)?, change)))
+    pub fn of(&self, broker: BrokerId) -> impl Iterator<Item = (ReplicaChange, &PartitionChange)> {
+        self.partitions.iter().filter_map(move |change| Some((change.replica_change(broker)?, change)))
     }
 
     /// Whether nothing changed.

@@ -47,7 +47,7 @@ pub struct ClusterImage {
     /// An index of partitions by ELR member.
     pub(crate) eligible: OrdSet<(BrokerId, PartitionKey)>,
     /// The partitions that are not led by their preferred leader.
-    pub(crate) led_by_another: OrdSet<PartitionKey>,
+    pub(crate) imbalanced: OrdSet<PartitionKey>,
     /// The partitions that are being reassigned.
     pub(crate) moving: OrdSet<PartitionKey>,
     /// The number of replicas assigned to each broker that has any.
@@ -81,7 +81,7 @@ impl ClusterImage {
             features: OrdMap::new(),
             members: OrdSet::new(),
             eligible: OrdSet::new(),
-            led_by_another: OrdSet::new(),
+            imbalanced: OrdSet::new(),
             moving: OrdSet::new(),
             replicas: OrdMap::new(),
             next_producer_id: ProducerId(0),
@@ -172,7 +172,7 @@ impl ClusterImage {
 
     /// Every partition that is not led by its preferred leader.
     pub fn partitions_led_by_another(&self) -> impl Iterator<Item = PartitionKey> + '_ {
-        self.led_by_another.iter().copied()
+        self.imbalanced.iter().copied()
     }
 
     /// Every partition that is being reassigned.
@@ -199,8 +199,8 @@ impl ClusterImage {
     /// The topics whose folded name is `folded`.
     pub(crate) fn topics_folded_to(&self, folded: &str) -> impl Iterator<Item = &Arc<str>> {
         let from = (Arc::<str>::from(folded), Arc::<str>::from(""));
-        let of = from.0.clone();
-        self.folded.range(from..).take_while(move |(other, _)| *other == of).map(|(_, name)| name)
+        let prefix = from.0.clone();
+        self.folded.range(from..).take_while(move |(other, _)| *other == prefix).map(|(_, name)| name)
     }
 
     /// The finalized level of a feature; 0 when it is not finalized.
@@ -233,7 +233,7 @@ impl ClusterImage {
     /// only in tests and checkers.
     pub fn assert_invariants(&self) {
         assert_eq!(self.names.len(), self.topics.len(), "topic names are unique");
-        let (mut members, mut eligible, mut led_by_another, mut moving) = (0, 0, 0, 0);
+        let (mut members, mut eligible, mut imbalanced, mut moving) = (0, 0, 0, 0);
         let mut replicas: OrdMap<BrokerId, usize> = OrdMap::new();
         let elr = self.feature_level(features::ELIGIBLE_LEADER_REPLICAS) > 0;
         for (id, topic) in &self.topics {
@@ -253,9 +253,9 @@ impl ClusterImage {
                 for broker in &partition.replicas {
                     *replicas.entry(*broker).or_default() += 1;
                 }
-                let another = self.led_by_another.contains(&topic.key(*index));
-                assert_eq!(another, !partition.has_preferred_leader(), "{} is indexed", topic.name);
-                led_by_another += usize::from(another);
+                let is_imbalanced = self.imbalanced.contains(&topic.key(*index));
+                assert_eq!(is_imbalanced, !partition.has_preferred_leader(), "{} is indexed", topic.name);
+                imbalanced += usize::from(is_imbalanced);
                 let moves = self.moving.contains(&topic.key(*index));
                 assert_eq!(moves, partition.is_moving(), "{} is indexed", topic.name);
                 moving += usize::from(moves);
@@ -271,7 +271,7 @@ impl ClusterImage {
         }
         assert_eq!(members, self.members.len(), "the index lists nothing else");
         assert_eq!(replicas, self.replicas, "replicas are counted");
-        assert_eq!(led_by_another, self.led_by_another.len(), "the index of leaders lists nothing else");
+        assert_eq!(imbalanced, self.imbalanced.len(), "the index of leaders lists nothing else");
         assert_eq!(moving, self.moving.len(), "the index of moves lists nothing else");
         assert_eq!(eligible, self.eligible.len(), "the index of eligible leaders lists nothing else");
         for (resource, configs) in &self.configs {

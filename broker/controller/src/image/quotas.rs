@@ -57,7 +57,7 @@ impl EntityKind {
     }
 
     /// Normalizes an entity name for lookup, so that all spellings of an IP address are equal.
-    pub fn known_as(self, name: &str) -> Arc<str> {
+    pub fn canonical_name(self, name: &str) -> Arc<str> {
         match name.parse::<IpAddr>() {
             Ok(ip) if self == EntityKind::Ip => ip.to_canonical().to_string().into(),
             _ => name.into(),
@@ -79,7 +79,7 @@ impl ClusterImage {
         let (user, client) = (Some(Arc::from(user)), Some(Arc::from(client)));
         let (any, unnamed): (Option<Arc<str>>, Option<Option<Arc<str>>>) = (None, None);
         let some = |name: &Option<Arc<str>>| Some(name.clone());
-        let closest = [
+        let by_precedence = [
             (some(&user), some(&client)),
             (some(&user), some(&any)),
             (some(&user), unnamed.clone()),
@@ -89,12 +89,12 @@ impl ClusterImage {
             (unnamed.clone(), some(&client)),
             (unnamed, some(&any)),
         ];
-        closest.into_iter().find_map(|(of_user, of_client)| {
-            let parts = [(EntityKind::User, &of_user), (EntityKind::ClientId, &of_client)];
+        by_precedence.into_iter().find_map(|(user_part, client_part)| {
+            let parts = [(EntityKind::User, &user_part), (EntityKind::ClientId, &client_part)];
             let parts = parts.into_iter().filter_map(|(kind, name)| Some((kind, name.clone()?)));
             let per_second = *self.quotas.get(&parts.collect::<QuotaEntity>())?.get(key)?;
             // A default quota gives each user or client ID its own bucket.
-            let shared_by = (of_user.and(user.clone()), of_client.and(client.clone()));
+            let shared_by = (user_part.and(user.clone()), client_part.and(client.clone()));
             Some(Allowance { shared_by, per_second })
         })
     }
@@ -104,11 +104,11 @@ impl ClusterImage {
         if self.quotas.is_empty() {
             return None;
         }
-        let of = |name: Option<Arc<str>>| {
+        let rate_for = |name: Option<Arc<str>>| {
             let entity = QuotaEntity::from([(EntityKind::Ip, name)]);
             self.quotas.get(&entity)?.get("connection_creation_rate").copied()
         };
-        of(Some(from.to_string().into())).or_else(|| of(None))
+        rate_for(Some(from.to_string().into())).or_else(|| rate_for(None))
     }
 }
 

@@ -1,6 +1,6 @@
 //! Tests which quota applies to a client.
 
-use crate::scene::Scene;
+use crate::fixture::Fixture;
 use crate::{AlterQuotas, AlteredQuotas};
 
 const RATE: &str = "producer_byte_rate";
@@ -8,16 +8,16 @@ const RATE: &str = "producer_byte_rate";
 /// An entity as (type, name) pairs.
 type Entity<'a> = &'a [(&'a str, Option<&'a str>)];
 
-fn scene(quotas: &[(Entity<'_>, f64)]) -> Scene {
-    let mut scene = Scene::with_brokers(&[1]);
+fn fixture(quotas: &[(Entity<'_>, f64)]) -> Fixture {
+    let mut fixture = Fixture::with_brokers(&[1]);
     let entries = quotas.iter().map(|(entity, value)| AlteredQuotas {
         entity: entity.iter().map(|(kind, name)| (kind.to_string(), name.map(str::to_owned))).collect(),
         quotas: vec![(RATE.to_owned(), Some(*value))],
     });
     let request = AlterQuotas { entries: entries.collect(), validate_only: false };
-    let decision = scene.controller.alter_quotas(&request).unwrap();
-    assert!(scene.append(decision).iter().all(Result::is_ok));
-    scene
+    let decision = fixture.controller.alter_quotas(&request).unwrap();
+    assert!(fixture.append(decision).iter().all(Result::is_ok));
+    fixture
 }
 
 #[test]
@@ -35,8 +35,8 @@ fn the_closest_quota_counts_and_tells_who_shares_it() {
     ];
     for set in 1..=steps.len() {
         let quotas: Vec<_> = steps[..set].iter().map(|(entity, value, _)| (*entity, *value)).collect();
-        let scene = scene(&quotas);
-        let found = scene.image().allowance("u", "c", RATE).unwrap();
+        let fixture = fixture(&quotas);
+        let found = fixture.image().allowance("u", "c", RATE).unwrap();
         let (_, value, [by_user, by_client]) = steps[set - 1];
         assert_eq!(found.per_second, value);
         assert_eq!((found.shared_by.0.as_deref(), found.shared_by.1.as_deref()), (by_user, by_client));
@@ -45,30 +45,30 @@ fn the_closest_quota_counts_and_tells_who_shares_it() {
 
 #[test]
 fn whom_no_quota_means_may_do_everything() {
-    let scene = scene(&[(&[("user", Some("u")), ("client-id", Some("c"))], 1.0)]);
-    assert_eq!(scene.image().allowance("u", "other", RATE), None);
-    assert_eq!(scene.image().allowance("u", "c", "consumer_byte_rate"), None);
-    assert_eq!(Scene::new().image().allowance("u", "c", RATE), None);
+    let fixture = fixture(&[(&[("user", Some("u")), ("client-id", Some("c"))], 1.0)]);
+    assert_eq!(fixture.image().allowance("u", "other", RATE), None);
+    assert_eq!(fixture.image().allowance("u", "c", "consumer_byte_rate"), None);
+    assert_eq!(Fixture::new().image().allowance("u", "c", RATE), None);
 }
 
 #[test]
 fn an_address_has_its_own_rate_of_connections_or_that_of_all_others() {
-    let mut scene = Scene::with_brokers(&[1]);
+    let mut fixture = Fixture::with_brokers(&[1]);
     let entry = |ip: Option<&str>, rate: f64| AlteredQuotas {
         entity: vec![("ip".to_owned(), ip.map(str::to_owned))],
         quotas: vec![("connection_creation_rate".to_owned(), Some(rate))],
     };
-    let rate = |scene: &Scene, ip: &str| scene.image().connections_per_second(ip.parse().unwrap());
-    assert_eq!(rate(&scene, "10.0.0.1"), None);
-    for (entries, of_others) in [
+    let rate = |fixture: &Fixture, ip: &str| fixture.image().connections_per_second(ip.parse().unwrap());
+    assert_eq!(rate(&fixture, "10.0.0.1"), None);
+    for (entries, default_rate) in [
         (vec![entry(Some("10.0.0.1"), 5.0), entry(Some("2001:DB8:0::1"), 6.0)], None),
         (vec![entry(None, 7.0)], Some(7.0)),
     ] {
         let request = AlterQuotas { entries, validate_only: false };
-        let decision = scene.controller.alter_quotas(&request).unwrap();
-        assert!(scene.append(decision).iter().all(Result::is_ok));
-        assert_eq!(rate(&scene, "10.0.0.1"), Some(5.0));
-        assert_eq!(rate(&scene, "2001:db8::1"), Some(6.0), "however it is written");
-        assert_eq!(rate(&scene, "10.0.0.2"), of_others);
+        let decision = fixture.controller.alter_quotas(&request).unwrap();
+        assert!(fixture.append(decision).iter().all(Result::is_ok));
+        assert_eq!(rate(&fixture, "10.0.0.1"), Some(5.0));
+        assert_eq!(rate(&fixture, "2001:db8::1"), Some(6.0), "however it is written");
+        assert_eq!(rate(&fixture, "10.0.0.2"), default_rate);
     }
 }

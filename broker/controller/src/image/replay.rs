@@ -159,7 +159,7 @@ impl ClusterImage {
             return Ok(());
         }
         let supported = features::supported().get(name).is_some_and(|range| range.contains(level));
-        if level != 0 && !supported && !features::OF_CLIENTS.contains(&name) {
+        if level != 0 && !supported && !features::CLIENT_FEATURES.contains(&name) {
             return Err(ReplayError::UnsupportedFeature { name: name.to_owned(), level });
         }
         if level == 0 {
@@ -217,23 +217,23 @@ impl ClusterImage {
         let topic = self.topics.get_mut(&key.topic).ok_or(ReplayError::UnknownTopic(key.topic))?;
         let partition = Arc::new(partition);
         let before = Arc::make_mut(topic).partitions.insert(key.index, partition.clone());
-        self.list(key, before.as_deref(), Some(&partition));
+        self.reindex(key, before.as_deref(), Some(&partition));
         Ok(())
     }
 
     /// Updates the indexes from `before` to `after`. Unchanged entries are left alone, because this dominates
     /// the cost of replaying many changes.
-    fn list(&mut self, key: PartitionKey, before: Option<&Partition>, after: Option<&Partition>) {
-        let lists = |partition: Option<&Partition>, broker: &BrokerId| {
+    fn reindex(&mut self, key: PartitionKey, before: Option<&Partition>, after: Option<&Partition>) {
+        let is_indexed = |partition: Option<&Partition>, broker: &BrokerId| {
             partition.is_some_and(|partition| partition.indexed_under().any(|other| other == *broker))
         };
         for broker in before.iter().flat_map(|before| before.indexed_under()) {
-            if !lists(after, &broker) {
+            if !is_indexed(after, &broker) {
                 self.members.remove(&(broker, key));
             }
         }
         for broker in after.iter().flat_map(|after| after.indexed_under()) {
-            if !lists(before, &broker) {
+            if !is_indexed(before, &broker) {
                 self.members.insert((broker, key));
             }
         }
@@ -264,7 +264,7 @@ impl ClusterImage {
             (false, true) => _ = index.insert(key),
             _ => {}
         };
-        flag(&mut self.led_by_another, |partition| !partition.has_preferred_leader());
+        flag(&mut self.imbalanced, |partition| !partition.has_preferred_leader());
         flag(&mut self.moving, Partition::is_moving);
     }
 
@@ -296,7 +296,7 @@ impl ClusterImage {
             self.folded.remove(&(Arc::from(folded), topic.name.clone()));
         }
         for (index, partition) in &topic.partitions {
-            self.list(topic.key(*index), Some(partition), None);
+            self.reindex(topic.key(*index), Some(partition), None);
         }
         self.configs.remove(&ConfigResource::topic(&topic.name));
         Ok(())
@@ -326,7 +326,7 @@ impl ClusterImage {
         for part in &record.entity {
             let kind = EntityKind::from_name(&part.entity_type)
                 .ok_or(ReplayError::Unsupported("a quota for an unknown kind of entity"))?;
-            entity.insert(kind, part.entity_name.as_deref().map(|name| kind.known_as(name)));
+            entity.insert(kind, part.entity_name.as_deref().map(|name| kind.canonical_name(name)));
         }
         let mut quotas = self.quotas.get(&entity).map_or_else(Quotas::new, |quotas| Quotas::clone(quotas));
         match record.remove {
@@ -370,17 +370,17 @@ impl ClusterImage {
 
     fn replay_broker_change(&mut self, record: &BrokerRegistrationChangeRecord) -> Result<(), ReplayError> {
         let mut broker = Broker::clone(self.registered(record.broker_id, record.broker_epoch)?);
-        let refuse = |field, value: i8| Err(ReplayError::Value { field, value: value.into() });
+        let reject = |field, value: i8| Err(ReplayError::Value { field, value: value.into() });
         match record.fenced {
             0 => {}
             1 => broker.fenced = true,
             -1 => broker.fenced = false,
-            other => return refuse("BrokerRegistrationChangeRecord.Fenced", other),
+            other => return reject("BrokerRegistrationChangeRecord.Fenced", other),
         }
         match record.in_controlled_shutdown {
             0 => {}
             1 => broker.in_controlled_shutdown = true,
-            other => return refuse("BrokerRegistrationChangeRecord.InControlledShutdown", other),
+            other => return reject("BrokerRegistrationChangeRecord.InControlledShutdown", other),
         }
         if !record.log_dirs.is_empty() {
             broker.directories = record.log_dirs.iter().copied().map(DirectoryId).collect();

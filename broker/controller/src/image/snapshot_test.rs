@@ -1,7 +1,7 @@
 //! Tests the order and the contents of snapshot records.
 
 use super::*;
-use crate::scene::{Scene, cluster_id};
+use crate::fixture::{Fixture, cluster_id};
 use crate::{ControllerRegistration, ResourceKind, features};
 use records::metadata::BeginTransactionRecord;
 
@@ -17,20 +17,20 @@ fn loaded(image: &ClusterImage) -> ClusterImage {
 }
 
 /// Two brokers, a controller, a topic, configs and a block of producer IDs.
-fn crowd() -> Scene {
-    let mut scene = Scene::with_brokers(&[1, 2]);
+fn populated() -> Fixture {
+    let mut fixture = Fixture::with_brokers(&[1, 2]);
     let controller = ControllerRegistration {
         id: BrokerId(1),
-        incarnation: Uuid::from_draws(1, 2),
+        incarnation: Uuid::from_random_bits(1, 2),
         endpoints: Vec::new(),
         features: features::supported(),
     };
-    let decision = scene.controller.register_controller(&controller).unwrap();
-    scene.append(decision);
-    let mut topic = scene.topic("a.b");
+    let decision = fixture.controller.register_controller(&controller).unwrap();
+    fixture.append(decision);
+    let mut topic = fixture.topic("a.b");
     (topic.partitions, topic.replication_factor) = (2, 2);
     topic.configs = vec![("segment.ms".to_owned(), Some("5".to_owned()))];
-    scene.create(vec![topic]).unwrap();
+    fixture.create(vec![topic]).unwrap();
     let config = ConfigRecord {
         resource_type: ResourceKind::Broker.code(),
         resource_name: String::new(),
@@ -38,16 +38,16 @@ fn crowd() -> Scene {
         value: Some("2".to_owned()),
     };
     let ids = ProducerIdsRecord { broker_id: 1, broker_epoch: 1, next_producer_id: 1000 };
-    scene.append(crate::Decision::whole(vec![config.into(), ids.into()], ()));
-    scene.fence(2);
-    scene.commit();
-    scene
+    fixture.append(crate::Decision::atomic(vec![config.into(), ids.into()], ()));
+    fixture.fence(2);
+    fixture.commit();
+    fixture
 }
 
 #[test]
 fn records_come_in_kafkas_order_and_give_the_image_again() {
-    let scene = crowd();
-    let image = scene.controller.committed();
+    let fixture = populated();
+    let image = fixture.controller.committed();
     let types: Vec<_> = image.records().map(|record| record.record_type()).collect();
     assert_eq!(types, [12, 12, 0, 0, 27, 2, 3, 3, 4, 4, 15]);
     let Some(MetadataRecord::FeatureLevel(version)) = image.records().next() else {
@@ -59,12 +59,12 @@ fn records_come_in_kafkas_order_and_give_the_image_again() {
 
 #[test]
 fn a_transaction_in_progress_is_left_out() {
-    let scene = crowd();
-    let before = scene.image().clone();
+    let fixture = populated();
+    let before = fixture.image().clone();
     let mut image = before.clone();
     let begin = BeginTransactionRecord { name: None };
     image.replay(image.end(), &begin.into()).unwrap();
-    let topic = TopicRecord { name: "c".to_owned(), topic_id: Uuid::from_draws(3, 3) };
+    let topic = TopicRecord { name: "c".to_owned(), topic_id: Uuid::from_random_bits(3, 3) };
     image.replay(image.end(), &topic.into()).unwrap();
     assert_eq!(loaded(&image), before);
 }

@@ -8,12 +8,11 @@
 //! Nothing else changes unless the new ISR completes a reassignment. The old replicas are then removed,
 //! possibly including the leader, which learns its new role from the metadata.
 
-use super::election::{TopicRules, may_lead};
+use super::election::{ElectionRulesCache, may_lead};
 use super::partition_change;
-use super::partition_change::{Election, Rules, Target};
-use crate::brokers::directories;
-use crate::brokers::registration;
-use crate::decision::{Decision, Reason, Refusal};
+use super::partition_change::{Election, ElectionRules, Target};
+use crate::brokers::{directories, registration};
+use crate::decision::{ApiError, Decision, Reason};
 use crate::image::ClusterImage;
 use crate::image::topic::{LeaderRecovery, Partition};
 use crate::settings::Settings;
@@ -63,40 +62,40 @@ pub struct AlteredPartition {
 }
 
 /// The result for one partition.
-pub type AlterOutcome = (PartitionKey, Result<AlteredPartition, Refusal>);
+pub type AlterOutcome = (PartitionKey, Result<AlteredPartition, ApiError>);
 
 /// Handles a request partition by partition. A stale broker epoch fails the whole request.
 pub(crate) fn alter_partitions(
     image: &ClusterImage,
     request: &AlterPartitions,
     settings: &Settings,
-) -> Result<Decision<Vec<AlterOutcome>>, Refusal> {
+) -> Result<Decision<Vec<AlterOutcome>>, ApiError> {
     registration::check_epoch(image, request.leader, request.epoch)?;
-    let mut rules = TopicRules::new(image, settings);
+    let mut rules = ElectionRulesCache::new(image, settings);
     let mut records = Vec::new();
     let mut altered = BTreeSet::new();
     let mut outcomes = Vec::with_capacity(request.partitions.len());
-    for wanted in &request.partitions {
-        let key = wanted.key;
+    for requested in &request.partitions {
+        let key = requested.key;
         let checked = match altered.insert(key) {
-            true => check(image, request.leader, wanted),
-            false => refuse(Reason::InvalidUpdateVersion, format!("Partition {key} is altered twice.")),
+            true => check(image, request.leader, requested),
+            false => reject(Reason::InvalidUpdateVersion, format!("Partition {key} is altered twice.")),
         };
-        if checked.as_ref().is_err_and(|refusal| refusal.reason == Reason::IneligibleReplica) {
-            records.push(void_earlier_copies(key).into());
+        if checked.as_ref().is_err_and(|rejection| rejection.reason == Reason::IneligibleReplica) {
+            records.push(bump_partition_epoch(key).into());
         }
         let outcome = checked.and_then(|partition| {
-            let rules = rules.of(image.topic(key.topic).expect("it has the partition"));
-            let Some(record) = alter(image, request.leader, wanted, partition, rules) else {
-                return Ok(told(request.leader, partition));
+            let rules = rules.for_topic(image.topic(key.topic).expect("it has the partition"));
+            let Some(record) = alter(image, request.leader, requested, partition, rules) else {
+                return Ok(altered_state(request.leader, partition));
             };
             let after = partition.changed(key, &record).expect("what is decided can be replayed");
             records.push(record.into());
             if after.leader == Some(request.leader) {
-                return Ok(told(request.leader, &after));
+                return Ok(altered_state(request.leader, &after));
             }
             assert!(partition.is_moving(), "a leader that is in sync and keeps its replica stays");
-            refuse(Reason::NewLeaderElected, format!("The reassignment of {key} is complete."))
+            reject(Reason::NewLeaderElected, format!("The reassignment of {key} is complete."))
         });
         outcomes.push((key, outcome));
     }
@@ -107,27 +106,27 @@ pub(crate) fn alter_partitions(
 fn alter(
     image: &ClusterImage,
     leader: BrokerId,
-    wanted: &AlterPartition,
+    requested: &AlterPartition,
     partition: &Partition,
-    rules: Rules,
+    rules: ElectionRules,
 ) -> Option<PartitionChangeRecord> {
-    let mut target = Target::of(partition, Election::Online);
-    target.recovery = wanted.recovery;
-    target.isr = wanted.isr.iter().map(|(id, _)| *id).collect();
+    let mut target = Target::of_partition(partition, Election::Online);
+    target.recovery = requested.recovery;
+    target.isr = requested.isr.iter().map(|(id, _)| *id).collect();
     if target.isr != partition.isr {
         // The leader refers to each member's current replica, so update the directories that a broker no
         // longer has.
         let member = |id| image.broker(id).filter(|_| target.isr.contains(&id)).map(AsRef::as_ref);
-        if let Some(present) = directories::present(partition, member) {
+        if let Some(present) = directories::current_directories(partition, member) {
             target.assignment.directories = present;
         }
     }
     let available = may_lead(image, &target.assignment);
     let may_lead = |id| id == leader || available(id);
-    partition_change::change(wanted.key, partition, target, rules, &may_lead)
+    partition_change::change(requested.key, partition, target, rules, &may_lead)
 }
 
-fn told(leader: BrokerId, partition: &Partition) -> AlteredPartition {
+fn altered_state(leader: BrokerId, partition: &Partition) -> AlteredPartition {
     AlteredPartition {
         leader,
         leader_epoch: partition.leader_epoch,
@@ -140,7 +139,7 @@ fn told(leader: BrokerId, partition: &Partition) -> AlteredPartition {
 /// Bumps the partition epoch after INELIGIBLE_REPLICA. The leader now continues without that replica, but an
 /// earlier copy of its request may still be in flight. That copy must not add the replica once it is eligible
 /// again.
-fn void_earlier_copies(key: PartitionKey) -> PartitionChangeRecord {
+fn bump_partition_epoch(key: PartitionKey) -> PartitionChangeRecord {
     PartitionChangeRecord {
         topic_id: key.topic.0,
         partition_id: key.index.0,
@@ -152,52 +151,52 @@ fn void_earlier_copies(key: PartitionKey) -> PartitionChangeRecord {
 fn check<'a>(
     image: &'a ClusterImage,
     leader: BrokerId,
-    wanted: &AlterPartition,
-) -> Result<&'a Partition, Refusal> {
-    let key = wanted.key;
+    requested: &AlterPartition,
+) -> Result<&'a Partition, ApiError> {
+    let key = requested.key;
     let Some(topic) = image.topic(key.topic) else {
-        return refuse(Reason::UnknownTopicId, format!("There is no topic {}.", key.topic));
+        return reject(Reason::UnknownTopicId, format!("There is no topic {}.", key.topic));
     };
     let Some(partition) = topic.partition(key.index) else {
-        return refuse(Reason::UnknownTopicOrPartition, format!("There is no partition {key}."));
+        return reject(Reason::UnknownTopicOrPartition, format!("There is no partition {key}."));
     };
-    let (known, epoch) = (partition.leader_epoch, wanted.leader_epoch);
-    let (version, expected) = (partition.partition_epoch, wanted.partition_epoch);
+    let (known, epoch) = (partition.leader_epoch, requested.leader_epoch);
+    let (version, expected) = (partition.partition_epoch, requested.partition_epoch);
     if epoch > known || expected > version {
         // The broker has newer metadata than this node, so it came from a newer controller.
         let message =
             format!("Partition {key} is known here at leader epoch {known}, partition epoch {version}.");
-        return refuse(Reason::NotController, message);
+        return reject(Reason::NotController, message);
     }
     if epoch < known {
-        return refuse(
+        return reject(
             Reason::FencedLeaderEpoch,
             format!("The leader epoch of {key} is {known}, not {epoch}."),
         );
     }
     if partition.leader != Some(leader) {
-        return refuse(Reason::InvalidRequest, format!("Broker {leader} does not lead {key}."));
+        return reject(Reason::InvalidRequest, format!("Broker {leader} does not lead {key}."));
     }
     if expected < version {
         let message = format!("The partition epoch of {key} is {version}, not {expected}.");
-        return refuse(Reason::InvalidUpdateVersion, message);
+        return reject(Reason::InvalidUpdateVersion, message);
     }
-    let isr: Vec<BrokerId> = wanted.isr.iter().map(|(id, _)| *id).collect();
+    let isr: Vec<BrokerId> = requested.isr.iter().map(|(id, _)| *id).collect();
     let distinct: BTreeSet<_> = isr.iter().collect();
     if distinct.len() < isr.len() || !isr.iter().all(|id| partition.is_replica(*id)) || !isr.contains(&leader)
     {
         let message =
             format!("The ISR of {key} can't be {isr:?}: its replicas are {:?}.", partition.replicas);
-        return refuse(Reason::InvalidRequest, message);
+        return reject(Reason::InvalidRequest, message);
     }
-    let recovers = wanted.recovery == LeaderRecovery::Recovering;
+    let recovers = requested.recovery == LeaderRecovery::Recovering;
     if recovers && (isr.len() > 1 || partition.recovery == LeaderRecovery::Recovered) {
         let message = format!("The leader of {key} has recovered, or has yet to recover alone.");
-        return refuse(Reason::InvalidRequest, message);
+        return reject(Reason::InvalidRequest, message);
     }
-    for (id, epoch) in &wanted.isr {
+    for (id, epoch) in &requested.isr {
         ineligible(image, *id, *epoch).map_or(Ok(()), |why| {
-            refuse(Reason::IneligibleReplica, format!("Broker {id} can't be in the ISR of {key}: {why}."))
+            reject(Reason::IneligibleReplica, format!("Broker {id} can't be in the ISR of {key}: {why}."))
         })?;
     }
     Ok(partition)
@@ -216,8 +215,8 @@ fn ineligible(image: &ClusterImage, id: BrokerId, epoch: Option<BrokerEpoch>) ->
     Some(format!("its epoch is {}, not {other}", broker.epoch))
 }
 
-fn refuse<T>(reason: Reason, message: String) -> Result<T, Refusal> {
-    Err(Refusal::new(reason, message))
+fn reject<T>(reason: Reason, message: String) -> Result<T, ApiError> {
+    Err(ApiError::new(reason, message))
 }
 
 #[cfg(test)]

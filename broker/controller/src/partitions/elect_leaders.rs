@@ -4,13 +4,13 @@
 //! Leadership moves away from a broker that goes offline. It moves back only on request or with
 //! `auto.leader.rebalance.enable`.
 
-use super::election::{TopicRules, may_lead};
+use super::election::{ElectionRulesCache, may_lead};
 use super::partition_change;
-use super::partition_change::{Compared, Election, Target};
+use super::partition_change::{Election, LogComparison, Target};
 use super::reassignment::Assignment;
 use super::unclean_recovery::Recovery;
 use crate::brokers::directories;
-use crate::decision::{Decision, RECORDS_MAX, Reason, Refusal};
+use crate::decision::{ApiError, Decision, RECORDS_MAX, Reason};
 use crate::image::ClusterImage;
 use crate::image::topic::{Partition, Topic};
 use crate::settings::Settings;
@@ -25,7 +25,7 @@ pub const BALANCE_MAX: usize = 1000;
 
 /// The delay after a full round. It lets other requests run, and prevents a busy loop if the round could not
 /// be appended.
-const BALANCE_AGAIN: Duration = Duration::from_millis(100);
+const BALANCE_RETRY_DELAY: Duration = Duration::from_millis(100);
 
 /// The type of election.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -47,7 +47,7 @@ pub struct ElectLeaders {
 }
 
 /// A topic name and the result for each of its partitions.
-pub type ElectionOutcomes = (String, Vec<(i32, Result<(), Refusal>)>);
+pub type ElectionOutcomes = (String, Vec<(i32, Result<(), ApiError>)>);
 
 /// The log comparisons for the leaderless partitions in a request.
 pub(crate) fn recoveries(image: &ClusterImage, request: &ElectLeaders) -> Vec<Recovery> {
@@ -69,12 +69,13 @@ pub(crate) fn elect_leaders(
     request: &ElectLeaders,
     recoveries: &[Recovery],
     settings: &Settings,
-) -> Result<Decision<Vec<ElectionOutcomes>>, Refusal> {
-    let mut rules = TopicRules::new(image, settings);
+) -> Result<Decision<Vec<ElectionOutcomes>>, ApiError> {
+    let mut rules = ElectionRulesCache::new(image, settings);
     let mut records = Vec::new();
-    let verdicts: BTreeMap<_, _> = recoveries.iter().map(|it| (it.key, it.verdict(image))).collect();
+    let comparisons: BTreeMap<_, _> = recoveries.iter().map(|it| (it.key, it.comparison(image))).collect();
     let mut elect = |topic: &Topic, index: i32| {
-        let compared = verdicts.get(&topic.key(PartitionIndex(index))).copied().unwrap_or(Compared::NotYet);
+        let compared =
+            comparisons.get(&topic.key(PartitionIndex(index))).copied().unwrap_or(LogComparison::Pending);
         let record = elect(image, topic, index, (request.kind, compared), &mut rules)?;
         records.push(MetadataRecord::PartitionChange(record));
         Ok(())
@@ -99,18 +100,21 @@ pub(crate) fn elect_leaders(
         None => {
             for topic in image.topics() {
                 let outcome = |index: &PartitionIndex| (index.0, elect(topic, index.0));
-                let needed = |(_, outcome): &(i32, Result<(), Refusal>)| {
-                    outcome.as_ref().err().is_none_or(|refusal| refusal.reason != Reason::ElectionNotNeeded)
+                let needed = |(_, outcome): &(i32, Result<(), ApiError>)| {
+                    outcome
+                        .as_ref()
+                        .err()
+                        .is_none_or(|rejection| rejection.reason != Reason::ElectionNotNeeded)
                 };
-                let of_topic = topic.partitions.keys().map(outcome).filter(needed).collect();
-                outcomes.push((topic.name.to_string(), of_topic));
+                let topic_outcomes = topic.partitions.keys().map(outcome).filter(needed).collect();
+                outcomes.push((topic.name.to_string(), topic_outcomes));
             }
         }
     }
     if records.len() > RECORDS_MAX {
         let message =
             format!("Unable to perform excessively large batch operation: {} records.", records.len());
-        return Err(Refusal::new(Reason::PolicyViolation, message));
+        return Err(ApiError::new(Reason::PolicyViolation, message));
     }
     Ok(Decision::prefixes(records, outcomes))
 }
@@ -119,9 +123,9 @@ fn elect(
     image: &ClusterImage,
     topic: &Topic,
     index: i32,
-    (kind, compared): (ElectionKind, Compared),
-    rules: &mut TopicRules<'_>,
-) -> Result<PartitionChangeRecord, Refusal> {
+    (kind, compared): (ElectionKind, LogComparison),
+    rules: &mut ElectionRulesCache<'_>,
+) -> Result<PartitionChangeRecord, ApiError> {
     let Some(partition) = topic.partition(PartitionIndex(index)) else {
         return Err(unknown(format!("No such partition as {}-{index}", topic.name)));
     };
@@ -131,17 +135,17 @@ fn elect(
     };
     if not_needed {
         let message = "Leader election not needed for topic partition.";
-        return Err(Refusal::new(Reason::ElectionNotNeeded, message));
+        return Err(ApiError::new(Reason::ElectionNotNeeded, message));
     }
-    let target = Target { compared, ..Target::of(partition, election) };
+    let target = Target { compared, ..Target::of_partition(partition, election) };
     let change = change(image, topic, PartitionIndex(index), partition, target, rules);
     change.ok_or_else(|| match kind {
         ElectionKind::Preferred => {
-            Refusal::new(Reason::PreferredLeaderNotAvailable, "The preferred leader was not available.")
+            ApiError::new(Reason::PreferredLeaderNotAvailable, "The preferred leader was not available.")
         }
         ElectionKind::Unclean => {
             let message = "Eligible topic partition leaders are not available.";
-            Refusal::new(Reason::EligibleLeadersNotAvailable, message)
+            ApiError::new(Reason::EligibleLeadersNotAvailable, message)
         }
     })
 }
@@ -154,41 +158,41 @@ fn change(
     index: PartitionIndex,
     partition: &Partition,
     target: Target,
-    rules: &mut TopicRules<'_>,
+    rules: &mut ElectionRulesCache<'_>,
 ) -> Option<PartitionChangeRecord> {
     let mut attempt = |target: Target| {
         let may_lead = may_lead(image, &target.assignment);
         let change =
-            partition_change::change(topic.key(index), partition, target, rules.of(topic), &may_lead);
+            partition_change::change(topic.key(index), partition, target, rules.for_topic(topic), &may_lead);
         change.filter(|record| record.leader >= 0 && partition.leader != Some(BrokerId(record.leader)))
     };
     let change = attempt(target.clone());
-    let is_anybody_there = partition.replicas.iter().copied().any(may_lead(image, &target.assignment));
-    if is_anybody_there || target.election != Election::Unclean {
+    let any_available = partition.replicas.iter().copied().any(may_lead(image, &target.assignment));
+    if any_available || target.election != Election::Unclean {
         return change;
     }
     // No replica with data is available. Elect an empty replica on a replaced disk, in its new directory.
-    let directories = directories::present(partition, |id| image.broker(id).map(AsRef::as_ref))?;
+    let directories = directories::current_directories(partition, |id| image.broker(id).map(AsRef::as_ref))?;
     let assignment = Assignment { directories, ..target.assignment.clone() };
-    attempt(Target { assignment, compared: Compared::Best(None), ..target })
+    attempt(Target { assignment, compared: LogComparison::Best(None), ..target })
 }
 
-fn unknown(message: String) -> Refusal {
-    Refusal::new(Reason::UnknownTopicOrPartition, message)
+fn unknown(message: String) -> ApiError {
+    ApiError::new(Reason::UnknownTopicOrPartition, message)
 }
 
 /// The schedule on which the active controller elects preferred leaders.
 #[derive(Clone, Debug)]
-pub(crate) struct Balance {
+pub(crate) struct LeaderBalancer {
     /// `leader.imbalance.check.interval.seconds`, or `None` if `auto.leader.rebalance.enable` is off.
     interval: Option<Duration>,
     /// The time of the next round, or `None` on a standby.
     due: Option<Instant>,
 }
 
-impl Balance {
-    pub(crate) fn new(interval: Option<Duration>) -> Balance {
-        Balance { interval, due: None }
+impl LeaderBalancer {
+    pub(crate) fn new(interval: Option<Duration>) -> LeaderBalancer {
+        LeaderBalancer { interval, due: None }
     }
 
     /// Starts the schedule when the node becomes the active controller.
@@ -215,14 +219,21 @@ impl Balance {
         settings: &Settings,
     ) -> Option<Vec<MetadataRecord>> {
         let interval = self.interval.filter(|_| self.due.is_some_and(|due| due <= now))?;
-        let mut rules = TopicRules::new(image, settings);
+        let mut rules = ElectionRulesCache::new(image, settings);
         let changes = image.partitions_led_by_another().filter_map(|key| {
             let topic = image.topic(key.topic).expect("indexed partitions exist");
             let partition = topic.partition(key.index).expect("indexed partitions exist");
-            change(image, topic, key.index, partition, Target::of(partition, Election::Preferred), &mut rules)
+            change(
+                image,
+                topic,
+                key.index,
+                partition,
+                Target::of_partition(partition, Election::Preferred),
+                &mut rules,
+            )
         });
         let records: Vec<_> = changes.take(BALANCE_MAX).map(MetadataRecord::PartitionChange).collect();
-        self.due = Some(now + if records.len() < BALANCE_MAX { interval } else { BALANCE_AGAIN });
+        self.due = Some(now + if records.len() < BALANCE_MAX { interval } else { BALANCE_RETRY_DELAY });
         (!records.is_empty()).then_some(records)
     }
 }

@@ -1,7 +1,7 @@
 //! Tests requested and periodic leader elections.
 
 use super::*;
-use crate::scene::Scene;
+use crate::fixture::Fixture;
 use crate::topics::create_topics::ReplicaAssignment;
 use model::BrokerId;
 
@@ -10,26 +10,26 @@ fn seconds(count: u64) -> Duration {
 }
 
 /// A topic whose partitions have these replicas.
-fn assign(scene: &mut Scene, name: &str, partitions: &[&[i32]]) {
-    let mut topic = scene.topic(name);
+fn assign(fixture: &mut Fixture, name: &str, partitions: &[&[i32]]) {
+    let mut topic = fixture.topic(name);
     let assignment =
         |(partition, ids): (i32, &&[i32])| ReplicaAssignment { partition, brokers: ids.to_vec() };
     topic.assignments = (0..).zip(partitions).map(assignment).collect();
-    scene.create(vec![topic]).unwrap().remove(0).1.unwrap();
+    fixture.create(vec![topic]).unwrap().remove(0).1.unwrap();
 }
 
-fn leaders(scene: &Scene, name: &str) -> Vec<Option<i32>> {
-    let topic = scene.image().topic_named(name).unwrap();
+fn leaders(fixture: &Fixture, name: &str) -> Vec<Option<i32>> {
+    let topic = fixture.image().topic_named(name).unwrap();
     topic.partitions.values().map(|partition| partition.leader.map(|id| id.0)).collect()
 }
 
-fn elect(scene: &mut Scene, kind: ElectionKind, partitions: Option<&[(&str, &[i32])]>) -> Vec<String> {
+fn elect(fixture: &mut Fixture, kind: ElectionKind, partitions: Option<&[(&str, &[i32])]>) -> Vec<String> {
     let named = |(name, indexes): &(&str, &[i32])| ((*name).to_owned(), indexes.to_vec());
     let partitions = partitions.map(|topics| topics.iter().map(named).collect());
     let mut lines = Vec::new();
-    for (name, outcomes) in scene.elect(&ElectLeaders { kind, partitions }) {
+    for (name, outcomes) in fixture.elect(&ElectLeaders { kind, partitions }) {
         for (index, outcome) in outcomes {
-            let outcome = outcome.map_or_else(|refusal| refusal.to_string(), |()| "elected".to_owned());
+            let outcome = outcome.map_or_else(|rejection| rejection.to_string(), |()| "elected".to_owned());
             lines.push(format!("{name}-{index} {outcome}"));
         }
     }
@@ -37,8 +37,8 @@ fn elect(scene: &mut Scene, kind: ElectionKind, partitions: Option<&[(&str, &[i3
 }
 
 /// Puts all replicas back into the ISR, as AlterPartition would.
-fn all_in_sync(scene: &mut Scene, name: &str) {
-    let topic = scene.image().topic_named(name).unwrap().clone();
+fn all_in_sync(fixture: &mut Fixture, name: &str) {
+    let topic = fixture.image().topic_named(name).unwrap().clone();
     let record = |(index, partition): (&PartitionIndex, &std::sync::Arc<Partition>)| {
         MetadataRecord::from(PartitionChangeRecord {
             topic_id: topic.id.0,
@@ -49,25 +49,25 @@ fn all_in_sync(scene: &mut Scene, name: &str) {
         })
     };
     let records = topic.partitions.iter().map(record).collect();
-    scene.append(Decision::whole(records, ()));
+    fixture.append(Decision::atomic(records, ()));
 }
 
 /// Brokers 1 and 2, and three partitions led by broker 2. Broker 1 is the preferred leader of the first two.
-fn moved() -> Scene {
-    let mut scene = Scene::with_brokers(&[1, 2]);
-    assign(&mut scene, "a", &[&[1, 2], &[1, 2], &[2, 1]]);
-    scene.fence(1);
-    scene.unfence(1);
-    assert_eq!(leaders(&scene, "a"), [Some(2); 3]);
-    scene
+fn imbalanced() -> Fixture {
+    let mut fixture = Fixture::with_brokers(&[1, 2]);
+    assign(&mut fixture, "a", &[&[1, 2], &[1, 2], &[2, 1]]);
+    fixture.fence(1);
+    fixture.unfence(1);
+    assert_eq!(leaders(&fixture, "a"), [Some(2); 3]);
+    fixture
 }
 
 #[test]
 fn preferred_leaders_lead_again_when_they_are_in_sync() {
-    let mut scene = moved();
+    let mut fixture = imbalanced();
     let preferred = ElectionKind::Preferred;
     assert_eq!(
-        elect(&mut scene, preferred, Some(&[("a", &[0, 2, 3]), ("b", &[0])])),
+        elect(&mut fixture, preferred, Some(&[("a", &[0, 2, 3]), ("b", &[0])])),
         [
             "a-0 PreferredLeaderNotAvailable: The preferred leader was not available.",
             "a-2 ElectionNotNeeded: Leader election not needed for topic partition.",
@@ -75,46 +75,46 @@ fn preferred_leaders_lead_again_when_they_are_in_sync() {
             "b-0 UnknownTopicOrPartition: No such topic as b",
         ]
     );
-    all_in_sync(&mut scene, "a");
-    assert_eq!(elect(&mut scene, preferred, Some(&[("a", &[0])])), ["a-0 elected"]);
-    assert_eq!(leaders(&scene, "a"), [Some(1), Some(2), Some(2)]);
-    assert_eq!(elect(&mut scene, preferred, None), ["a-1 elected"], "what needs no election is not listed");
-    assert_eq!(leaders(&scene, "a"), [Some(1), Some(1), Some(2)]);
+    all_in_sync(&mut fixture, "a");
+    assert_eq!(elect(&mut fixture, preferred, Some(&[("a", &[0])])), ["a-0 elected"]);
+    assert_eq!(leaders(&fixture, "a"), [Some(1), Some(2), Some(2)]);
+    assert_eq!(elect(&mut fixture, preferred, None), ["a-1 elected"], "what needs no election is not listed");
+    assert_eq!(leaders(&fixture, "a"), [Some(1), Some(1), Some(2)]);
 }
 
 #[test]
 fn a_partition_that_is_named_several_times_gets_one_election_and_an_outcome_each_time() {
-    let mut scene = moved();
-    all_in_sync(&mut scene, "a");
-    let before = scene.end;
-    let outcomes = elect(&mut scene, ElectionKind::Preferred, Some(&[("a", &[0, 0]), ("a", &[0])]));
+    let mut fixture = imbalanced();
+    all_in_sync(&mut fixture, "a");
+    let before = fixture.end;
+    let outcomes = elect(&mut fixture, ElectionKind::Preferred, Some(&[("a", &[0, 0]), ("a", &[0])]));
     assert_eq!(outcomes, ["a-0 elected"; 3]);
-    assert_eq!(scene.end.0 - before.0, 1, "one record");
+    assert_eq!(fixture.end.0 - before.0, 1, "one record");
 }
 
 #[test]
 fn an_unclean_election_on_request_needs_no_config() {
-    let mut scene = Scene::with_brokers(&[1, 2]);
-    assign(&mut scene, "a", &[&[1, 2], &[2, 1]]);
-    scene.fence(2);
-    scene.fence(1);
+    let mut fixture = Fixture::with_brokers(&[1, 2]);
+    assign(&mut fixture, "a", &[&[1, 2], &[2, 1]]);
+    fixture.fence(2);
+    fixture.fence(1);
     let unclean = ElectionKind::Unclean;
     assert_eq!(
-        elect(&mut scene, unclean, Some(&[("a", &[0])])),
+        elect(&mut fixture, unclean, Some(&[("a", &[0])])),
         ["a-0 EligibleLeadersNotAvailable: Eligible topic partition leaders are not available."]
     );
-    scene.unfence(2);
-    assert_eq!(leaders(&scene, "a"), [None, None]);
-    assert_eq!(elect(&mut scene, unclean, None), ["a-0 elected", "a-1 elected"]);
-    assert_eq!(leaders(&scene, "a"), [Some(2), Some(2)]);
-    let topic = scene.image().topic_named("a").unwrap();
+    fixture.unfence(2);
+    assert_eq!(leaders(&fixture, "a"), [None, None]);
+    assert_eq!(elect(&mut fixture, unclean, None), ["a-0 elected", "a-1 elected"]);
+    assert_eq!(leaders(&fixture, "a"), [Some(2), Some(2)]);
+    let topic = fixture.image().topic_named("a").unwrap();
     assert!(topic.partitions.values().all(|partition| {
         partition.isr == [BrokerId(2)]
             && partition.elr.is_empty()
             && partition.recovery == crate::LeaderRecovery::Recovering
     }));
     assert_eq!(
-        elect(&mut scene, unclean, Some(&[("a", &[0])])),
+        elect(&mut fixture, unclean, Some(&[("a", &[0])])),
         ["a-0 ElectionNotNeeded: Leader election not needed for topic partition."]
     );
 }
@@ -122,110 +122,110 @@ fn an_unclean_election_on_request_needs_no_config() {
 /// All brokers lose power and one does not return, so the contents of its log are unknown.
 #[test]
 fn who_is_silent_after_a_power_cut_is_waited_for_until_an_unclean_election() {
-    let mut scene = Scene::with_brokers(&[1, 2, 3]);
-    assign(&mut scene, "a", &[&[1, 2, 3]]);
-    scene.register(1);
-    scene.register(2);
-    scene.fence(3);
-    scene.unfence(1);
-    scene.unfence(2);
-    assert_eq!(leaders(&scene, "a"), [None]);
-    assert_eq!(elect(&mut scene, ElectionKind::Unclean, None), ["a-0 elected"]);
-    scene.register(3);
-    scene.unfence(3);
-    let partition = scene.image().topic_named("a").unwrap().partition(PartitionIndex(0)).unwrap();
+    let mut fixture = Fixture::with_brokers(&[1, 2, 3]);
+    assign(&mut fixture, "a", &[&[1, 2, 3]]);
+    fixture.register(1);
+    fixture.register(2);
+    fixture.fence(3);
+    fixture.unfence(1);
+    fixture.unfence(2);
+    assert_eq!(leaders(&fixture, "a"), [None]);
+    assert_eq!(elect(&mut fixture, ElectionKind::Unclean, None), ["a-0 elected"]);
+    fixture.register(3);
+    fixture.unfence(3);
+    let partition = fixture.image().topic_named("a").unwrap().partition(PartitionIndex(0)).unwrap();
     assert_eq!((partition.leader, &*partition.isr), (Some(BrokerId(1)), &[BrokerId(1)][..]));
 }
 
 /// The only replica's disk was replaced. An operator who accepts the data loss can elect the empty replica.
 #[test]
 fn an_unclean_election_takes_a_replica_whose_disk_was_replaced() {
-    let mut scene = Scene::with_brokers(&[1]);
-    assign(&mut scene, "a", &[&[1]]);
-    scene.fence(1);
-    scene.replace_disk(1);
-    assert_eq!(leaders(&scene, "a"), [None]);
-    assert_eq!(elect(&mut scene, ElectionKind::Unclean, None), ["a-0 elected"]);
-    assert_eq!(leaders(&scene, "a"), [Some(1)]);
-    scene.fence(1);
-    scene.unfence(1);
-    assert_eq!(leaders(&scene, "a"), [Some(1)], "its record names the new one");
+    let mut fixture = Fixture::with_brokers(&[1]);
+    assign(&mut fixture, "a", &[&[1]]);
+    fixture.fence(1);
+    fixture.replace_disk(1);
+    assert_eq!(leaders(&fixture, "a"), [None]);
+    assert_eq!(elect(&mut fixture, ElectionKind::Unclean, None), ["a-0 elected"]);
+    assert_eq!(leaders(&fixture, "a"), [Some(1)]);
+    fixture.fence(1);
+    fixture.unfence(1);
+    assert_eq!(leaders(&fixture, "a"), [Some(1)], "its record names the new one");
 }
 
 #[test]
 fn an_unclean_election_prefers_whoever_has_something_to_an_empty_disk() {
-    let mut scene = Scene::with_brokers(&[1, 2]);
-    assign(&mut scene, "a", &[&[1, 2]]);
+    let mut fixture = Fixture::with_brokers(&[1, 2]);
+    assign(&mut fixture, "a", &[&[1, 2]]);
     // Broker 2 falls behind, and then the leader's disk is replaced.
-    scene.fence(2);
-    scene.unfence(2);
-    scene.fence(1);
-    scene.replace_disk(1);
-    assert_eq!(leaders(&scene, "a"), [None]);
-    assert_eq!(elect(&mut scene, ElectionKind::Unclean, None), ["a-0 elected"]);
-    assert_eq!(leaders(&scene, "a"), [Some(2)]);
+    fixture.fence(2);
+    fixture.unfence(2);
+    fixture.fence(1);
+    fixture.replace_disk(1);
+    assert_eq!(leaders(&fixture, "a"), [None]);
+    assert_eq!(elect(&mut fixture, ElectionKind::Unclean, None), ["a-0 elected"]);
+    assert_eq!(leaders(&fixture, "a"), [Some(2)]);
 }
 
 #[test]
 fn an_election_that_finds_nobody_takes_nobody_away() {
-    let mut scene = moved();
-    scene.commit();
+    let mut fixture = imbalanced();
+    fixture.commit();
     // Broker 2 starts a controlled shutdown, and the batch that moves its leaderships is lost.
-    scene.batch_max = 1;
-    let before = scene.end;
-    scene.shut_down(2);
-    scene.controller.committed_to(before.plus(1));
-    scene.resign();
-    scene.lead();
-    assert!(scene.image().leads_any(BrokerId(2)));
-    let outcomes = elect(&mut scene, ElectionKind::Preferred, None);
+    fixture.batch_max = 1;
+    let before = fixture.end;
+    fixture.shut_down(2);
+    fixture.controller.committed_to(before.plus(1));
+    fixture.resign();
+    fixture.lead();
+    assert!(fixture.image().leads_any(BrokerId(2)));
+    let outcomes = elect(&mut fixture, ElectionKind::Preferred, None);
     assert_eq!(outcomes.len(), 2);
     assert!(outcomes.iter().all(|outcome| outcome.contains("PreferredLeaderNotAvailable")), "{outcomes:?}");
-    assert_eq!(leaders(&scene, "a"), [Some(2); 3]);
+    assert_eq!(leaders(&fixture, "a"), [Some(2); 3]);
 }
 
 #[test]
 fn the_controller_restores_preferred_leaders_by_the_clock() {
-    let mut scene = moved();
-    all_in_sync(&mut scene, "a");
-    scene.heartbeat(1);
-    scene.heartbeat(2);
+    let mut fixture = imbalanced();
+    all_in_sync(&mut fixture, "a");
+    fixture.heartbeat(1);
+    fixture.heartbeat(2);
     let mut waits = 0;
-    while leaders(&scene, "a")[0] == Some(2) {
-        scene.heartbeat(1);
-        scene.heartbeat(2);
-        assert_eq!(scene.pass(seconds(5)), []);
+    while leaders(&fixture, "a")[0] == Some(2) {
+        fixture.heartbeat(1);
+        fixture.heartbeat(2);
+        assert_eq!(fixture.advance(seconds(5)), []);
         waits += 5;
     }
-    assert_eq!((waits, leaders(&scene, "a")), (300, vec![Some(1), Some(1), Some(2)]));
-    scene.resign();
-    assert_eq!(scene.controller.next_deadline(), None);
+    assert_eq!((waits, leaders(&fixture, "a")), (300, vec![Some(1), Some(1), Some(2)]));
+    fixture.resign();
+    assert_eq!(fixture.controller.next_deadline(), None);
 }
 
 #[test]
 fn a_round_is_bounded_and_the_next_one_follows_soon() {
-    let mut scene = Scene::with_brokers(&[1, 2]);
-    assign(&mut scene, "a", &[&[1, 2][..]; BALANCE_MAX + 1]);
-    scene.batch_max = usize::MAX;
-    scene.fence(1);
-    scene.unfence(1);
-    all_in_sync(&mut scene, "a");
-    let mut settings = Scene::settings();
+    let mut fixture = Fixture::with_brokers(&[1, 2]);
+    assign(&mut fixture, "a", &[&[1, 2][..]; BALANCE_MAX + 1]);
+    fixture.batch_max = usize::MAX;
+    fixture.fence(1);
+    fixture.unfence(1);
+    all_in_sync(&mut fixture, "a");
+    let mut settings = Fixture::settings();
     settings.leader_balance = None;
-    let mut never = Balance::new(None);
-    never.begin(scene.now);
-    assert_eq!((never.due(), never.round(Instant(u64::MAX), scene.image(), &settings)), (None, None));
-    let mut balance = Balance::new(Some(seconds(300)));
-    balance.begin(scene.now);
-    scene.now = scene.now + seconds(300);
-    let mut round = |scene: &mut Scene| {
-        let records = balance.round(scene.now, scene.image(), &settings)?;
+    let mut never = LeaderBalancer::new(None);
+    never.begin(fixture.now);
+    assert_eq!((never.due(), never.round(Instant(u64::MAX), fixture.image(), &settings)), (None, None));
+    let mut balance = LeaderBalancer::new(Some(seconds(300)));
+    balance.begin(fixture.now);
+    fixture.now = fixture.now + seconds(300);
+    let mut round = |fixture: &mut Fixture| {
+        let records = balance.round(fixture.now, fixture.image(), &settings)?;
         let count = records.len();
-        scene.append(Decision::prefixes(records, ()));
+        fixture.append(Decision::prefixes(records, ()));
         Some(count)
     };
-    assert_eq!([round(&mut scene), round(&mut scene)], [Some(BALANCE_MAX), None]);
-    scene.now = scene.now + BALANCE_AGAIN;
-    assert_eq!([round(&mut scene), round(&mut scene)], [Some(1), None]);
-    assert_eq!(balance.due(), Some(scene.now + seconds(300)));
+    assert_eq!([round(&mut fixture), round(&mut fixture)], [Some(BALANCE_MAX), None]);
+    fixture.now = fixture.now + BALANCE_RETRY_DELAY;
+    assert_eq!([round(&mut fixture), round(&mut fixture)], [Some(1), None]);
+    assert_eq!(balance.due(), Some(fixture.now + seconds(300)));
 }

@@ -11,7 +11,7 @@
 //! `partition_change` computes the change for a single partition.
 
 use super::partition_change;
-use super::partition_change::{Election, Rules, Target};
+use super::partition_change::{Election, ElectionRules, Target};
 use super::reassignment::Assignment;
 use crate::features;
 use crate::image::ClusterImage;
@@ -26,25 +26,27 @@ use std::collections::BTreeSet;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Event {
     /// The broker became unavailable and has lost no records.
-    Gone(BrokerId),
+    Unavailable(BrokerId),
     /// The broker became unavailable and may have lost records.
-    GoneWithLoss(BrokerId),
+    UnavailableWithLoss(BrokerId),
     /// The broker became available.
-    Back(BrokerId),
+    Available(BrokerId),
     /// Topic configs changed. The image already contains the new values.
-    Configured,
+    ConfigsChanged,
 }
 
 /// The partition changes that `event` causes. `settings` supplies the defaults for topic configs.
 pub(crate) fn changes(image: &ClusterImage, event: Event, settings: &Settings) -> Vec<MetadataRecord> {
-    let mut rules = TopicRules::new(image, settings);
+    let mut rules = ElectionRulesCache::new(image, settings);
     let affected: Vec<PartitionKey> = match event {
-        Event::GoneWithLoss(broker) if rules.elr => {
+        Event::UnavailableWithLoss(broker) if rules.elr => {
             image.partitions_in_sync_on(broker).chain(image.partitions_eligible_on(broker)).collect()
         }
-        Event::Gone(broker) | Event::GoneWithLoss(broker) => image.partitions_in_sync_on(broker).collect(),
-        Event::Back(_) => image.partitions_without_leader().collect(),
-        Event::Configured => {
+        Event::Unavailable(broker) | Event::UnavailableWithLoss(broker) => {
+            image.partitions_in_sync_on(broker).collect()
+        }
+        Event::Available(_) => image.partitions_without_leader().collect(),
+        Event::ConfigsChanged => {
             let affected = image.partitions_without_leader().chain(image.partitions_with_eligible());
             affected.chain(image.partitions_moving()).collect::<BTreeSet<_>>().into_iter().collect()
         }
@@ -53,18 +55,22 @@ pub(crate) fn changes(image: &ClusterImage, event: Event, settings: &Settings) -
     for key in affected {
         let topic = image.topic(key.topic).expect("indexed partitions exist");
         let partition = topic.partition(key.index).expect("indexed partitions exist");
-        let rules = rules.of(topic);
+        let rules = rules.for_topic(topic);
         let election = if rules.unclean { Election::Unclean } else { Election::Online };
-        let mut target = Target::of(partition, election);
-        if let Event::Gone(gone) | Event::GoneWithLoss(gone) = event {
-            target.isr.retain(|member| *member != gone);
+        let mut target = Target::of_partition(partition, election);
+        if let Event::Unavailable(unavailable) | Event::UnavailableWithLoss(unavailable) = event {
+            target.isr.retain(|member| *member != unavailable);
         }
-        if let Event::GoneWithLoss(gone) = event {
-            target.lost = Some(gone);
+        if let Event::UnavailableWithLoss(unavailable) = event {
+            target.lost = Some(unavailable);
         }
         let may_lead = |id| match event {
-            Event::Gone(gone) | Event::GoneWithLoss(gone) if gone == id => false,
-            Event::Back(back) if back == id => image.broker(id).is_some_and(|broker| {
+            Event::Unavailable(unavailable) | Event::UnavailableWithLoss(unavailable)
+                if unavailable == id =>
+            {
+                false
+            }
+            Event::Available(returned) if returned == id => image.broker(id).is_some_and(|broker| {
                 !broker.in_controlled_shutdown && broker.has_online(partition.directory(id))
             }),
             _ => is_available(image, partition.directory(id), id),
@@ -91,25 +97,25 @@ fn is_available(image: &ClusterImage, directory: Option<DirectoryId>, id: Broker
 
 /// A cache of election configs by topic. It is effective because partitions are ordered by topic and most
 /// topics have no overrides.
-pub(crate) struct TopicRules<'a> {
+pub(crate) struct ElectionRulesCache<'a> {
     image: &'a ClusterImage,
     /// The layers that supply the configs a topic does not override.
     below: Layers<'a>,
     elr: bool,
     /// The config of topics without overrides.
     common: ElectionConfig,
-    last: Option<(TopicId, Rules)>,
+    last: Option<(TopicId, ElectionRules)>,
 }
 
-impl<'a> TopicRules<'a> {
-    pub(crate) fn new(image: &'a ClusterImage, settings: &'a Settings) -> TopicRules<'a> {
+impl<'a> ElectionRulesCache<'a> {
+    pub(crate) fn new(image: &'a ClusterImage, settings: &'a Settings) -> ElectionRulesCache<'a> {
         let elr = image.feature_level(features::ELIGIBLE_LEADER_REPLICAS) > 0;
         let below = image.layers_below(settings.node, &settings.fixed);
-        TopicRules { image, below, elr, common: ElectionConfig::resolve(&below), last: None }
+        ElectionRulesCache { image, below, elr, common: ElectionConfig::resolve(&below), last: None }
     }
 
     /// The election config of one topic.
-    pub(crate) fn of(&mut self, topic: &Topic) -> Rules {
+    pub(crate) fn for_topic(&mut self, topic: &Topic) -> ElectionRules {
         if let Some((_, rules)) = self.last.filter(|(id, _)| *id == topic.id) {
             return rules;
         }
@@ -119,7 +125,7 @@ impl<'a> TopicRules<'a> {
             false => ElectionConfig::resolve(&Layers { own: overrides, ..self.below }),
         };
         let min_isr = config.min_insync_replicas as usize;
-        let rules = Rules { elr: self.elr, min_isr, unclean: config.unclean_leader_election };
+        let rules = ElectionRules { elr: self.elr, min_isr, unclean: config.unclean_leader_election };
         self.last = Some((topic.id, rules));
         rules
     }

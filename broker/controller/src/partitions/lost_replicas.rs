@@ -12,11 +12,11 @@
 //!
 //! Only Apache Kafka's brokers have several directories. Any other directory assignment is rejected.
 
-use super::election::{TopicRules, may_lead};
+use super::election::{ElectionRulesCache, may_lead};
 use super::partition_change;
 use super::partition_change::{Election, Target};
 use crate::brokers::registration;
-use crate::decision::{Decision, Reason, Refusal};
+use crate::decision::{ApiError, Decision, Reason};
 use crate::image::ClusterImage;
 use crate::image::replay::LEADER_UNCHANGED;
 use crate::settings::Settings;
@@ -37,16 +37,16 @@ pub struct LoseReplicas {
 
 /// The result for one partition. On success the replica no longer counts as a copy, and on error nothing
 /// changes.
-pub type LossOutcome = (PartitionKey, Result<(), Refusal>);
+pub type LossOutcome = (PartitionKey, Result<(), ApiError>);
 
 /// Handles a request partition by partition. A stale broker epoch fails the whole request.
 pub(crate) fn lose_replicas(
     image: &ClusterImage,
     request: &LoseReplicas,
     settings: &Settings,
-) -> Result<Decision<Vec<LossOutcome>>, Refusal> {
+) -> Result<Decision<Vec<LossOutcome>>, ApiError> {
     registration::check_epoch(image, request.broker, request.epoch)?;
-    let mut rules = TopicRules::new(image, settings);
+    let mut rules = ElectionRulesCache::new(image, settings);
     let (mut records, mut outcomes) = (Vec::new(), Vec::with_capacity(request.partitions.len()));
     for key in &request.partitions {
         let lost = lose(image, request.broker, *key, &mut rules);
@@ -60,24 +60,24 @@ fn lose(
     image: &ClusterImage,
     broker: BrokerId,
     key: PartitionKey,
-    rules: &mut TopicRules<'_>,
-) -> Result<PartitionChangeRecord, Refusal> {
-    let refuse = |reason, message: String| Err(Refusal::new(reason, message));
+    rules: &mut ElectionRulesCache<'_>,
+) -> Result<PartitionChangeRecord, ApiError> {
+    let reject = |reason, message: String| Err(ApiError::new(reason, message));
     let Some(topic) = image.topic(key.topic) else {
-        return refuse(Reason::UnknownTopicId, format!("There is no topic {}.", key.topic));
+        return reject(Reason::UnknownTopicId, format!("There is no topic {}.", key.topic));
     };
     let Some(partition) = topic.partition(key.index) else {
-        return refuse(Reason::UnknownTopicOrPartition, format!("There is no partition {key}."));
+        return reject(Reason::UnknownTopicOrPartition, format!("There is no partition {key}."));
     };
-    let Some(place) = partition.replicas.iter().position(|id| *id == broker) else {
-        return refuse(Reason::InvalidRequest, format!("Broker {broker} has no replica of {key}."));
+    let Some(position) = partition.replicas.iter().position(|id| *id == broker) else {
+        return reject(Reason::InvalidRequest, format!("Broker {broker} has no replica of {key}."));
     };
-    let mut target = Target::of(partition, Election::Online);
+    let mut target = Target::of_partition(partition, Election::Online);
     target.isr.retain(|member| *member != broker);
     target.lost = Some(broker);
-    target.assignment.directories[place] = DirectoryId::LOST;
+    target.assignment.directories[position] = DirectoryId::LOST;
     let available = may_lead(image, &target.assignment);
-    let change = partition_change::change(key, partition, target, rules.of(topic), &available);
+    let change = partition_change::change(key, partition, target, rules.for_topic(topic), &available);
     let mut record = change.unwrap_or_else(|| PartitionChangeRecord {
         topic_id: key.topic.0,
         partition_id: key.index.0,
@@ -89,7 +89,7 @@ fn lose(
     let mut complete = partition.isr.iter().chain(&partition.elr);
     if record.leader == BrokerId::NONE.0 || complete.all(|id| *id == broker) {
         let message = format!("Nobody but broker {broker} is known to have all of {key}, and can lead it.");
-        return refuse(Reason::EligibleLeadersNotAvailable, message);
+        return reject(Reason::EligibleLeadersNotAvailable, message);
     }
     Ok(record)
 }

@@ -44,9 +44,9 @@ pub(crate) enum Election {
 
 /// The result of comparing the replicas' logs, for an election with no replica that is known to be complete.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Compared {
+pub(crate) enum LogComparison {
     /// The logs have not been compared. If there are several candidates, no leader is elected yet.
-    NotYet,
+    Pending,
     /// The replica with the best log. With `None`, the last leader or else the first available replica is
     /// elected.
     Best(Option<BrokerId>),
@@ -54,7 +54,7 @@ pub(crate) enum Compared {
 
 /// The election settings of a topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Rules {
+pub(crate) struct ElectionRules {
     /// Whether the ELR feature is finalized.
     pub elr: bool,
     /// `min.insync.replicas`: the ISR size needed to commit, capped at the replica count.
@@ -77,12 +77,12 @@ pub(crate) struct Target {
     /// The election strategy.
     pub election: Election,
     /// The log comparison for an unclean election.
-    pub compared: Compared,
+    pub compared: LogComparison,
 }
 
 impl Target {
     /// A target with the partition's current state and the given election strategy.
-    pub(crate) fn of(partition: &Partition, election: Election) -> Target {
+    pub(crate) fn of_partition(partition: &Partition, election: Election) -> Target {
         let (assignment, isr) = (Assignment::of(partition), partition.isr.clone());
         Target {
             assignment,
@@ -90,7 +90,7 @@ impl Target {
             recovery: partition.recovery,
             lost: None,
             election,
-            compared: Compared::NotYet,
+            compared: LogComparison::Pending,
         }
     }
 }
@@ -101,7 +101,7 @@ pub(crate) fn change(
     key: PartitionKey,
     partition: &Partition,
     target: Target,
-    rules: Rules,
+    rules: ElectionRules,
     may_lead: &dyn Fn(BrokerId) -> bool,
 ) -> Option<PartitionChangeRecord> {
     let Target { mut assignment, mut isr, mut recovery, lost, election, compared } = target;
@@ -137,13 +137,13 @@ pub(crate) fn change(
     }
     let Assignment { replicas, directories, removing, adding } = assignment;
     let last_known = last_known(partition, leader, &replicas, &elr).filter(|_| rules.elr);
-    let leaves = partition.replicas.iter().any(|id| !replicas.contains(id));
+    let removes_replicas = partition.replicas.iter().any(|id| !replicas.contains(id));
     let record = PartitionChangeRecord {
         topic_id: key.topic.0,
         partition_id: key.index.0,
         isr: (isr != partition.isr).then(|| broker_ids(&isr)),
         leader: match leader {
-            same if same == partition.leader && !leaves => LEADER_UNCHANGED,
+            same if same == partition.leader && !removes_replicas => LEADER_UNCHANGED,
             other => other.unwrap_or(BrokerId::NONE).0,
         },
         leader_recovery_state: match recovery {
@@ -158,16 +158,16 @@ pub(crate) fn change(
         removing_replicas: (removing != partition.removing).then(|| broker_ids(&removing)),
         adding_replicas: (adding != partition.adding).then(|| broker_ids(&adding)),
     };
-    let nothing = PartitionChangeRecord {
+    let unchanged = PartitionChangeRecord {
         topic_id: key.topic.0,
         partition_id: key.index.0,
         ..PartitionChangeRecord::default()
     };
-    (record != nothing).then_some(record)
+    (record != unchanged).then_some(record)
 }
 
 /// Completes a reassignment if the ISR satisfies it.
-fn complete(assignment: &mut Assignment, isr: &mut Vec<BrokerId>, rules: Rules) {
+fn complete(assignment: &mut Assignment, isr: &mut Vec<BrokerId>, rules: ElectionRules) {
     if let Some(completed) = assignment.completed(isr, rules.min_isr) {
         isr.retain(|member| completed.replicas.contains(member));
         *assignment = completed;
@@ -219,13 +219,13 @@ fn elect(
     partition: &Partition,
     replicas: &[BrokerId],
     (isr, elr): (&[BrokerId], &[BrokerId]),
-    (election, compared): (Election, Compared),
-    rules: Rules,
+    (election, compared): (Election, LogComparison),
+    rules: ElectionRules,
     may_lead: &dyn Fn(BrokerId) -> bool,
 ) -> (Option<BrokerId>, bool) {
     let set = if isr.is_empty() { elr } else { isr };
     let eligible = |id: &BrokerId| set.contains(id) && may_lead(*id);
-    let first = |of: &[BrokerId]| of.iter().copied().find(|id| eligible(id));
+    let first = |candidates: &[BrokerId]| candidates.iter().copied().find(|id| eligible(id));
     let preferred = match election {
         Election::Preferred => first(&replicas[..1]),
         Election::Online | Election::Unclean => None,
@@ -238,16 +238,18 @@ fn elect(
         [last] if rules.elr && set.is_empty() && may_lead(*last) => Some(*last),
         _ => None,
     };
-    let anybody = || match election {
+    let any_available = || match election {
         Election::Unclean => replicas.iter().copied().find(|id| may_lead(*id)),
         Election::Preferred | Election::Online => None,
     };
-    let Some(unclean) = last.or_else(anybody) else { return (None, true) };
+    let Some(unclean) = last.or_else(any_available) else { return (None, true) };
     let is_rival = |id: &BrokerId| *id != unclean && (election != Election::Unclean || may_lead(*id));
     let leader = match compared {
         // Without the ELR feature, waiting would leave an offline replica in the ISR as if it were complete.
-        Compared::NotYet => Some(unclean).filter(|_| !rules.elr || !replicas.iter().any(is_rival)),
-        Compared::Best(best) => best.filter(|id| replicas.contains(id) && may_lead(*id)).or(Some(unclean)),
+        LogComparison::Pending => Some(unclean).filter(|_| !rules.elr || !replicas.iter().any(is_rival)),
+        LogComparison::Best(best) => {
+            best.filter(|id| replicas.contains(id) && may_lead(*id)).or(Some(unclean))
+        }
     };
     (leader, true)
 }

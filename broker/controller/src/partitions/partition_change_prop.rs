@@ -6,11 +6,11 @@
 //! marked as recovering must have all committed records. A removed replica loses its records, and its removal
 //! must leave `min.insync.replicas` complete copies, or as many as there were before.
 
-use super::{Compared, Election, Rules, Target, change};
+use super::{Election, ElectionRules, LogComparison, Target, change};
+use crate::fixture::cluster_id;
 use crate::image::ClusterImage;
 use crate::image::topic::{LeaderRecovery, Partition};
 use crate::partitions::reassignment::Assignment;
-use crate::scene::cluster_id;
 use model::{BrokerId, DirectoryId, PartitionIndex, PartitionKey, TopicId, Uuid};
 use proptest::prelude::*;
 use records::metadata::{MetadataRecord, PartitionRecord, TopicRecord};
@@ -27,16 +27,16 @@ enum Step {
     Shrink(i32),
     Expand(i32),
     /// A broker is fenced without losing records.
-    Gone(i32),
+    Fence(i32),
     /// A broker restarts after losing this number of records.
     Lost(i32, i64),
-    Back(i32),
-    Prefer,
+    Unfence(i32),
+    ElectPreferred,
     /// Reassigns the partition to the brokers in the mask, with the given broker first.
-    Move(u8, i32),
+    Reassign(u8, i32),
     Cancel,
     /// Sets `min.insync.replicas`.
-    Demand(usize),
+    SetMinIsr(usize),
 }
 
 /// All brokers. The partition starts on the first four.
@@ -46,17 +46,17 @@ const REPLICAS: std::ops::Range<i32> = 0..4;
 struct Model {
     image: ClusterImage,
     key: PartitionKey,
-    rules: Rules,
+    rules: ElectionRules,
     available: BTreeSet<BrokerId>,
     ends: [i64; 6],
     committed: i64,
     /// The replicas that the partition must have at the end.
-    wanted: BTreeSet<BrokerId>,
+    target_replicas: BTreeSet<BrokerId>,
 }
 
 impl Model {
-    fn new(rules: Rules) -> Model {
-        let key = PartitionKey { topic: TopicId(Uuid::from_draws(1, 1)), index: PartitionIndex(0) };
+    fn new(rules: ElectionRules) -> Model {
+        let key = PartitionKey { topic: TopicId(Uuid::from_random_bits(1, 1)), index: PartitionIndex(0) };
         let mut model = Model {
             image: ClusterImage::new(cluster_id()),
             key,
@@ -64,7 +64,7 @@ impl Model {
             available: BROKERS.map(BrokerId).collect(),
             ends: [0; 6],
             committed: 0,
-            wanted: REPLICAS.map(BrokerId).collect(),
+            target_replicas: REPLICAS.map(BrokerId).collect(),
         };
         model.replay(TopicRecord { name: "t".to_owned(), topic_id: key.topic.0 }.into());
         let record = PartitionRecord {
@@ -120,7 +120,7 @@ impl Model {
             assert_eq!(known.count(), 0, "one is known to have everything: {before:?}");
             // The election was marked as unclean, so the model accepts the loss.
             self.committed = self.committed.min(self.end(leader));
-            let mut target = Target::of(&after, Election::Online);
+            let mut target = Target::of_partition(&after, Election::Online);
             target.recovery = LeaderRecovery::Recovered;
             self.change(target);
         }
@@ -132,28 +132,28 @@ impl Model {
     /// Checks that removing replicas leaves enough copies of the committed records.
     fn check_copies(&mut self, before: &Partition, after: &Partition) {
         let copies = |partition: &Partition| partition.isr.len() + partition.elr.len();
-        let gone = before.replicas.iter().filter(|id| !after.is_replica(**id));
-        if gone.clone().next().is_some() {
+        let removed = before.replicas.iter().filter(|id| !after.is_replica(**id));
+        if removed.clone().next().is_some() {
             let promised = self.rules.min_isr.min(after.replicas.len());
             assert!(copies(after) >= copies(before).min(promised), "{before:?} became {after:?}");
         }
-        gone.for_each(|id| self.ends[id.0 as usize] = 0);
+        removed.for_each(|id| self.ends[id.0 as usize] = 0);
     }
 
-    fn go(&mut self, assignment: Assignment) {
-        let mut target = Target { assignment, ..Target::of(&self.partition(), Election::Online) };
+    fn reassign(&mut self, assignment: Assignment) {
+        let mut target = Target { assignment, ..Target::of_partition(&self.partition(), Election::Online) };
         target.isr.retain(|id| target.assignment.replicas.contains(id));
         self.change(target);
     }
 
     /// Brings all brokers back and adds all replicas to the ISR.
     fn settle(&mut self) {
-        BROKERS.for_each(|id| self.take(Step::Back(id)));
+        BROKERS.for_each(|id| self.apply(Step::Unfence(id)));
         let replicas = self.partition().replicas.clone();
-        replicas.iter().for_each(|id| self.take(Step::Expand(id.0)));
+        replicas.iter().for_each(|id| self.apply(Step::Expand(id.0)));
         let partition = self.partition();
         assert!(!partition.is_moving(), "{partition:?}");
-        assert_eq!(partition.replicas.iter().copied().collect::<BTreeSet<_>>(), self.wanted);
+        assert_eq!(partition.replicas.iter().copied().collect::<BTreeSet<_>>(), self.target_replicas);
         assert_eq!(partition.isr.len(), partition.replicas.len());
     }
 
@@ -167,9 +167,9 @@ impl Model {
         }
     }
 
-    fn take(&mut self, step: Step) {
+    fn apply(&mut self, step: Step) {
         let partition = self.partition();
-        let mut target = Target::of(&partition, Election::Online);
+        let mut target = Target::of_partition(&partition, Election::Online);
         match (step, partition.leader) {
             (Step::Produce(mask), Some(leader)) => {
                 self.ends[leader.0 as usize] += 1;
@@ -196,7 +196,7 @@ impl Model {
                 }
                 self.change(target);
             }
-            (Step::Gone(id), _) => {
+            (Step::Fence(id), _) => {
                 self.available.remove(&BrokerId(id));
                 target.isr.retain(|member| member.0 != id);
                 self.change(target);
@@ -208,34 +208,34 @@ impl Model {
                 target.lost = Some(BrokerId(id));
                 self.change(target);
             }
-            (Step::Back(id), leader) => {
+            (Step::Unfence(id), leader) => {
                 self.available.insert(BrokerId(id));
                 if leader.is_none() {
-                    target.compared = Compared::Best(None);
+                    target.compared = LogComparison::Best(None);
                     self.change(target);
                 }
             }
-            (Step::Move(mask, first), _) => {
+            (Step::Reassign(mask, first), _) => {
                 let mut brokers: Vec<_> =
                     BROKERS.filter(|id| mask & (1 << id) != 0 || *id == first).collect();
                 brokers.sort_unstable_by_key(|id| (*id != first, *id));
-                self.wanted = brokers.iter().copied().map(BrokerId).collect();
+                self.target_replicas = brokers.iter().copied().map(BrokerId).collect();
                 let brokers: Vec<_> =
                     brokers.into_iter().map(|id| (BrokerId(id), DirectoryId::UNASSIGNED)).collect();
-                self.go(Assignment::towards(&partition, &brokers, self.rules.min_isr));
+                self.reassign(Assignment::towards(&partition, &brokers, self.rules.min_isr));
             }
             (Step::Cancel, _) => {
                 let before = Assignment::of(&partition).cancelled();
                 if before.keeps_enough(&partition, self.rules.min_isr) {
-                    self.wanted = before.replicas.iter().copied().collect();
-                    self.go(before);
+                    self.target_replicas = before.replicas.iter().copied().collect();
+                    self.reassign(before);
                 }
             }
-            (Step::Demand(min_isr), _) => {
+            (Step::SetMinIsr(min_isr), _) => {
                 self.rules.min_isr = min_isr;
                 self.change(target);
             }
-            (Step::Prefer, _) => {
+            (Step::ElectPreferred, _) => {
                 target.election = Election::Preferred;
                 self.change(target);
             }
@@ -251,13 +251,13 @@ fn step() -> impl Strategy<Value = Step> {
         2 => Just(Step::Replicate),
         1 => BROKERS.prop_map(Step::Shrink),
         4 => BROKERS.prop_map(Step::Expand),
-        2 => BROKERS.prop_map(Step::Gone),
+        2 => BROKERS.prop_map(Step::Fence),
         1 => (BROKERS, 0..3i64).prop_map(|(id, records)| Step::Lost(id, records)),
-        4 => BROKERS.prop_map(Step::Back),
-        1 => Just(Step::Prefer),
-        2 => (any::<u8>(), BROKERS).prop_map(|(mask, first)| Step::Move(mask, first)),
+        4 => BROKERS.prop_map(Step::Unfence),
+        1 => Just(Step::ElectPreferred),
+        2 => (any::<u8>(), BROKERS).prop_map(|(mask, first)| Step::Reassign(mask, first)),
         1 => Just(Step::Cancel),
-        1 => (1..4usize).prop_map(Step::Demand),
+        1 => (1..4usize).prop_map(Step::SetMinIsr),
     ]
 }
 
@@ -269,9 +269,9 @@ proptest! {
         min_isr in 1..5usize,
         steps in prop::collection::vec(step(), 1..60),
     ) {
-        let mut model = Model::new(Rules { elr: true, min_isr, unclean: false });
+        let mut model = Model::new(ElectionRules { elr: true, min_isr, unclean: false });
         for step in steps {
-            model.take(step);
+            model.apply(step);
         }
         model.settle();
     }

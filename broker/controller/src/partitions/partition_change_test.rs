@@ -24,37 +24,37 @@ fn partition(isr: &[i32], elr: &[i32], last: &[i32]) -> Partition {
     }
 }
 
-const ELR: Rules = Rules { elr: true, min_isr: 2, unclean: false };
+const ELR: ElectionRules = ElectionRules { elr: true, min_isr: 2, unclean: false };
 
 /// Describes the resulting change record as text.
 fn becomes(
     before: &Partition,
-    rules: Rules,
+    rules: ElectionRules,
     available: &[i32],
     change_of: impl FnOnce(&mut Target),
 ) -> String {
-    let mut target = Target::of(before, Election::Online);
+    let mut target = Target::of_partition(before, Election::Online);
     change_of(&mut target);
     let key = PartitionKey { topic: TopicId::default(), index: PartitionIndex(0) };
     let may_lead = |id: BrokerId| available.contains(&id.0);
     let Some(record) = change(key, before, target, rules, &may_lead) else {
         return "nothing".to_owned();
     };
-    let mut words = Vec::new();
+    let mut parts = Vec::new();
     let mut list =
-        |name: &str, ids: &Option<Vec<i32>>| words.extend(ids.as_ref().map(|ids| format!("{name} {ids:?}")));
+        |name: &str, ids: &Option<Vec<i32>>| parts.extend(ids.as_ref().map(|ids| format!("{name} {ids:?}")));
     list("isr", &record.isr);
     list("elr", &record.eligible_leader_replicas);
     list("last", &record.last_known_elr);
     match record.leader {
         LEADER_UNCHANGED => {}
-        leader => words.push(format!("leader {leader}")),
+        leader => parts.push(format!("leader {leader}")),
     }
     match record.leader_recovery_state {
         -1 => {}
-        state => words.push(format!("recovery {state}")),
+        state => parts.push(format!("recovery {state}")),
     }
-    words.join(", ")
+    parts.join(", ")
 }
 
 fn without(id: i32) -> impl FnOnce(&mut Target) {
@@ -70,8 +70,8 @@ fn lost(id: i32) -> impl FnOnce(&mut Target) {
 
 #[test]
 fn who_leaves_a_large_isr_is_forgotten_and_who_leaves_a_small_one_stays_eligible() {
-    let becomes = |isr: &[i32], elr: &[i32], gone: i32, available: &[i32]| {
-        becomes(&partition(isr, elr, &[]), ELR, available, without(gone))
+    let becomes = |isr: &[i32], elr: &[i32], removed: i32, available: &[i32]| {
+        becomes(&partition(isr, elr, &[]), ELR, available, without(removed))
     };
     assert_eq!(becomes(&[1, 2, 3], &[], 3, &[1, 2]), "isr [1, 2]");
     assert_eq!(becomes(&[1, 2], &[], 2, &[1]), "isr [1], elr [2]");
@@ -82,8 +82,8 @@ fn who_leaves_a_large_isr_is_forgotten_and_who_leaves_a_small_one_stays_eligible
 
 #[test]
 fn who_lost_records_is_not_eligible() {
-    let becomes = |isr: &[i32], elr: &[i32], gone: i32, available: &[i32]| {
-        becomes(&partition(isr, elr, &[]), ELR, available, lost(gone))
+    let becomes = |isr: &[i32], elr: &[i32], removed: i32, available: &[i32]| {
+        becomes(&partition(isr, elr, &[]), ELR, available, lost(removed))
     };
     assert_eq!(becomes(&[1, 2], &[], 2, &[1]), "isr [1]");
     assert_eq!(becomes(&[1], &[2, 3], 2, &[1]), "elr [3]");
@@ -101,7 +101,7 @@ fn who_comes_back_leads_if_he_may() {
     assert_eq!(becomes(&[], &[1], &[2, 3]), "nothing", "nobody knows whether 2 and 3 have everything");
     assert_eq!(becomes(&[], &[1], &[1, 2]), "nothing", "their logs have not been compared");
     let compared = |best: Option<i32>, available: &[i32]| {
-        let compare = |target: &mut Target| target.compared = Compared::Best(best.map(BrokerId));
+        let compare = |target: &mut Target| target.compared = LogComparison::Best(best.map(BrokerId));
         super::tests::becomes(&partition(&[], &[], &[1]), ELR, available, compare)
     };
     assert_eq!(compared(None, &[1, 2]), "isr [1], last [], leader 1, recovery 1");
@@ -116,18 +116,18 @@ fn who_comes_back_leads_if_he_may() {
 
 #[test]
 fn an_isr_that_is_large_enough_again_needs_nobody_eligible() {
-    let grown = |isr: &[i32], rules: Rules| {
+    let grown = |isr: &[i32], rules: ElectionRules| {
         becomes(&partition(&[1], &[2, 3], &[]), rules, &[1, 2, 3], |target| target.isr = ids(isr))
     };
     assert_eq!(grown(&[1, 2], ELR), "isr [1, 2], elr []");
-    assert_eq!(grown(&[1, 2], Rules { min_isr: 3, ..ELR }), "isr [1, 2], elr [3]");
+    assert_eq!(grown(&[1, 2], ElectionRules { min_isr: 3, ..ELR }), "isr [1, 2], elr [3]");
 }
 
 #[test]
 fn without_the_feature_the_last_of_the_isr_stays() {
-    let rules = Rules { elr: false, ..ELR };
-    let becomes = |isr: &[i32], gone: i32, available: &[i32]| {
-        becomes(&partition(isr, &[], &[]), rules, available, without(gone))
+    let rules = ElectionRules { elr: false, ..ELR };
+    let becomes = |isr: &[i32], removed: i32, available: &[i32]| {
+        becomes(&partition(isr, &[], &[]), rules, available, without(removed))
     };
     assert_eq!(becomes(&[1, 2], 1, &[2]), "isr [2], leader 2");
     assert_eq!(becomes(&[1], 1, &[2, 3]), "leader -1");
@@ -139,9 +139,9 @@ fn without_the_feature_the_last_of_the_isr_stays() {
 
 #[test]
 fn an_unclean_election_is_the_last_resort() {
-    let unclean = |isr: &[i32], elr: &[i32], gone: i32, available: &[i32]| {
-        becomes(&partition(isr, elr, &[]), Rules { unclean: true, ..ELR }, available, |target| {
-            without(gone)(target);
+    let unclean = |isr: &[i32], elr: &[i32], removed: i32, available: &[i32]| {
+        becomes(&partition(isr, elr, &[]), ElectionRules { unclean: true, ..ELR }, available, |target| {
+            without(removed)(target);
             target.election = Election::Unclean;
         })
     };
@@ -168,7 +168,7 @@ fn numbers(text: &str) -> Vec<i32> {
 }
 
 /// Computes the change for one line of `testdata/partition_changes.txt`, in the format of its last field.
-fn answer(fields: &[&str]) -> String {
+fn compute_change(fields: &[&str]) -> String {
     let [
         replicas,
         isr,
@@ -202,10 +202,10 @@ fn answer(fields: &[&str]) -> String {
         recovery: recovery(to_recover),
         lost: id(lost),
         // Kafka does not compare logs.
-        compared: Compared::Best(None),
-        ..Target::of(&before, elections[election.parse::<usize>().unwrap()])
+        compared: LogComparison::Best(None),
+        ..Target::of_partition(&before, elections[election.parse::<usize>().unwrap()])
     };
-    let rules = Rules { elr: known == "1", min_isr: min_isr.parse().unwrap(), unclean: false };
+    let rules = ElectionRules { elr: known == "1", min_isr: min_isr.parse().unwrap(), unclean: false };
     let key = PartitionKey { topic: TopicId::default(), index: PartitionIndex(0) };
     let available = numbers(available);
     let Some(record) = change(key, &before, target, rules, &|id| available.contains(&id.0)) else {
@@ -223,7 +223,7 @@ fn kafka_answers_the_same() {
     let mut cases = 0;
     for line in lines.filter(|line| !line.starts_with('#')) {
         let (fields, expected) = line.rsplit_once('|').unwrap();
-        assert_eq!(answer(&fields.split('|').collect::<Vec<_>>()), expected, "{line}");
+        assert_eq!(compute_change(&fields.split('|').collect::<Vec<_>>()), expected, "{line}");
         cases += 1;
     }
     assert_eq!(cases, 494);

@@ -3,11 +3,11 @@
 //! Each partition is handled independently. `reassignment` defines the states of a reassignment, and
 //! `partition_change` detects its completion on any change to the partition.
 
-use super::election::{TopicRules, may_lead};
+use super::election::{ElectionRulesCache, may_lead};
 use super::partition_change;
-use super::partition_change::{Compared, Election, Rules, Target};
+use super::partition_change::{Election, ElectionRules, LogComparison, Target};
 use super::reassignment::Assignment;
-use crate::decision::{Decision, Reason, Refusal};
+use crate::decision::{ApiError, Decision, Reason};
 use crate::image::ClusterImage;
 use crate::image::topic::{Partition, Topic};
 use crate::settings::Settings;
@@ -35,7 +35,7 @@ pub struct ReassignedPartition {
 }
 
 /// A topic name and the result for each of its partitions.
-pub type ReassignmentOutcomes = (String, Vec<(i32, Result<(), Refusal>)>);
+pub type ReassignmentOutcomes = (String, Vec<(i32, Result<(), ApiError>)>);
 
 /// Handles a request. The results are in request order.
 pub(crate) fn reassign(
@@ -43,34 +43,35 @@ pub(crate) fn reassign(
     request: &ReassignPartitions,
     settings: &Settings,
 ) -> Decision<Vec<ReassignmentOutcomes>> {
-    let mut rules = TopicRules::new(image, settings);
+    let mut rules = ElectionRulesCache::new(image, settings);
     let mut decided = BTreeSet::new();
     let mut records = Vec::new();
     let mut outcomes = Vec::with_capacity(request.topics.len());
     for (name, partitions) in &request.topics {
         let topic = image.topic_named(name);
-        let mut decide = |wanted: &ReassignedPartition| {
+        let mut decide = |requested: &ReassignedPartition| {
             let Some(topic) = topic else {
                 return unknown(format!("Unable to find a topic named {name}."));
             };
-            let Some(partition) = topic.partition(PartitionIndex(wanted.index)) else {
-                return unknown(format!("Unable to find partition {name}:{}.", wanted.index));
+            let Some(partition) = topic.partition(PartitionIndex(requested.index)) else {
+                return unknown(format!("Unable to find partition {name}:{}.", requested.index));
             };
-            if !decided.insert((topic.id, wanted.index)) {
-                return refuse(Reason::InvalidRequest, "The partition is named twice.");
+            if !decided.insert((topic.id, requested.index)) {
+                return reject(Reason::InvalidRequest, "The partition is named twice.");
             }
-            let change = match &wanted.replicas {
+            let change = match &requested.replicas {
                 Some(replicas) => {
                     let strict = !request.allow_factor_change;
-                    begin(image, topic, wanted.index, partition, replicas, strict, rules.of(topic))?
+                    begin(image, topic, requested.index, partition, replicas, strict, rules.for_topic(topic))?
                 }
-                None => cancel(image, topic, wanted.index, partition, rules.of(topic))?,
+                None => cancel(image, topic, requested.index, partition, rules.for_topic(topic))?,
             };
             records.extend(change.map(MetadataRecord::PartitionChange));
             Ok(())
         };
-        let of_topic = partitions.iter().map(|wanted| (wanted.index, decide(wanted))).collect();
-        outcomes.push((name.clone(), of_topic));
+        let topic_outcomes =
+            partitions.iter().map(|requested| (requested.index, decide(requested))).collect();
+        outcomes.push((name.clone(), topic_outcomes));
     }
     Decision::prefixes(records, outcomes)
 }
@@ -83,14 +84,14 @@ fn begin(
     partition: &Partition,
     replicas: &[i32],
     strict: bool,
-    rules: Rules,
-) -> Result<Option<PartitionChangeRecord>, Refusal> {
+    rules: ElectionRules,
+) -> Result<Option<PartitionChangeRecord>, ApiError> {
     let replicas: Vec<BrokerId> = replicas.iter().copied().map(BrokerId).collect();
     check_assignment(image, &replicas, None)?;
     let factor = partition.replicas.len() - partition.removing.len();
     if strict && factor != replicas.len() {
         let message = format!("The replication factor is changed from {factor} to {}", replicas.len());
-        return refuse(Reason::InvalidReplicationFactor, message);
+        return reject(Reason::InvalidReplicationFactor, message);
     }
     let directory = |id: &BrokerId| {
         image.broker(*id).map_or(DirectoryId::UNASSIGNED, |broker| broker.default_directory())
@@ -98,7 +99,7 @@ fn begin(
     let target: Vec<_> = replicas.iter().map(|id| (*id, directory(id))).collect();
     let assignment = Assignment::towards(partition, &target, rules.min_isr);
     let election = if rules.unclean { Election::Unclean } else { Election::Online };
-    let target = with(partition, assignment, election);
+    let target = target_with(partition, assignment, election);
     let may_lead = may_lead(image, &target.assignment);
     Ok(partition_change::change(topic.key(PartitionIndex(index)), partition, target, rules, &may_lead))
 }
@@ -109,18 +110,18 @@ fn cancel(
     topic: &Topic,
     index: i32,
     partition: &Partition,
-    rules: Rules,
-) -> Result<Option<PartitionChangeRecord>, Refusal> {
+    rules: ElectionRules,
+) -> Result<Option<PartitionChangeRecord>, ApiError> {
     if !partition.is_moving() {
-        return refuse(Reason::NoReassignmentInProgress, "No partition reassignment is in progress.");
+        return reject(Reason::NoReassignmentInProgress, "No partition reassignment is in progress.");
     }
     let before = Assignment::of(partition).cancelled();
     let enough = before.keeps_enough(partition, rules.min_isr);
     let election = if rules.unclean { Election::Unclean } else { Election::Online };
-    let mut target = with(partition, before, election);
+    let mut target = target_with(partition, before, election);
     if !enough {
         // Elect immediately, because no state would remain that says which replica to wait for.
-        target.compared = Compared::Best(None);
+        target.compared = LogComparison::Best(None);
     }
     let may_lead = may_lead(image, &target.assignment);
     let change =
@@ -135,22 +136,22 @@ fn cancel(
         "Unable to revert partition assignment for {}:{index} because too few of the replicas that it had are in sync.",
         topic.name
     );
-    refuse(Reason::InvalidReplicaAssignment, message)
+    reject(Reason::InvalidReplicaAssignment, message)
 }
 
 /// A target with a new assignment, and with the ISR restricted to its replicas.
-fn with(partition: &Partition, assignment: Assignment, election: Election) -> Target {
-    let mut target = Target { assignment, ..Target::of(partition, election) };
+fn target_with(partition: &Partition, assignment: Assignment, election: Election) -> Target {
+    let mut target = Target { assignment, ..Target::of_partition(partition, election) };
     target.isr.retain(|id| target.assignment.replicas.contains(id));
     target
 }
 
-fn unknown<T>(message: String) -> Result<T, Refusal> {
-    refuse(Reason::UnknownTopicOrPartition, message)
+fn unknown<T>(message: String) -> Result<T, ApiError> {
+    reject(Reason::UnknownTopicOrPartition, message)
 }
 
-fn refuse<T>(reason: Reason, message: impl Into<String>) -> Result<T, Refusal> {
-    Err(Refusal::new(reason, message))
+fn reject<T>(reason: Reason, message: impl Into<String>) -> Result<T, ApiError> {
+    Err(ApiError::new(reason, message))
 }
 
 #[cfg(test)]

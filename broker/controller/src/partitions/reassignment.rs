@@ -73,9 +73,9 @@ impl Assignment {
     /// removed, or enough complete ones remain.
     pub(crate) fn keeps_enough(&self, partition: &Partition, min_isr: usize) -> bool {
         let stays = |id: &&BrokerId| self.replicas.contains(id);
-        let have_all = || partition.isr.iter().chain(&partition.elr);
-        let goes = have_all().chain(&partition.last_known_elr).any(|id| !stays(&id));
-        !goes || have_all().filter(stays).count() >= self.needed(min_isr)
+        let complete = || partition.isr.iter().chain(&partition.elr);
+        let removes_complete = complete().chain(&partition.last_known_elr).any(|id| !stays(&id));
+        !removes_complete || complete().filter(stays).count() >= self.needed(min_isr)
     }
 
     /// The final assignment, if `isr` completes the reassignment.
@@ -83,12 +83,13 @@ impl Assignment {
         if self.adding.is_empty() && self.removing.is_empty() {
             return None;
         }
-        let left = self.without(&self.removing);
-        let in_sync = left.replicas.iter().filter(|id| isr.contains(id)).count();
-        let joined = self.adding.iter().filter(|id| left.replicas.contains(id)).all(|id| isr.contains(id));
+        let remaining = self.without(&self.removing);
+        let in_sync = remaining.replicas.iter().filter(|id| isr.contains(id)).count();
+        let joined =
+            self.adding.iter().filter(|id| remaining.replicas.contains(id)).all(|id| isr.contains(id));
         let shrinks = self.adding.len() < self.removing.len();
-        let needed = if shrinks { left.replicas.len() } else { left.needed(min_isr) };
-        (joined && in_sync >= needed).then_some(left)
+        let needed = if shrinks { remaining.replicas.len() } else { remaining.needed(min_isr) };
+        (joined && in_sync >= needed).then_some(remaining)
     }
 
     /// The required number of copies of committed records.
@@ -98,21 +99,21 @@ impl Assignment {
 
     /// The assignment for a reassignment from `original` to `target`.
     fn moved(&self, original: &[BrokerId], target: &[(BrokerId, DirectoryId)]) -> Assignment {
-        let wanted = |id: &BrokerId| target.iter().any(|(other, _)| other == id);
-        let removing: Vec<BrokerId> = original.iter().copied().filter(|id| !wanted(id)).collect();
+        let in_target = |id: &BrokerId| target.iter().any(|(other, _)| other == id);
+        let removing: Vec<BrokerId> = original.iter().copied().filter(|id| !in_target(id)).collect();
         let adding = target.iter().map(|(id, _)| *id).filter(|id| !original.contains(id)).collect();
         let known = |id: BrokerId| self.directories[self.at(id).expect("a replica")];
-        let wanted =
+        let in_target =
             target.iter().map(|(id, new)| (*id, self.at(*id).map_or(*new, |at| self.directories[at])));
-        let all = wanted.chain(removing.iter().map(|id| (*id, known(*id))));
+        let all = in_target.chain(removing.iter().map(|id| (*id, known(*id))));
         let (replicas, directories) = all.unzip();
         Assignment { replicas, directories, removing, adding }
     }
 
     /// The assignment without `removed` and with no reassignment in progress.
-    fn without(&self, gone: &[BrokerId]) -> Assignment {
+    fn without(&self, removed: &[BrokerId]) -> Assignment {
         let all = self.replicas.iter().copied().zip(self.directories.iter().copied());
-        let (replicas, directories) = all.filter(|(id, _)| !gone.contains(id)).unzip();
+        let (replicas, directories) = all.filter(|(id, _)| !removed.contains(id)).unzip();
         Assignment { replicas, directories, removing: Vec::new(), adding: Vec::new() }
     }
 

@@ -9,7 +9,7 @@ fn ids(ids: &[i32]) -> Vec<BrokerId> {
 }
 
 /// A partition with these replicas and this ISR, and no reassignment.
-fn at_rest(replicas: &[i32], isr: &[i32]) -> Partition {
+fn stable(replicas: &[i32], isr: &[i32]) -> Partition {
     Partition {
         replicas: ids(replicas),
         directories: vec![DirectoryId::UNASSIGNED; replicas.len()],
@@ -37,7 +37,7 @@ fn moving(from: &Partition, target: &[i32], isr: &[i32]) -> Partition {
 }
 
 /// Formats the replicas, the adding replicas and the removing replicas.
-fn told(assignment: &Assignment) -> String {
+fn describe(assignment: &Assignment) -> String {
     let list = |ids: &[BrokerId]| ids.iter().map(|id| id.to_string()).collect::<Vec<_>>().join(" ");
     assert_eq!(assignment.replicas.len(), assignment.directories.len());
     let Assignment { replicas, adding, removing, .. } = assignment;
@@ -46,26 +46,30 @@ fn told(assignment: &Assignment) -> String {
 
 #[test]
 fn a_partition_has_old_and_new_replicas_until_the_move_is_over() {
-    let old = at_rest(&[1, 2], &[1, 2]);
+    let old = stable(&[1, 2], &[1, 2]);
     let moving = towards(&old, &[3, 2]);
-    assert_eq!(told(&moving), "3 2 1 +3 -1");
+    assert_eq!(describe(&moving), "3 2 1 +3 -1");
     assert_eq!(moving.directories[0], DirectoryId::MIGRATING, "the new one gets a directory");
     assert_eq!(moving.directories[1], DirectoryId::UNASSIGNED, "the others keep theirs");
     assert_eq!(moving.cancelled().replicas, ids(&[2, 1]));
     assert_eq!(moving.completed(&ids(&[1, 2]), 1), None, "3 is not in sync");
-    assert_eq!(told(&moving.completed(&ids(&[1, 3]), 1).unwrap()), "3 2 + -");
+    assert_eq!(describe(&moving.completed(&ids(&[1, 3]), 1).unwrap()), "3 2 + -");
     assert_eq!(moving.completed(&ids(&[1, 3]), 2), None, "what is committed has to have two copies");
-    assert_eq!(told(&moving.completed(&ids(&[2, 3]), 5).unwrap()), "3 2 + -", "there are no more than two");
-    assert_eq!(told(&towards(&old, &[2, 1])), "2 1 + -", "another order is there at once");
+    assert_eq!(
+        describe(&moving.completed(&ids(&[2, 3]), 5).unwrap()),
+        "3 2 + -",
+        "there are no more than two"
+    );
+    assert_eq!(describe(&towards(&old, &[2, 1])), "2 1 + -", "another order is there at once");
 }
 
 #[test]
 fn fewer_replicas_have_to_be_in_sync_all() {
-    let old = at_rest(&[1, 2, 3], &[1, 2, 3]);
+    let old = stable(&[1, 2, 3], &[1, 2, 3]);
     let moving = towards(&old, &[4]);
-    assert_eq!(told(&moving), "4 1 2 3 +4 -1 2 3");
+    assert_eq!(describe(&moving), "4 1 2 3 +4 -1 2 3");
     assert_eq!(moving.completed(&ids(&[1, 2, 3]), 1), None);
-    assert_eq!(told(&moving.completed(&ids(&[1, 4]), 1).unwrap()), "4 + -");
+    assert_eq!(describe(&moving.completed(&ids(&[1, 4]), 1).unwrap()), "4 + -");
     let fewer = towards(&old, &[2, 3]);
     assert_eq!(fewer.completed(&ids(&[1, 3]), 1), None, "2 has yet to come back");
     assert_eq!(fewer.completed(&ids(&[1]), 1), None, "nobody who is in sync would be left");
@@ -73,12 +77,12 @@ fn fewer_replicas_have_to_be_in_sync_all() {
 
 #[test]
 fn another_target_begins_where_the_first_move_began() {
-    let first = moving(&at_rest(&[1, 2], &[1, 2]), &[3, 2], &[1, 2, 3]);
-    assert_eq!(told(&towards(&first, &[4, 2])), "4 2 1 +4 -1", "3 goes at once");
-    assert_eq!(told(&towards(&first, &[3, 2])), "3 2 1 +3 -1", "the same again");
-    assert_eq!(told(&towards(&first, &[1, 2])), "1 2 + -", "back, and at rest");
+    let first = moving(&stable(&[1, 2], &[1, 2]), &[3, 2], &[1, 2, 3]);
+    assert_eq!(describe(&towards(&first, &[4, 2])), "4 2 1 +4 -1", "3 goes at once");
+    assert_eq!(describe(&towards(&first, &[3, 2])), "3 2 1 +3 -1", "the same again");
+    assert_eq!(describe(&towards(&first, &[1, 2])), "1 2 + -", "back, and at rest");
     let alone = Partition { isr: ids(&[3]), ..first };
-    assert_eq!(told(&towards(&alone, &[4, 2])), "4 2 3 1 +4 -3 1", "nobody else has what is committed");
+    assert_eq!(describe(&towards(&alone, &[4, 2])), "4 2 3 1 +4 -3 1", "nobody else has what is committed");
     let eligible = Partition { elr: ids(&[1]), ..alone };
-    assert_eq!(told(&towards(&eligible, &[4, 2])), "4 2 1 +4 -1", "1 has it");
+    assert_eq!(describe(&towards(&eligible, &[4, 2])), "4 2 1 +4 -1", "1 has it");
 }

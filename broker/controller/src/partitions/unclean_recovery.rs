@@ -17,9 +17,9 @@
 //! No replica appends during the comparison, because each responds in the leaderless epoch. The server sends
 //! the queries and sets their timeout.
 
-use super::election::{TopicRules, may_lead};
+use super::election::{ElectionRulesCache, may_lead};
 use super::partition_change;
-use super::partition_change::{Compared, Election, Rules, Target};
+use super::partition_change::{Election, ElectionRules, LogComparison, Target};
 use super::reassignment::Assignment;
 use crate::decision::Decision;
 use crate::image::ClusterImage;
@@ -45,7 +45,7 @@ pub struct Recovery {
     pub awaits_others: bool,
     partition_epoch: PartitionEpoch,
     /// The last leader, if it is available. Invariant: it is in `candidates`.
-    last: Option<BrokerId>,
+    last_leader: Option<BrokerId>,
     /// The available replicas, in assignment order.
     candidates: Vec<Candidate>,
 }
@@ -74,44 +74,45 @@ impl Recovery {
             epoch: partition.leader_epoch,
             awaits_others: false,
             partition_epoch: partition.partition_epoch,
-            last: partition.last_known_elr.first().copied().filter(|id| available(*id)),
+            last_leader: partition.last_known_elr.first().copied().filter(|id| available(*id)),
             candidates: brokers.map(candidate).collect(),
         })
     }
 
     /// The replicas to query next, each with the epoch whose end offset is needed. Empty when all are known.
     /// A response may cause one more query to each replica.
-    pub fn questions(&self) -> impl Iterator<Item = (&Arc<Broker>, LeaderEpoch)> {
-        self.candidates.iter().filter_map(|candidate| Some((&candidate.broker, self.question(candidate)?)))
+    pub fn pending_queries(&self) -> impl Iterator<Item = (&Arc<Broker>, LeaderEpoch)> {
+        self.candidates.iter().filter_map(|candidate| Some((&candidate.broker, self.next_query(candidate)?)))
     }
 
-    fn question(&self, candidate: &Candidate) -> Option<LeaderEpoch> {
+    fn next_query(&self, candidate: &Candidate) -> Option<LeaderEpoch> {
         match candidate.tip {
             None => Some(self.epoch),
-            Some(_) => {
-                self.floor().filter(|floor| candidate.has_all_of(*floor).is_none()).map(|floor| floor.epoch)
-            }
+            Some(_) => self
+                .last_leader_end()
+                .filter(|floor| candidate.has_all_of(*floor).is_none())
+                .map(|floor| floor.epoch),
         }
     }
 
     /// Records a replica's response for `up_to`: its last epoch up to that one, and that epoch's end offset.
     /// A replica without such records reports [`LeaderEpoch::UNKNOWN`] and its log start offset.
-    pub fn told(&mut self, replica: BrokerId, up_to: LeaderEpoch, end: EpochEnd) {
+    pub fn record_epoch_end(&mut self, replica: BrokerId, up_to: LeaderEpoch, end: EpochEnd) {
         let Some(candidate) = self.candidates.iter_mut().find(|it| it.broker.id == replica) else { return };
-        let answer = if up_to == self.epoch { &mut candidate.tip } else { &mut candidate.shared };
-        *answer = Some(end);
+        let slot = if up_to == self.epoch { &mut candidate.tip } else { &mut candidate.shared };
+        *slot = Some(end);
     }
 
     /// The last leader's log end.
-    fn floor(&self) -> Option<EpochEnd> {
-        self.candidates.iter().find(|candidate| Some(candidate.broker.id) == self.last)?.tip
+    fn last_leader_end(&self) -> Option<EpochEnd> {
+        self.candidates.iter().find(|candidate| Some(candidate.broker.id) == self.last_leader)?.tip
     }
 
     /// The best leader according to the responses so far. The default candidate is not skipped just because
     /// it has not responded.
     fn best(&self) -> Option<BrokerId> {
-        let floor = self.floor();
-        let is_better = |candidate: &&Candidate| match (self.last, floor) {
+        let floor = self.last_leader_end();
+        let is_better = |candidate: &&Candidate| match (self.last_leader, floor) {
             (None, _) => self.candidates[0].tip.is_some(),
             (Some(_), Some(floor)) => {
                 candidate.tip > Some(floor) && candidate.has_all_of(floor) == Some(true)
@@ -121,18 +122,18 @@ impl Recovery {
         };
         // `max_by_key` returns the last maximum, so the reversal favours assignment order in a tie.
         let best = self.candidates.iter().rev().filter(is_better).max_by_key(|candidate| candidate.tip);
-        best.map(|candidate| candidate.broker.id).or(self.last)
+        best.map(|candidate| candidate.broker.id).or(self.last_leader)
     }
 
     /// The result for the election. It is pending if the partition or the set of available replicas has
     /// changed since the queries.
-    pub(crate) fn verdict(&self, image: &ClusterImage) -> Compared {
+    pub(crate) fn comparison(&self, image: &ClusterImage) -> LogComparison {
         let is_same = |now: &Recovery| {
             now.partition_epoch == self.partition_epoch && now.incarnations().eq(self.incarnations())
         };
         match Recovery::of(image, self.key).filter(is_same) {
-            Some(_) => Compared::Best(self.best()),
-            None => Compared::NotYet,
+            Some(_) => LogComparison::Best(self.best()),
+            None => LogComparison::Pending,
         }
     }
 
@@ -158,12 +159,12 @@ impl Candidate {
 
 /// The partitions that can elect a leader after a log comparison.
 pub(crate) fn due(image: &ClusterImage, settings: &Settings) -> Vec<Recovery> {
-    let mut rules = TopicRules::new(image, settings);
+    let mut rules = ElectionRulesCache::new(image, settings);
     let recovery = |key: PartitionKey| {
-        let (rules, partition) = (rules.of(image.topic(key.topic)?), image.partition(key)?);
-        elect(image, key, partition, rules, Compared::Best(None))?;
-        let is_away = |id: &BrokerId| image.broker(*id).is_some_and(|broker| !broker.is_active());
-        let awaits_others = !rules.unclean && partition.replicas.iter().any(is_away);
+        let (rules, partition) = (rules.for_topic(image.topic(key.topic)?), image.partition(key)?);
+        elect(image, key, partition, rules, LogComparison::Best(None))?;
+        let is_unavailable = |id: &BrokerId| image.broker(*id).is_some_and(|broker| !broker.is_active());
+        let awaits_others = !rules.unclean && partition.replicas.iter().any(is_unavailable);
         Some(Recovery { awaits_others, ..Recovery::of(image, key)? })
     };
     image.partitions_without_leader().filter_map(recovery).collect()
@@ -176,16 +177,17 @@ pub(crate) fn recover(
     recoveries: &[Recovery],
     settings: &Settings,
 ) -> Decision<Vec<(PartitionKey, BrokerId)>> {
-    let mut rules = TopicRules::new(image, settings);
+    let mut rules = ElectionRulesCache::new(image, settings);
     let (mut records, mut others) = (Vec::new(), Vec::new());
     for recovery in recoveries {
         let key = recovery.key;
         let (Some(topic), Some(partition)) = (image.topic(key.topic), image.partition(key)) else { continue };
-        let Some(record) = elect(image, key, partition, rules.of(topic), recovery.verdict(image)) else {
+        let Some(record) = elect(image, key, partition, rules.for_topic(topic), recovery.comparison(image))
+        else {
             continue;
         };
         let leader = BrokerId(record.leader);
-        others.extend((recovery.last != Some(leader)).then_some((key, leader)));
+        others.extend((recovery.last_leader != Some(leader)).then_some((key, leader)));
         records.push(record.into());
     }
     Decision::prefixes(records, others)
@@ -196,11 +198,11 @@ fn elect(
     image: &ClusterImage,
     key: PartitionKey,
     partition: &Partition,
-    rules: Rules,
-    compared: Compared,
+    rules: ElectionRules,
+    compared: LogComparison,
 ) -> Option<PartitionChangeRecord> {
     let election = if rules.unclean { Election::Unclean } else { Election::Online };
-    let target = Target { compared, ..Target::of(partition, election) };
+    let target = Target { compared, ..Target::of_partition(partition, election) };
     let available = may_lead(image, &target.assignment);
     let change = partition_change::change(key, partition, target, rules, &available);
     change.filter(|record| partition.leader.is_none() && record.leader >= 0)

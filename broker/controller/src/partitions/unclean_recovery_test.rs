@@ -1,7 +1,7 @@
 //! Tests which replica unclean recovery elects. A log is written as the list of its records' epochs.
 
 use super::*;
-use crate::scene::Scene;
+use crate::fixture::Fixture;
 use crate::topics::create_topics::ReplicaAssignment;
 use crate::{ElectLeaders, ElectionKind};
 use model::PartitionIndex;
@@ -9,48 +9,48 @@ use proptest::prelude::*;
 
 /// A partition on brokers 1 to 3, led by broker 1. Its leader epoch ends up above all record epochs in these
 /// tests.
-fn scene(configs: &[(&str, &str)]) -> Scene {
-    let mut scene = Scene::with_brokers(&[1, 2, 3]);
-    let mut topic = scene.topic("t");
+fn fixture(configs: &[(&str, &str)]) -> Fixture {
+    let mut fixture = Fixture::with_brokers(&[1, 2, 3]);
+    let mut topic = fixture.topic("t");
     topic.assignments = vec![ReplicaAssignment { partition: 0, brokers: vec![1, 2, 3] }];
     topic.configs = configs.iter().map(|(name, value)| (name.to_string(), Some(value.to_string()))).collect();
-    scene.create(vec![topic]).unwrap().remove(0).1.unwrap();
-    scene
+    fixture.create(vec![topic]).unwrap().remove(0).1.unwrap();
+    fixture
 }
 
 /// All brokers restart after a power loss, broker 3 is the last leader, and the brokers in `back` are
 /// available.
-fn after_a_power_cut(back: &[i32]) -> Scene {
-    let mut scene = scene(&[]);
-    [1, 2, 3].into_iter().for_each(|id| _ = scene.register(id));
-    back.iter().for_each(|id| scene.unfence(*id));
-    scene
+fn after_a_power_cut(back: &[i32]) -> Fixture {
+    let mut fixture = fixture(&[]);
+    [1, 2, 3].into_iter().for_each(|id| _ = fixture.register(id));
+    back.iter().for_each(|id| fixture.unfence(*id));
+    fixture
 }
 
-fn leader(scene: &Scene) -> Option<i32> {
-    let topic = scene.image().topic_named("t").unwrap();
+fn leader(fixture: &Fixture) -> Option<i32> {
+    let topic = fixture.image().topic_named("t").unwrap();
     topic.partition(PartitionIndex(0)).unwrap().leader.map(|id| id.0)
 }
 
 /// Responds to all queries for the replicas that have a log in `logs`, which starts with broker 1.
-fn ask(recovery: &mut Recovery, logs: [Option<&[i32]>; 3]) {
+fn respond(recovery: &mut Recovery, logs: [Option<&[i32]>; 3]) {
     for _ in 0..2 {
-        let questions: Vec<_> = recovery.questions().map(|(broker, up_to)| (broker.id, up_to)).collect();
-        for (id, up_to) in questions {
+        let queries: Vec<_> = recovery.pending_queries().map(|(broker, up_to)| (broker.id, up_to)).collect();
+        for (id, up_to) in queries {
             let Some(log) = logs[id.0 as usize - 1] else { continue };
             let count = log.partition_point(|epoch| *epoch <= up_to.0);
             let epoch = log[..count].last().map_or(LeaderEpoch::UNKNOWN, |epoch| LeaderEpoch(*epoch));
-            recovery.told(id, up_to, EpochEnd { epoch, end: Offset(count as i64) });
+            recovery.record_epoch_end(id, up_to, EpochEnd { epoch, end: Offset(count as i64) });
         }
     }
 }
 
-fn recover_by(scene: &mut Scene, logs: [Option<&[i32]>; 3]) -> Option<i32> {
-    let mut due = scene.controller.recoveries();
-    due.iter_mut().for_each(|recovery| ask(recovery, logs));
-    let decision = scene.controller.recover(&due).unwrap();
-    scene.append(decision);
-    leader(scene)
+fn recover_by(fixture: &mut Fixture, logs: [Option<&[i32]>; 3]) -> Option<i32> {
+    let mut due = fixture.controller.recoveries();
+    due.iter_mut().for_each(|recovery| respond(recovery, logs));
+    let decision = fixture.controller.recover(&due).unwrap();
+    fixture.append(decision);
+    leader(fixture)
 }
 
 fn elected(logs: [&[i32]; 3]) -> i32 {
@@ -74,25 +74,29 @@ fn a_later_epoch_does_not_count_in_a_log_that_lacks_what_the_last_leader_has() {
 
 #[test]
 fn a_last_leader_that_tells_nothing_leads() {
-    let mut scene = after_a_power_cut(&[1, 2, 3]);
-    assert_eq!(recover_by(&mut scene, [Some(&[0, 0]), Some(&[0]), None]), Some(3));
+    let mut fixture = after_a_power_cut(&[1, 2, 3]);
+    assert_eq!(recover_by(&mut fixture, [Some(&[0, 0]), Some(&[0]), None]), Some(3));
 }
 
 #[test]
 fn a_last_leader_whose_records_are_all_deleted_is_compared_with_nobody() {
-    let scene = after_a_power_cut(&[1, 2, 3]);
-    let mut recovery = scene.controller.recoveries().remove(0);
-    ask(&mut recovery, [Some(&[0, 0, 0]), Some(&[]), None]);
-    recovery.told(BrokerId(3), recovery.epoch, EpochEnd { epoch: LeaderEpoch::UNKNOWN, end: Offset(2) });
-    assert_eq!((recovery.questions().count(), recovery.best()), (0, Some(BrokerId(3))));
+    let fixture = after_a_power_cut(&[1, 2, 3]);
+    let mut recovery = fixture.controller.recoveries().remove(0);
+    respond(&mut recovery, [Some(&[0, 0, 0]), Some(&[]), None]);
+    recovery.record_epoch_end(
+        BrokerId(3),
+        recovery.epoch,
+        EpochEnd { epoch: LeaderEpoch::UNKNOWN, end: Offset(2) },
+    );
+    assert_eq!((recovery.pending_queries().count(), recovery.best()), (0, Some(BrokerId(3))));
 }
 
 #[test]
 fn whoever_has_deleted_all_that_the_last_leader_has_is_ahead_of_it() {
     let best = |start| {
         let mut recovery = after_a_power_cut(&[1, 2, 3]).controller.recoveries().remove(0);
-        ask(&mut recovery, [Some(&[0, 0, 1, 1]), Some(&[]), Some(&[0, 0])]);
-        recovery.told(
+        respond(&mut recovery, [Some(&[0, 0, 1, 1]), Some(&[]), Some(&[0, 0])]);
+        recovery.record_epoch_end(
             BrokerId(1),
             LeaderEpoch(0),
             EpochEnd { epoch: LeaderEpoch::UNKNOWN, end: Offset(start) },
@@ -104,11 +108,11 @@ fn whoever_has_deleted_all_that_the_last_leader_has_is_ahead_of_it() {
 
 #[test]
 fn whoever_has_become_available_meanwhile_is_asked_too() {
-    let mut scene = after_a_power_cut(&[2, 3]);
-    let mut due = scene.controller.recoveries();
-    ask(&mut due[0], [None, Some(&[0]), Some(&[0])]);
-    scene.unfence(1);
-    assert_eq!(scene.controller.recover(&due).unwrap().records, []);
+    let mut fixture = after_a_power_cut(&[2, 3]);
+    let mut due = fixture.controller.recoveries();
+    respond(&mut due[0], [None, Some(&[0]), Some(&[0])]);
+    fixture.unfence(1);
+    assert_eq!(fixture.controller.recover(&due).unwrap().records, []);
 }
 
 #[test]
@@ -122,50 +126,50 @@ fn nothing_is_due_without_the_last_leader_and_others_are_worth_waiting_for() {
 
 #[test]
 fn what_an_earlier_incarnation_has_told_elects_nobody() {
-    let mut scene = after_a_power_cut(&[1, 2, 3]);
-    let mut due = scene.controller.recoveries();
-    ask(&mut due[0], [Some(&[0, 0]), Some(&[0]), Some(&[0])]);
-    scene.register(1);
-    scene.unfence(1);
-    assert_eq!(scene.controller.recover(&due).unwrap().records, []);
-    assert_eq!(recover_by(&mut scene, [Some(&[]), Some(&[0]), Some(&[0])]), Some(3));
+    let mut fixture = after_a_power_cut(&[1, 2, 3]);
+    let mut due = fixture.controller.recoveries();
+    respond(&mut due[0], [Some(&[0, 0]), Some(&[0]), Some(&[0])]);
+    fixture.register(1);
+    fixture.unfence(1);
+    assert_eq!(fixture.controller.recover(&due).unwrap().records, []);
+    assert_eq!(recover_by(&mut fixture, [Some(&[]), Some(&[0]), Some(&[0])]), Some(3));
 }
 
 /// Brokers 2 and 3 are available but outside the ISR when broker 1 is fenced.
-fn without_the_leader(configs: &[(&str, &str)]) -> Scene {
-    let mut scene = scene(configs);
+fn without_the_leader(configs: &[(&str, &str)]) -> Fixture {
+    let mut fixture = fixture(configs);
     for id in [2, 3] {
-        scene.fence(id);
-        scene.unfence(id);
+        fixture.fence(id);
+        fixture.unfence(id);
     }
-    scene.fence(1);
-    assert_eq!(leader(&scene), None);
-    scene
+    fixture.fence(1);
+    assert_eq!(leader(&fixture), None);
+    fixture
 }
 
 #[test]
 fn where_unclean_elections_are_allowed_whoever_has_most_leads_and_nobody_is_waited_for() {
-    let mut scene = without_the_leader(&[("unclean.leader.election.enable", "true")]);
-    assert!(!scene.controller.recoveries()[0].awaits_others);
-    assert_eq!(recover_by(&mut scene, [None, Some(&[0]), Some(&[0, 0])]), Some(3));
+    let mut fixture = without_the_leader(&[("unclean.leader.election.enable", "true")]);
+    assert!(!fixture.controller.recoveries()[0].awaits_others);
+    assert_eq!(recover_by(&mut fixture, [None, Some(&[0]), Some(&[0, 0])]), Some(3));
 }
 
 #[test]
 fn the_first_replica_is_not_passed_over_for_having_told_nothing() {
-    let mut scene = without_the_leader(&[("unclean.leader.election.enable", "true")]);
-    assert_eq!(recover_by(&mut scene, [None, None, Some(&[0])]), Some(2));
+    let mut fixture = without_the_leader(&[("unclean.leader.election.enable", "true")]);
+    assert_eq!(recover_by(&mut fixture, [None, None, Some(&[0])]), Some(2));
 }
 
 #[test]
 fn an_unclean_election_on_request_takes_whoever_has_most() {
-    let mut scene = without_the_leader(&[]);
-    assert_eq!(scene.controller.recoveries(), []);
+    let mut fixture = without_the_leader(&[]);
+    assert_eq!(fixture.controller.recoveries(), []);
     let request = ElectLeaders { kind: ElectionKind::Unclean, partitions: None };
-    let mut recoveries = scene.controller.recoveries_for(&request);
-    ask(&mut recoveries[0], [None, Some(&[0]), Some(&[0, 0])]);
-    let decision = scene.controller.elect_leaders(&request, &recoveries).unwrap();
-    scene.append(decision);
-    assert_eq!(leader(&scene), Some(3));
+    let mut recoveries = fixture.controller.recoveries_for(&request);
+    respond(&mut recoveries[0], [None, Some(&[0]), Some(&[0, 0])]);
+    let decision = fixture.controller.elect_leaders(&request, &recoveries).unwrap();
+    fixture.append(decision);
+    assert_eq!(leader(&fixture), Some(3));
 }
 
 /// Generates realistic logs. Each epoch's leader extends a prefix of an earlier leader's log, and each

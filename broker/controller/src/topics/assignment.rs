@@ -1,6 +1,6 @@
 //! Validates manual replica assignments and builds the records of new partitions.
 
-use crate::decision::{Reason, Refusal};
+use crate::decision::{ApiError, Reason};
 use crate::image::ClusterImage;
 use model::{BrokerId, DirectoryId, TopicId};
 use records::metadata::PartitionRecord;
@@ -10,30 +10,30 @@ pub(crate) fn check_assignment(
     image: &ClusterImage,
     replicas: &[BrokerId],
     factor: Option<usize>,
-) -> Result<(), Refusal> {
-    let refuse = |what: String| {
+) -> Result<(), ApiError> {
+    let reject = |what: String| {
         let message = format!("The manual partition assignment includes {what}");
-        Err(Refusal::new(Reason::InvalidReplicaAssignment, message))
+        Err(ApiError::new(Reason::InvalidReplicaAssignment, message))
     };
     if replicas.is_empty() {
-        return refuse("an empty replica list.".to_owned());
+        return reject("an empty replica list.".to_owned());
     }
     let mut sorted = replicas.to_vec();
     sorted.sort_unstable();
     for (at, id) in sorted.iter().enumerate() {
         match image.broker(*id) {
-            None => return refuse(format!("broker {id}, but no such broker is registered.")),
+            None => return reject(format!("broker {id}, but no such broker is registered.")),
             Some(broker) if !broker.takes_replicas() => {
-                return refuse(format!("broker {id}, but all its log directories are cordoned."));
+                return reject(format!("broker {id}, but all its log directories are cordoned."));
             }
             Some(_) if at > 0 && sorted[at - 1] == *id => {
-                return refuse(format!("the broker {id} more than once."));
+                return reject(format!("the broker {id} more than once."));
             }
             Some(_) => {}
         }
     }
     match factor {
-        Some(factor) if factor != replicas.len() => refuse(format!(
+        Some(factor) if factor != replicas.len() => reject(format!(
             "a partition with {} replica(s), but this is not consistent with previous partitions, which have \
              {factor} replica(s).",
             replicas.len()

@@ -8,7 +8,7 @@ use super::create_topics::PARTITIONS_MAX;
 use super::mutation_quota::Permits;
 use super::placement;
 use super::topic_name::INTERNAL_TOPICS;
-use crate::decision::{Decision, Reason, Refusal};
+use crate::decision::{ApiError, Decision, Reason};
 use crate::image::ClusterImage;
 use crate::image::topic::Topic;
 use model::BrokerId;
@@ -41,7 +41,7 @@ pub struct MorePartitions {
 }
 
 /// A topic name and its result.
-pub type PartitionsOutcome = (String, Result<(), Refusal>);
+pub type PartitionsOutcome = (String, Result<(), ApiError>);
 
 /// Handles a request. The results list duplicate names first, once each, then the other topics in request
 /// order.
@@ -49,15 +49,15 @@ pub(crate) fn create_partitions(
     image: &ClusterImage,
     request: &CreatePartitions,
     permits: &mut Permits,
-) -> Result<Decision<Vec<PartitionsOutcome>>, Refusal> {
+) -> Result<Decision<Vec<PartitionsOutcome>>, ApiError> {
     let mut occurrences: BTreeMap<&str, usize> = BTreeMap::new();
     for topic in &request.topics {
         *occurrences.entry(&topic.name).or_default() += 1;
     }
-    let twice =
-        |name: &str| (name.to_owned(), Err(Refusal::new(Reason::InvalidRequest, "Duplicate topic name.")));
+    let duplicate =
+        |name: &str| (name.to_owned(), Err(ApiError::new(Reason::InvalidRequest, "Duplicate topic name.")));
     let mut outcomes: Vec<PartitionsOutcome> =
-        occurrences.iter().filter(|(_, times)| **times > 1).map(|(name, _)| twice(name)).collect();
+        occurrences.iter().filter(|(_, times)| **times > 1).map(|(name, _)| duplicate(name)).collect();
     let topics: Vec<_> =
         request.topics.iter().filter(|topic| occurrences[topic.name.as_str()] == 1).collect();
     let additional = |topic: &&MorePartitions| {
@@ -66,32 +66,33 @@ pub(crate) fn create_partitions(
     };
     if topics.iter().map(additional).sum::<u64>() > PARTITIONS_MAX {
         let message = "Excessively large number of partitions per request.";
-        return Err(Refusal::new(Reason::PolicyViolation, message));
+        return Err(ApiError::new(Reason::PolicyViolation, message));
     }
     let mut records = Vec::new();
     for topic in topics {
-        let outcome = more_partitions(image, topic, permits).map(|of_topic| records.extend(of_topic));
+        let outcome =
+            more_partitions(image, topic, permits).map(|topic_records| records.extend(topic_records));
         outcomes.push((topic.name.clone(), outcome));
     }
     if request.validate_only {
         records.clear();
     }
-    Ok(Decision::whole(records, outcomes))
+    Ok(Decision::atomic(records, outcomes))
 }
 
 fn more_partitions(
     image: &ClusterImage,
     request: &MorePartitions,
     permits: &mut Permits,
-) -> Result<Vec<MetadataRecord>, Refusal> {
+) -> Result<Vec<MetadataRecord>, ApiError> {
     let Some(topic) = image.topic_named(&request.name) else {
         let message = "This server does not host this topic-partition.";
-        return Err(Refusal::new(Reason::UnknownTopicOrPartition, message));
+        return Err(ApiError::new(Reason::UnknownTopicOrPartition, message));
     };
     if INTERNAL_TOPICS.contains(&request.name.as_str()) {
         // Apache Kafka allows this, and then maps groups to different partitions after its next restart.
         let message = format!("Groups are found by how many partitions {} has: it keeps them.", request.name);
-        return Err(Refusal::new(Reason::InvalidPartitions, message));
+        return Err(ApiError::new(Reason::InvalidPartitions, message));
     }
     let first = topic.partitions.len() as i32;
     if request.count <= first {
@@ -104,11 +105,11 @@ fn more_partitions(
                 request.count
             )
         };
-        return Err(Refusal::new(Reason::InvalidPartitions, message));
+        return Err(ApiError::new(Reason::InvalidPartitions, message));
     }
-    if !have_names(&topic.name, request.count) {
+    if !directory_names_fit(&topic.name, request.count) {
         let message = format!("{} partitions are too many for a topic with so long a name.", request.count);
-        return Err(Refusal::new(Reason::InvalidPartitions, message));
+        return Err(ApiError::new(Reason::InvalidPartitions, message));
     }
     let additional = (request.count - first) as usize;
     let factor = topic.replication_factor();
@@ -130,10 +131,10 @@ fn assigned(
     first: i32,
     additional: usize,
     factor: usize,
-) -> Result<Vec<Vec<BrokerId>>, Refusal> {
-    let refuse = |message: String| Err(Refusal::new(Reason::InvalidReplicaAssignment, message));
+) -> Result<Vec<Vec<BrokerId>>, ApiError> {
+    let reject = |message: String| Err(ApiError::new(Reason::InvalidReplicaAssignment, message));
     if assignments.len() != additional {
-        return refuse(format!(
+        return reject(format!(
             "Attempted to add {additional} additional partition(s), but only {} assignment(s) were specified.",
             assignments.len()
         ));
@@ -143,7 +144,7 @@ fn assigned(
         let replicas: Vec<BrokerId> = brokers.iter().copied().map(BrokerId).collect();
         check_assignment(image, &replicas, Some(factor))?;
         if !replicas.iter().any(|id| is_active(image, *id)) {
-            return refuse(format!(
+            return reject(format!(
                 "All brokers specified in the manual partition assignment for partition {index} are fenced or in \
                  controlled shutdown."
             ));
@@ -154,7 +155,7 @@ fn assigned(
 }
 
 /// Whether the directory names of `count` partitions of `topic` fit into a file name.
-fn have_names(topic: &str, count: i32) -> bool {
+fn directory_names_fit(topic: &str, count: i32) -> bool {
     topic.len() + 1 + (count - 1).to_string().len() <= FILE_NAME_MAX
 }
 

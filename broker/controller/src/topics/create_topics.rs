@@ -6,10 +6,9 @@
 
 use super::assignment::{check_assignment, is_active, partition_record};
 use super::mutation_quota::Permits;
-use super::placement;
-use super::topic_name;
 use super::topic_name::{METADATA_TOPIC, check_topic_name};
-use crate::decision::{Decision, RECORDS_MAX, Reason, Refusal};
+use super::{placement, topic_name};
+use crate::decision::{ApiError, Decision, RECORDS_MAX, Reason};
 use crate::image::ClusterImage;
 use crate::image::configs::overrides_of_new_topic;
 use model::config::{ConfigEntry, Layers, Overrides};
@@ -81,7 +80,7 @@ pub struct CreatedTopic {
 }
 
 /// A topic name and its result.
-pub type TopicOutcome = (String, Result<CreatedTopic, Refusal>);
+pub type TopicOutcome = (String, Result<CreatedTopic, ApiError>);
 
 /// Handles a request. The results are in request order, followed by duplicate names (once each) and the
 /// metadata topic. A request-level error applies to every topic.
@@ -90,8 +89,8 @@ pub(crate) fn create_topics(
     request: &CreateTopics,
     settings: &Settings,
     permits: &mut Permits,
-) -> Result<Decision<Vec<TopicOutcome>>, Refusal> {
-    let (topics, mut last) = set_aside(&request.topics);
+) -> Result<Decision<Vec<TopicOutcome>>, ApiError> {
+    let (topics, mut last) = reject_invalid_names(&request.topics);
     check_size(&topics, settings)?;
     let mut outcomes = Vec::with_capacity(request.topics.len());
     let mut records = Vec::new();
@@ -100,8 +99,8 @@ pub(crate) fn create_topics(
         let outcome = create_topic(image, topic, settings, &mut folded, permits);
         outcomes.push((
             topic.name.clone(),
-            outcome.map(|(created, of_topic)| {
-                records.extend(of_topic);
+            outcome.map(|(created, topic_records)| {
+                records.extend(topic_records);
                 created
             }),
         ));
@@ -109,35 +108,36 @@ pub(crate) fn create_topics(
     if records.len() > RECORDS_MAX {
         let message =
             format!("Unable to perform excessively large batch operation: {} records.", records.len());
-        return Err(Refusal::new(Reason::PolicyViolation, message));
+        return Err(ApiError::new(Reason::PolicyViolation, message));
     }
     if request.validate_only {
         records.clear();
     }
     outcomes.append(&mut last);
-    Ok(Decision::whole(records, outcomes))
+    Ok(Decision::atomic(records, outcomes))
 }
 
 /// Separates the topics to process from those rejected for a duplicate or reserved name.
-fn set_aside(topics: &[NewTopic]) -> (Vec<&NewTopic>, Vec<TopicOutcome>) {
+fn reject_invalid_names(topics: &[NewTopic]) -> (Vec<&NewTopic>, Vec<TopicOutcome>) {
     let mut occurrences: BTreeMap<&str, usize> = BTreeMap::new();
     for topic in topics {
         *occurrences.entry(&topic.name).or_default() += 1;
     }
-    let refuse =
-        |name: &str, message: &str| (name.to_owned(), Err(Refusal::new(Reason::InvalidRequest, message)));
-    let twice = occurrences.iter().filter(|(_, times)| **times > 1);
+    let reject =
+        |name: &str, message: &str| (name.to_owned(), Err(ApiError::new(Reason::InvalidRequest, message)));
+    let duplicates = occurrences.iter().filter(|(_, times)| **times > 1);
     let mut outcomes: Vec<TopicOutcome> =
-        twice.map(|(name, _)| refuse(name, "Duplicate topic name.")).collect();
+        duplicates.map(|(name, _)| reject(name, "Duplicate topic name.")).collect();
     if occurrences.get(METADATA_TOPIC) == Some(&1) {
         let message = format!("Creation of internal topic {METADATA_TOPIC} is prohibited.");
-        outcomes.push(refuse(METADATA_TOPIC, &message));
+        outcomes.push(reject(METADATA_TOPIC, &message));
     }
-    let decided = |topic: &&NewTopic| occurrences[topic.name.as_str()] == 1 && topic.name != METADATA_TOPIC;
-    (topics.iter().filter(decided).collect(), outcomes)
+    let is_accepted =
+        |topic: &&NewTopic| occurrences[topic.name.as_str()] == 1 && topic.name != METADATA_TOPIC;
+    (topics.iter().filter(is_accepted).collect(), outcomes)
 }
 
-fn check_size(topics: &[&NewTopic], settings: &Settings) -> Result<(), Refusal> {
+fn check_size(topics: &[&NewTopic], settings: &Settings) -> Result<(), ApiError> {
     let partitions = |topic: &&NewTopic| match (topic.assignments.len(), topic.partitions) {
         (0, -1) => u64::from(settings.num_partitions),
         (0, given) => u64::try_from(given).unwrap_or(0),
@@ -145,7 +145,7 @@ fn check_size(topics: &[&NewTopic], settings: &Settings) -> Result<(), Refusal> 
     };
     if topics.iter().map(partitions).sum::<u64>() > PARTITIONS_MAX {
         let message = "Excessively large number of partitions per request.";
-        return Err(Refusal::new(Reason::PolicyViolation, message));
+        return Err(ApiError::new(Reason::PolicyViolation, message));
     }
     Ok(())
 }
@@ -156,7 +156,7 @@ fn create_topic(
     settings: &Settings,
     folded: &mut BTreeSet<String>,
     permits: &mut Permits,
-) -> Result<(CreatedTopic, Vec<MetadataRecord>), Refusal> {
+) -> Result<(CreatedTopic, Vec<MetadataRecord>), ApiError> {
     check_name(image, &topic.name, folded)?;
     let below = image.layers_below(settings.node, &settings.fixed);
     let overrides = overrides_of_new_topic(&topic.configs, below)?;
@@ -175,9 +175,9 @@ fn create_topic(
 }
 
 /// Checks that a name is legal, is unused, and does not collide with another in metric names.
-fn check_name(image: &ClusterImage, name: &str, folded: &BTreeSet<String>) -> Result<(), Refusal> {
+fn check_name(image: &ClusterImage, name: &str, folded: &BTreeSet<String>) -> Result<(), ApiError> {
     if image.topic_named(name).is_some() {
-        return Err(Refusal::new(Reason::TopicExists, format!("Topic '{name}' already exists.")));
+        return Err(ApiError::new(Reason::TopicExists, format!("Topic '{name}' already exists.")));
     }
     check_topic_name(name)?;
     let Some(fold) = topic_name::folded(name) else {
@@ -185,7 +185,7 @@ fn check_name(image: &ClusterImage, name: &str, folded: &BTreeSet<String>) -> Re
     };
     let collides = |other: &str| {
         let message = format!("Topic '{name}' collides with existing topic: {other}");
-        Err(Refusal::new(Reason::InvalidTopic, message))
+        Err(ApiError::new(Reason::InvalidTopic, message))
     };
     match image.topics_folded_to(&fold).next() {
         Some(other) => collides(other),
@@ -199,14 +199,14 @@ fn placed(
     image: &ClusterImage,
     topic: &NewTopic,
     settings: &Settings,
-) -> Result<Vec<Vec<BrokerId>>, Refusal> {
+) -> Result<Vec<Vec<BrokerId>>, ApiError> {
     if topic.replication_factor < -1 || topic.replication_factor == 0 {
         let message = "Replication factor must be larger than 0, or -1 to use the default value.";
-        return Err(Refusal::new(Reason::InvalidReplicationFactor, message));
+        return Err(ApiError::new(Reason::InvalidReplicationFactor, message));
     }
     if topic.partitions < -1 || topic.partitions == 0 {
         let message = "Number of partitions was set to an invalid non-positive value.";
-        return Err(Refusal::new(Reason::InvalidPartitions, message));
+        return Err(ApiError::new(Reason::InvalidPartitions, message));
     }
     let count =
         if topic.partitions == -1 { settings.num_partitions as usize } else { topic.partitions as usize };
@@ -214,17 +214,17 @@ fn placed(
         -1 => settings.default_replication_factor,
         given => given,
     };
-    placement::place(image, count, factor, topic.draws.start).map_err(|refusal| {
-        let message = format!("Unable to replicate the partition {factor} time(s): {}", refusal.message);
-        Refusal::new(refusal.reason, message)
+    placement::place(image, count, factor, topic.draws.start).map_err(|rejection| {
+        let message = format!("Unable to replicate the partition {factor} time(s): {}", rejection.message);
+        ApiError::new(rejection.reason, message)
     })
 }
 
 /// Validates a manual assignment.
-fn assigned(image: &ClusterImage, topic: &NewTopic) -> Result<Vec<Vec<BrokerId>>, Refusal> {
+fn assigned(image: &ClusterImage, topic: &NewTopic) -> Result<Vec<Vec<BrokerId>>, ApiError> {
     let invalid_request = |what| {
         let message = format!("A manual partition assignment was specified, but {what} was not set to -1.");
-        Err(Refusal::new(Reason::InvalidRequest, message))
+        Err(ApiError::new(Reason::InvalidRequest, message))
     };
     if topic.replication_factor != -1 {
         return invalid_request("replication factor");
@@ -232,16 +232,16 @@ fn assigned(image: &ClusterImage, topic: &NewTopic) -> Result<Vec<Vec<BrokerId>>
     if topic.partitions != -1 {
         return invalid_request("numPartitions");
     }
-    let refuse = |message: String| Err(Refusal::new(Reason::InvalidReplicaAssignment, message));
+    let reject = |message: String| Err(ApiError::new(Reason::InvalidReplicaAssignment, message));
     let mut partitions: BTreeMap<i32, Vec<BrokerId>> = BTreeMap::new();
     for ReplicaAssignment { partition, brokers } in &topic.assignments {
         if partitions.contains_key(partition) {
-            return refuse(format!("Found multiple manual partition assignments for partition {partition}"));
+            return reject(format!("Found multiple manual partition assignments for partition {partition}"));
         }
         let replicas: Vec<BrokerId> = brokers.iter().copied().map(BrokerId).collect();
         check_assignment(image, &replicas, partitions.values().next().map(Vec::len))?;
         if !replicas.iter().any(|id| is_active(image, *id)) {
-            return refuse(format!(
+            return reject(format!(
                 "All brokers specified in the manual partition assignment for partition {partition} are fenced or \
                  in controlled shutdown."
             ));
@@ -249,7 +249,7 @@ fn assigned(image: &ClusterImage, topic: &NewTopic) -> Result<Vec<Vec<BrokerId>>
         partitions.insert(*partition, replicas);
     }
     if !partitions.keys().copied().eq(0..partitions.len() as i32) {
-        return refuse("partitions should be a consecutive 0-based integer sequence".to_owned());
+        return reject("partitions should be a consecutive 0-based integer sequence".to_owned());
     }
     Ok(partitions.into_values().collect())
 }
@@ -257,8 +257,8 @@ fn assigned(image: &ClusterImage, topic: &NewTopic) -> Result<Vec<Vec<BrokerId>>
 /// Generates a random topic ID. As in Kafka, its text never starts with `-`, which a command line would parse
 /// as an option. That leading base64 digit is replaced by clearing the top bit.
 fn topic_id(image: &ClusterImage, [high, low]: [u64; 2]) -> TopicId {
-    let dashed = Uuid::from_draws(high, low).to_string().starts_with('-');
-    let id = TopicId(Uuid::from_draws(if dashed { high & !(1 << 63) } else { high }, low));
+    let dashed = Uuid::from_random_bits(high, low).to_string().starts_with('-');
+    let id = TopicId(Uuid::from_random_bits(if dashed { high & !(1 << 63) } else { high }, low));
     assert!(image.topic(id).is_none(), "the id {id} was drawn twice: the source of draws is broken");
     id
 }

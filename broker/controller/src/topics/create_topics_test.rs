@@ -1,28 +1,28 @@
 //! Tests CreateTopics requests, their responses and their records.
 
 use super::*;
-use crate::scene::Scene;
+use crate::fixture::Fixture;
 use model::PartitionIndex;
 use records::metadata::{METADATA_VERSION, PartitionRecord};
 
 /// The error for a single-topic request, on brokers 1 to 3 with broker 3 fenced.
-fn refusal(change: impl FnOnce(&mut NewTopic)) -> String {
-    let mut scene = crowd();
-    let mut topic = scene.topic("orders");
+fn rejection(change: impl FnOnce(&mut NewTopic)) -> String {
+    let mut fixture = fixture_with_topic();
+    let mut topic = fixture.topic("orders");
     change(&mut topic);
-    let outcomes = scene.create(vec![topic]).unwrap();
-    assert_eq!(scene.log.last(), crowd().log.last(), "a refusal writes nothing");
+    let outcomes = fixture.create(vec![topic]).unwrap();
+    assert_eq!(fixture.log.last(), fixture_with_topic().log.last(), "a refusal writes nothing");
     outcomes[0].1.as_ref().unwrap_err().to_string()
 }
 
-fn crowd() -> Scene {
-    let mut scene = Scene::with_brokers(&[1, 2, 3]);
-    scene.fence(3);
-    let mut existing = scene.topic("taken.name");
+fn fixture_with_topic() -> Fixture {
+    let mut fixture = Fixture::with_brokers(&[1, 2, 3]);
+    fixture.fence(3);
+    let mut existing = fixture.topic("taken.name");
     existing.partitions = 1;
-    scene.create(vec![existing]).unwrap();
-    scene.commit();
-    scene
+    fixture.create(vec![existing]).unwrap();
+    fixture.commit();
+    fixture
 }
 
 fn assignments(partitions: &[(i32, &[i32])]) -> Vec<ReplicaAssignment> {
@@ -59,34 +59,34 @@ fn names() {
             "InvalidRequest: Creation of internal topic __cluster_metadata is prohibited.",
         ),
     ] {
-        assert_eq!(refusal(|topic| topic.name = name.to_owned()), expected);
+        assert_eq!(rejection(|topic| topic.name = name.to_owned()), expected);
     }
-    let mut scene = crowd();
-    let longest = scene.topic(&"x".repeat(249));
-    assert!(scene.create(vec![longest]).unwrap()[0].1.is_ok());
+    let mut fixture = fixture_with_topic();
+    let longest = fixture.topic(&"x".repeat(249));
+    assert!(fixture.create(vec![longest]).unwrap()[0].1.is_ok());
 }
 
 #[test]
 fn numbers() {
-    let factor = |factor| refusal(|topic| topic.replication_factor = factor);
-    let why =
+    let factor = |factor| rejection(|topic| topic.replication_factor = factor);
+    let expected =
         "InvalidReplicationFactor: Replication factor must be larger than 0, or -1 to use the default value.";
-    assert_eq!((factor(0), factor(-2)), (why.to_owned(), why.to_owned()));
+    assert_eq!((factor(0), factor(-2)), (expected.to_owned(), expected.to_owned()));
     assert_eq!(
         factor(4),
         "InvalidReplicationFactor: Unable to replicate the partition 4 time(s): The target replication factor of 4 \
          cannot be reached because only 3 broker(s) are registered or some brokers have all their log directories \
          cordoned."
     );
-    let partitions = |count| refusal(|topic| topic.partitions = count);
-    let why = "InvalidPartitions: Number of partitions was set to an invalid non-positive value.";
-    assert_eq!((partitions(0), partitions(-2)), (why.to_owned(), why.to_owned()));
+    let partitions = |count| rejection(|topic| topic.partitions = count);
+    let expected = "InvalidPartitions: Number of partitions was set to an invalid non-positive value.";
+    assert_eq!((partitions(0), partitions(-2)), (expected.to_owned(), expected.to_owned()));
 }
 
 #[test]
 fn manual_assignments() {
     let assigned =
-        |partitions: &[(i32, &[i32])]| refusal(|topic| topic.assignments = assignments(partitions));
+        |partitions: &[(i32, &[i32])]| rejection(|topic| topic.assignments = assignments(partitions));
     for (partitions, expected) in [
         (&[(0, &[1][..]), (0, &[2])][..], "Found multiple manual partition assignments for partition 0"),
         (&[(0, &[1]), (2, &[2])], "partitions should be a consecutive 0-based integer sequence"),
@@ -109,25 +109,25 @@ fn manual_assignments() {
     ] {
         assert_eq!(assigned(partitions), format!("InvalidReplicaAssignment: {expected}"));
     }
-    let both = refusal(|topic| {
+    let both = rejection(|topic| {
         topic.assignments = assignments(&[(0, &[1])]);
         topic.partitions = 1;
     });
-    let why =
+    let expected =
         "InvalidRequest: A manual partition assignment was specified, but numPartitions was not set to -1.";
-    assert_eq!(both, why);
-    let both = refusal(|topic| {
+    assert_eq!(both, expected);
+    let both = rejection(|topic| {
         topic.assignments = assignments(&[(0, &[1])]);
         topic.replication_factor = 1;
     });
-    let why = "InvalidRequest: A manual partition assignment was specified, but replication factor was not set to -1.";
-    assert_eq!(both, why);
+    let expected = "InvalidRequest: A manual partition assignment was specified, but replication factor was not set to -1.";
+    assert_eq!(both, expected);
 }
 
 #[test]
 fn configs() {
     let config = |name: &str, value: Option<&str>| {
-        refusal(|topic| topic.configs = vec![(name.to_owned(), value.map(str::to_owned))])
+        rejection(|topic| topic.configs = vec![(name.to_owned(), value.map(str::to_owned))])
     };
     assert_eq!(config("colour", Some("blue")), "InvalidConfig: Unknown topic config name: colour");
     assert_eq!(
@@ -147,13 +147,13 @@ fn configs() {
 
 #[test]
 fn a_request_is_answered_topic_by_topic() {
-    let mut scene = crowd();
+    let mut fixture = fixture_with_topic();
     let names = ["twice", "good", "taken.name", "twice", "__cluster_metadata", "new.name", "new_name"];
-    let topics = names.map(|name| scene.topic(name)).to_vec();
-    let outcomes = scene.create(topics).unwrap();
+    let topics = names.map(|name| fixture.topic(name)).to_vec();
+    let outcomes = fixture.create(topics).unwrap();
     let text = |(name, outcome): &TopicOutcome| match outcome {
         Ok(created) => format!("{name}: {} x {}", created.partitions, created.replication_factor),
-        Err(refusal) => format!("{name}: {refusal}"),
+        Err(rejection) => format!("{name}: {rejection}"),
     };
     assert_eq!(
         outcomes.iter().map(text).collect::<Vec<_>>(),
@@ -166,41 +166,41 @@ fn a_request_is_answered_topic_by_topic() {
             "__cluster_metadata: InvalidRequest: Creation of internal topic __cluster_metadata is prohibited.",
         ]
     );
-    let names: Vec<&str> = scene.image().topics().map(|topic| &*topic.name).collect();
+    let names: Vec<&str> = fixture.image().topics().map(|topic| &*topic.name).collect();
     assert_eq!(names, ["good", "new.name", "taken.name"]);
 }
 
 #[test]
 fn too_much_for_one_request_is_refused_as_a_whole() {
-    let mut scene = crowd();
-    let mut many = scene.topic("many");
+    let mut fixture = fixture_with_topic();
+    let mut many = fixture.topic("many");
     many.partitions = 9_999;
-    let two = scene.topic("two");
-    let refusal = scene.create(vec![many.clone(), two]).unwrap_err();
-    assert_eq!(refusal.to_string(), "PolicyViolation: Excessively large number of partitions per request.");
+    let two = fixture.topic("two");
+    let rejection = fixture.create(vec![many.clone(), two]).unwrap_err();
+    assert_eq!(rejection.to_string(), "PolicyViolation: Excessively large number of partitions per request.");
     assert!(
-        scene.create(vec![many]).unwrap()[0].1.is_ok(),
+        fixture.create(vec![many]).unwrap()[0].1.is_ok(),
         "9,999 partitions and a topic are 10,000 records"
     );
-    let mut huge = scene.topic("huge");
+    let mut huge = fixture.topic("huge");
     huge.partitions = i32::MAX;
-    assert_eq!(scene.create(vec![huge]).unwrap_err().reason, Reason::PolicyViolation);
-    let mut full = scene.topic("full");
+    assert_eq!(fixture.create(vec![huge]).unwrap_err().reason, Reason::PolicyViolation);
+    let mut full = fixture.topic("full");
     full.partitions = 10_000;
-    assert_eq!(scene.create(vec![full]).unwrap_err().reason, Reason::PolicyViolation);
+    assert_eq!(fixture.create(vec![full]).unwrap_err().reason, Reason::PolicyViolation);
 }
 
 #[test]
 fn what_is_written_is_what_kafka_writes() {
-    let mut scene = crowd();
-    let before = scene.log.len();
-    let mut topic = scene.topic("orders");
+    let mut fixture = fixture_with_topic();
+    let before = fixture.log.len();
+    let mut topic = fixture.topic("orders");
     topic.assignments = assignments(&[(1, &[3, 2]), (0, &[1, 2])]);
     topic.configs = vec![
         ("segment.ms".to_owned(), Some("60000".to_owned())),
         ("flush.messages".to_owned(), Some("9223372036854775807".to_owned())),
     ];
-    let outcomes = scene.create(vec![topic]).unwrap();
+    let outcomes = fixture.create(vec![topic]).unwrap();
     let created = outcomes[0].1.as_ref().unwrap();
     let config = |name: &str, value: &str| {
         MetadataRecord::Config(ConfigRecord {
@@ -219,12 +219,12 @@ fn what_is_written_is_what_kafka_writes() {
             leader: isr[0],
             leader_epoch: 0,
             partition_epoch: 0,
-            directories: replicas.iter().map(|id| crate::scene::directory(*id).0).collect(),
+            directories: replicas.iter().map(|id| crate::fixture::directory(*id).0).collect(),
             ..PartitionRecord::default()
         };
         MetadataRecord::Partition(record)
     };
-    let records: Vec<_> = scene.log[before..].iter().map(|(_, record)| record.clone()).collect();
+    let records: Vec<_> = fixture.log[before..].iter().map(|(_, record)| record.clone()).collect();
     assert_eq!(
         records,
         [
@@ -240,21 +240,21 @@ fn what_is_written_is_what_kafka_writes() {
         [1, 3, 2],
         "PartitionRecord version 2 at {METADATA_VERSION}"
     );
-    let topic = scene.image().topic_named("orders").unwrap();
+    let topic = fixture.image().topic_named("orders").unwrap();
     assert_eq!(topic.partition(PartitionIndex(1)).unwrap().leader, Some(BrokerId(2)));
 }
 
 #[test]
 fn replicas_go_round_from_the_drawn_broker_and_fenced_ones_come_last() {
-    let mut scene = Scene::with_brokers(&[1, 2, 3, 4]);
-    scene.fence(4);
-    let mut topic = scene.topic("spread");
+    let mut fixture = Fixture::with_brokers(&[1, 2, 3, 4]);
+    fixture.fence(4);
+    let mut topic = fixture.topic("spread");
     (topic.partitions, topic.replication_factor, topic.draws.start) = (4, 2, 1);
-    let mut wide = scene.topic("wide");
+    let mut wide = fixture.topic("wide");
     (wide.partitions, wide.replication_factor) = (1, 4);
-    scene.create(vec![topic, wide]).unwrap();
+    fixture.create(vec![topic, wide]).unwrap();
     let replicas = |name: &str| -> Vec<Vec<i32>> {
-        let topic = scene.image().topic_named(name).unwrap();
+        let topic = fixture.image().topic_named(name).unwrap();
         topic
             .partitions
             .values()
@@ -263,43 +263,43 @@ fn replicas_go_round_from_the_drawn_broker_and_fenced_ones_come_last() {
     };
     assert_eq!(replicas("spread"), [[2, 3], [1, 2], [3, 1], [1, 2]]);
     assert_eq!(replicas("wide"), [[1, 2, 3, 4]]);
-    let wide = scene.image().topic_named("wide").unwrap().partition(PartitionIndex(0)).unwrap().clone();
+    let wide = fixture.image().topic_named("wide").unwrap().partition(PartitionIndex(0)).unwrap().clone();
     assert_eq!(wide.isr, [1, 2, 3].map(BrokerId));
 }
 
 #[test]
 fn nothing_can_be_created_without_an_available_broker() {
-    let mut scene = Scene::with_brokers(&[1]);
-    scene.shut_down(1);
-    let topic = scene.topic("orders");
-    let outcomes = scene.create(vec![topic.clone()]).unwrap();
-    let why = "InvalidReplicationFactor: Unable to replicate the partition 1 time(s): All brokers are currently \
+    let mut fixture = Fixture::with_brokers(&[1]);
+    fixture.shut_down(1);
+    let topic = fixture.topic("orders");
+    let outcomes = fixture.create(vec![topic.clone()]).unwrap();
+    let expected = "InvalidReplicationFactor: Unable to replicate the partition 1 time(s): All brokers are currently \
                fenced, or have all their log directories cordoned.";
-    assert_eq!(outcomes[0].1.as_ref().unwrap_err().to_string(), why);
-    scene.fence(1);
-    let outcomes = scene.create(vec![topic]).unwrap();
-    assert_eq!(outcomes[0].1.as_ref().unwrap_err().to_string(), why);
+    assert_eq!(outcomes[0].1.as_ref().unwrap_err().to_string(), expected);
+    fixture.fence(1);
+    let outcomes = fixture.create(vec![topic]).unwrap();
+    assert_eq!(outcomes[0].1.as_ref().unwrap_err().to_string(), expected);
 }
 
 #[test]
 fn validate_only_answers_the_same_and_writes_nothing() {
-    let mut scene = crowd();
+    let mut fixture = fixture_with_topic();
     let mut request =
-        CreateTopics { topics: vec![scene.topic("orders"), scene.topic("..")], validate_only: true };
-    let tried = scene.controller.create_topics(&request, &mut Permits::unlimited()).unwrap();
+        CreateTopics { topics: vec![fixture.topic("orders"), fixture.topic("..")], validate_only: true };
+    let tried = fixture.controller.create_topics(&request, &mut Permits::unlimited()).unwrap();
     assert_eq!(tried.records, []);
     request.validate_only = false;
-    let done = scene.controller.create_topics(&request, &mut Permits::unlimited()).unwrap();
+    let done = fixture.controller.create_topics(&request, &mut Permits::unlimited()).unwrap();
     assert_eq!(tried.reply, done.reply);
     assert_eq!(done.records.len(), 3);
 }
 
 #[test]
 fn the_answer_lists_every_config_with_its_source() {
-    let mut scene = crowd();
-    let mut topic = scene.topic("orders");
+    let mut fixture = fixture_with_topic();
+    let mut topic = fixture.topic("orders");
     topic.configs = vec![("retention.ms".to_owned(), Some("1".to_owned()))];
-    let outcomes = scene.create(vec![topic]).unwrap();
+    let outcomes = fixture.create(vec![topic]).unwrap();
     let created = outcomes[0].1.as_ref().unwrap();
     let entry = |name: &str| created.configs.iter().find(|entry| entry.name == name).unwrap();
     assert_eq!((entry("retention.ms").value.as_deref(), entry("retention.ms").source.code()), (Some("1"), 1));
@@ -307,18 +307,18 @@ fn the_answer_lists_every_config_with_its_source() {
         (entry("flush.messages").value.as_deref(), entry("flush.messages").source.code()),
         (Some("1"), 5)
     );
-    let image = scene.image();
+    let image = fixture.image();
     assert_eq!(image.layers("orders", BrokerId(1), &Overrides::new()).entries(), created.configs);
     assert_eq!(image.topic_config("orders", BrokerId(1), &Overrides::new()).retention_ms, Some(1));
 }
 
 #[test]
 fn an_id_never_looks_like_an_option() {
-    let scene = crowd();
-    let id = topic_id(scene.image(), [u64::MAX << 1, 5]);
-    assert!(Uuid::from_draws(u64::MAX << 1, 5).to_string().starts_with('_'));
+    let fixture = fixture_with_topic();
+    let id = topic_id(fixture.image(), [u64::MAX << 1, 5]);
+    assert!(Uuid::from_random_bits(u64::MAX << 1, 5).to_string().starts_with('_'));
     let dashed = 0b111110 << 58;
-    assert!(Uuid::from_draws(dashed, 5).to_string().starts_with('-'));
-    assert!(!topic_id(scene.image(), [dashed, 5]).to_string().starts_with('-'));
+    assert!(Uuid::from_random_bits(dashed, 5).to_string().starts_with('-'));
+    assert!(!topic_id(fixture.image(), [dashed, 5]).to_string().starts_with('-'));
     assert!(id.to_string().starts_with('_'));
 }

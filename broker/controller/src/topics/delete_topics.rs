@@ -5,7 +5,7 @@
 //! request may be a mistake.
 
 use super::mutation_quota::Permits;
-use crate::decision::{Decision, RECORDS_MAX, Reason, Refusal};
+use crate::decision::{ApiError, Decision, RECORDS_MAX, Reason};
 use crate::image::ClusterImage;
 use crate::settings::Settings;
 use model::TopicId;
@@ -29,7 +29,7 @@ pub struct DeletedTopic {
     /// The topic ID, or zero if unknown.
     pub id: TopicId,
     /// Whether it was deleted.
-    pub outcome: Result<(), Refusal>,
+    pub outcome: Result<(), ApiError>,
 }
 
 const ZERO: TopicId = TopicId(model::Uuid::ZERO);
@@ -41,13 +41,13 @@ pub(crate) fn delete_topics(
     request: &[TopicToDelete],
     settings: &Settings,
     permits: &mut Permits,
-) -> Result<Decision<Vec<DeletedTopic>>, Refusal> {
+) -> Result<Decision<Vec<DeletedTopic>>, ApiError> {
     if !settings.delete_topics {
-        return Err(Refusal::new(Reason::TopicDeletionDisabled, "Topic deletion is disabled."));
+        return Err(ApiError::new(Reason::TopicDeletionDisabled, "Topic deletion is disabled."));
     }
     let mut outcomes = Vec::new();
-    let mut refuse = |name: Option<&str>, id: TopicId, reason: Reason, message: &str| {
-        let outcome = Err(Refusal::new(reason, message));
+    let mut reject = |name: Option<&str>, id: TopicId, reason: Reason, message: &str| {
+        let outcome = Err(ApiError::new(reason, message));
         outcomes.push(DeletedTopic { name: name.map(str::to_owned), id, outcome });
     };
     let mut names: BTreeMap<&str, usize> = BTreeMap::new();
@@ -56,50 +56,50 @@ pub(crate) fn delete_topics(
         match (topic.name.as_deref(), topic.id) {
             (Some(name), ZERO) => *names.entry(name).or_default() += 1,
             (None, ZERO) => {
-                refuse(None, ZERO, Reason::InvalidRequest, "Neither topic name nor id were specified.");
+                reject(None, ZERO, Reason::InvalidRequest, "Neither topic name nor id were specified.");
             }
             (None, id) => *ids.entry(id).or_default() += 1,
             (Some(name), id) => {
                 let message = "You may not specify both topic name and topic id.";
-                refuse(Some(name), id, Reason::InvalidRequest, message);
+                reject(Some(name), id, Reason::InvalidRequest, message);
             }
         }
     }
     for (name, _) in names.iter().filter(|(_, times)| **times > 1) {
-        refuse(Some(name), ZERO, Reason::InvalidRequest, "Duplicate topic name.");
+        reject(Some(name), ZERO, Reason::InvalidRequest, "Duplicate topic name.");
     }
     for (id, _) in ids.iter().filter(|(_, times)| **times > 1) {
-        refuse(None, *id, Reason::InvalidRequest, "Duplicate topic id.");
+        reject(None, *id, Reason::InvalidRequest, "Duplicate topic id.");
     }
     // Resolve the remaining entries to IDs. A topic specified by both name and ID is a duplicate.
-    let mut found: BTreeMap<TopicId, &str> = BTreeMap::new();
+    let mut resolved: BTreeMap<TopicId, &str> = BTreeMap::new();
     for (id, _) in ids.iter().filter(|(_, times)| **times == 1) {
         match image.topic(*id) {
-            Some(topic) => _ = found.insert(*id, &topic.name),
-            None => refuse(None, *id, Reason::UnknownTopicId, "This server does not host this topic ID."),
+            Some(topic) => _ = resolved.insert(*id, &topic.name),
+            None => reject(None, *id, Reason::UnknownTopicId, "This server does not host this topic ID."),
         }
     }
     for (name, _) in names.iter().filter(|(_, times)| **times == 1) {
         let Some(topic) = image.topic_named(name) else {
             let message = "This server does not host this topic-partition.";
-            refuse(Some(name), ZERO, Reason::UnknownTopicOrPartition, message);
+            reject(Some(name), ZERO, Reason::UnknownTopicOrPartition, message);
             continue;
         };
         if ids.contains_key(&topic.id) {
-            found.remove(&topic.id);
+            resolved.remove(&topic.id);
             let message = "The provided topic name maps to an ID that was already supplied.";
-            refuse(Some(name), topic.id, Reason::InvalidRequest, message);
+            reject(Some(name), topic.id, Reason::InvalidRequest, message);
         } else {
-            found.insert(topic.id, &topic.name);
+            resolved.insert(topic.id, &topic.name);
         }
     }
-    if found.len() > RECORDS_MAX {
+    if resolved.len() > RECORDS_MAX {
         let message =
-            format!("Unable to perform excessively large batch operation: {} records.", found.len());
-        return Err(Refusal::new(Reason::PolicyViolation, message));
+            format!("Unable to perform excessively large batch operation: {} records.", resolved.len());
+        return Err(ApiError::new(Reason::PolicyViolation, message));
     }
-    let mut records = Vec::with_capacity(found.len());
-    for (id, name) in found {
+    let mut records = Vec::with_capacity(resolved.len());
+    for (id, name) in resolved {
         let partitions = image.topic(id).map_or(0, |topic| topic.partitions.len());
         let outcome = permits.take(partitions);
         if outcome.is_ok() {
@@ -107,7 +107,7 @@ pub(crate) fn delete_topics(
         }
         outcomes.push(DeletedTopic { name: Some(name.to_owned()), id, outcome });
     }
-    Ok(Decision::whole(records, outcomes))
+    Ok(Decision::atomic(records, outcomes))
 }
 
 #[cfg(test)]

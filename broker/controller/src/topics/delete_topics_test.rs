@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::ConfigResource;
-use crate::scene::Scene;
+use crate::fixture::Fixture;
 use model::Uuid;
 
 fn by_name(name: &str) -> TopicToDelete {
@@ -13,18 +13,18 @@ fn by_id(id: TopicId) -> TopicToDelete {
     TopicToDelete { name: None, id }
 }
 
-fn create(scene: &mut Scene, name: &str) -> TopicId {
-    let mut topic = scene.topic(name);
+fn create(fixture: &mut Fixture, name: &str) -> TopicId {
+    let mut topic = fixture.topic(name);
     topic.configs = vec![("segment.ms".to_owned(), Some("5".to_owned()))];
-    scene.create(vec![topic]).unwrap().remove(0).1.unwrap().id
+    fixture.create(vec![topic]).unwrap().remove(0).1.unwrap().id
 }
 
 /// Deletes topics and returns each name, ID and result as text.
-fn delete(scene: &mut Scene, topics: &[TopicToDelete]) -> Vec<String> {
-    let decision = scene.controller.delete_topics(topics, &mut Permits::unlimited()).unwrap();
-    let outcomes = scene.append(decision);
+fn delete(fixture: &mut Fixture, topics: &[TopicToDelete]) -> Vec<String> {
+    let decision = fixture.controller.delete_topics(topics, &mut Permits::unlimited()).unwrap();
+    let outcomes = fixture.append(decision);
     let text = |deleted: DeletedTopic| {
-        let outcome = deleted.outcome.map_or_else(|refusal| refusal.to_string(), |()| "gone".to_owned());
+        let outcome = deleted.outcome.map_or_else(|rejection| rejection.to_string(), |()| "gone".to_owned());
         let id = if deleted.id == ZERO { "-".to_owned() } else { "id".to_owned() };
         format!("{} {id} {outcome}", deleted.name.as_deref().unwrap_or("-"))
     };
@@ -33,27 +33,27 @@ fn delete(scene: &mut Scene, topics: &[TopicToDelete]) -> Vec<String> {
 
 #[test]
 fn topics_go_by_name_and_by_id_and_come_again() {
-    let mut scene = Scene::with_brokers(&[1]);
-    let (a, b) = (create(&mut scene, "a"), create(&mut scene, "b.c"));
-    assert_eq!(delete(&mut scene, &[by_name("a"), by_id(b)]).len(), 2);
-    assert_eq!(scene.image().topics().count(), 0);
-    assert!(scene.image().overrides(&ConfigResource::topic("a")).is_empty());
-    assert_eq!(scene.image().partitions_in_sync_on(model::BrokerId(1)).count(), 0);
-    let again = create(&mut scene, "a");
-    assert_ne!(a, again, "another topic of the same name");
-    create(&mut scene, "b_c");
+    let mut fixture = Fixture::with_brokers(&[1]);
+    let (a, b) = (create(&mut fixture, "a"), create(&mut fixture, "b.c"));
+    assert_eq!(delete(&mut fixture, &[by_name("a"), by_id(b)]).len(), 2);
+    assert_eq!(fixture.image().topics().count(), 0);
+    assert!(fixture.image().overrides(&ConfigResource::topic("a")).is_empty());
+    assert_eq!(fixture.image().partitions_in_sync_on(model::BrokerId(1)).count(), 0);
+    let recreated = create(&mut fixture, "a");
+    assert_ne!(a, recreated, "another topic of the same name");
+    create(&mut fixture, "b_c");
     assert_eq!(
-        delete(&mut scene, &[by_id(a)]),
+        delete(&mut fixture, &[by_id(a)]),
         ["- id UnknownTopicId: This server does not host this topic ID."]
     );
-    assert_eq!(scene.image().topic_named("a").unwrap().id, again);
+    assert_eq!(fixture.image().topic_named("a").unwrap().id, recreated);
 }
 
 #[test]
 fn what_is_refused_is_told_by_name_or_id() {
-    let mut scene = Scene::with_brokers(&[1]);
-    let ids = ["a", "b", "c"].map(|name| create(&mut scene, name));
-    let unknown = TopicId(Uuid::from_draws(9, 9));
+    let mut fixture = Fixture::with_brokers(&[1]);
+    let ids = ["a", "b", "c"].map(|name| create(&mut fixture, name));
+    let unknown = TopicId(Uuid::from_random_bits(9, 9));
     let request = [
         by_name("a"),
         by_name("a"),
@@ -64,9 +64,9 @@ fn what_is_refused_is_told_by_name_or_id() {
         by_id(unknown),
         by_name("d"),
     ];
-    let records = scene.log.len();
+    let records = fixture.log.len();
     assert_eq!(
-        delete(&mut scene, &request),
+        delete(&mut fixture, &request),
         [
             "c id InvalidRequest: You may not specify both topic name and topic id.",
             "- - InvalidRequest: Neither topic name nor id were specified.",
@@ -76,17 +76,18 @@ fn what_is_refused_is_told_by_name_or_id() {
             "d - UnknownTopicOrPartition: This server does not host this topic-partition.",
         ]
     );
-    assert_eq!(delete(&mut scene, &[by_id(ids[1]), by_id(ids[1]), by_name("b")]).len(), 2);
-    assert_eq!((scene.image().topics().count(), scene.log.len()), (3, records), "nothing is written");
-    assert_eq!(delete(&mut scene, &[by_name("c"), by_name("d")])[1], "c id gone");
+    assert_eq!(delete(&mut fixture, &[by_id(ids[1]), by_id(ids[1]), by_name("b")]).len(), 2);
+    assert_eq!((fixture.image().topics().count(), fixture.log.len()), (3, records), "nothing is written");
+    assert_eq!(delete(&mut fixture, &[by_name("c"), by_name("d")])[1], "c id gone");
 }
 
 #[test]
 fn deletion_may_be_disabled() {
-    let mut settings = Scene::settings();
+    let mut settings = Fixture::settings();
     settings.delete_topics = false;
-    let scene = Scene::with_brokers(&[1]);
+    let fixture = Fixture::with_brokers(&[1]);
     let topics = [by_name("a")];
-    let refusal = delete_topics(scene.image(), &topics, &settings, &mut Permits::unlimited()).unwrap_err();
-    assert_eq!(refusal.to_string(), "TopicDeletionDisabled: Topic deletion is disabled.");
+    let rejection =
+        delete_topics(fixture.image(), &topics, &settings, &mut Permits::unlimited()).unwrap_err();
+    assert_eq!(rejection.to_string(), "TopicDeletionDisabled: Topic deletion is disabled.");
 }

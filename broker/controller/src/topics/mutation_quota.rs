@@ -4,15 +4,15 @@
 //! used. Permits are taken topic by topic: one topic of any size may overdraw the bucket, and later topics
 //! are rejected.
 
-use crate::decision::{Reason, Refusal};
+use crate::decision::{ApiError, Reason};
 
 /// A client's mutation quota for one request, at one permit per partition.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Permits {
     /// The available permits. The value is negative if the bucket is already overdrawn.
-    given: f64,
+    available: f64,
     taken: usize,
-    refused: bool,
+    rejected: bool,
 }
 
 impl Permits {
@@ -22,8 +22,8 @@ impl Permits {
     }
 
     /// A limit of `available` permits, for a client that understands THROTTLING_QUOTA_EXCEEDED.
-    pub fn of(given: f64) -> Permits {
-        Permits { given, taken: 0, refused: false }
+    pub fn of(available: f64) -> Permits {
+        Permits { available, taken: 0, rejected: false }
     }
 
     /// The number of permits used.
@@ -33,15 +33,15 @@ impl Permits {
 
     /// Whether a topic was rejected for lack of permits.
     pub fn have_run_out(&self) -> bool {
-        self.refused
+        self.rejected
     }
 
     /// Takes the permits for a topic that has passed all other checks.
-    pub(crate) fn take(&mut self, partitions: usize) -> Result<(), Refusal> {
-        if self.taken as f64 > self.given {
-            self.refused = true;
+    pub(crate) fn take(&mut self, partitions: usize) -> Result<(), ApiError> {
+        if self.taken as f64 > self.available {
+            self.rejected = true;
             let message = "The throttling quota has been exceeded.";
-            return Err(Refusal::new(Reason::ThrottlingQuotaExceeded, message));
+            return Err(ApiError::new(Reason::ThrottlingQuotaExceeded, message));
         }
         self.taken += partitions;
         Ok(())

@@ -1,69 +1,69 @@
 //! Tests that the mutation quota is applied topic by topic.
 
 use super::*;
-use crate::scene::Scene;
+use crate::fixture::Fixture;
 use crate::{CreatePartitions, CreateTopics, MorePartitions, TopicToDelete};
 use model::TopicId;
 
 /// Formats each topic's name, followed by its error reason if it was rejected.
-fn told<T>(outcomes: Vec<(String, Result<T, Refusal>)>) -> Vec<String> {
-    let text = |(name, outcome): (String, Result<T, Refusal>)| match outcome {
+fn summarize<T>(outcomes: Vec<(String, Result<T, ApiError>)>) -> Vec<String> {
+    let text = |(name, outcome): (String, Result<T, ApiError>)| match outcome {
         Ok(_) => name,
-        Err(refusal) => format!("{name} {:?}", refusal.reason),
+        Err(rejection) => format!("{name} {:?}", rejection.reason),
     };
     outcomes.into_iter().map(text).collect()
 }
 
 /// Creates topics with thirty partitions each, using `permits`.
-fn create(scene: &mut Scene, names: &[&str], permits: &mut Permits) -> Vec<String> {
-    let mut topics: Vec<_> = names.iter().map(|name| scene.topic(name)).collect();
+fn create(fixture: &mut Fixture, names: &[&str], permits: &mut Permits) -> Vec<String> {
+    let mut topics: Vec<_> = names.iter().map(|name| fixture.topic(name)).collect();
     topics.iter_mut().for_each(|topic| topic.partitions = 30);
     let request = CreateTopics { topics, validate_only: false };
-    let decision = scene.controller.create_topics(&request, permits).unwrap();
-    told(scene.append(decision))
+    let decision = fixture.controller.create_topics(&request, permits).unwrap();
+    summarize(fixture.append(decision))
 }
 
 #[test]
 fn the_topic_that_overdraws_them_is_the_last_one() {
-    let mut scene = Scene::with_brokers(&[1]);
+    let mut fixture = Fixture::with_brokers(&[1]);
     let mut permits = Permits::of(20.0);
-    let outcomes = create(&mut scene, &["a", "a/b", "b"], &mut permits);
+    let outcomes = create(&mut fixture, &["a", "a/b", "b"], &mut permits);
     assert_eq!(outcomes, ["a", "a/b InvalidTopic", "b ThrottlingQuotaExceeded"]);
     assert_eq!((permits.taken(), permits.have_run_out()), (30, true));
-    assert!(scene.image().topic_named("b").is_none());
+    assert!(fixture.image().topic_named("b").is_none());
 }
 
 #[test]
 fn a_name_that_was_refused_for_want_of_them_is_in_nobodys_way() {
-    let mut scene = Scene::with_brokers(&[1]);
-    let outcomes = create(&mut scene, &["a.b", "a_b"], &mut Permits::of(-1.0));
+    let mut fixture = Fixture::with_brokers(&[1]);
+    let outcomes = create(&mut fixture, &["a.b", "a_b"], &mut Permits::of(-1.0));
     assert_eq!(outcomes, ["a.b ThrottlingQuotaExceeded", "a_b ThrottlingQuotaExceeded"]);
 }
 
 #[test]
 fn an_empty_account_is_not_overdrawn() {
-    let mut scene = Scene::with_brokers(&[1]);
+    let mut fixture = Fixture::with_brokers(&[1]);
     let mut permits = Permits::of(0.0);
-    assert_eq!(create(&mut scene, &["a"], &mut permits), ["a"]);
+    assert_eq!(create(&mut fixture, &["a"], &mut permits), ["a"]);
     assert_eq!((permits.taken(), permits.have_run_out()), (30, false));
 }
 
 #[test]
 fn new_partitions_and_those_that_go_cost_the_same() {
-    let mut scene = Scene::with_brokers(&[1]);
-    assert_eq!(create(&mut scene, &["a", "b"], &mut Permits::unlimited()), ["a", "b"]);
+    let mut fixture = Fixture::with_brokers(&[1]);
+    assert_eq!(create(&mut fixture, &["a", "b"], &mut Permits::unlimited()), ["a", "b"]);
 
     let mut permits = Permits::of(9.0);
     let more = |name: &str| MorePartitions { name: name.to_owned(), count: 40, assignments: None, start: 0 };
     let request = CreatePartitions { topics: vec![more("a"), more("b")], validate_only: false };
-    let decision = scene.controller.create_partitions(&request, &mut permits).unwrap();
-    assert_eq!(told(scene.append(decision)), ["a", "b ThrottlingQuotaExceeded"]);
+    let decision = fixture.controller.create_partitions(&request, &mut permits).unwrap();
+    assert_eq!(summarize(fixture.append(decision)), ["a", "b ThrottlingQuotaExceeded"]);
     assert_eq!(permits.taken(), 10);
 
     let mut permits = Permits::of(29.0);
     let named = |name: &str| TopicToDelete { name: Some(name.to_owned()), id: TopicId::default() };
-    let decision = scene.controller.delete_topics(&[named("a"), named("b")], &mut permits).unwrap();
-    let refused = scene.append(decision).into_iter().filter(|topic| topic.outcome.is_err()).count();
-    assert_eq!((refused, scene.image().topics().count()), (1, 1));
+    let decision = fixture.controller.delete_topics(&[named("a"), named("b")], &mut permits).unwrap();
+    let rejected = fixture.append(decision).into_iter().filter(|topic| topic.outcome.is_err()).count();
+    assert_eq!((rejected, fixture.image().topics().count()), (1, 1));
     assert!([30, 40].contains(&permits.taken()), "in the order of their ids");
 }

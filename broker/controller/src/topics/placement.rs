@@ -20,7 +20,7 @@
 //! starting broker and all shuffles. Existing load is ignored, as in Kafka's StripedReplicaPlacer, which has
 //! the same goals.
 
-use crate::decision::{Reason, Refusal};
+use crate::decision::{ApiError, Reason};
 use crate::image::ClusterImage;
 use model::BrokerId;
 use std::collections::BTreeMap;
@@ -32,39 +32,39 @@ pub(crate) fn place(
     partitions: usize,
     replication_factor: i16,
     start: u64,
-) -> Result<Vec<Vec<BrokerId>>, Refusal> {
+) -> Result<Vec<Vec<BrokerId>>, ApiError> {
     assert!(replication_factor > 0, "the caller has checked the replication factor");
-    let usable = image.brokers().filter(|broker| broker.takes_replicas() && !broker.is_leaving());
+    let usable = image.brokers().filter(|broker| broker.takes_replicas() && !broker.is_shutting_down());
     let brokers: Vec<Candidate<'_>> = usable
         .map(|broker| Candidate { id: broker.id, rack: broker.rack.as_deref(), fenced: broker.fenced })
         .collect();
-    let refuse = |why: String| Err(Refusal::new(Reason::InvalidReplicationFactor, why));
+    let reject = |why: String| Err(ApiError::new(Reason::InvalidReplicationFactor, why));
     if brokers.iter().all(|broker| broker.fenced) {
-        return refuse(
+        return reject(
             "All brokers are currently fenced, or have all their log directories cordoned.".to_owned(),
         );
     }
     let replicas = replication_factor as usize;
     if replicas > brokers.len() {
-        return refuse(format!(
+        return reject(format!(
             "The target replication factor of {replicas} cannot be reached because only {} broker(s) are registered \
              or some brokers have all their log directories cordoned.",
             brokers.len()
         ));
     }
-    let brokers = needed(brokers, replicas);
+    let brokers = prefer_unfenced(brokers, replicas);
     let racks = by_rack(&brokers);
-    let alike =
+    let uniform =
         brokers.iter().all(|broker| !broker.fenced) && racks.iter().all(|rack| rack.len() == racks[0].len());
-    Ok(if alike {
-        deal(racks, partitions, replicas, start)
+    Ok(if uniform {
+        stripe(racks, partitions, replicas, start)
     } else {
         choose(&brokers, partitions, replicas, start)
     })
 }
 
 /// Drops the fenced brokers if enough other brokers and racks remain.
-fn needed(brokers: Vec<Candidate<'_>>, replicas: usize) -> Vec<Candidate<'_>> {
+fn prefer_unfenced(brokers: Vec<Candidate<'_>>, replicas: usize) -> Vec<Candidate<'_>> {
     let unfenced: Vec<_> = brokers.iter().filter(|broker| !broker.fenced).copied().collect();
     let racks = by_rack(&brokers).len().min(replicas);
     if unfenced.len() >= replicas && by_rack(&unfenced).len() >= racks { unfenced } else { brokers }
@@ -86,25 +86,32 @@ struct Candidate<'a> {
 }
 
 /// Stripes replicas across racks of equal size.
-fn deal(mut racks: Vec<Vec<BrokerId>>, partitions: usize, replicas: usize, start: u64) -> Vec<Vec<BrokerId>> {
+fn stripe(
+    mut racks: Vec<Vec<BrokerId>>,
+    partitions: usize,
+    replicas: usize,
+    start: u64,
+) -> Vec<Vec<BrokerId>> {
     let brokers = racks.len() * racks[0].len();
     let rounds = greatest_common_divisor(brokers, replicas);
-    let in_turn = |racks: &[Vec<BrokerId>]| -> Vec<BrokerId> {
+    let interleave = |racks: &[Vec<BrokerId>]| -> Vec<BrokerId> {
         (0..racks[0].len()).flat_map(|at| racks.iter().map(move |rack| rack[at])).collect()
     };
-    let mut order = in_turn(&racks);
+    let mut order = interleave(&racks);
     order.rotate_left((start % brokers as u64) as usize);
-    let mut draws = start;
+    let mut rng_state = start;
     let mut placed = Vec::with_capacity(partitions);
     for partition in 0..partitions {
         let at = partition % brokers;
         if at == 0 && partition > 0 {
-            racks.iter_mut().for_each(|rack| shuffle(rack, &mut draws));
-            shuffle(&mut racks, &mut draws);
-            order = in_turn(&racks);
+            racks.iter_mut().for_each(|rack| shuffle(rack, &mut rng_state));
+            shuffle(&mut racks, &mut rng_state);
+            order = interleave(&racks);
         }
         let leader = at / (brokers / rounds);
-        let replica = |turn: usize| order[(at * replicas + (leader + turn) % replicas) % brokers];
+        let replica = |position_in_list: usize| {
+            order[(at * replicas + (leader + position_in_list) % replicas) % brokers]
+        };
         placed.push((0..replicas).map(replica).collect());
     }
     placed
@@ -125,8 +132,8 @@ fn choose(brokers: &[Candidate<'_>], partitions: usize, replicas: usize, start: 
         while chosen.len() < replicas {
             let others = (0..brokers.len()).filter(|at| !chosen.contains(at));
             let next = others.min_by_key(|at| {
-                let beside = chosen.iter().filter(|other| brokers[**other].rack == brokers[*at].rack);
-                (beside.count(), brokers[*at].fenced, holds[*at], position(*at))
+                let same_rack = chosen.iter().filter(|other| brokers[**other].rack == brokers[*at].rack);
+                (same_rack.count(), brokers[*at].fenced, holds[*at], position(*at))
             });
             chosen.push(next.expect("there are as many brokers as replicas"));
         }
@@ -141,13 +148,13 @@ fn greatest_common_divisor(a: usize, b: usize) -> usize {
 }
 
 /// A Fisher-Yates shuffle driven by splitmix64.
-fn shuffle<T>(items: &mut [T], draws: &mut u64) {
+fn shuffle<T>(items: &mut [T], rng_state: &mut u64) {
     for at in (1..items.len()).rev() {
-        *draws = draws.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mut draw = *draws;
-        draw = (draw ^ (draw >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        draw = (draw ^ (draw >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        items.swap(at, ((draw ^ (draw >> 31)) % (at as u64 + 1)) as usize);
+        *rng_state = rng_state.wrapping_add(0x9e37_79b9_7f4a_7c15);
+        let mut random = *rng_state;
+        random = (random ^ (random >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+        random = (random ^ (random >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
+        items.swap(at, ((random ^ (random >> 31)) % (at as u64 + 1)) as usize);
     }
 }
 

@@ -1,24 +1,24 @@
 //! Property tests of replica placement in general, and of its balance in uniform clusters.
 
 use super::*;
-use crate::scene::{Scene, registration};
+use crate::fixture::{Fixture, registration};
 use model::Uuid;
 use proptest::prelude::*;
 use std::collections::BTreeSet;
 
 /// A cluster with brokers numbered from 1, each given as (fenced, rack).
-fn cluster(brokers: &[(bool, Option<u8>)]) -> Scene {
-    let mut scene = Scene::new();
+fn cluster(brokers: &[(bool, Option<u8>)]) -> Fixture {
+    let mut fixture = Fixture::new();
     for (id, (fenced, rack)) in (1..).zip(brokers) {
-        let mut request = registration(id, Uuid::from_draws(id as u64, 1));
+        let mut request = registration(id, Uuid::from_random_bits(id as u64, 1));
         request.rack = rack.map(|rack| format!("r{rack}"));
-        let decision = scene.controller.register_broker(&request, scene.end, false).unwrap();
-        scene.append(decision);
+        let decision = fixture.controller.register_broker(&request, fixture.end, false).unwrap();
+        fixture.append(decision);
         if !fenced {
-            scene.unfence(id);
+            fixture.unfence(id);
         }
     }
-    scene
+    fixture
 }
 
 /// The leader count and the replica count of each broker.
@@ -43,24 +43,24 @@ proptest! {
         factor in 1..6i16,
         start in any::<u64>(),
     ) {
-        let scene = cluster(&brokers);
-        let placed = place(scene.image(), partitions, factor, start);
+        let fixture = cluster(&brokers);
+        let placed = place(fixture.image(), partitions, factor, start);
         let possible = brokers.iter().any(|(fenced, _)| !fenced) && factor as usize <= brokers.len();
         prop_assert_eq!(placed.is_ok(), possible);
         let Ok(placed) = placed else { return Ok(()) };
-        prop_assert_eq!(&placed, &place(scene.image(), partitions, factor, start).unwrap(), "a draw decides all");
+        prop_assert_eq!(&placed, &place(fixture.image(), partitions, factor, start).unwrap(), "a draw decides all");
         prop_assert_eq!(placed.len(), partitions);
-        let of = |id: &BrokerId| brokers[id.0 as usize - 1];
+        let broker_state = |id: &BrokerId| brokers[id.0 as usize - 1];
         let racks: BTreeSet<_> = brokers.iter().map(|(_, rack)| *rack).collect();
         for replicas in &placed {
             prop_assert_eq!(replicas.len(), factor as usize);
             prop_assert_eq!(replicas.iter().collect::<BTreeSet<_>>().len(), replicas.len(), "distinct brokers");
-            prop_assert!(!of(&replicas[0]).0, "a fenced broker is never first");
-            let used: BTreeSet<_> = replicas.iter().map(|id| of(id).1).collect();
+            prop_assert!(!broker_state(&replicas[0]).0, "a fenced broker is never first");
+            let used: BTreeSet<_> = replicas.iter().map(|id| broker_state(id).1).collect();
             prop_assert_eq!(used.len(), racks.len().min(replicas.len()), "as many racks as there can be");
-            for fenced in replicas.iter().filter(|id| of(id).0) {
+            for fenced in replicas.iter().filter(|id| broker_state(id).0) {
                 let neglected = (1..).map(BrokerId).zip(&brokers).find(|(id, (is_fenced, rack))| {
-                    !is_fenced && *rack == of(fenced).1 && !replicas.contains(id)
+                    !is_fenced && *rack == broker_state(fenced).1 && !replicas.contains(id)
                 });
                 prop_assert_eq!(neglected, None, "a fenced broker where an available one would do");
             }
@@ -68,7 +68,7 @@ proptest! {
         let unfenced = brokers.iter().filter(|(fenced, _)| !fenced).count();
         let unfenced_racks: BTreeSet<_> = brokers.iter().filter(|(fenced, _)| !fenced).map(|(_, rack)| rack).collect();
         if unfenced >= factor as usize && unfenced_racks.len() >= racks.len().min(factor as usize) {
-            prop_assert!(placed.iter().flatten().all(|id| !of(id).0), "no fenced broker is needed");
+            prop_assert!(placed.iter().flatten().all(|id| !broker_state(id).0), "no fenced broker is needed");
         }
         let (leads, _) = loads(brokers.len(), &placed);
         let leads: Vec<_> = leads.into_iter().zip(&brokers).filter(|(_, (fenced, _))| !fenced).collect();
@@ -94,28 +94,28 @@ proptest! {
             prop_assert!(spread(&holds) <= 1, "{:?} hold {:?}", &placed[..end], holds);
         }
         for replicas in &placed {
-            let mut of_rack = vec![0; racks];
-            replicas.iter().for_each(|id| of_rack[(id.0 as usize - 1) % racks] += 1);
-            prop_assert!(spread(&of_rack) <= 1, "racks hold {of_rack:?} of {replicas:?}");
+            let mut per_rack = vec![0; racks];
+            replicas.iter().for_each(|id| per_rack[(id.0 as usize - 1) % racks] += 1);
+            prop_assert!(spread(&per_rack) <= 1, "racks hold {per_rack:?} of {replicas:?}");
         }
     }
 }
 
 #[test]
 fn followers_change_from_round_to_round() {
-    let scene = cluster(&[(false, None); 6]);
-    let placed = place(scene.image(), 60, 3, 0).unwrap();
-    let beside_1: BTreeSet<_> =
+    let fixture = cluster(&[(false, None); 6]);
+    let placed = place(fixture.image(), 60, 3, 0).unwrap();
+    let successors: BTreeSet<_> =
         placed.iter().filter(|replicas| replicas[0] == BrokerId(1)).map(|replicas| replicas[1]).collect();
-    assert!(beside_1.len() >= 3, "who leads when 1 goes: {beside_1:?}");
+    assert!(successors.len() >= 3, "who leads when 1 goes: {successors:?}");
 }
 
 #[test]
 fn a_broker_on_its_way_down_gets_nothing() {
-    let mut scene = cluster(&[(false, None); 3]);
-    scene.shut_down(2);
-    let placed = place(scene.image(), 6, 2, 0).unwrap();
+    let mut fixture = cluster(&[(false, None); 3]);
+    fixture.shut_down(2);
+    let placed = place(fixture.image(), 6, 2, 0).unwrap();
     assert!(placed.iter().all(|replicas| !replicas.contains(&BrokerId(2))));
-    let refusal = place(scene.image(), 1, 3, 0).unwrap_err();
-    assert_eq!(refusal.reason, Reason::InvalidReplicationFactor);
+    let rejection = place(fixture.image(), 1, 3, 0).unwrap_err();
+    assert_eq!(rejection.reason, Reason::InvalidReplicationFactor);
 }

@@ -1,6 +1,6 @@
 //! Validation of topic names.
 
-use crate::decision::{Reason, Refusal};
+use crate::decision::{ApiError, Reason};
 
 /// The topic that the metadata quorum replicates. It is in no image and can't be created.
 pub const METADATA_TOPIC: &str = "__cluster_metadata";
@@ -12,7 +12,7 @@ pub const INTERNAL_TOPICS: &[&str] = &["__consumer_offsets", "__share_group_stat
 const LENGTH_MAX: usize = 249;
 
 /// Checks that a name is legal, with Kafka's rules. It does not check for collisions.
-pub fn check_topic_name(name: &str) -> Result<(), Refusal> {
+pub fn check_topic_name(name: &str) -> Result<(), ApiError> {
     let legal = |b: u8| b.is_ascii_alphanumeric() || matches!(b, b'.' | b'_' | b'-');
     let why = if name.is_empty() {
         "the empty string is not allowed".to_owned()
@@ -25,7 +25,7 @@ pub fn check_topic_name(name: &str) -> Result<(), Refusal> {
     } else {
         return Ok(());
     };
-    Err(Refusal::new(Reason::InvalidTopic, format!("Topic name is invalid: {why}")))
+    Err(ApiError::new(Reason::InvalidTopic, format!("Topic name is invalid: {why}")))
 }
 
 /// The name as it appears in metric names, where `.` and `_` are equivalent. Topics must not collide in this

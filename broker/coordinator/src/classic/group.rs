@@ -17,11 +17,11 @@
 //! coordinator therefore resumes the last generation that had assignments, as a stable group. Members of a
 //! later, unfinished generation have to rejoin.
 
-use super::members::{Member, Members, Terms};
-use crate::persisted_group::Recorded;
-use crate::step_context::Turn;
-use crate::timers::{Alarm, Whose};
-use crate::{Answer, Client, Joined, Refusal, Token};
+use super::members::{JoinParameters, Member, Members};
+use crate::persisted_group::PersistedGroup;
+use crate::step_context::StepContext;
+use crate::timers::{GroupTimer, TimerKey};
+use crate::{Client, GroupError, GroupResponse, Joined, Token};
 use bytes::Bytes;
 use model::time::Duration;
 use model::{Instant, Timestamp};
@@ -29,7 +29,7 @@ use records::group::{GroupMetadataKey, GroupMetadataValue, GroupRecord, MemberMe
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Minimum interval between checks for returning static members, however short their rebalance timeout is.
-const PATIENCE_MIN: Duration = Duration::from_secs(1);
+const STATIC_MEMBER_WAIT_MIN: Duration = Duration::from_secs(1);
 
 /// Record overhead of a group or a member, in bytes, besides its strings, subscription and assignment.
 const FIXED_BYTES: usize = 64;
@@ -42,7 +42,7 @@ pub(crate) enum State {
     /// Waiting for the members to join, until `deadline` at the latest.
     PreparingRebalance {
         /// Set if the group was empty, in which case it also waits for members that it does not know yet.
-        initial: Option<Initial>,
+        initial: Option<InitialDelay>,
     },
     /// Waiting for the leader's assignments.
     CompletingRebalance,
@@ -52,22 +52,22 @@ pub(crate) enum State {
 
 /// The state of the initial rebalance delay.
 #[derive(Clone, Debug)]
-pub(crate) struct Initial {
+pub(crate) struct InitialDelay {
     /// Whether a member has joined since the delay was last extended.
     pub(crate) grew: bool,
     /// Total time by which the delay may still be extended.
-    left: Duration,
+    remaining: Duration,
 }
 
 /// A member ID that was issued but has not been used to join yet (KIP-394).
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Pending {
+pub(crate) struct PendingMember {
     /// Whether a rebalance waits for this client.
     pub(crate) awaited: bool,
     /// When the ID expires.
-    pub(crate) until: Instant,
+    pub(crate) expires_at: Instant,
     /// Fires first when the rebalance stops waiting for the client, and again when the ID expires.
-    pub(crate) alarm: Alarm,
+    pub(crate) timer: GroupTimer,
 }
 
 /// A classic consumer group.
@@ -75,7 +75,7 @@ pub(crate) struct Pending {
 pub(crate) struct Group {
     pub(crate) id: String,
     /// The persisted state, which is all that a new coordinator would know.
-    pub(crate) recorded: Recorded,
+    pub(crate) persisted: PersistedGroup,
     pub(crate) state: State,
     /// For example `consumer` or `connect`. Empty for a group that only commits offsets.
     pub(crate) protocol_type: String,
@@ -87,16 +87,16 @@ pub(crate) struct Group {
     pub(crate) leader: Option<String>,
     pub(crate) members: Members,
     /// Issued member IDs that have not been used to join yet.
-    pub(crate) pending: BTreeMap<String, Pending>,
+    pub(crate) pending: BTreeMap<String, PendingMember>,
     /// Members that have not sent SyncGroup in this generation.
     pub(crate) unsynced: BTreeSet<String>,
     /// The deadline for the members' JoinGroup or SyncGroup requests.
-    pub(crate) deadline: Alarm,
+    pub(crate) deadline: GroupTimer,
     /// The client whose JoinGroup created the group, and to which its metadata is charged. Empty if a commit
     /// or log replay created it.
     pub(crate) creator: Client,
     /// The bytes currently charged for this group in [`Memory`](crate::memory::Memory).
-    pub(crate) counted: usize,
+    pub(crate) charged_bytes: usize,
 }
 
 impl Group {
@@ -104,7 +104,7 @@ impl Group {
     pub(crate) fn new(id: &str) -> Group {
         Group {
             id: id.to_owned(),
-            recorded: Recorded::default(),
+            persisted: PersistedGroup::default(),
             state: State::Empty,
             protocol_type: String::new(),
             generation: 0,
@@ -113,20 +113,20 @@ impl Group {
             members: Members::default(),
             pending: BTreeMap::new(),
             unsynced: BTreeSet::new(),
-            deadline: Alarm::default(),
+            deadline: GroupTimer::default(),
             creator: Client::default(),
-            counted: 0,
+            charged_bytes: 0,
         }
     }
 
     /// Restores the group from its persisted generation, and starts a session for each member.
-    pub(crate) fn resume(&mut self, turn: &mut Turn) {
-        let Some(value) = self.recorded.generation().cloned() else { return };
+    pub(crate) fn resume(&mut self, context: &mut StepContext) {
+        let Some(value) = self.persisted.generation().cloned() else { return };
         self.protocol_type = value.protocol_type;
         self.generation = value.generation;
         let protocol = value.protocol.unwrap_or_default();
         for member in value.members {
-            let known = member.group_instance_id.as_ref().and_then(|id| self.members.of_instance(id));
+            let known = member.group_instance_id.as_ref().and_then(|id| self.members.by_instance(id));
             // Skip empty and duplicate IDs. Any client with write access to the topic can produce such a
             // record.
             if member.member_id.is_empty() || known.is_some() || self.members.get(&member.member_id).is_some()
@@ -138,7 +138,7 @@ impl Group {
             } else {
                 member.rebalance_timeout
             };
-            let terms = Terms {
+            let terms = JoinParameters {
                 session_timeout_ms: member.session_timeout,
                 rebalance_timeout_ms,
                 protocols: vec![(protocol.clone(), member.subscription)],
@@ -146,7 +146,7 @@ impl Group {
             let client = Client { id: member.client_id, host: member.client_host };
             self.members
                 .insert(member.member_id.clone(), Member::new(member.group_instance_id, client, terms));
-            self.hear_of(&member.member_id, turn);
+            self.renew_session(&member.member_id, context);
         }
         if self.members.is_empty() {
             return;
@@ -155,127 +155,128 @@ impl Group {
         self.leader = value.leader.filter(|id| self.members.get(id).is_some()).or(first);
         self.protocol = Some(protocol);
         self.state = State::Stable;
-        if self.members.len() > turn.settings.size_max {
+        if self.members.len() > context.settings.size_max {
             // `group.max.size` was lowered. The members that rejoin last are rejected.
-            self.prepare(turn);
+            self.prepare(context);
         }
     }
 
     /// Queues a record for appending, and applies it immediately.
-    pub(crate) fn decide(&mut self, record: GroupRecord, turn: &mut Turn) {
-        turn.uncommitted.note(&record, &self.recorded);
-        self.recorded.replay(&record);
-        turn.effects.records.push(record);
+    pub(crate) fn append(&mut self, record: GroupRecord, context: &mut StepContext) {
+        context.uncommitted.track(&record, &self.persisted);
+        self.persisted.replay(&record);
+        context.effects.records.push(record);
     }
 
     /// Persists this generation and its assignments. Fails if they exceed the record size or the memory limit.
-    pub(crate) fn write(
+    pub(crate) fn persist_generation(
         &mut self,
         since: Timestamp,
         assignment: impl Fn(&str) -> Bytes,
-        turn: &mut Turn,
-    ) -> Result<(), Refusal> {
+        context: &mut StepContext,
+    ) -> Result<(), GroupError> {
         let value = self.value(since, assignment);
-        let bytes = bytes_of(&value);
-        if bytes > turn.settings.record_bytes_max {
-            return Err(Refusal::RecordTooLarge);
+        let bytes = record_size(&value);
+        if bytes > context.settings.record_bytes_max {
+            return Err(GroupError::RecordTooLarge);
         }
-        let added = bytes.saturating_sub(self.recorded.generation_bytes());
-        if !turn.memory.admits(&self.creator, added, self.members.len()) {
-            return Err(Refusal::MetadataLimitReached);
+        let added = bytes.saturating_sub(self.persisted.generation_bytes());
+        if !context.memory.admits(&self.creator, added, self.members.len()) {
+            return Err(GroupError::MetadataLimitReached);
         }
-        self.decide(GroupRecord::Group(self.key(), Some(value)), turn);
+        self.append(GroupRecord::Group(self.key(), Some(value)), context);
         Ok(())
     }
 
     /// Restarts a member's session timeout.
-    pub(crate) fn hear_of(&mut self, id: &str, turn: &mut Turn) {
+    pub(crate) fn renew_session(&mut self, id: &str, context: &mut StepContext) {
         let member = self.members.get_mut(id).expect("a member is heard of");
-        let until = turn.now + member.session_timeout();
-        turn.timers.set(&mut member.session, &self.id, id, until);
+        let until = context.now + member.session_timeout();
+        context.timers.set(&mut member.session, &self.id, id, until);
     }
 
     /// Starts a rebalance after a membership change, or completes the current join phase if possible.
-    pub(crate) fn rebalance(&mut self, turn: &mut Turn) {
+    pub(crate) fn rebalance(&mut self, context: &mut StepContext) {
         match self.state {
-            State::PreparingRebalance { .. } => self.complete_if_joined(turn),
-            _ => self.prepare(turn),
+            State::PreparingRebalance { .. } => self.complete_if_joined(context),
+            _ => self.prepare(context),
         }
     }
 
     /// Enters `PreparingRebalance`, which requires all members to rejoin.
-    fn prepare(&mut self, turn: &mut Turn) {
-        self.refuse_syncs(Refusal::RebalanceInProgress, turn);
+    fn prepare(&mut self, context: &mut StepContext) {
+        self.fail_delayed_syncs(GroupError::RebalanceInProgress, context);
         self.unsynced.clear();
         let timeout = self.members.rebalance_timeout();
         if let State::Empty = self.state {
-            let delay = turn.settings.initial_rebalance_delay;
-            let initial = Initial { grew: false, left: timeout.saturating_sub(delay) };
+            let delay = context.settings.initial_rebalance_delay;
+            let initial = InitialDelay { grew: false, remaining: timeout.saturating_sub(delay) };
             self.state = State::PreparingRebalance { initial: Some(initial) };
-            self.wait(delay, turn);
+            self.set_deadline(delay, context);
         } else {
             self.state = State::PreparingRebalance { initial: None };
-            self.wait(timeout, turn);
-            self.complete_if_joined(turn);
+            self.set_deadline(timeout, context);
+            self.complete_if_joined(context);
         }
     }
 
     /// Completes the join phase if all members have joined. A group that was empty waits for the initial
     /// delay.
-    pub(crate) fn complete_if_joined(&mut self, turn: &mut Turn) {
+    pub(crate) fn complete_if_joined(&mut self, context: &mut StepContext) {
         let State::PreparingRebalance { initial } = &self.state else { return };
         let joined = self.members.joining() == self.members.len()
             && !self.pending.values().any(|pending| pending.awaited);
         if joined && (initial.is_none() || self.members.is_empty()) {
-            self.complete(turn);
+            self.complete(context);
         }
     }
 
     /// Starts the next generation, without the dynamic members that did not rejoin in time.
-    fn complete(&mut self, turn: &mut Turn) {
+    fn complete(&mut self, context: &mut StepContext) {
         for id in self.members.late() {
-            self.remove(&id, turn);
+            self.remove(&id, context);
         }
         if self.members.is_empty() {
-            return self.become_empty(turn);
+            return self.become_empty(context);
         }
         let Some(leader) = self.members.next_leader(self.leader.as_ref()) else {
             // Only static members remain and none has rejoined. They may do so until their sessions expire.
-            return self.wait(self.members.rebalance_timeout().max(PATIENCE_MIN), turn);
+            return self.set_deadline(self.members.rebalance_timeout().max(STATIC_MEMBER_WAIT_MIN), context);
         };
         self.generation = next_generation(self.generation);
-        self.protocol = Some(self.members.vote());
+        self.protocol = Some(self.members.select_protocol());
         self.leader = Some(leader);
         self.state = State::CompletingRebalance;
-        self.wait(self.members.rebalance_timeout(), turn);
+        self.set_deadline(self.members.rebalance_timeout(), context);
         let ids: Vec<String> = self.members.iter().map(|(id, _)| id.clone()).collect();
         for id in &ids {
-            self.hear_of(id, turn);
+            self.renew_session(id, context);
             self.members.get_mut(id).expect("still a member").new = false;
-            if let Some(token) = self.members.joined(id) {
-                turn.answer(token, Answer::Joined(Ok(self.joined(id, false))));
+            if let Some(token) = self.members.take_delayed_join(id) {
+                context.respond(token, GroupResponse::Joined(Ok(self.join_response(id, false))));
             }
         }
         self.unsynced = ids.into_iter().collect();
     }
 
-    fn become_empty(&mut self, turn: &mut Turn) {
-        turn.timers.clear(&mut self.deadline, &self.id, "");
+    fn become_empty(&mut self, context: &mut StepContext) {
+        context.timers.clear(&mut self.deadline, &self.id, "");
         self.generation = next_generation(self.generation);
         (self.protocol, self.leader, self.state) = (None, None, State::Empty);
-        let value = self.value(turn.wall, |_| Bytes::new());
-        self.decide(GroupRecord::Group(self.key(), Some(value)), turn);
+        let value = self.value(context.wall, |_| Bytes::new());
+        self.append(GroupRecord::Group(self.key(), Some(value)), context);
     }
 
     /// Builds the JoinGroup response for a member.
-    pub(crate) fn joined(&self, member: &str, skip_assignment: bool) -> Joined {
+    pub(crate) fn join_response(&self, member: &str, skip_assignment: bool) -> Joined {
         let protocol = self.protocol.clone().expect("a generation has an assignor");
         let leader = self.leader.clone().expect("a generation has a leader");
-        let told = |(id, member): (&String, &Member)| {
-            let metadata = member.terms.metadata(&protocol).expect("all know the assignor");
+        let member_entry = |(id, member): (&String, &Member)| {
+            let metadata = member.parameters.metadata(&protocol).expect("all know the assignor");
             (id.clone(), member.instance.clone(), metadata.clone())
         };
-        let members = if leader == member { self.members.iter().map(told).collect() } else { Vec::new() };
+        let members =
+            if leader == member { self.members.iter().map(member_entry).collect() } else { Vec::new() };
         Joined {
             generation: self.generation,
             protocol_type: self.protocol_type.clone(),
@@ -288,97 +289,97 @@ impl Group {
     }
 
     /// Handles a dequeued timer of this group, which may have been postponed since it was queued.
-    pub(crate) fn ring(&mut self, whose: Whose, turn: &mut Turn) {
-        let id = whose.member.clone();
-        let alarm = match (self.pending.get_mut(&id), self.members.get_mut(&id)) {
-            (Some(pending), _) => &mut pending.alarm,
+    pub(crate) fn on_timer(&mut self, key: TimerKey, context: &mut StepContext) {
+        let id = key.member.clone();
+        let timer = match (self.pending.get_mut(&id), self.members.get_mut(&id)) {
+            (Some(pending), _) => &mut pending.timer,
             (None, Some(member)) => &mut member.session,
             (None, None) => &mut self.deadline,
         };
-        match turn.timers.rings(alarm, whose, turn.now) {
-            true if id.is_empty() => self.time_is_up(turn),
-            true => self.session_over(&id, turn),
+        match context.timers.fires(timer, key, context.now) {
+            true if id.is_empty() => self.on_deadline(context),
+            true => self.on_session_timeout(&id, context),
             false => {}
         }
     }
 
     /// Handles the expiry of the JoinGroup or SyncGroup deadline.
-    fn time_is_up(&mut self, turn: &mut Turn) {
+    fn on_deadline(&mut self, context: &mut StepContext) {
         match &mut self.state {
             State::PreparingRebalance { initial: Some(initial) }
-                if initial.grew && !initial.left.is_zero() =>
+                if initial.grew && !initial.remaining.is_zero() =>
             {
-                let delay = turn.settings.initial_rebalance_delay.min(initial.left);
-                *initial = Initial { grew: false, left: initial.left - delay };
-                self.wait(delay, turn);
+                let delay = context.settings.initial_rebalance_delay.min(initial.remaining);
+                *initial = InitialDelay { grew: false, remaining: initial.remaining - delay };
+                self.set_deadline(delay, context);
             }
-            State::PreparingRebalance { .. } => self.complete(turn),
+            State::PreparingRebalance { .. } => self.complete(context),
             State::CompletingRebalance | State::Stable => {
                 for id in std::mem::take(&mut self.unsynced) {
-                    self.remove(&id, turn);
+                    self.remove(&id, context);
                 }
-                self.prepare(turn);
+                self.prepare(context);
             }
             State::Empty => unreachable!("an empty group waits for nobody"),
         }
     }
 
     /// Handles the timer of a member's session or of a pending member ID.
-    fn session_over(&mut self, id: &str, turn: &mut Turn) {
+    fn on_session_timeout(&mut self, id: &str, context: &mut StepContext) {
         if let Some(pending) = self.pending.get_mut(id) {
             pending.awaited = false;
-            if pending.until > turn.now {
-                turn.timers.set(&mut pending.alarm, &self.id, id, pending.until);
+            if pending.expires_at > context.now {
+                context.timers.set(&mut pending.timer, &self.id, id, pending.expires_at);
             } else {
                 self.pending.remove(id);
             }
-            return self.complete_if_joined(turn);
+            return self.complete_if_joined(context);
         }
         // A member with a delayed request gets a new session with the response.
-        if self.members.get(id).is_some_and(|member| !member.waits()) {
-            self.remove(id, turn);
-            self.rebalance(turn);
+        if self.members.get(id).is_some_and(|member| !member.has_delayed_request()) {
+            self.remove(id, context);
+            self.rebalance(context);
         }
     }
 
     /// Removes a member, which is unknown from then on. The caller must rebalance the group.
-    pub(crate) fn remove(&mut self, id: &str, turn: &mut Turn) {
-        self.dismiss(id, Refusal::UnknownMemberId, turn);
+    pub(crate) fn remove(&mut self, id: &str, context: &mut StepContext) {
+        self.remove_with_error(id, GroupError::UnknownMemberId, context);
         if self.leader.as_deref() == Some(id) {
             self.leader = self.members.iter().next().map(|(id, _)| id.clone());
         }
     }
 
     /// Removes a member if it exists, and fails its delayed requests with the given error.
-    pub(crate) fn dismiss(&mut self, id: &str, refusal: Refusal, turn: &mut Turn) {
+    pub(crate) fn remove_with_error(&mut self, id: &str, error: GroupError, context: &mut StepContext) {
         let Some((mut member, joining)) = self.members.remove(id) else { return };
-        turn.timers.clear(&mut member.session, &self.id, id);
+        context.timers.clear(&mut member.session, &self.id, id);
         if let Some(token) = joining {
             // An unknown member must rejoin with an empty ID.
-            let id = if refusal == Refusal::UnknownMemberId { "" } else { id };
-            turn.refuse_join(token, refusal, id.to_owned());
+            let id = if error == GroupError::UnknownMemberId { "" } else { id };
+            context.reject_join(token, error, id.to_owned());
         }
         if let Some(token) = member.syncing {
-            turn.answer(token, Answer::Synced(Err(refusal)));
+            context.respond(token, GroupResponse::Synced(Err(error)));
         }
         self.unsynced.remove(id);
     }
 
     /// Fails all delayed SyncGroup requests.
-    pub(crate) fn refuse_syncs(&mut self, refusal: Refusal, turn: &mut Turn) {
+    pub(crate) fn fail_delayed_syncs(&mut self, error: GroupError, context: &mut StepContext) {
         if !matches!(self.state, State::CompletingRebalance) {
             return;
         }
         let waiting = |(id, member): (&String, &mut Member)| Some((id.clone(), member.syncing.take()?));
         let tokens: Vec<(String, Token)> = self.members.iter_mut().filter_map(waiting).collect();
         for (id, token) in tokens {
-            turn.answer(token, Answer::Synced(Err(refusal)));
-            self.hear_of(&id, turn);
+            context.respond(token, GroupResponse::Synced(Err(error)));
+            self.renew_session(&id, context);
         }
     }
 
-    pub(crate) fn wait(&mut self, time: Duration, turn: &mut Turn) {
-        turn.timers.set(&mut self.deadline, &self.id, "", turn.now + time);
+    pub(crate) fn set_deadline(&mut self, time: Duration, context: &mut StepContext) {
+        context.timers.set(&mut self.deadline, &self.id, "", context.now + time);
     }
 
     pub(crate) fn key(&self) -> GroupMetadataKey {
@@ -393,9 +394,9 @@ impl Group {
             group_instance_id: member.instance.clone(),
             client_id: member.client.id.clone(),
             client_host: member.client.host.clone(),
-            rebalance_timeout: member.terms.rebalance_timeout_ms,
-            session_timeout: member.terms.session_timeout_ms,
-            subscription: member.terms.metadata(protocol).expect("all know the assignor").clone(),
+            rebalance_timeout: member.parameters.rebalance_timeout_ms,
+            session_timeout: member.parameters.session_timeout_ms,
+            subscription: member.parameters.metadata(protocol).expect("all know the assignor").clone(),
             assignment: assignment(id),
         };
         GroupMetadataValue {
@@ -428,14 +429,14 @@ impl Group {
             }
         }
         if let State::Stable = self.state {
-            let written = self.recorded.generation().expect("a stable generation is written down");
+            let written = self.persisted.generation().expect("a stable generation is written down");
             assert_eq!(written.generation, self.generation, "the log has the generation that is stable");
         }
     }
 }
 
 /// An upper bound on the size of a generation's record, in bytes.
-pub(crate) fn bytes_of(value: &GroupMetadataValue) -> usize {
+pub(crate) fn record_size(value: &GroupMetadataValue) -> usize {
     let text = |text: &Option<String>| text.as_ref().map_or(0, String::len);
     let members = value.members.iter().map(|member| {
         let texts = member.member_id.len() + member.client_id.len() + member.client_host.len();

@@ -6,10 +6,10 @@
 //! rebalance for that, even if the subscription has changed. Kafka's classic protocol does the same.
 
 use super::group::{Group, State};
-use super::members::{Member, Terms, millis};
+use super::members::{JoinParameters, Member, millis};
 use crate::memory::{GROUP_BYTES, MEMBER_BYTES};
-use crate::step_context::Turn;
-use crate::{Answer, Join, Joined, Refusal, Token};
+use crate::step_context::StepContext;
+use crate::{GroupError, GroupResponse, Join, Joined, Token};
 use bytes::Bytes;
 use model::time::Duration;
 use model::{Timestamp, Uuid};
@@ -23,67 +23,70 @@ const NEW_MEMBER_WAIT_MAX: Duration = Duration::from_secs(300);
 /// but librdkafka sometimes requests two IDs and uses only the second. A client that rejoins later is still
 /// admitted: the Java consumer proceeds only when the application polls, so one that polls rarely would
 /// otherwise never get in.
-const OWNER_WAIT_MAX: Duration = Duration::from_secs(5);
+const PENDING_MEMBER_WAIT_MAX: Duration = Duration::from_secs(5);
 
 /// Maximum number of pending member IDs per group. Beyond it, the group counts as full.
 const PENDING_MAX: usize = 10_000;
 
 /// Maximum length of a string in a record, in bytes.
-const TEXT_BYTES_MAX: usize = i16::MAX as usize;
+const STRING_BYTES_MAX: usize = i16::MAX as usize;
 
 /// Length of the UUID suffix that follows the client ID or instance ID in a member ID.
 const ID_SUFFIX_BYTES: usize = 37;
 
 impl Group {
     /// Handles JoinGroup. The response is delayed until all other members have joined.
-    pub(crate) fn join(&mut self, token: Token, join: &Join, drawn: Uuid, turn: &mut Turn) {
+    pub(crate) fn join(&mut self, token: Token, join: &Join, random_uuid: Uuid, context: &mut StepContext) {
         let takes_over = join.instance.as_ref().filter(|_| join.member.is_empty());
-        let place = takes_over.and_then(|instance| self.members.of_instance(instance));
-        let place = place.unwrap_or(&join.member).clone();
-        if !self.has_room_for(&place, turn.settings.size_max) {
-            self.remove(&place, turn);
+        let member_id = takes_over.and_then(|instance| self.members.by_instance(instance));
+        let member_id = member_id.unwrap_or(&join.member).clone();
+        if !self.has_capacity_for(&member_id, context.settings.size_max) {
+            self.remove(&member_id, context);
             // The rebalance must not wait for a pending ID whose client is rejected.
-            if let Some(mut pending) = self.pending.remove(&place) {
-                turn.timers.clear(&mut pending.alarm, &self.id, &place);
+            if let Some(mut pending) = self.pending.remove(&member_id) {
+                context.timers.clear(&mut pending.timer, &self.id, &member_id);
             }
-            turn.refuse_join(token, Refusal::GroupMaxSizeReached, String::new());
-            return self.complete_if_joined(turn);
+            context.reject_join(token, GroupError::GroupMaxSizeReached, String::new());
+            return self.complete_if_joined(context);
         }
         let terms = terms(join);
-        let suits = match self.state {
+        let is_compatible = match self.state {
             State::Empty => !join.protocol_type.is_empty() && !terms.protocols.is_empty(),
-            _ => join.protocol_type == self.protocol_type && self.members.agree_on(&terms.protocols),
+            _ => join.protocol_type == self.protocol_type && self.members.all_support_any(&terms.protocols),
         };
-        if !suits {
-            return turn.refuse_join(token, Refusal::InconsistentGroupProtocol, join.member.clone());
+        if !is_compatible {
+            return context.reject_join(token, GroupError::InconsistentGroupProtocol, join.member.clone());
         }
-        if terms.bytes() > turn.settings.record_bytes_max {
-            return turn.refuse_join(token, Refusal::RecordTooLarge, join.member.clone());
+        if terms.bytes() > context.settings.record_bytes_max {
+            return context.reject_join(token, GroupError::RecordTooLarge, join.member.clone());
         }
-        if !turn.memory.admits(&join.client, self.added_bytes(&place, join, &terms), 1) {
-            return turn.refuse_join(token, Refusal::MetadataLimitReached, join.member.clone());
+        if !context.memory.admits(&join.client, self.added_bytes(&member_id, join, &terms), 1) {
+            return context.reject_join(token, GroupError::MetadataLimitReached, join.member.clone());
         }
         if join.member.is_empty() {
-            self.join_new(token, join, terms, drawn, turn);
+            self.join_new(token, join, terms, random_uuid, context);
         } else {
-            self.join_again(token, join, terms, turn);
+            self.rejoin(token, join, terms, context);
         }
     }
 
     /// Estimated bytes that a join adds. If the group already has the member `member_id`, only growth counts.
-    fn added_bytes(&self, place: &str, join: &Join, terms: &Terms) -> usize {
-        if let Some(member) = self.members.get(place) {
-            return terms.bytes().saturating_sub(member.terms.bytes());
+    fn added_bytes(&self, member_id: &str, join: &Join, terms: &JoinParameters) -> usize {
+        if let Some(member) = self.members.get(member_id) {
+            return terms.bytes().saturating_sub(member.parameters.bytes());
         }
         let ids = join.client.id.len() + join.instance.as_ref().map_or(0, String::len);
-        let group =
-            if self.counted == 0 { GROUP_BYTES + 2 * self.id.len() + join.protocol_type.len() } else { 0 };
+        let group = if self.charged_bytes == 0 {
+            GROUP_BYTES + 2 * self.id.len() + join.protocol_type.len()
+        } else {
+            0
+        };
         group + MEMBER_BYTES + self.id.len() + 6 * ids + terms.bytes()
     }
 
     /// Whether the group has capacity for this member. During the join phase only members that have rejoined
     /// count, so an oversized group drops those that rejoin last.
-    fn has_room_for(&self, member: &str, size_max: usize) -> bool {
+    fn has_capacity_for(&self, member: &str, size_max: usize) -> bool {
         match self.state {
             State::Empty => true,
             State::PreparingRebalance { .. } => {
@@ -96,59 +99,74 @@ impl Group {
     }
 
     /// Handles a JoinGroup without a member ID.
-    fn join_new(&mut self, token: Token, join: &Join, terms: Terms, drawn: Uuid, turn: &mut Turn) {
-        let id = member_id(join.instance.as_ref().unwrap_or(&join.client.id), drawn);
+    fn join_new(
+        &mut self,
+        token: Token,
+        join: &Join,
+        terms: JoinParameters,
+        random_uuid: Uuid,
+        context: &mut StepContext,
+    ) {
+        let id = new_member_id(join.instance.as_ref().unwrap_or(&join.client.id), random_uuid);
         if let Some(instance) = &join.instance {
-            return match self.members.of_instance(instance).cloned() {
-                Some(old) => self.replace(token, join, terms, &old, id, turn),
-                None => self.admit(token, join, terms, id, turn),
+            return match self.members.by_instance(instance).cloned() {
+                Some(old) => self.replace(token, join, terms, &old, id, context),
+                None => self.admit(token, join, terms, id, context),
             };
         }
         if !join.id_first {
-            return self.admit(token, join, terms, id, turn);
+            return self.admit(token, join, terms, id, context);
         }
         if self.pending.len() >= PENDING_MAX {
-            return turn.refuse_join(token, Refusal::GroupMaxSizeReached, String::new());
+            return context.reject_join(token, GroupError::GroupMaxSizeReached, String::new());
         }
         let pending = self.pending.entry(id.clone()).or_default();
         pending.awaited = true;
-        pending.until = turn.now + millis(join.session_timeout_ms);
-        let awaited_until = pending.until.min(turn.now + OWNER_WAIT_MAX);
-        turn.timers.set(&mut pending.alarm, &self.id, &id, awaited_until);
-        turn.refuse_join(token, Refusal::MemberIdRequired, id);
+        pending.expires_at = context.now + millis(join.session_timeout_ms);
+        let awaited_until = pending.expires_at.min(context.now + PENDING_MEMBER_WAIT_MAX);
+        context.timers.set(&mut pending.timer, &self.id, &id, awaited_until);
+        context.reject_join(token, GroupError::MemberIdRequired, id);
     }
 
     /// Handles a JoinGroup with a member ID.
-    fn join_again(&mut self, token: Token, join: &Join, terms: Terms, turn: &mut Turn) {
+    fn rejoin(&mut self, token: Token, join: &Join, terms: JoinParameters, context: &mut StepContext) {
         let id = join.member.clone();
         if join.instance.is_none()
             && let Some(mut pending) = self.pending.remove(&id)
         {
-            turn.timers.clear(&mut pending.alarm, &self.id, &id);
-            return self.admit(token, join, terms, id, turn);
+            context.timers.clear(&mut pending.timer, &self.id, &id);
+            return self.admit(token, join, terms, id, context);
         }
-        if let Err(refusal) = self.members.check(&id, join.instance.as_deref()) {
-            return turn.refuse_join(token, refusal, id);
+        if let Err(error) = self.members.check(&id, join.instance.as_deref()) {
+            return context.reject_join(token, error, id);
         }
-        let as_before = self.members.get(&id).is_some_and(|member| member.terms.protocols == terms.protocols);
-        let leads = self.leader.as_ref() == Some(&id);
-        let settled = match self.state {
+        let is_unchanged =
+            self.members.get(&id).is_some_and(|member| member.parameters.protocols == terms.protocols);
+        let is_leader = self.leader.as_ref() == Some(&id);
+        let keeps_generation = match self.state {
             // The member may have missed the previous response.
-            State::CompletingRebalance => as_before,
+            State::CompletingRebalance => is_unchanged,
             // A leader rejoins to trigger a new assignment, for example because a topic has new partitions.
-            State::Stable => as_before && !leads,
+            State::Stable => is_unchanged && !is_leader,
             State::Empty | State::PreparingRebalance { .. } => false,
         };
-        if settled {
-            return turn.answer(token, Answer::Joined(Ok(self.joined(&id, false))));
+        if keeps_generation {
+            return context.respond(token, GroupResponse::Joined(Ok(self.join_response(&id, false))));
         }
-        self.members.renew(&id, terms);
-        self.park(token, &id, turn);
-        self.rebalance(turn);
+        self.members.update(&id, terms);
+        self.delay_response(token, &id, context);
+        self.rebalance(context);
     }
 
     /// Adds a new member to the group.
-    fn admit(&mut self, token: Token, join: &Join, terms: Terms, id: String, turn: &mut Turn) {
+    fn admit(
+        &mut self,
+        token: Token,
+        join: &Join,
+        terms: JoinParameters,
+        id: String,
+        context: &mut StepContext,
+    ) {
         if let State::PreparingRebalance { initial: Some(initial) } = &mut self.state {
             initial.grew = true;
         }
@@ -158,66 +176,74 @@ impl Group {
         self.leader.get_or_insert_with(|| id.clone());
         let mut member = Member::new(join.instance.clone(), join.client.clone(), terms);
         member.new = true;
-        turn.timers.set(&mut member.session, &self.id, &id, turn.now + NEW_MEMBER_WAIT_MAX);
+        context.timers.set(&mut member.session, &self.id, &id, context.now + NEW_MEMBER_WAIT_MAX);
         self.members.insert(id.clone(), member);
-        self.park(token, &id, turn);
-        self.rebalance(turn);
+        self.delay_response(token, &id, context);
+        self.rebalance(context);
     }
 
     /// Replaces a static member that returned under a new member ID. The old ID is fenced.
-    fn replace(&mut self, token: Token, join: &Join, terms: Terms, old: &str, id: String, turn: &mut Turn) {
-        let led_by = self.leader.clone();
+    fn replace(
+        &mut self,
+        token: Token,
+        join: &Join,
+        terms: JoinParameters,
+        old: &str,
+        id: String,
+        context: &mut StepContext,
+    ) {
+        let previous_leader = self.leader.clone();
         let waited_for = self.unsynced.contains(old);
-        self.dismiss(old, Refusal::FencedInstanceId, turn);
+        self.remove_with_error(old, GroupError::FencedInstanceId, context);
         self.members.insert(id.clone(), Member::new(join.instance.clone(), join.client.clone(), terms));
-        self.hear_of(&id, turn);
-        if led_by.as_deref() == Some(old) {
+        self.renew_session(&id, context);
+        if previous_leader.as_deref() == Some(old) {
             self.leader = Some(id.clone());
         }
         if waited_for {
             self.unsynced.insert(id.clone());
         }
         // Unless the group is stable, the leader may be computing assignments for the old ID.
-        let stays =
-            matches!(self.state, State::Stable) && self.protocol.as_ref() == Some(&self.members.vote());
-        if !(stays && self.rewrite(old, &id, turn)) {
-            self.park(token, &id, turn);
-            return self.rebalance(turn);
+        let stays = matches!(self.state, State::Stable)
+            && self.protocol.as_ref() == Some(&self.members.select_protocol());
+        if !(stays && self.rewrite(old, &id, context)) {
+            self.delay_response(token, &id, context);
+            return self.rebalance(context);
         }
         let joined = if join.can_skip_assignment {
-            self.joined(&id, self.leader.as_ref() == Some(&id))
+            self.join_response(&id, self.leader.as_ref() == Some(&id))
         } else {
             // A leader that cannot skip the assignment must not learn that it is the leader (KIP-814).
-            let leader = led_by.expect("a stable group has a leader");
-            Joined { leader, members: Vec::new(), ..self.joined(&id, false) }
+            let leader = previous_leader.expect("a stable group has a leader");
+            Joined { leader, members: Vec::new(), ..self.join_response(&id, false) }
         };
-        turn.answer_committed(token, Answer::Joined(Ok(joined)));
+        context.respond_after_commit(token, GroupResponse::Joined(Ok(joined)));
     }
 
     /// Persists the stable generation again, with one member's new ID.
-    fn rewrite(&mut self, old: &str, id: &str, turn: &mut Turn) -> bool {
-        let written = self.recorded.generation().expect("a stable generation is written down");
+    fn rewrite(&mut self, old: &str, id: &str, context: &mut StepContext) -> bool {
+        let written = self.persisted.generation().expect("a stable generation is written down");
         let renamed = |known: &str| if known == old { id.to_owned() } else { known.to_owned() };
         let members = written.members.iter();
         let assignments: BTreeMap<String, Bytes> =
             members.map(|member| (renamed(&member.member_id), member.assignment.clone())).collect();
         let since = Timestamp(written.current_state_timestamp);
-        self.write(since, |id| assignments.get(id).cloned().unwrap_or_default(), turn).is_ok()
+        self.persist_generation(since, |id| assignments.get(id).cloned().unwrap_or_default(), context).is_ok()
     }
 
     /// Delays the response. An earlier delayed JoinGroup of the same member fails with a retriable error.
-    fn park(&mut self, token: Token, id: &str, turn: &mut Turn) {
-        if let Some(before) = self.members.wait(id, token) {
-            turn.refuse_join(before, Refusal::RebalanceInProgress, id.to_owned());
+    fn delay_response(&mut self, token: Token, id: &str, context: &mut StepContext) {
+        if let Some(before) = self.members.delay_join(id, token) {
+            context.reject_join(before, GroupError::RebalanceInProgress, id.to_owned());
         }
     }
 }
 
 /// The member's join parameters. The metadata is copied, so that it does not keep the request buffer alive.
-fn terms(join: &Join) -> Terms {
+fn terms(join: &Join) -> JoinParameters {
     let mut names = BTreeSet::new();
     let once = join.protocols.iter().filter(|(name, _)| names.insert(name));
-    Terms {
+    JoinParameters {
         session_timeout_ms: join.session_timeout_ms,
         rebalance_timeout_ms: join.rebalance_timeout_ms,
         protocols: once.map(|(name, metadata)| (name.clone(), Bytes::copy_from_slice(metadata))).collect(),
@@ -226,10 +252,10 @@ fn terms(join: &Join) -> Terms {
 
 /// Builds a member ID in Kafka's format, which operators search their logs for: the client ID or instance ID,
 /// then a UUID.
-fn member_id(of: &str, drawn: Uuid) -> String {
-    let hex: String = drawn.0.iter().map(|byte| format!("{byte:02x}")).collect();
-    let of = &of[..of.floor_char_boundary(TEXT_BYTES_MAX - ID_SUFFIX_BYTES)];
-    format!("{of}-{}-{}-{}-{}-{}", &hex[..8], &hex[8..12], &hex[12..16], &hex[16..20], &hex[20..])
+fn new_member_id(prefix: &str, random_uuid: Uuid) -> String {
+    let hex: String = random_uuid.0.iter().map(|byte| format!("{byte:02x}")).collect();
+    let prefix = &prefix[..prefix.floor_char_boundary(STRING_BYTES_MAX - ID_SUFFIX_BYTES)];
+    format!("{prefix}-{}-{}-{}-{}-{}", &hex[..8], &hex[8..12], &hex[12..16], &hex[16..20], &hex[20..])
 }
 
 #[cfg(test)]

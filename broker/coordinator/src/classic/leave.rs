@@ -1,67 +1,73 @@
 //! LeaveGroup and DeleteGroups.
 
 use super::group::{Group, State};
-use crate::step_context::Turn;
-use crate::{Leave, Refusal};
+use crate::step_context::StepContext;
+use crate::{GroupError, Leave};
 use records::group::{GroupRecord, OffsetCommitKey};
 
 impl Group {
     /// Removes the leaving members and rebalances the group.
-    pub(crate) fn leave(&mut self, leave: &Leave, turn: &mut Turn) -> Vec<Result<(), Refusal>> {
+    pub(crate) fn leave(&mut self, leave: &Leave, context: &mut StepContext) -> Vec<Result<(), GroupError>> {
         let (before, members) = (self.members.len(), leave.members.iter());
-        let left = members.map(|(id, instance)| self.let_go(id, instance.as_deref(), turn)).collect();
+        let results =
+            members.map(|(id, instance)| self.remove_leaving(id, instance.as_deref(), context)).collect();
         if self.members.len() < before {
-            self.rebalance(turn);
+            self.rebalance(context);
         } else {
             // A pending ID has no assignment, so no rebalance is needed, but the join phase may have been
             // waiting for it.
-            self.complete_if_joined(turn);
+            self.complete_if_joined(context);
         }
-        left
+        results
     }
 
-    fn let_go(&mut self, id: &str, instance: Option<&str>, turn: &mut Turn) -> Result<(), Refusal> {
+    fn remove_leaving(
+        &mut self,
+        id: &str,
+        instance: Option<&str>,
+        context: &mut StepContext,
+    ) -> Result<(), GroupError> {
         if id.is_empty() {
             // An administrator removes a static member by its instance ID alone.
-            let id = instance.and_then(|instance| self.members.of_instance(instance)).cloned();
-            self.remove(&id.ok_or(Refusal::UnknownMemberId)?, turn);
+            let id = instance.and_then(|instance| self.members.by_instance(instance)).cloned();
+            self.remove(&id.ok_or(GroupError::UnknownMemberId)?, context);
             return Ok(());
         }
         if let Some(mut pending) = self.pending.remove(id) {
-            turn.timers.clear(&mut pending.alarm, &self.id, id);
+            context.timers.clear(&mut pending.timer, &self.id, id);
             return Ok(());
         }
         self.members.check(id, instance)?;
-        self.remove(id, turn);
+        self.remove(id, context);
         Ok(())
     }
 
     /// Deletes the group and its offsets. Fails unless the group is empty.
-    pub(crate) fn delete(&mut self, turn: &mut Turn) -> Result<(), Refusal> {
-        let State::Empty = self.state else { return Err(Refusal::NonEmptyGroup) };
-        let offsets = self.recorded.offsets().iter();
+    pub(crate) fn delete(&mut self, context: &mut StepContext) -> Result<(), GroupError> {
+        let State::Empty = self.state else { return Err(GroupError::NonEmptyGroup) };
+        let offsets = self.persisted.offsets().iter();
         let committed: Vec<OffsetCommitKey> = offsets
             .flat_map(|(topic, partitions)| {
                 partitions.keys().map(|partition| self.offset_key(topic, *partition))
             })
             .collect();
         for key in committed {
-            self.decide(GroupRecord::Offset(key, None), turn);
+            self.append(GroupRecord::Offset(key, None), context);
         }
-        self.dissolve(turn);
+        self.tombstone(context);
         Ok(())
     }
 
     /// Writes the tombstone of a group without members or offsets, and clears its timers. The caller must
     /// then drop the group.
-    pub(crate) fn dissolve(&mut self, turn: &mut Turn) {
-        if self.recorded.generation().is_some() {
-            self.decide(GroupRecord::Group(self.key(), None), turn);
+    pub(crate) fn tombstone(&mut self, context: &mut StepContext) {
+        if self.persisted.generation().is_some() {
+            self.append(GroupRecord::Group(self.key(), None), context);
         }
         for (id, mut pending) in std::mem::take(&mut self.pending) {
-            turn.timers.clear(&mut pending.alarm, &self.id, &id);
+            context.timers.clear(&mut pending.timer, &self.id, &id);
         }
-        assert!(self.recorded.is_empty(), "nothing is left of a group that is gone");
+        assert!(self.persisted.is_empty(), "nothing is left of a group that is gone");
     }
 }
 

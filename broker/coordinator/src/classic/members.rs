@@ -1,8 +1,8 @@
 //! The members of a group, and the assignors that they support.
 
 use crate::memory::MEMBER_BYTES;
-use crate::timers::Alarm;
-use crate::{Client, Refusal, Token};
+use crate::timers::GroupTimer;
+use crate::{Client, GroupError, Token};
 use bytes::Bytes;
 use model::time::Duration;
 use std::cmp::Reverse;
@@ -17,27 +17,27 @@ pub(crate) struct Member {
     /// The instance ID of a static member.
     pub(crate) instance: Option<String>,
     pub(crate) client: Client,
-    pub(crate) terms: Terms,
+    pub(crate) parameters: JoinParameters,
     /// The member's delayed SyncGroup, which waits for the leader's.
     pub(crate) syncing: Option<Token>,
     /// Whether the member has not received its first JoinGroup response. It cannot send heartbeats yet, and
     /// is removed if the wait takes too long.
     pub(crate) new: bool,
-    pub(crate) session: Alarm,
+    pub(crate) session: GroupTimer,
     /// The member's delayed JoinGroup. Private because [`Members`] counts these.
     joining: Option<Token>,
 }
 
 /// The parameters that a member sends in each JoinGroup.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Terms {
+pub(crate) struct JoinParameters {
     pub(crate) session_timeout_ms: i32,
     pub(crate) rebalance_timeout_ms: i32,
     /// The supported assignors in order of preference, without duplicates, each with the member's metadata.
     pub(crate) protocols: Vec<(String, Bytes)>,
 }
 
-impl Terms {
+impl JoinParameters {
     /// Estimated bytes in memory.
     pub(crate) fn bytes(&self) -> usize {
         self.protocols.iter().map(|(name, metadata)| name.len() + metadata.len() + PROTOCOL_BYTES).sum()
@@ -50,14 +50,14 @@ impl Terms {
 }
 
 impl Member {
-    pub(crate) fn new(instance: Option<String>, client: Client, terms: Terms) -> Member {
+    pub(crate) fn new(instance: Option<String>, client: Client, parameters: JoinParameters) -> Member {
         Member {
             instance,
             client,
-            terms,
+            parameters,
             syncing: None,
             new: false,
-            session: Alarm::default(),
+            session: GroupTimer::default(),
             joining: None,
         }
     }
@@ -65,16 +65,16 @@ impl Member {
     /// Estimated bytes in memory, with its `id`. Ids are stored several times: as keys and in timers.
     pub(crate) fn bytes(&self, id: &str) -> usize {
         let ids = id.len() + self.instance.as_ref().map_or(0, String::len);
-        MEMBER_BYTES + 3 * ids + self.client.id.len() + self.client.host.len() + self.terms.bytes()
+        MEMBER_BYTES + 3 * ids + self.client.id.len() + self.client.host.len() + self.parameters.bytes()
     }
 
     /// Whether the member has a delayed request, and so counts as alive without heartbeats.
-    pub(crate) fn waits(&self) -> bool {
+    pub(crate) fn has_delayed_request(&self) -> bool {
         !self.new && (self.joining.is_some() || self.syncing.is_some())
     }
 
     pub(crate) fn session_timeout(&self) -> Duration {
-        millis(self.terms.session_timeout_ms)
+        millis(self.parameters.session_timeout_ms)
     }
 }
 
@@ -85,7 +85,7 @@ pub(crate) struct Members {
     /// Member IDs of static members, by instance ID.
     instances: BTreeMap<String, String>,
     /// Number of members that support each assignor. Invariant: no count is zero.
-    known: BTreeMap<String, usize>,
+    supporters: BTreeMap<String, usize>,
     /// Number of members with a delayed JoinGroup.
     joining: usize,
     /// The sum of [`Member::bytes`].
@@ -123,19 +123,19 @@ impl Members {
     }
 
     /// The member ID for an instance ID.
-    pub(crate) fn of_instance(&self, instance: &str) -> Option<&String> {
+    pub(crate) fn by_instance(&self, instance: &str) -> Option<&String> {
         self.instances.get(instance)
     }
 
     /// Checks that the member exists and holds the instance ID, if one is given (KIP-345).
-    pub(crate) fn check(&self, id: &str, instance: Option<&str>) -> Result<(), Refusal> {
+    pub(crate) fn check(&self, id: &str, instance: Option<&str>) -> Result<(), GroupError> {
         if let Some(instance) = instance {
-            let holder = self.instances.get(instance).ok_or(Refusal::UnknownMemberId)?;
+            let holder = self.instances.get(instance).ok_or(GroupError::UnknownMemberId)?;
             if holder != id {
-                return Err(Refusal::FencedInstanceId);
+                return Err(GroupError::FencedInstanceId);
             }
         }
-        if self.by_id.contains_key(id) { Ok(()) } else { Err(Refusal::UnknownMemberId) }
+        if self.by_id.contains_key(id) { Ok(()) } else { Err(GroupError::UnknownMemberId) }
     }
 
     /// Adds a member, which must not have a delayed JoinGroup.
@@ -145,7 +145,7 @@ impl Members {
             let before = self.instances.insert(instance.clone(), id.clone());
             assert_eq!(before, None, "an instance has one member");
         }
-        self.count(&member.terms);
+        self.count(&member.parameters);
         self.bytes += member.bytes(&id);
         let before = self.by_id.insert(id, member);
         assert!(before.is_none(), "ids are unique");
@@ -157,7 +157,7 @@ impl Members {
         if let Some(instance) = &member.instance {
             self.instances.remove(instance);
         }
-        self.discount(&member.terms);
+        self.discount(&member.parameters);
         self.bytes -= member.bytes(id);
         let joining = member.joining.take();
         self.joining -= usize::from(joining.is_some());
@@ -165,16 +165,16 @@ impl Members {
     }
 
     /// Replaces the parameters of a member that rejoins.
-    pub(crate) fn renew(&mut self, id: &str, terms: Terms) {
+    pub(crate) fn update(&mut self, id: &str, parameters: JoinParameters) {
         let member = self.by_id.get_mut(id).expect("a member renews its terms");
-        let old = std::mem::replace(&mut member.terms, terms.clone());
-        self.bytes = self.bytes + terms.bytes() - old.bytes();
+        let old = std::mem::replace(&mut member.parameters, parameters.clone());
+        self.bytes = self.bytes + parameters.bytes() - old.bytes();
         self.discount(&old);
-        self.count(&terms);
+        self.count(&parameters);
     }
 
     /// Records a member's delayed JoinGroup. Returns the one that it replaces.
-    pub(crate) fn wait(&mut self, id: &str, token: Token) -> Option<Token> {
+    pub(crate) fn delay_join(&mut self, id: &str, token: Token) -> Option<Token> {
         let member = self.by_id.get_mut(id).expect("a member waits");
         let before = member.joining.replace(token);
         self.joining += usize::from(before.is_none());
@@ -182,7 +182,7 @@ impl Members {
     }
 
     /// Takes a member's delayed JoinGroup.
-    pub(crate) fn joined(&mut self, id: &str) -> Option<Token> {
+    pub(crate) fn take_delayed_join(&mut self, id: &str) -> Option<Token> {
         let token = self.by_id.get_mut(id)?.joining.take();
         self.joining -= usize::from(token.is_some());
         token
@@ -213,41 +213,41 @@ impl Members {
 
     /// The largest rebalance timeout of all members.
     pub(crate) fn rebalance_timeout(&self) -> Duration {
-        let longest = self.by_id.values().map(|member| member.terms.rebalance_timeout_ms).max();
+        let longest = self.by_id.values().map(|member| member.parameters.rebalance_timeout_ms).max();
         millis(longest.unwrap_or(0))
     }
 
     /// Whether all members support at least one of these assignors in common.
-    pub(crate) fn agree_on(&self, protocols: &[(String, Bytes)]) -> bool {
-        let knowing = |name| self.known.get(name).copied().unwrap_or(0);
-        protocols.iter().any(|(name, _)| knowing(name) == self.len())
+    pub(crate) fn all_support_any(&self, protocols: &[(String, Bytes)]) -> bool {
+        let support_count = |name| self.supporters.get(name).copied().unwrap_or(0);
+        protocols.iter().any(|(name, _)| support_count(name) == self.len())
     }
 
     /// Selects the assignor that most members prefer among those that all support. Ties go to the first by
     /// name.
-    pub(crate) fn vote(&self) -> String {
+    pub(crate) fn select_protocol(&self) -> String {
         let mut votes: BTreeMap<&str, usize> = BTreeMap::new();
         for member in self.by_id.values() {
-            let mut names = member.terms.protocols.iter().map(|(name, _)| name);
-            let best = names.find(|name| self.known[*name] == self.len());
+            let mut names = member.parameters.protocols.iter().map(|(name, _)| name);
+            let best = names.find(|name| self.supporters[*name] == self.len());
             *votes.entry(best.expect("there is an assignor that all members know")).or_default() += 1;
         }
         let elected = votes.iter().min_by_key(|(_, votes)| Reverse(**votes));
         elected.expect("somebody votes").0.to_string()
     }
 
-    fn count(&mut self, terms: &Terms) {
-        for (name, _) in &terms.protocols {
-            *self.known.entry(name.clone()).or_default() += 1;
+    fn count(&mut self, parameters: &JoinParameters) {
+        for (name, _) in &parameters.protocols {
+            *self.supporters.entry(name.clone()).or_default() += 1;
         }
     }
 
-    fn discount(&mut self, terms: &Terms) {
-        for (name, _) in &terms.protocols {
-            let count = self.known.get_mut(name).expect("what a member knows is counted");
+    fn discount(&mut self, parameters: &JoinParameters) {
+        for (name, _) in &parameters.protocols {
+            let count = self.supporters.get_mut(name).expect("what a member knows is counted");
             *count -= 1;
             if *count == 0 {
-                self.known.remove(name);
+                self.supporters.remove(name);
             }
         }
     }

@@ -11,33 +11,37 @@ impl Members {
             self.by_id.iter().filter_map(|(id, member)| Some((member.instance.clone()?, id.clone())));
         assert_eq!(instances.collect::<BTreeMap<_, _>>(), self.instances);
         let mut known: BTreeMap<String, usize> = BTreeMap::new();
-        for (name, _) in self.by_id.values().flat_map(|member| &member.terms.protocols) {
+        for (name, _) in self.by_id.values().flat_map(|member| &member.parameters.protocols) {
             *known.entry(name.clone()).or_default() += 1;
         }
-        assert_eq!(known, self.known);
+        assert_eq!(known, self.supporters);
     }
 }
 
-fn members(of: &[(&str, &[&str])]) -> Members {
+fn members(entries: &[(&str, &[&str])]) -> Members {
     let mut members = Members::default();
-    for (id, protocols) in of {
+    for (id, protocols) in entries {
         let protocols = protocols.iter().map(|name| (name.to_string(), Bytes::new())).collect();
-        let terms = Terms { session_timeout_ms: 1, rebalance_timeout_ms: 1, protocols };
-        members.insert(id.to_string(), Member::new(None, Client::default(), terms));
+        let parameters = JoinParameters { session_timeout_ms: 1, rebalance_timeout_ms: 1, protocols };
+        members.insert(id.to_string(), Member::new(None, Client::default(), parameters));
     }
     members
 }
 
 #[test]
 fn the_assignor_is_one_that_all_know_and_most_like_best() {
-    assert_eq!(members(&[("1", &["a", "b"]), ("2", &["b", "a"]), ("3", &["b", "a"])]).vote(), "b");
-    assert_eq!(members(&[("1", &["c", "a"]), ("2", &["c", "a"]), ("3", &["a"])]).vote(), "a");
-    assert_eq!(members(&[("1", &["b", "a"]), ("2", &["a", "b"])]).vote(), "a", "the first by name of equals");
+    assert_eq!(members(&[("1", &["a", "b"]), ("2", &["b", "a"]), ("3", &["b", "a"])]).select_protocol(), "b");
+    assert_eq!(members(&[("1", &["c", "a"]), ("2", &["c", "a"]), ("3", &["a"])]).select_protocol(), "a");
+    assert_eq!(
+        members(&[("1", &["b", "a"]), ("2", &["a", "b"])]).select_protocol(),
+        "a",
+        "the first by name of equals"
+    );
 }
 
 #[test]
 fn who_knows_nothing_that_all_know_does_not_suit() {
     let group = members(&[("1", &["a", "b"]), ("2", &["b", "c"])]);
-    let suits = |name: &str| group.agree_on(&[(name.to_string(), Bytes::new())]);
-    assert_eq!(["a", "b", "c", "d"].map(suits), [false, true, false, false]);
+    let is_compatible = |name: &str| group.all_support_any(&[(name.to_string(), Bytes::new())]);
+    assert_eq!(["a", "b", "c", "d"].map(is_compatible), [false, true, false, false]);
 }

@@ -4,65 +4,65 @@
 //! committed. A SyncGroup that arrives before the leader's is delayed until then.
 
 use super::group::{Group, State};
-use crate::step_context::Turn;
-use crate::{Answer, Member, Refusal, Sync, Synced, Token};
+use crate::step_context::StepContext;
+use crate::{GroupError, GroupResponse, Member, Sync, Synced, Token};
 use bytes::Bytes;
 use std::collections::BTreeMap;
 
 impl Group {
     /// Handles SyncGroup.
-    pub(crate) fn sync(&mut self, token: Token, sync: &Sync, turn: &mut Turn) {
+    pub(crate) fn sync(&mut self, token: Token, sync: &Sync, context: &mut StepContext) {
         let id = sync.who.member.clone();
-        if let Err(refusal) = self.check_sync(sync) {
-            return turn.answer(token, Answer::Synced(Err(refusal)));
+        if let Err(error) = self.check_sync(sync) {
+            return context.respond(token, GroupResponse::Synced(Err(error)));
         }
         self.unsynced.remove(&id);
         if self.unsynced.is_empty() {
-            turn.timers.clear(&mut self.deadline, &self.id, "");
+            context.timers.clear(&mut self.deadline, &self.id, "");
         }
         if let State::Stable = self.state {
-            return turn.answer_committed(token, Answer::Synced(Ok(self.synced(&id))));
+            return context.respond_after_commit(token, GroupResponse::Synced(Ok(self.sync_response(&id))));
         }
         let member = self.members.get_mut(&id).expect("checked above");
         if let Some(before) = member.syncing.replace(token) {
-            turn.answer(before, Answer::Synced(Err(Refusal::RebalanceInProgress)));
+            context.respond(before, GroupResponse::Synced(Err(GroupError::RebalanceInProgress)));
         }
         if self.leader.as_ref() == Some(&id) {
-            self.assign(&sync.assignments, turn);
+            self.assign(&sync.assignments, context);
         }
     }
 
-    fn check_sync(&self, sync: &Sync) -> Result<(), Refusal> {
+    fn check_sync(&self, sync: &Sync) -> Result<(), GroupError> {
         self.check_member(&sync.who)?;
         let differs =
             |theirs: &Option<String>, ours: &str| theirs.as_deref().is_some_and(|name| name != ours);
         if differs(&sync.protocol_type, &self.protocol_type)
             || differs(&sync.protocol, self.protocol.as_deref().unwrap_or_default())
         {
-            return Err(Refusal::InconsistentGroupProtocol);
+            return Err(GroupError::InconsistentGroupProtocol);
         }
         match self.state {
-            State::PreparingRebalance { .. } => Err(Refusal::RebalanceInProgress),
+            State::PreparingRebalance { .. } => Err(GroupError::RebalanceInProgress),
             _ => Ok(()),
         }
     }
 
     /// Checks that the member exists and is in the current generation.
-    pub(crate) fn check_member(&self, who: &Member) -> Result<(), Refusal> {
-        self.members.check(&who.member, who.instance.as_deref())?;
-        if who.generation == self.generation { Ok(()) } else { Err(Refusal::IllegalGeneration) }
+    pub(crate) fn check_member(&self, identity: &Member) -> Result<(), GroupError> {
+        self.members.check(&identity.member, identity.instance.as_deref())?;
+        if identity.generation == self.generation { Ok(()) } else { Err(GroupError::IllegalGeneration) }
     }
 
     /// Persists the leader's assignments and responds to the delayed SyncGroup requests.
-    fn assign(&mut self, assignments: &[(String, Bytes)], turn: &mut Turn) {
+    fn assign(&mut self, assignments: &[(String, Bytes)], context: &mut StepContext) {
         let assignments: BTreeMap<&str, &Bytes> =
             assignments.iter().map(|(id, bytes)| (id.as_str(), bytes)).collect();
         // Copy the assignments, so that they do not keep the request buffer alive.
         let assigned =
             |id: &str| assignments.get(id).map_or_else(Bytes::new, |bytes| Bytes::copy_from_slice(bytes));
-        if let Err(refusal) = self.write(turn.wall, assigned, turn) {
-            self.refuse_syncs(refusal, turn);
-            return self.rebalance(turn);
+        if let Err(error) = self.persist_generation(context.wall, assigned, context) {
+            self.fail_delayed_syncs(error, context);
+            return self.rebalance(context);
         }
         self.state = State::Stable;
         let waiting: Vec<(String, Token)> = self
@@ -71,26 +71,30 @@ impl Group {
             .filter_map(|(id, member)| Some((id.clone(), member.syncing.take()?)))
             .collect();
         for (id, token) in waiting {
-            turn.answer_committed(token, Answer::Synced(Ok(self.synced(&id))));
-            self.hear_of(&id, turn);
+            context.respond_after_commit(token, GroupResponse::Synced(Ok(self.sync_response(&id))));
+            self.renew_session(&id, context);
         }
     }
 
     /// The SyncGroup response for a member of a stable group.
-    fn synced(&self, member: &str) -> Synced {
+    fn sync_response(&self, member: &str) -> Synced {
         Synced {
             protocol_type: self.protocol_type.clone(),
             protocol: self.protocol.clone().expect("a generation has an assignor"),
-            assignment: self.recorded.member(member).expect("the log has the members").assignment.clone(),
+            assignment: self.persisted.member(member).expect("the log has the members").assignment.clone(),
         }
     }
 
     /// Handles Heartbeat: renews the session, and reports a rebalance in progress.
-    pub(crate) fn heartbeat(&mut self, who: &Member, turn: &mut Turn) -> Result<(), Refusal> {
-        self.check_member(who)?;
-        self.hear_of(&who.member, turn);
+    pub(crate) fn heartbeat(
+        &mut self,
+        identity: &Member,
+        context: &mut StepContext,
+    ) -> Result<(), GroupError> {
+        self.check_member(identity)?;
+        self.renew_session(&identity.member, context);
         match self.state {
-            State::PreparingRebalance { .. } => Err(Refusal::RebalanceInProgress),
+            State::PreparingRebalance { .. } => Err(GroupError::RebalanceInProgress),
             _ => Ok(()),
         }
     }

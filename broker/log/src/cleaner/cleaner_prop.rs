@@ -6,13 +6,13 @@
 //! Producer state and epochs can be rebuilt from the batches alone.
 
 #[path = "cleaner_steps_prop.rs"]
-mod drawn;
+mod generated;
 
-use super::{Cleaned, Host, How, Memory, Unclean};
+use super::{Cleaned, CleanerError, CleanerParams, DedupeBuffer, Host};
 use crate::memory_disk::{MemoryDisk, finish, run};
 use crate::{AppendBatch, Log, LogConfig, Recovery, Replacement};
 use bytes::Bytes;
-use drawn::{Clean, Drawn, Step, configs, steps};
+use generated::{Clean, RecordSpec, Step, configs, steps};
 use model::{LeaderEpoch, Offset, ProducerId, Timestamp};
 use proptest::prelude::*;
 use records::batch::{BatchBuilder, BatchHeader, Compression, Record, records, split};
@@ -27,7 +27,7 @@ struct Stored {
     bytes: Bytes,
 }
 
-struct World {
+struct Model {
     disk: MemoryDisk,
     config: LogConfig,
     /// `None` during a restart.
@@ -36,7 +36,7 @@ struct World {
     stored: Vec<Stored>,
     durable: Offset,
     start: Offset,
-    how: Recovery,
+    recovery: Recovery,
     epoch: LeaderEpoch,
     now: i64,
     /// For each cleaning that was started: its upper offset bound, and the delete horizon that it assigns.
@@ -50,23 +50,23 @@ fn dir() -> PathBuf {
     PathBuf::from("t-0")
 }
 
-impl World {
-    fn new(config: LogConfig) -> World {
-        let mut world = World {
+impl Model {
+    fn new(config: LogConfig) -> Model {
+        let mut model = Model {
             disk: MemoryDisk::default(),
             config,
             log: None,
             stored: Vec::new(),
             durable: Offset::ZERO,
             start: Offset::ZERO,
-            how: Recovery::default(),
+            recovery: Recovery::default(),
             epoch: LeaderEpoch(0),
             now: 1000,
             cleanings: Vec::new(),
             lossy: false,
         };
-        world.open();
-        world
+        model.open();
+        model
     }
 
     fn log(&mut self) -> &mut Log<MemoryDisk> {
@@ -74,7 +74,7 @@ impl World {
     }
 
     fn open(&mut self) {
-        let open = Log::open(self.disk.clone(), dir(), self.config.clone(), self.how);
+        let open = Log::open(self.disk.clone(), dir(), self.config.clone(), self.recovery);
         let (log, found) = finish(open).expect("the log opens");
         assert!(found.end.0 >= self.durable, "durable up to {}, found {found:?}", self.durable);
         assert_eq!(found.start, self.start);
@@ -93,7 +93,7 @@ impl World {
         if let Some(seed) = cut {
             self.disk.power_loss(seed);
         }
-        self.how.killed = cut.is_none();
+        self.recovery.killed = cut.is_none();
         self.open();
     }
 
@@ -135,8 +135,8 @@ impl World {
             if header.base_offset >= cleaned {
                 assert_eq!(bytes, &original.bytes, "not to be cleaned");
             }
-            let written = all_of(&original.bytes);
-            for record in all_of(bytes) {
+            let written = records_of(&original.bytes);
+            for record in records_of(bytes) {
                 assert!(written.contains(&record), "never written: {record:?}");
                 // Ignore records below the log start offset that share a batch with later ones.
                 kept.extend((record.offset >= self.start).then_some(record));
@@ -146,14 +146,14 @@ impl World {
         let there = left.iter().filter(untouched).count();
         assert_eq!(there, self.stored.iter().filter(untouched).count(), "gone without a cleaning");
         self.check_keys(&kept);
-        self.check_told(left.first().map(|first| &first.header));
+        self.check_epochs_and_producers(left.first().map(|first| &first.header));
     }
 
     /// Checks the remaining records of each key.
     fn check_keys(&mut self, kept: &[Record]) {
         let clean_to = self.log().clean_to();
         let mut last = BTreeMap::new();
-        for record in self.stored.iter().flat_map(|stored| all_of(&stored.bytes)) {
+        for record in self.stored.iter().flat_map(|stored| records_of(&stored.bytes)) {
             if let Some(key) = record.key.clone().filter(|_| record.offset >= self.start) {
                 last.insert(key, record);
             }
@@ -163,8 +163,11 @@ impl World {
                 kept.iter().filter(|record| record.key.as_ref() == Some(&key)).collect();
             if of_key.last() != Some(&&last) && !self.lossy {
                 assert_eq!(last.value, None, "the last record of {key:?} is gone");
-                let may_go = |(to, horizon): &(Offset, i64)| last.offset < *to && *horizon <= self.now;
-                assert!(self.cleanings.iter().any(may_go), "a tombstone is gone before its time: {last:?}");
+                let may_expire = |(to, horizon): &(Offset, i64)| last.offset < *to && *horizon <= self.now;
+                assert!(
+                    self.cleanings.iter().any(may_expire),
+                    "a tombstone is gone before its time: {last:?}"
+                );
                 assert_eq!(of_key, [] as [&Record; 0], "{key:?} is back");
             }
             let below = of_key.iter().filter(|record| record.offset < clean_to).count();
@@ -175,7 +178,7 @@ impl World {
     }
 
     /// Checks the epochs and producer state. `left` is the first remaining batch.
-    fn check_told(&mut self, left: Option<&BatchHeader>) {
+    fn check_epochs_and_producers(&mut self, left: Option<&BatchHeader>) {
         let first = self.stored.iter().find(|stored| stored.header.last_offset() >= self.start);
         let first = first.map_or(self.start, |first| first.header.base_offset);
         let mut epochs = Vec::new();
@@ -212,7 +215,7 @@ impl World {
         }
     }
 
-    fn append(&mut self, batches: &[(Vec<Drawn>, i8)], compression: Compression) {
+    fn append(&mut self, batches: &[(Vec<RecordSpec>, i8)], compression: Compression) {
         for (drawn, producer) in batches {
             let base = self.log().end().0;
             let mut builder = BatchBuilder::new(base, self.epoch).compression(compression);
@@ -242,24 +245,24 @@ impl World {
     fn clean(
         &mut self,
         clean: Clean,
-        disturb: impl FnMut(&mut World) + Send,
-    ) -> Option<Result<Cleaned, Unclean>> {
-        let room = self.durable.0 - self.start.0;
-        let committed = self.start.plus(room * i64::from(clean.committed) / 255);
+        disturb: impl FnMut(&mut Model) + Send,
+    ) -> Option<Result<Cleaned, CleanerError>> {
+        let span = self.durable.0 - self.start.0;
+        let committed = self.start.plus(span * i64::from(clean.committed) / 255);
         let up_to = self.log().dirty(committed)?.up_to();
         assert!(up_to <= committed && up_to <= self.log().active_base());
         let retention = i64::from(clean.delete_retention_ms);
         self.cleanings.push((up_to, self.now + retention));
         let cleaning = self.log().begin_cleaning(up_to).expect("it is dirty");
-        let how = How {
+        let params = CleanerParams {
             now: Timestamp(self.now),
             delete_retention_ms: retention,
-            memory: Memory { bytes: u64::from(clean.keys) * 27, load: 0.9 },
+            memory: DedupeBuffer { bytes: u64::from(clean.keys) * 27, load: 0.9 },
             secret: 5,
         };
         let from = self.log().clean_to();
-        let mut host = Hosted { world: self, busy: clean.busy, disturb };
-        let cleaned = run(cleaning.run(how, &mut host))?;
+        let mut host = TestHost { model: self, busy: clean.busy, disturb };
+        let cleaned = run(cleaning.run(params, &mut host))?;
         let to = cleaned.as_ref().ok().map(|cleaned| cleaned.to);
         assert!(to.is_none_or(|to| to > from && to <= up_to), "it does not get on");
         self.log().end_cleaning(to);
@@ -268,25 +271,25 @@ impl World {
 
     fn truncate(&mut self, back: u8) {
         let to = Offset((self.log().end().0.0 - i64::from(back)).max(self.start.0));
-        self.how.recovery_point = self.how.recovery_point.min(to);
-        self.how.clean_to = Offset::ZERO;
+        self.recovery.recovery_point = self.recovery.recovery_point.min(to);
+        self.recovery.clean_to = Offset::ZERO;
         self.lossy |= self.cleanings.iter().any(|(cleaned, _)| to < *cleaned);
         let end = finish(self.log().truncate(to)).expect("truncates").0;
         // Truncation also removes a gap that compaction left there, so the log ends with its last batch.
         assert!(end <= to);
         self.stored.retain(|stored| stored.header.next_offset() <= end);
-        self.how.recovery_point = self.how.recovery_point.min(end);
+        self.recovery.recovery_point = self.recovery.recovery_point.min(end);
         self.durable = self.durable.min(end);
         self.start = self.start.min(end);
-        self.how.log_start = self.how.log_start.min(end);
+        self.recovery.log_start = self.recovery.log_start.min(end);
         self.epoch = self.epoch.next();
     }
 
-    fn trim(&mut self, share: u8) {
-        let room = self.durable.0 - self.start.0;
-        let start = self.start.plus(i64::from(share) % (room + 1));
-        (self.start, self.how.log_start) = (start, start);
-        finish(self.log().trim_to(start)).expect("trims");
+    fn advance_start(&mut self, share: u8) {
+        let span = self.durable.0 - self.start.0;
+        let start = self.start.plus(i64::from(share) % (span + 1));
+        (self.start, self.recovery.log_start) = (start, start);
+        finish(self.log().advance_start(start)).expect("trims");
     }
 
     fn step(&mut self, step: Step) {
@@ -300,8 +303,8 @@ impl World {
             Step::Sync => self.sync(),
             Step::Roll => finish(self.log().roll()).expect("rolls"),
             Step::Checkpoint => {
-                self.how.recovery_point = self.log().recovery_point();
-                self.how.clean_to = self.log().clean_to();
+                self.recovery.recovery_point = self.log().recovery_point();
+                self.recovery.clean_to = self.log().clean_to();
             }
             Step::Wait { ms } => self.now += i64::from(ms),
             Step::Clean(clean) => {
@@ -309,50 +312,50 @@ impl World {
                     cleaned.expect("cleans");
                 }
             }
-            Step::CrashInClean { clean, after, cut } => {
+            Step::CrashInClean { clean, after, power_loss: cut } => {
                 self.disk.stop_after(Some(after.into()));
                 let clean = Clean { busy: false, ..clean };
                 self.clean(clean, |_| {});
                 self.disk.stop_after(None);
                 self.restart(cut);
             }
-            Step::CleanOnFullDisk { clean, room } => {
-                self.disk.set_space(Some(room.into()));
+            Step::CleanOnFullDisk { clean, free_bytes: span } => {
+                self.disk.set_space(Some(span.into()));
                 let cleaned = self.clean(Clean { busy: false, ..clean }, |_| {});
                 self.disk.set_space(None);
-                assert!(matches!(cleaned, None | Some(Ok(_) | Err(Unclean::Full(_)))), "{cleaned:?}");
+                assert!(matches!(cleaned, None | Some(Ok(_) | Err(CleanerError::Full(_)))), "{cleaned:?}");
                 let left = self.disk.paths().into_iter().find(|path| path.contains("cleaned"));
                 assert_eq!(left, None, "takes space that others need");
             }
             Step::Truncate { back } => self.truncate(back),
-            Step::CutInClean { clean, by, at } => {
+            Step::TruncateInClean { clean, by, at } => {
                 let mut moves = 0_u32;
-                let disturb = |world: &mut World| {
+                let disturb = |model: &mut Model| {
                     moves += 1;
                     match by {
-                        Ok(back) if moves == u32::from(at) => world.truncate(back),
-                        Err(share) if moves == u32::from(at) => world.trim(share),
+                        Ok(back) if moves == u32::from(at) => model.truncate(back),
+                        Err(share) if moves == u32::from(at) => model.advance_start(share),
                         _ => {}
                     }
                 };
                 let cleaned = self.clean(Clean { busy: false, ..clean }, disturb);
-                assert!(matches!(cleaned, None | Some(Ok(_) | Err(Unclean::Over))), "{cleaned:?}");
+                assert!(matches!(cleaned, None | Some(Ok(_) | Err(CleanerError::Over))), "{cleaned:?}");
             }
-            Step::Trim { share } => self.trim(share),
-            Step::Restart { cut, told } => {
+            Step::AdvanceStart { share } => self.advance_start(share),
+            Step::Restart { power_loss: cut, delete_derived_files: told } => {
                 self.log = None;
                 let files = self.disk.paths();
                 let derived =
                     |path: &&String| path.ends_with(".snapshot") || path.contains("epoch-checkpoint");
                 for path in files.iter().filter(derived).filter(|_| told) {
-                    self.disk.forget(path);
+                    self.disk.delete(path);
                 }
                 self.restart(cut);
             }
-            Step::CrashInRecovery { after, cut } => {
+            Step::CrashInRecovery { after, power_loss: cut } => {
                 self.log = None;
                 self.disk.stop_after(Some(after.into()));
-                drop(run(Log::open(self.disk.clone(), dir(), self.config.clone(), self.how)));
+                drop(run(Log::open(self.disk.clone(), dir(), self.config.clone(), self.recovery)));
                 self.disk.stop_after(None);
                 self.restart(cut);
             }
@@ -361,51 +364,51 @@ impl World {
     }
 }
 
-fn all_of(batch: &Bytes) -> Vec<Record> {
+fn records_of(batch: &Bytes) -> Vec<Record> {
     records(batch).map(|record| record.expect("a record")).collect()
 }
 
 /// A `Host` that swaps segments and uses the log concurrently.
-struct Hosted<'a, F> {
-    world: &'a mut World,
+struct TestHost<'a, F> {
+    model: &'a mut Model,
     busy: bool,
     disturb: F,
 }
 
-impl<F: FnMut(&mut World) + Send> Host<MemoryDisk> for Hosted<'_, F> {
+impl<F: FnMut(&mut Model) + Send> Host<MemoryDisk> for TestHost<'_, F> {
     async fn moved(&mut self, _: u64) -> bool {
-        (self.disturb)(self.world);
+        (self.disturb)(self.model);
         true
     }
 
-    async fn replace(&mut self, replacement: Replacement<MemoryDisk>) -> Result<(), Unclean> {
-        let (start, end) = (self.world.start, self.world.log().end().0);
+    async fn replace(&mut self, replacement: Replacement<MemoryDisk>) -> Result<(), CleanerError> {
+        let (start, end) = (self.model.start, self.model.log().end().0);
         // A swap can invalidate this slice only if it starts in a sealed segment.
-        let planned = self.world.log().slice(start, end, 5000, true);
-        let sealed = start < self.world.log().active_base();
-        let Some(swap) = self.world.log().begin_swap(replacement) else { return Err(Unclean::Over) };
+        let planned = self.model.log().slice(start, end, 5000, true);
+        let sealed = start < self.model.log().active_base();
+        let Some(swap) = self.model.log().begin_swap(replacement) else { return Err(CleanerError::Over) };
         if !self.busy {
-            let swapped = swap.run().await.map_err(Unclean::Failed)?;
-            self.world.log().finish_swap(swapped);
+            let swapped = swap.run().await.map_err(CleanerError::Failed)?;
+            self.model.log().finish_swap(swapped);
             return Ok(());
         }
         let mut running = pin!(swap.run());
         let swapped = loop {
-            self.world.disk.stop_after(Some(1));
+            self.model.disk.stop_after(Some(1));
             let polled = running.as_mut().poll(&mut Context::from_waker(Waker::noop()));
-            self.world.disk.stop_after(None);
+            self.model.disk.stop_after(None);
             match polled {
                 Poll::Ready(swapped) => break swapped.expect("swaps"),
-                Poll::Pending => self.world.check(),
+                Poll::Pending => self.model.check(),
             }
-            self.world.append(&[(vec![(Some(1), Some(9))], 1)], Compression::None);
-            finish(self.world.log().roll()).expect("rolls");
-            self.world.sync();
+            self.model.append(&[(vec![(Some(1), Some(9))], 1)], Compression::None);
+            finish(self.model.log().roll()).expect("rolls");
+            self.model.sync();
         };
         let read = finish(planned.read());
         assert!(read == Err(crate::ReadError::Replaced) || (read.is_ok() && !sealed), "{read:?}");
-        let later = self.world.log().slice(start, end, 5000, true);
-        self.world.log().finish_swap(swapped);
+        let later = self.model.log().slice(start, end, 5000, true);
+        self.model.log().finish_swap(swapped);
         finish(later.read()).expect("planned while files were moving");
         Ok(())
     }
@@ -416,11 +419,11 @@ proptest! {
 
     #[test]
     fn a_compacted_log_says_the_same(config in configs(), steps in steps()) {
-        let mut world = World::new(config);
+        let mut model = Model::new(config);
         for step in steps {
-            world.step(step);
+            model.step(step);
         }
-        world.restart(Some(0));
-        world.restart(Some(0));
+        model.restart(Some(0));
+        model.restart(Some(0));
     }
 }

@@ -5,13 +5,13 @@ use proptest::prelude::*;
 use records::batch::Compression;
 
 /// A record's key and value length. A missing value is a tombstone.
-pub(super) type Drawn = (Option<u8>, Option<u8>);
+pub(super) type RecordSpec = (Option<u8>, Option<u8>);
 
 /// One step.
 #[derive(Clone, Debug)]
 pub(super) enum Step {
     Append {
-        batches: Vec<(Vec<Drawn>, i8)>,
+        batches: Vec<(Vec<RecordSpec>, i8)>,
         compression: Compression,
         epoch_up: bool,
     },
@@ -26,33 +26,33 @@ pub(super) enum Step {
     CrashInClean {
         clean: Clean,
         after: u16,
-        cut: Option<u64>,
+        power_loss: Option<u64>,
     },
     /// A cleaning with limited free space.
     CleanOnFullDisk {
         clean: Clean,
-        room: u16,
+        free_bytes: u16,
     },
     Truncate {
         back: u8,
     },
     /// A truncation (`Ok`) or an advance of the log start offset (`Err`) during a cleaning.
-    CutInClean {
+    TruncateInClean {
         clean: Clean,
         by: Result<u8, u8>,
         at: u8,
     },
-    Trim {
+    AdvanceStart {
         share: u8,
     },
     Restart {
-        cut: Option<u64>,
+        power_loss: Option<u64>,
         /// Whether to delete the producer snapshots and the epoch checkpoint, which recovery can rebuild.
-        told: bool,
+        delete_derived_files: bool,
     },
     CrashInRecovery {
         after: u8,
-        cut: Option<u64>,
+        power_loss: Option<u64>,
     },
 }
 
@@ -69,7 +69,7 @@ pub(super) struct Clean {
 }
 
 pub(super) fn steps() -> impl Strategy<Value = Vec<Step>> {
-    let cut = || prop::option::of(0u64..1000);
+    let power_loss = || prop::option::of(0u64..1000);
     let value = prop::option::weighted(0.75, 0u8..120);
     let record = (prop::option::weighted(0.95, 0u8..7), value);
     let batch = (prop::collection::vec(record, 1..5), -1i8..3);
@@ -90,14 +90,14 @@ pub(super) fn steps() -> impl Strategy<Value = Vec<Step>> {
         1 => Just(Step::Checkpoint),
         2 => (0u8..40).prop_map(|ms| Step::Wait { ms }),
         4 => clean().prop_map(Step::Clean),
-        3 => (clean(), 0u16..80, cut()).prop_map(|(clean, after, cut)| Step::CrashInClean { clean, after, cut }),
-        1 => (clean(), 0u16..2000).prop_map(|(clean, room)| Step::CleanOnFullDisk { clean, room }),
+        3 => (clean(), 0u16..80, power_loss()).prop_map(|(clean, after, power_loss)| Step::CrashInClean { clean, after, power_loss }),
+        1 => (clean(), 0u16..2000).prop_map(|(clean, free_bytes)| Step::CleanOnFullDisk { clean, free_bytes }),
         1 => (0u8..12).prop_map(|back| Step::Truncate { back }),
         1 => (clean(), prop::result::maybe_ok(0u8..12, any::<u8>()), 0u8..20)
-            .prop_map(|(clean, by, at)| Step::CutInClean { clean, by, at }),
-        1 => any::<u8>().prop_map(|share| Step::Trim { share }),
-        2 => (cut(), any::<bool>()).prop_map(|(cut, told)| Step::Restart { cut, told }),
-        1 => (0u8..60, cut()).prop_map(|(after, cut)| Step::CrashInRecovery { after, cut }),
+            .prop_map(|(clean, by, at)| Step::TruncateInClean { clean, by, at }),
+        1 => any::<u8>().prop_map(|share| Step::AdvanceStart { share }),
+        2 => (power_loss(), any::<bool>()).prop_map(|(power_loss, delete_derived_files)| Step::Restart { power_loss, delete_derived_files }),
+        1 => (0u8..60, power_loss()).prop_map(|(after, power_loss)| Step::CrashInRecovery { after, power_loss }),
     ];
     prop::collection::vec(step, 1..50)
 }

@@ -10,15 +10,15 @@
 //! Appends and reads continue meanwhile. The [`Host`] throttles the I/O and swaps each group into the log.
 //! Truncating or closing the log cancels the cleaning, and anything that it read afterwards is discarded.
 
-use super::filter::{Filter, Lasts, Left, Skipped, emptied};
+use super::filter::{Filter, LastBatches, Retained, Skipped, emptied};
 use super::groups::{Source, groups};
 use super::offset_map::OffsetMap;
-use super::target::Target;
-use super::{Memory, Unclean};
+use super::target::GroupWriter;
+use super::{CleanerError, DedupeBuffer};
 use crate::LogConfig;
-use crate::batch_scanner::{Flaw, Order, Step, Walk};
+use crate::batch_scanner::{BatchScanner, InvalidBatch, OrderValidator, ScanStep};
 use crate::names::{self, segment_file};
-use crate::read::{ReadError, View};
+use crate::read::{LogView, ReadError};
 use crate::swap::Replacement;
 use bytes::Bytes;
 use model::{Offset, Timestamp};
@@ -36,7 +36,10 @@ pub trait Host<D: Disk>: Send {
     /// Swaps new segments into the log, starting with [`crate::Log::begin_swap`]. Returns
     /// [`CleanerError::Over`] if the log rejects the swap, and [`CleanerError::Failed`] if the swap fails
     /// after it has begun.
-    fn replace(&mut self, replacement: Replacement<D>) -> impl Future<Output = Result<(), Unclean>> + Send;
+    fn replace(
+        &mut self,
+        replacement: Replacement<D>,
+    ) -> impl Future<Output = Result<(), CleanerError>> + Send;
 
     /// Reports the first batch that the cleaning could not compact, and after which it kept all tombstones.
     fn skipped(&mut self, _batch: Skipped) {}
@@ -44,13 +47,13 @@ pub trait Host<D: Disk>: Send {
 
 /// The parameters of a cleaning.
 #[derive(Clone, Copy, Debug)]
-pub struct How {
+pub struct CleanerParams {
     /// The wall clock.
     pub now: Timestamp,
     /// `delete.retention.ms`: how long a tombstone is kept after its first cleaning.
     pub delete_retention_ms: i64,
     /// The memory limit of the offset map.
-    pub memory: Memory,
+    pub memory: DedupeBuffer,
     /// An unpredictable seed for the offset map's hash.
     pub secret: u64,
 }
@@ -68,7 +71,7 @@ pub struct Cleaned {
 
 /// A planned cleaning, with the log state that it needs.
 pub struct Cleaning<D: Disk> {
-    pub(super) view: View<D>,
+    pub(super) view: LogView<D>,
     pub(super) config: LogConfig,
     /// The log start offset.
     pub(super) start: Offset,
@@ -76,23 +79,23 @@ pub struct Cleaning<D: Disk> {
     pub(super) from: Offset,
     /// The end offset of the last cleanable segment.
     pub(super) up_to: Offset,
-    pub(super) lasts: Lasts,
+    pub(super) last_batches: LastBatches,
     /// A token that expires when the log is truncated or closed.
     pub(super) alive: Weak<()>,
 }
 
 impl<D: Disk> Cleaning<D> {
     /// Runs the cleaning. The caller must then call [`crate::Log::end_cleaning`], whatever the result.
-    pub async fn run(self, how: How, host: &mut impl Host<D>) -> Result<Cleaned, Unclean> {
-        let mut lasts = self.lasts.clone();
-        let (map, mapped) = self.map(&how, &mut lasts, host).await?;
+    pub async fn run(self, params: CleanerParams, host: &mut impl Host<D>) -> Result<Cleaned, CleanerError> {
+        let mut last_batches = self.last_batches.clone();
+        let (map, mapped) = self.build_offset_map(&params, &mut last_batches, host).await?;
         let sources: Vec<Source> =
             self.view.sealed_from(self.start).take_while(|(segment, _)| segment.base < mapped).collect();
-        let mut filter =
-            Filter::new((map, mapped), lasts, how.now, how.delete_retention_ms).dirty_from(self.from);
+        let mut filter = Filter::new((map, mapped), last_batches, params.now, params.delete_retention_ms)
+            .dirty_from(self.from);
         let mut cleaned = Cleaned { to: mapped, ..Cleaned::default() };
         for group in groups(&sources, &self.config) {
-            let mut target = Target::new(&self.view, &self.config, group);
+            let mut target = GroupWriter::new(&self.view, &self.config, group);
             let done = match self.copy(group, &mut filter, &mut target, host).await {
                 Ok(true) => self.replace(&mut target, host).await,
                 unchanged => unchanged,
@@ -101,8 +104,8 @@ impl<D: Disk> Cleaning<D> {
             match done {
                 Ok(true) => {}
                 // Leave the files for recovery at the next start, because the swap may already be committed.
-                Err(Unclean::Failed(_)) => {}
-                _ => target.discard().await.map_err(Unclean::Failed)?,
+                Err(CleanerError::Failed(_)) => {}
+                _ => target.discard().await.map_err(CleanerError::Failed)?,
             }
             done?;
         }
@@ -113,19 +116,19 @@ impl<D: Disk> Cleaning<D> {
     }
 
     /// Builds the offset map of the dirty range. Also returns the offset up to which all keys fitted.
-    async fn map(
+    async fn build_offset_map(
         &self,
-        how: &How,
-        lasts: &mut Lasts,
+        params: &CleanerParams,
+        last_batches: &mut LastBatches,
         host: &mut impl Host<D>,
-    ) -> Result<(OffsetMap, Offset), Unclean> {
-        let mut map = OffsetMap::new(how.memory, (self.up_to.0 - self.from.0) as u64, how.secret);
+    ) -> Result<(OffsetMap, Offset), CleanerError> {
+        let mut map = OffsetMap::new(params.memory, (self.up_to.0 - self.from.0) as u64, params.secret);
         let dirty = self.view.sealed_from(self.from).take_while(|(segment, _)| segment.base < self.up_to);
         for source in dirty {
-            let mut batches = Batches::open(self, source).await?;
+            let mut batches = SegmentReader::open(self, source).await?;
             while let Some((header, batch)) = batches.next().await? {
-                go_on(host.moved(batch.len() as u64).await)?;
-                lasts.note(&header);
+                check_cancelled(host.moved(batch.len() as u64).await)?;
+                last_batches.update(&header);
                 if header.last_offset() < self.from || header.is_control() || header.is_transactional() {
                     continue;
                 }
@@ -152,110 +155,122 @@ impl<D: Disk> Cleaning<D> {
         &self,
         group: &[Source],
         filter: &mut Filter,
-        target: &mut Target<'_, D>,
+        target: &mut GroupWriter<'_, D>,
         host: &mut impl Host<D>,
-    ) -> Result<bool, Unclean> {
+    ) -> Result<bool, CleanerError> {
         let mut changed = group.len() > 1;
         // The latest batch, if it was removed.
-        let mut gone: Option<BatchHeader> = None;
+        let mut removed: Option<BatchHeader> = None;
         for source in group {
-            let mut batches = Batches::open(self, *source).await?;
+            let mut batches = SegmentReader::open(self, *source).await?;
             while let Some((header, batch)) = batches.next().await? {
-                changed |= gone.take().is_some();
+                changed |= removed.take().is_some();
                 let before = target.written;
-                match filter.pass(&header, &batch).map_err(|error| batches.corrupt(error))? {
-                    Left::Whole => target.push(&header, &batch).await.map_err(unwritten)?,
-                    Left::Part(part) => {
+                match filter.filter_batch(&header, &batch).map_err(|error| batches.corrupt(error))? {
+                    Retained::Whole => target.push(&header, &batch).await.map_err(write_error)?,
+                    Retained::Part(part) => {
                         changed = true;
-                        target.push_rebuilt(&part).await.map_err(unwritten)?;
+                        target.push_rebuilt(&part).await.map_err(write_error)?;
                     }
-                    Left::Nothing => gone = Some(header),
+                    Retained::Nothing => removed = Some(header),
                 }
                 target.read += batch.len() as u64;
-                go_on(host.moved(batch.len() as u64 + target.written - before).await)?;
+                check_cancelled(host.moved(batch.len() as u64 + target.written - before).await)?;
             }
         }
-        if let Some(header) = gone {
+        if let Some(header) = removed {
             // Keep an empty batch so that the segment ends at the next one's base offset. Recovery would
             // treat a gap as lost data.
             changed |= header.record_count > 0;
-            target.push_rebuilt(&emptied(&header)).await.map_err(unwritten)?;
+            target.push_rebuilt(&emptied(&header)).await.map_err(write_error)?;
         }
         Ok(changed)
     }
 
-    async fn replace(&self, target: &mut Target<'_, D>, host: &mut impl Host<D>) -> Result<bool, Unclean> {
-        let new = target.finish().await.map_err(unwritten)?;
+    async fn replace(
+        &self,
+        target: &mut GroupWriter<'_, D>,
+        host: &mut impl Host<D>,
+    ) -> Result<bool, CleanerError> {
+        let new = target.finish().await.map_err(write_error)?;
         let old = target.group.iter().map(|(segment, _)| *segment).collect();
         host.replace(Replacement { old, new, alive: self.alive.clone() }).await?;
         Ok(true)
     }
 
     /// Classifies a read error. After a truncation or close, it only means that the cleaning was cancelled.
-    fn unreadable(&self, error: ReadError) -> Unclean {
+    fn read_error(&self, error: ReadError) -> CleanerError {
         match error {
-            _ if self.alive.strong_count() == 0 => Unclean::Over,
-            ReadError::Disk(error) if error.kind == DiskErrorKind::NoSpace => Unclean::Full(error),
-            error => Unclean::Unreadable(error),
+            _ if self.alive.strong_count() == 0 => CleanerError::Over,
+            ReadError::Disk(error) if error.kind == DiskErrorKind::NoSpace => CleanerError::Full(error),
+            error => CleanerError::Unreadable(error),
         }
     }
 }
 
-fn go_on(wanted: bool) -> Result<(), Unclean> {
-    if wanted { Ok(()) } else { Err(Unclean::Over) }
+fn check_cancelled(should_continue: bool) -> Result<(), CleanerError> {
+    if should_continue { Ok(()) } else { Err(CleanerError::Over) }
 }
 
-fn unwritten(error: DiskError) -> Unclean {
+fn write_error(error: DiskError) -> CleanerError {
     match error.kind {
-        DiskErrorKind::NoSpace => Unclean::Full(error),
-        _ => Unclean::Failed(error),
+        DiskErrorKind::NoSpace => CleanerError::Full(error),
+        _ => CleanerError::Failed(error),
     }
 }
 
 /// Reads and validates the batches of a segment.
-struct Batches<'a, D: Disk> {
+struct SegmentReader<'a, D: Disk> {
     cleaning: &'a Cleaning<D>,
     base: Offset,
     next_base: Offset,
-    walk: Walk<D::File>,
-    order: Order,
+    scanner: BatchScanner<D::File>,
+    order: OrderValidator,
     /// The position of the latest batch.
     position: u64,
 }
 
-impl<'a, D: Disk> Batches<'a, D> {
-    async fn open(cleaning: &'a Cleaning<D>, (segment, next_base): Source) -> Result<Self, Unclean> {
+impl<'a, D: Disk> SegmentReader<'a, D> {
+    async fn open(cleaning: &'a Cleaning<D>, (segment, next_base): Source) -> Result<Self, CleanerError> {
         let base = segment.base;
         let file =
-            cleaning.view.open_by_name(base).await.map_err(|error| cleaning.unreadable(error.into()))?;
-        let walk = Walk::new(file, 0, segment.size);
-        Ok(Batches { cleaning, base, next_base, walk, order: Order::new(base), position: 0 })
+            cleaning.view.open_by_name(base).await.map_err(|error| cleaning.read_error(error.into()))?;
+        let scanner = BatchScanner::new(file, 0, segment.size);
+        Ok(SegmentReader {
+            cleaning,
+            base,
+            next_base,
+            scanner,
+            order: OrderValidator::new(base),
+            position: 0,
+        })
     }
 
-    async fn next(&mut self) -> Result<Option<(BatchHeader, Bytes)>, Unclean> {
+    async fn next(&mut self) -> Result<Option<(BatchHeader, Bytes)>, CleanerError> {
         if self.cleaning.alive.strong_count() == 0 {
-            return Err(Unclean::Over);
+            return Err(CleanerError::Over);
         }
-        let failed = |error: DiskError| self.cleaning.unreadable(error.into());
-        self.position = self.walk.position();
-        let at = match self.walk.next().await.map_err(failed)? {
-            Step::Batch(at) if at.header.base_offset >= self.next_base => return Ok(None),
-            Step::Batch(at) => at,
-            Step::End => return Ok(None),
-            Step::Flaw(flaw) => return Err(self.flawed(flaw)),
+        let failed = |error: DiskError| self.cleaning.read_error(error.into());
+        self.position = self.scanner.position();
+        let at = match self.scanner.next().await.map_err(failed)? {
+            ScanStep::Batch(at) if at.header.base_offset >= self.next_base => return Ok(None),
+            ScanStep::Batch(at) => at,
+            ScanStep::End => return Ok(None),
+            ScanStep::InvalidBatch(defect) => return Err(self.invalid_batch(defect)),
         };
-        self.order.admit(&at.header, at.position).map_err(|flaw| self.flawed(flaw))?;
-        let batch = self.walk.checked(&at).await.map_err(failed)?.map_err(|error| self.corrupt(error))?;
+        self.order.admit(&at.header, at.position).map_err(|defect| self.invalid_batch(defect))?;
+        let batch =
+            self.scanner.read_verified(&at).await.map_err(failed)?.map_err(|error| self.corrupt(error))?;
         Ok(Some((at.header, batch)))
     }
 
     /// The error for a corrupt latest batch.
-    fn corrupt(&self, error: BatchError) -> Unclean {
-        self.flawed(Flaw::Batch(error))
+    fn corrupt(&self, error: BatchError) -> CleanerError {
+        self.invalid_batch(InvalidBatch::Batch(error))
     }
 
-    fn flawed(&self, flaw: Flaw) -> Unclean {
+    fn invalid_batch(&self, defect: InvalidBatch) -> CleanerError {
         let path = segment_file(&self.cleaning.view.dir, self.base, names::LOG);
-        self.cleaning.unreadable(ReadError::Corrupt { path, position: self.position, flaw })
+        self.cleaning.read_error(ReadError::Corrupt { path, position: self.position, flaw: defect })
     }
 }

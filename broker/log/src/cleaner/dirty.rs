@@ -5,10 +5,10 @@
 //! `max.compaction.lag.ms` read timestamps from disk. Everything else needs no I/O.
 
 use super::Cleaning;
-use super::filter::Lasts;
+use super::filter::LastBatches;
 use crate::Log;
-use crate::read::{ReadError, View};
-use crate::segment::Sealed;
+use crate::read::{LogView, ReadError};
+use crate::segment::SealedSegment;
 use model::{Offset, Timestamp};
 use records::batch::{BatchHeader, HEADER_LEN};
 use runtime::{Disk, File};
@@ -16,7 +16,7 @@ use std::sync::{Arc, Weak};
 
 /// The thresholds that determine when a log is cleaned.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct When {
+pub struct CleanerThresholds {
     /// `min.cleanable.dirty.ratio`: a cleaning is due when the dirty share exceeds this.
     pub ratio_min: f64,
     /// `min.compaction.lag.ms`: younger records are not cleaned.
@@ -36,11 +36,11 @@ pub enum Due {
 
 /// The segments of a log that may be cleaned. Holds no data.
 pub struct Dirty<D: Disk> {
-    view: View<D>,
+    view: LogView<D>,
     /// The size of the clean segments in bytes.
     clean: u64,
     /// The cleanable segments, each with the next segment's base offset.
-    segments: Vec<(Sealed, Offset)>,
+    segments: Vec<(SealedSegment, Offset)>,
 }
 
 impl<D: Disk> Log<D> {
@@ -53,7 +53,7 @@ impl<D: Disk> Log<D> {
     /// none.
     pub fn dirty(&self, committed: Offset) -> Option<Dirty<D>> {
         let (from, below) = (self.clean_to(), committed.min(self.durable_end().0));
-        if self.removing || self.is_being_cleaned() || self.active.base <= from || self.is_fenced() {
+        if self.removing || self.is_being_cleaned() || self.active.base <= from || self.is_failed() {
             return None;
         }
         let view = self.view();
@@ -70,7 +70,7 @@ impl<D: Disk> Log<D> {
     pub fn begin_cleaning(&mut self, up_to: Offset) -> Option<Cleaning<D>> {
         let from = self.clean_to();
         let is_end = self.sealed.iter().any(|segment| segment.base == up_to) || up_to == self.active.base;
-        if self.removing || self.is_being_cleaned() || self.is_fenced() || !is_end || up_to <= from {
+        if self.removing || self.is_being_cleaned() || self.is_failed() || !is_end || up_to <= from {
             return None;
         }
         let alive = Arc::new(());
@@ -80,7 +80,7 @@ impl<D: Disk> Log<D> {
             start: self.start,
             from,
             up_to,
-            lasts: Lasts::below(up_to, self.producers()),
+            last_batches: LastBatches::below(up_to, self.producers()),
             alive: Arc::downgrade(&alive),
         };
         self.compaction.cleaning = Some(alive);
@@ -119,28 +119,28 @@ impl<D: Disk> Dirty<D> {
         self.ratio_of(&self.segments)
     }
 
-    fn ratio_of(&self, dirty: &[(Sealed, Offset)]) -> f64 {
+    fn ratio_of(&self, dirty: &[(SealedSegment, Offset)]) -> f64 {
         let dirty: u64 = dirty.iter().map(|(segment, _)| segment.size).sum();
         dirty as f64 / (self.clean + dirty).max(1) as f64
     }
 
     /// Whether a cleaning may be due, determined without I/O.
-    pub fn may_be_due(&self, when: &When) -> bool {
-        self.ratio() > when.ratio_min || when.lag_ms_max < i64::MAX
+    pub fn may_be_due(&self, thresholds: &CleanerThresholds) -> bool {
+        self.ratio() > thresholds.ratio_min || thresholds.lag_ms_max < i64::MAX
     }
 
     /// Determines whether a cleaning is due, and up to which offset.
-    pub async fn judge(self, when: When, now: Timestamp) -> Result<Due, ReadError> {
-        let old = self.older_than(now.0.saturating_sub(when.lag_ms_min), when).await?;
+    pub async fn check_due(self, thresholds: CleanerThresholds, now: Timestamp) -> Result<Due, ReadError> {
+        let old = self.older_than(now.0.saturating_sub(thresholds.lag_ms_min), thresholds).await?;
         let Some((_, up_to)) = old.last() else { return Ok(Due::Later(now)) };
-        if self.ratio_of(old) > when.ratio_min {
+        if self.ratio_of(old) > thresholds.ratio_min {
             return Ok(Due::Now(*up_to));
         }
         let mut due = Timestamp(i64::MAX);
-        for (segment, _) in old.iter().filter(|_| when.lag_ms_max < i64::MAX) {
+        for (segment, _) in old.iter().filter(|_| thresholds.lag_ms_max < i64::MAX) {
             let begun = self.first_header(segment.base).await?.map(|header| header.max_timestamp);
             if let Some(begun) = begun.filter(|begun| *begun > Timestamp(0)) {
-                due = due.min(Timestamp(begun.0.saturating_add(when.lag_ms_max)));
+                due = due.min(Timestamp(begun.0.saturating_add(thresholds.lag_ms_max)));
             }
         }
         if old.len() < self.segments.len() {
@@ -151,8 +151,12 @@ impl<D: Disk> Dirty<D> {
     }
 
     /// The segments before the first one that has a timestamp later than `time`.
-    async fn older_than(&self, time: i64, when: When) -> Result<&[(Sealed, Offset)], ReadError> {
-        for (index, (segment, _)) in self.segments.iter().enumerate().filter(|_| when.lag_ms_min > 0) {
+    async fn older_than(
+        &self,
+        time: i64,
+        thresholds: CleanerThresholds,
+    ) -> Result<&[(SealedSegment, Offset)], ReadError> {
+        for (index, (segment, _)) in self.segments.iter().enumerate().filter(|_| thresholds.lag_ms_min > 0) {
             if self.view.latest_of(*segment).await?.0 > time {
                 return Ok(&self.segments[..index]);
             }

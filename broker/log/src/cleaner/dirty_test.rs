@@ -65,14 +65,16 @@ fn a_log_that_was_cut_has_not_been_cleaned() {
     assert_eq!(log.clean_to(), Offset(0));
 }
 
-fn judge(log: &Log<MemoryDisk>, when: When, now: i64) -> Due {
-    finish(log.dirty(Offset(40)).unwrap().judge(when, Timestamp(now))).unwrap()
+fn check_due(log: &Log<MemoryDisk>, thresholds: CleanerThresholds, now: i64) -> Due {
+    finish(log.dirty(Offset(40)).unwrap().check_due(thresholds, Timestamp(now))).unwrap()
 }
 
 #[test]
 fn what_is_young_stays_as_it_is() {
     let log = log(&[100, 300, 200, 400]);
-    let older = |lag_ms_min, now| judge(&log, When { ratio_min: 0.0, lag_ms_min, lag_ms_max: i64::MAX }, now);
+    let older = |lag_ms_min, now| {
+        check_due(&log, CleanerThresholds { ratio_min: 0.0, lag_ms_min, lag_ms_max: i64::MAX }, now)
+    };
     assert_eq!(older(0, 0), Due::Now(Offset(30)));
     assert_eq!(older(50, 350), Due::Now(Offset(30)));
     assert_eq!(older(50, 349), Due::Now(Offset(10)), "and so does what lies behind it");
@@ -84,13 +86,13 @@ fn what_is_hardly_dirty_waits_for_its_time() {
     let mut log = log(&[300, -1, 200, 100]);
     assert!(log.begin_cleaning(Offset(10)).is_some());
     log.end_cleaning(Some(Offset(10)));
-    let when = When { ratio_min: 0.9, lag_ms_min: 0, lag_ms_max: i64::MAX };
-    assert!(!log.dirty(Offset(40)).unwrap().may_be_due(&when));
-    assert_eq!(judge(&log, when, 1 << 40), Due::Later(Timestamp(i64::MAX)));
-    let when = When { lag_ms_max: 50, ..when };
-    assert!(log.dirty(Offset(40)).unwrap().may_be_due(&when));
-    assert_eq!(judge(&log, when, 250), Due::Later(Timestamp(250)));
-    assert_eq!(judge(&log, when, 251), Due::Now(Offset(30)));
+    let thresholds = CleanerThresholds { ratio_min: 0.9, lag_ms_min: 0, lag_ms_max: i64::MAX };
+    assert!(!log.dirty(Offset(40)).unwrap().may_be_due(&thresholds));
+    assert_eq!(check_due(&log, thresholds, 1 << 40), Due::Later(Timestamp(i64::MAX)));
+    let thresholds = CleanerThresholds { lag_ms_max: 50, ..thresholds };
+    assert!(log.dirty(Offset(40)).unwrap().may_be_due(&thresholds));
+    assert_eq!(check_due(&log, thresholds, 250), Due::Later(Timestamp(250)));
+    assert_eq!(check_due(&log, thresholds, 251), Due::Now(Offset(30)));
 }
 
 #[test]
@@ -99,7 +101,7 @@ fn what_is_too_young_yet_is_looked_at_again() {
     assert!(log.begin_cleaning(Offset(10)).is_some());
     log.end_cleaning(Some(Offset(10)));
     // The old dirty segment is only half of the log. The young one becomes cleanable without any append.
-    let when = When { ratio_min: 0.5, lag_ms_min: 50, lag_ms_max: i64::MAX };
-    assert_eq!(judge(&log, when, 200), Due::Later(Timestamp(200)));
-    assert_eq!(judge(&log, when, 400), Due::Now(Offset(30)));
+    let thresholds = CleanerThresholds { ratio_min: 0.5, lag_ms_min: 50, lag_ms_max: i64::MAX };
+    assert_eq!(check_due(&log, thresholds, 200), Due::Later(Timestamp(200)));
+    assert_eq!(check_due(&log, thresholds, 400), Due::Now(Offset(30)));
 }

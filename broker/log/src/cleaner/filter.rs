@@ -35,7 +35,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The retained part of a batch.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Left {
+pub(super) enum Retained {
     /// The batch is unchanged.
     Whole,
     /// The batch is replaced with these bytes.
@@ -46,7 +46,7 @@ pub(super) enum Left {
 
 /// Identifies the batch that preserves a producer's state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Last {
+enum LastBatch {
     /// The batch with this last offset.
     Record(Offset),
     /// A transaction marker with this producer epoch, in which the producer wrote no records.
@@ -63,7 +63,7 @@ pub(super) struct Filter {
     now: Timestamp,
     /// The delete horizon for batches that get one in this cleaning.
     horizon: Timestamp,
-    lasts: Lasts,
+    last_batches: LastBatches,
     /// Producers whose current transaction has a batch in the log.
     in_transaction: BTreeSet<ProducerId>,
     /// The leader epoch of the previous batch.
@@ -87,7 +87,7 @@ impl Filter {
     /// `map` covers the dirty range up to `mapped`, which must not exceed the last stable offset.
     pub(super) fn new(
         (map, mapped): (OffsetMap, Offset),
-        lasts: Lasts,
+        last_batches: LastBatches,
         now: Timestamp,
         delete_retention_ms: i64,
     ) -> Filter {
@@ -96,7 +96,7 @@ impl Filter {
             mapped,
             now,
             horizon: Timestamp(now.0.saturating_add(delete_retention_ms)),
-            lasts,
+            last_batches,
             in_transaction: BTreeSet::new(),
             epoch: LeaderEpoch::UNKNOWN,
             dirty_from: Offset::ZERO,
@@ -114,30 +114,34 @@ impl Filter {
         self.skipped
     }
 
-    fn skip(&mut self, header: &BatchHeader, error: Option<BatchError>) -> Left {
+    fn skip(&mut self, header: &BatchHeader, error: Option<BatchError>) -> Retained {
         self.skipped.get_or_insert(Skipped { offset: header.base_offset, error });
-        Left::Whole
+        Retained::Whole
     }
 
     /// Filters the next batch.
-    pub(super) fn pass(&mut self, header: &BatchHeader, batch: &Bytes) -> Result<Left, BatchError> {
+    pub(super) fn filter_batch(
+        &mut self,
+        header: &BatchHeader,
+        batch: &Bytes,
+    ) -> Result<Retained, BatchError> {
         if header.base_offset >= self.mapped {
-            return Ok(Left::Whole);
+            return Ok(Retained::Whole);
         }
-        let left = match header.is_control() {
-            true => self.marker(header, batch)?,
-            false => self.data(header, batch),
+        let retained = match header.is_control() {
+            true => self.filter_marker(header, batch)?,
+            false => self.filter_data(header, batch),
         };
-        let remembered = header.leader_epoch > self.epoch || self.lasts.has(header);
+        let keep_header = header.leader_epoch > self.epoch || self.last_batches.contains(header);
         self.epoch = header.leader_epoch;
-        Ok(match left {
-            Left::Nothing if remembered && header.record_count == 0 => Left::Whole,
-            Left::Nothing if remembered => Left::Part(emptied(header)),
-            left => left,
+        Ok(match retained {
+            Retained::Nothing if keep_header && header.record_count == 0 => Retained::Whole,
+            Retained::Nothing if keep_header => Retained::Part(emptied(header)),
+            retained => retained,
         })
     }
 
-    fn data(&mut self, header: &BatchHeader, batch: &Bytes) -> Left {
+    fn filter_data(&mut self, header: &BatchHeader, batch: &Bytes) -> Retained {
         if header.is_transactional() {
             self.in_transaction.insert(header.producer_id);
         }
@@ -154,23 +158,25 @@ impl Filter {
                 Ok(record) => record,
                 Err(error) => return self.skip(header, Some(error)),
             };
-            if self.stays(header, &record) {
+            if self.should_retain(header, &record) {
                 kept += 1;
                 tombstones |= record.value.is_none() && record.offset < self.mapped;
             }
         }
         if kept == 0 {
-            return Left::Nothing;
+            return Retained::Nothing;
         }
         let new_horizon = tombstones && !header.is_transactional() && header.delete_horizon().is_none();
         if kept == header.record_count && !new_horizon && !is_irregular {
-            return Left::Whole;
+            return Retained::Whole;
         }
-        let all = all.map(|record| record.expect("read before")).filter(|record| self.stays(header, record));
-        Left::Part(self.rebuilt(header, new_horizon, all))
+        let all = all
+            .map(|record| record.expect("read before"))
+            .filter(|record| self.should_retain(header, record));
+        Retained::Part(self.rebuilt(header, new_horizon, all))
     }
 
-    fn stays(&self, header: &BatchHeader, record: &Record) -> bool {
+    fn should_retain(&self, header: &BatchHeader, record: &Record) -> bool {
         if record.offset >= self.mapped {
             return true;
         }
@@ -180,18 +186,19 @@ impl Filter {
         is_last && (record.value.is_some() || !is_due || header.is_transactional() || self.skipped.is_some())
     }
 
-    fn marker(&mut self, header: &BatchHeader, batch: &Bytes) -> Result<Left, BatchError> {
+    fn filter_marker(&mut self, header: &BatchHeader, batch: &Bytes) -> Result<Retained, BatchError> {
         if header.record_count == 0 {
-            return Ok(Left::Nothing);
+            return Ok(Retained::Nothing);
         }
-        let is_over = Marker::read(batch).is_some() && !self.in_transaction.remove(&header.producer_id);
+        let is_transaction_empty =
+            Marker::read(batch).is_some() && !self.in_transaction.remove(&header.producer_id);
         Ok(match header.delete_horizon() {
-            _ if !is_over || is_abort(batch) => Left::Whole,
-            Some(horizon) if horizon <= self.now => Left::Nothing,
-            Some(_) => Left::Whole,
+            _ if !is_transaction_empty || is_abort(batch) => Retained::Whole,
+            Some(horizon) if horizon <= self.now => Retained::Nothing,
+            Some(_) => Retained::Whole,
             None => {
                 let all: Result<Vec<Record>, BatchError> = records(batch).collect();
-                Left::Part(self.rebuilt(header, true, all?))
+                Retained::Part(self.rebuilt(header, true, all?))
             }
         })
     }
@@ -213,35 +220,35 @@ impl Filter {
 
 /// For each producer, the batch in the cleaned range that preserves its state.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Lasts(BTreeMap<ProducerId, Last>);
+pub(super) struct LastBatches(BTreeMap<ProducerId, LastBatch>);
 
-impl Lasts {
+impl LastBatches {
     /// Initializes the entries for a range that ends at `end` from the log's producer table.
-    pub(super) fn below(end: Offset, producers: &Producers) -> Lasts {
+    pub(super) fn below(end: Offset, producers: &Producers) -> LastBatches {
         let last = producers.iter().map(|(id, producer)| match producer.batches().last() {
-            Some(last) if last.last_offset < end => (id, Last::Record(last.last_offset)),
-            Some(_) => (id, Last::Any),
-            None => (id, Last::Marker(producer.epoch())),
+            Some(last) if last.last_offset < end => (id, LastBatch::Record(last.last_offset)),
+            Some(_) => (id, LastBatch::Any),
+            None => (id, LastBatch::Marker(producer.epoch())),
         });
-        Lasts(last.collect())
+        LastBatches(last.collect())
     }
 
     /// Updates the entries with the next batch of the dirty range.
-    pub(super) fn note(&mut self, header: &BatchHeader) {
+    pub(super) fn update(&mut self, header: &BatchHeader) {
         let this = header.last_offset();
         match self.0.get_mut(&header.producer_id) {
-            Some(last @ Last::Any) if !header.is_control() => *last = Last::Record(this),
-            Some(Last::Record(last)) if !header.is_control() => *last = this.max(*last),
+            Some(last @ LastBatch::Any) if !header.is_control() => *last = LastBatch::Record(this),
+            Some(LastBatch::Record(last)) if !header.is_control() => *last = this.max(*last),
             _ => {}
         }
     }
 
     /// Whether this batch preserves its producer's state.
-    fn has(&self, header: &BatchHeader) -> bool {
+    fn contains(&self, header: &BatchHeader) -> bool {
         match self.0.get(&header.producer_id) {
-            Some(Last::Record(offset)) => header.last_offset() == *offset,
-            Some(Last::Marker(epoch)) => header.is_control() && header.producer_epoch == *epoch,
-            Some(Last::Any) => true,
+            Some(LastBatch::Record(offset)) => header.last_offset() == *offset,
+            Some(LastBatch::Marker(epoch)) => header.is_control() && header.producer_epoch == *epoch,
+            Some(LastBatch::Any) => true,
             None => false,
         }
     }

@@ -1,7 +1,7 @@
 //! Tests of the compaction rules for single batches.
 
 use super::*;
-use crate::cleaner::Memory;
+use crate::cleaner::DedupeBuffer;
 use model::Offset;
 use records::batch::{Compression, HEADER_LEN};
 use records::control::{ControlRecord, EndTxnMarker};
@@ -10,9 +10,9 @@ const RETENTION_MS: i64 = 100;
 
 /// A filter at `now` for a dirty part that ends at 1000, and in which these keys have these last offsets.
 fn filter(now: i64, keys: &[(&str, i64)], producers: &Producers) -> Filter {
-    let mut map = OffsetMap::new(Memory { bytes: 1 << 16, load: 0.5 }, 100, 1);
+    let mut map = OffsetMap::new(DedupeBuffer { bytes: 1 << 16, load: 0.5 }, 100, 1);
     keys.iter().for_each(|(key, offset)| assert!(map.put(key.as_bytes(), Offset(*offset))));
-    let lasts = Lasts::below(Offset(1000), producers);
+    let lasts = LastBatches::below(Offset(1000), producers);
     Filter::new((map, Offset(1000)), lasts, Timestamp(now), RETENTION_MS)
 }
 
@@ -35,22 +35,22 @@ fn marker(builder: BatchBuilder, record: &ControlRecord) -> Bytes {
     builder.build()
 }
 
-fn pass(filter: &mut Filter, batch: &Bytes) -> Left {
-    filter.pass(&BatchHeader::parse(batch).unwrap(), batch).unwrap()
+fn pass(filter: &mut Filter, batch: &Bytes) -> Retained {
+    filter.filter_batch(&BatchHeader::parse(batch).unwrap(), batch).unwrap()
 }
 
-fn header(left: &Left) -> BatchHeader {
-    let Left::Part(part) = left else { panic!("{left:?}") };
+fn header(left: &Retained) -> BatchHeader {
+    let Retained::Part(part) = left else { panic!("{left:?}") };
     BatchHeader::parse(part).unwrap()
 }
 
-fn offsets(left: &Left) -> Vec<i64> {
-    let Left::Part(part) = left else { panic!("{left:?}") };
+fn offsets(left: &Retained) -> Vec<i64> {
+    let Retained::Part(part) = left else { panic!("{left:?}") };
     records(part).map(|record| record.unwrap().offset.0).collect()
 }
 
 /// A filter that has seen the first batch of the epoch.
-fn begun(now: i64, keys: &[(&str, i64)], producers: &Producers) -> Filter {
+fn filter_after_first_batch(now: i64, keys: &[(&str, i64)], producers: &Producers) -> Filter {
     let mut filter = filter(now, keys, producers);
     pass(&mut filter, &batch(at(0), &[("", None)]));
     filter
@@ -58,7 +58,7 @@ fn begun(now: i64, keys: &[(&str, i64)], producers: &Producers) -> Filter {
 
 #[test]
 fn the_last_record_of_a_key_stays_where_it_is() {
-    let mut filter = begun(0, &[("a", 12), ("b", 20)], &Producers::default());
+    let mut filter = filter_after_first_batch(0, &[("a", 12), ("b", 20)], &Producers::default());
     let batch = batch(
         at(10),
         &[("a", Some("1")), ("b", Some("2")), ("a", Some("3")), ("", Some("4")), ("c", Some("5"))],
@@ -68,21 +68,26 @@ fn the_last_record_of_a_key_stays_where_it_is() {
 
 #[test]
 fn what_the_map_does_not_reach_stays() {
-    let mut filter = begun(0, &[("a", 999)], &Producers::default());
+    let mut filter = filter_after_first_batch(0, &[("a", 999)], &Producers::default());
     let batch = batch(at(998), &[("a", None), ("a", Some("1")), ("a", None), ("", Some("2"))]);
     assert_eq!(offsets(&pass(&mut filter, &batch)), [999, 1000, 1001]);
     let emptied = emptied(&BatchHeader::parse(&self::batch(at(1002), &[("a", None)])).unwrap());
-    assert_eq!(pass(&mut filter, &emptied), Left::Whole);
+    assert_eq!(pass(&mut filter, &emptied), Retained::Whole);
 }
 
 #[test]
 fn a_tombstone_stays_for_its_time_from_the_first_cleaning_on() {
     let none = Producers::default();
-    let first = pass(&mut begun(50, &[], &none), &batch(at(10), &[("a", None), ("b", Some("1"))]));
+    let first =
+        pass(&mut filter_after_first_batch(50, &[], &none), &batch(at(10), &[("a", None), ("b", Some("1"))]));
     assert_eq!(header(&first).delete_horizon(), Some(Timestamp(50 + RETENTION_MS)));
-    let Left::Part(first) = first else { unreachable!() };
-    assert_eq!(pass(&mut begun(149, &[], &none), &first), Left::Whole, "not a new horizon each time");
-    let last = pass(&mut begun(150, &[], &none), &first);
+    let Retained::Part(first) = first else { unreachable!() };
+    assert_eq!(
+        pass(&mut filter_after_first_batch(149, &[], &none), &first),
+        Retained::Whole,
+        "not a new horizon each time"
+    );
+    let last = pass(&mut filter_after_first_batch(150, &[], &none), &first);
     assert_eq!(offsets(&last), [11]);
     assert_eq!(header(&last).delete_horizon(), Some(Timestamp(150)));
     assert_eq!(records(&first).next().unwrap().unwrap().timestamp, Timestamp(7), "its own time is the same");
@@ -97,15 +102,18 @@ fn the_last_batch_of_a_producer_stays_for_its_sequence_numbers() {
     for batch in [&before, &last] {
         producers.apply(&BatchHeader::parse(batch).unwrap(), None);
     }
-    let mut filter = begun(0, &[("a", 20)], &producers);
-    assert_eq!(pass(&mut filter, &before), Left::Nothing);
+    let mut filter = filter_after_first_batch(0, &[("a", 20)], &producers);
+    assert_eq!(pass(&mut filter, &before), Retained::Nothing);
     let emptied = pass(&mut filter, &last);
     let left = header(&emptied);
     assert_eq!((left.record_count, left.last_sequence(), left.last_offset()), (0, 2, Offset(12)));
-    let Left::Part(emptied) = emptied else { unreachable!() };
-    assert_eq!(pass(&mut filter, &emptied), Left::Whole);
+    let Retained::Part(emptied) = emptied else { unreachable!() };
+    assert_eq!(pass(&mut filter, &emptied), Retained::Whole);
     // The producer has written a later batch, or has expired.
-    assert_eq!(pass(&mut begun(0, &[("a", 20)], &Producers::default()), &emptied), Left::Nothing);
+    assert_eq!(
+        pass(&mut filter_after_first_batch(0, &[("a", 20)], &Producers::default()), &emptied),
+        Retained::Nothing
+    );
 }
 
 #[test]
@@ -115,10 +123,13 @@ fn what_a_producer_has_sent_since_may_be_lost() {
     let headers = [0, 1, 2].map(|index| BatchHeader::parse(&sent[index]).unwrap());
     let mut producers = Producers::default();
     headers.iter().for_each(|header| producers.apply(header, None));
-    let mut lasts = Lasts::below(Offset(1000), &producers);
-    assert!(lasts.has(&headers[0]) && lasts.has(&headers[1]), "nobody knows yet which is the last one");
-    headers[..2].iter().for_each(|header| lasts.note(header));
-    assert!(!lasts.has(&headers[0]) && lasts.has(&headers[1]));
+    let mut lasts = LastBatches::below(Offset(1000), &producers);
+    assert!(
+        lasts.contains(&headers[0]) && lasts.contains(&headers[1]),
+        "nobody knows yet which is the last one"
+    );
+    headers[..2].iter().for_each(|header| lasts.update(header));
+    assert!(!lasts.contains(&headers[0]) && lasts.contains(&headers[1]));
 }
 
 #[test]
@@ -128,7 +139,7 @@ fn the_first_batch_of_an_epoch_stays_for_it() {
         |epoch, offset| batch(BatchBuilder::new(Offset(offset), LeaderEpoch(epoch)), &[("a", Some("1"))]);
     let kept = [(0, 10), (0, 11), (3, 12), (3, 13)].map(|(epoch, offset)| {
         let left = pass(&mut filter, &in_epoch(epoch, offset));
-        left != Left::Nothing
+        left != Retained::Nothing
     });
     assert_eq!(kept, [true, false, true, false]);
 }
@@ -140,44 +151,50 @@ fn a_commit_marker_outlives_its_transaction() {
     let data = batch(of(10), &[("a", Some("1"))]);
     let end = marker(of(11), &end);
     let none = Producers::default();
-    let mut filter = begun(0, &[("a", 20)], &none);
-    assert_eq!(pass(&mut filter, &data), Left::Nothing);
-    assert_eq!(pass(&mut filter, &end), Left::Whole, "its records were there until now");
-    let due = pass(&mut begun(0, &[], &none), &end);
+    let mut filter = filter_after_first_batch(0, &[("a", 20)], &none);
+    assert_eq!(pass(&mut filter, &data), Retained::Nothing);
+    assert_eq!(pass(&mut filter, &end), Retained::Whole, "its records were there until now");
+    let due = pass(&mut filter_after_first_batch(0, &[], &none), &end);
     assert_eq!(header(&due).delete_horizon(), Some(Timestamp(RETENTION_MS)));
-    let Left::Part(due) = due else { unreachable!() };
-    assert_eq!(pass(&mut begun(99, &[], &none), &due), Left::Whole);
-    assert_eq!(pass(&mut begun(100, &[], &none), &due), Left::Nothing);
+    let Retained::Part(due) = due else { unreachable!() };
+    assert_eq!(pass(&mut filter_after_first_batch(99, &[], &none), &due), Retained::Whole);
+    assert_eq!(pass(&mut filter_after_first_batch(100, &[], &none), &due), Retained::Nothing);
     // If only the marker holds the producer's epoch, its header is kept to fence older epochs.
     let mut producers = Producers::default();
     producers.apply(&BatchHeader::parse(&end).unwrap(), Marker::read(&end));
-    assert_eq!(header(&pass(&mut begun(100, &[], &producers), &due)).producer_epoch, 2);
+    assert_eq!(header(&pass(&mut filter_after_first_batch(100, &[], &producers), &due)).producer_epoch, 2);
 }
 
 #[test]
 fn an_abort_marker_stays_after_its_delete_horizon() {
     let builder = at(11).producer(ProducerId(5), 2, 0).transactional().delete_horizon(Timestamp(10));
     let abort = marker(builder, &ControlRecord::Abort(EndTxnMarker { coordinator_epoch: 1 }));
-    assert_eq!(pass(&mut begun(1 << 40, &[], &Producers::default()), &abort), Left::Whole);
+    assert_eq!(
+        pass(&mut filter_after_first_batch(1 << 40, &[], &Producers::default()), &abort),
+        Retained::Whole
+    );
 }
 
 #[test]
 fn a_key_like_a_markers_removes_no_marker() {
     let end = ControlRecord::Commit(EndTxnMarker { coordinator_epoch: 1 });
     let key = end.key();
-    let mut map = OffsetMap::new(Memory { bytes: 1 << 16, load: 0.5 }, 100, 1);
+    let mut map = OffsetMap::new(DedupeBuffer { bytes: 1 << 16, load: 0.5 }, 100, 1);
     assert!(map.put(&key, Offset(20)));
-    let mut filter = Filter::new((map, Offset(1000)), Lasts::default(), Timestamp(0), RETENTION_MS);
+    let mut filter = Filter::new((map, Offset(1000)), LastBatches::default(), Timestamp(0), RETENTION_MS);
     let of = |offset| at(offset).producer(ProducerId(5), 2, 0).transactional();
     pass(&mut filter, &batch(of(10), &[("a", Some("1"))]));
-    assert_eq!(pass(&mut filter, &marker(of(11), &end)), Left::Whole);
+    assert_eq!(pass(&mut filter, &marker(of(11), &end)), Retained::Whole);
 }
 
 #[test]
 fn control_records_that_end_no_transaction_stay() {
     let footer = ControlRecord::SnapshotFooter(Default::default());
     let batch = marker(at(10), &footer);
-    assert_eq!(pass(&mut begun(1 << 40, &[], &Producers::default()), &batch), Left::Whole);
+    assert_eq!(
+        pass(&mut filter_after_first_batch(1 << 40, &[], &Producers::default()), &batch),
+        Retained::Whole
+    );
 }
 
 #[test]
@@ -185,7 +202,7 @@ fn a_tombstone_of_a_transaction_stays_until_somebody_knows_how_that_ended() {
     let none = Producers::default();
     let builder = at(10).producer(ProducerId(5), 2, 0).transactional();
     let batch = batch(builder.delete_horizon(Timestamp(10)), &[("a", None)]);
-    assert_eq!(pass(&mut begun(1 << 40, &[], &none), &batch), Left::Whole);
+    assert_eq!(pass(&mut filter_after_first_batch(1 << 40, &[], &none), &batch), Retained::Whole);
 }
 
 #[test]
@@ -203,9 +220,9 @@ fn what_producers_have_sent_unseen_harms_nobody() {
     // Invalid timestamps.
     let (odd, batch) = compressed(-5);
     let odd = Bytes::from([&odd.to_bytes()[..], &batch[HEADER_LEN..]].concat());
-    let mut filter = begun(0, &[("b", 20)], &Producers::default());
+    let mut filter = filter_after_first_batch(0, &[("b", 20)], &Producers::default());
     let left = pass(&mut filter, &odd);
-    let Left::Part(part) = &left else { panic!("{left:?}") };
+    let Retained::Part(part) = &left else { panic!("{left:?}") };
     assert_eq!(records(part).next().unwrap().unwrap().timestamp, Timestamp::NONE);
     // A payload that cannot be decompressed.
     let (mut header, _) = compressed(0);
@@ -213,7 +230,7 @@ fn what_producers_have_sent_unseen_harms_nobody() {
     header.length = (HEADER_LEN - 12 + garbage.len()) as i32;
     header.crc = header.computed_crc(&garbage);
     let unread = Bytes::from([&header.to_bytes()[..], &garbage].concat());
-    assert_eq!(pass(&mut filter, &unread), Left::Whole);
+    assert_eq!(pass(&mut filter, &unread), Retained::Whole);
 }
 
 /// A gzip batch at offset 5 that sets the key `a`, with `edit` applied to its payload.
@@ -230,27 +247,30 @@ fn expired_tombstone(offset: i64) -> Bytes {
 
 #[test]
 fn tombstones_after_an_unreadable_batch_stay() {
-    let mut filter = begun(50, &[], &Producers::default());
-    assert_eq!(pass(&mut filter, &expired_tombstone(2)), Left::Nothing);
+    let mut filter = filter_after_first_batch(50, &[], &Producers::default());
+    assert_eq!(pass(&mut filter, &expired_tombstone(2)), Retained::Nothing);
     assert_eq!(filter.skipped(), None);
-    assert_eq!(pass(&mut filter, &gzip_value(|payload| payload.truncate(12))), Left::Whole);
-    assert_eq!(pass(&mut filter, &expired_tombstone(10)), Left::Whole);
+    assert_eq!(pass(&mut filter, &gzip_value(|payload| payload.truncate(12))), Retained::Whole);
+    assert_eq!(pass(&mut filter, &expired_tombstone(10)), Retained::Whole);
     assert!(matches!(filter.skipped(), Some(Skipped { offset: Offset(5), error: Some(_) })));
 }
 
 #[test]
 fn padded_gzip_in_the_dirty_part_is_compacted_or_gets_standard_framing() {
     let padded = gzip_value(|payload| payload.extend([0; 8]));
-    assert_eq!(pass(&mut begun(50, &[("a", 10)], &Producers::default()), &padded), Left::Nothing);
-    let mut filter = begun(50, &[], &Producers::default());
-    assert_eq!(pass(&mut filter, &padded), Left::Part(gzip_value(|_| {})));
+    assert_eq!(
+        pass(&mut filter_after_first_batch(50, &[("a", 10)], &Producers::default()), &padded),
+        Retained::Nothing
+    );
+    let mut filter = filter_after_first_batch(50, &[], &Producers::default());
+    assert_eq!(pass(&mut filter, &padded), Retained::Part(gzip_value(|_| {})));
     assert_eq!(filter.skipped(), None);
 }
 
 #[test]
 fn tombstones_stay_after_padded_gzip_that_an_earlier_cleaner_left() {
-    let mut filter = begun(50, &[], &Producers::default()).dirty_from(Offset(20));
-    assert_eq!(pass(&mut filter, &gzip_value(|payload| payload.extend([0; 8]))), Left::Whole);
-    assert_eq!(pass(&mut filter, &expired_tombstone(10)), Left::Whole);
+    let mut filter = filter_after_first_batch(50, &[], &Producers::default()).dirty_from(Offset(20));
+    assert_eq!(pass(&mut filter, &gzip_value(|payload| payload.extend([0; 8]))), Retained::Whole);
+    assert_eq!(pass(&mut filter, &expired_tombstone(10)), Retained::Whole);
     assert_eq!(filter.skipped(), Some(Skipped { offset: Offset(5), error: None }));
 }

@@ -1,7 +1,7 @@
 //! Compares compaction with the output of Kafka 4.3's log cleaner (`testdata/Golden.java`). The bytes are
 //! identical, except for some empty batches that Kafka omits.
 
-use super::scene::clean;
+use super::fixture::clean;
 use crate::memory_disk::{MemoryDisk, finish};
 use crate::{AppendBatch, Log, LogConfig, Recovery};
 use bytes::Bytes;
@@ -34,7 +34,7 @@ fn append(log: &mut Log<MemoryDisk>, file: &'static [u8]) {
 }
 
 /// Compares the log with `file`, ignoring empty batches that only start an epoch or end a segment.
-fn is_left(log: &Log<MemoryDisk>, file: &'static [u8]) {
+fn assert_log_matches(log: &Log<MemoryDisk>, file: &'static [u8]) {
     let kafkas = batches(file);
     let left = finish(log.slice(log.start(), log.end().0, 1 << 20, true).read()).unwrap();
     let (mut epoch, mut ours) = (LeaderEpoch::UNKNOWN, Vec::new());
@@ -58,9 +58,9 @@ fn kafka_leaves_the_same() {
     append(&mut log, include_bytes!("../../testdata/dirty.log"));
     clean(&mut log, NOW, DAY).unwrap();
     assert_eq!((log.segments(), log.clean_to()), (2, log.end().0));
-    is_left(&log, include_bytes!("../../testdata/cleaned.log"));
+    assert_log_matches(&log, include_bytes!("../../testdata/cleaned.log"));
     append(&mut log, include_bytes!("../../testdata/later.log"));
     assert!(log.clean_to() > Offset(0) && log.clean_to() < log.end().0);
     clean(&mut log, NOW + DAY, DAY).unwrap();
-    is_left(&log, include_bytes!("../../testdata/cleaned-later.log"));
+    assert_log_matches(&log, include_bytes!("../../testdata/cleaned-later.log"));
 }

@@ -4,18 +4,18 @@
 use crate::LogConfig;
 use crate::index::IndexEntry;
 use crate::offset_index::OffsetEntry;
-use crate::segment::Sealed;
+use crate::segment::SealedSegment;
 use crate::time_index::TimeEntry;
 use model::Offset;
 
 /// A segment and the next segment's base offset.
-pub(super) type Source = (Sealed, Offset);
+pub(super) type Source = (SealedSegment, Offset);
 
 /// Splits the segments into groups, in order.
 pub(super) fn groups<'a>(mut sources: &'a [Source], config: &LogConfig) -> Vec<&'a [Source]> {
     let mut groups = Vec::new();
     while !sources.is_empty() {
-        let (group, rest) = sources.split_at(one(sources, config));
+        let (group, rest) = sources.split_at(first_group_len(sources, config));
         groups.push(group);
         sources = rest;
     }
@@ -23,7 +23,7 @@ pub(super) fn groups<'a>(mut sources: &'a [Source], config: &LogConfig) -> Vec<&
 }
 
 /// The number of leading segments that form one group.
-fn one(sources: &[Source], config: &LogConfig) -> usize {
+fn first_group_len(sources: &[Source], config: &LogConfig) -> usize {
     let base = sources[0].0.base;
     let (mut bytes, mut offset_entries, mut time_entries) = (0, 0, 0);
     let fits = |(segment, next_base): &&Source| {

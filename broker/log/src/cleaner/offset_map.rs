@@ -3,7 +3,7 @@
 //! Only a 128-bit hash of each key is stored, so a collision would lose the last record of one key. The hash
 //! uses a new random secret for each cleaning, which prevents a producer from choosing colliding keys.
 
-use super::Memory;
+use super::DedupeBuffer;
 use model::Offset;
 use std::hash::{DefaultHasher, Hasher};
 
@@ -24,7 +24,7 @@ pub(crate) struct OffsetMap {
 
 impl OffsetMap {
     /// A map for the keys of `records` records, or for as many as fit into `memory`.
-    pub(crate) fn new(memory: Memory, records: u64, secret: u64) -> OffsetMap {
+    pub(crate) fn new(memory: DedupeBuffer, records: u64, secret: u64) -> OffsetMap {
         let load = memory.load.clamp(0.01, 0.99);
         let wanted = (records as f64 / load) as usize + 2;
         let slots = wanted.min(memory.bytes as usize / KEY_BYTES).max(2);

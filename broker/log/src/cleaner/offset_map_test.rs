@@ -10,7 +10,7 @@ proptest! {
         keys in prop::collection::vec(prop::collection::vec(0u8..3, 0..5), 1..300), bytes in 0u64..6000,
         load in 0.0..1.0f64, records in 0u64..400, secret: u64,
     ) {
-        let mut map = OffsetMap::new(Memory { bytes, load }, records, secret);
+        let mut map = OffsetMap::new(DedupeBuffer { bytes, load }, records, secret);
         let mut model = BTreeMap::new();
         let mut full = false;
         for (offset, key) in keys.iter().enumerate() {
@@ -33,7 +33,7 @@ proptest! {
 
 #[test]
 fn every_record_finds_room_in_a_map_that_was_made_for_as_many() {
-    let memory = Memory { bytes: 1 << 20, load: 0.9 };
+    let memory = DedupeBuffer { bytes: 1 << 20, load: 0.9 };
     let mut map = OffsetMap::new(memory, 10_000, 7);
     assert!((0..10_000i64).all(|key| map.put(&key.to_be_bytes(), Offset(key))));
     assert!(map.slots.len() * KEY_BYTES < 10_000 * 27, "and it takes no more memory than that");

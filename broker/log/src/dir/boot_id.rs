@@ -28,27 +28,27 @@ const FILE: &str = ".tidemark-boot";
 
 /// The content of the file, which describes the process that wrote it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Boot {
+pub(crate) struct BootFile {
     /// The kernel's boot ID.
-    pub(crate) boot: String,
+    pub(crate) boot_id: String,
     /// The incarnation ID that the process was about to register.
     pub(crate) incarnation: Uuid,
     /// The broker epoch under which the replicas were left intact before this process started. `None` if they
     /// may have lost records.
-    pub(crate) found: Option<BrokerEpoch>,
+    pub(crate) previous_epoch: Option<BrokerEpoch>,
     /// Whether every log was opened since the kernel booted or closed cleanly before, so that none has torn
     /// writes.
     pub(crate) recovered: bool,
 }
 
 /// Reads the file. Returns `None` if it is missing or malformed.
-pub(crate) async fn read<D: Disk>(disk: &D) -> Result<Option<Boot>, CheckpointError> {
+pub(crate) async fn read<D: Disk>(disk: &D) -> Result<Option<BootFile>, CheckpointError> {
     Ok(read_whole(disk, Path::new(FILE)).await?.and_then(|content| decode(&content)))
 }
 
 /// Replaces the file. On an error the old file remains.
-pub(crate) async fn write<D: Disk>(disk: &D, boot: &Boot) -> Result<(), DiskError> {
-    let Boot { boot, incarnation, found, recovered } = boot;
+pub(crate) async fn write<D: Disk>(disk: &D, boot: &BootFile) -> Result<(), DiskError> {
+    let BootFile { boot_id: boot, incarnation, previous_epoch: found, recovered } = boot;
     let found = found.unwrap_or(BrokerEpoch(-1));
     let content = format!(
         "version=1\nboot={boot}\nincarnation={incarnation}\nbroker.epoch={found}\nrecovered={recovered}\n"
@@ -75,7 +75,7 @@ pub(crate) async fn remove<D: Disk>(disk: &D) -> Result<(), DiskError> {
     }
 }
 
-fn decode(content: &[u8]) -> Option<Boot> {
+fn decode(content: &[u8]) -> Option<BootFile> {
     let text = std::str::from_utf8(content).ok()?;
     let mut lines = text.strip_prefix("version=1\n")?.lines();
     let mut value = |name: &str| lines.next()?.strip_prefix(name)?.strip_prefix('=').map(str::to_owned);
@@ -83,7 +83,12 @@ fn decode(content: &[u8]) -> Option<Boot> {
     let incarnation = value("incarnation")?.parse().ok()?;
     let found: i64 = value("broker.epoch")?.parse().ok()?;
     let recovered = value("recovered").is_some_and(|recovered| recovered == "true");
-    Some(Boot { boot, incarnation, found: (found >= 0).then_some(BrokerEpoch(found)), recovered })
+    Some(BootFile {
+        boot_id: boot,
+        incarnation,
+        previous_epoch: (found >= 0).then_some(BrokerEpoch(found)),
+        recovered,
+    })
 }
 
 #[cfg(test)]

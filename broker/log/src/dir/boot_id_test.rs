@@ -3,9 +3,9 @@
 use super::*;
 use crate::memory_disk::{MemoryDisk, finish};
 
-fn boot(found: Option<i64>) -> Boot {
+fn boot(found: Option<i64>) -> BootFile {
     let (found, recovered) = (found.map(BrokerEpoch), found.is_some());
-    Boot { boot: "1f0c-7".into(), incarnation: Uuid([7; 16]), found, recovered }
+    BootFile { boot_id: "1f0c-7".into(), incarnation: Uuid([7; 16]), previous_epoch: found, recovered }
 }
 
 #[test]

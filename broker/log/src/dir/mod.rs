@@ -7,7 +7,7 @@ pub(crate) mod meta_properties;
 pub(crate) mod properties;
 
 use crate::checkpoint::{CheckpointError, OffsetCheckpoint, read_offsets, write_offsets};
-use boot_id::Boot;
+use boot_id::BootFile;
 use clean_shutdown::CleanShutdown;
 
 use crate::{PartitionName, Recovery};
@@ -91,7 +91,7 @@ pub struct Directory<D: Disk> {
     _lock: D::Lock,
     meta: Option<MetaProperties>,
     clean: Option<CleanShutdown>,
-    boot: Option<Boot>,
+    boot: Option<BootFile>,
     last_time: Option<Timestamp>,
     /// Whether [`Directory::begin`] has consumed the clean shutdown file.
     begun: bool,
@@ -103,7 +103,7 @@ pub struct Directory<D: Disk> {
     /// Logs that may have torn writes from a power loss and have not been opened since the start.
     unrecovered: BTreeSet<PartitionName>,
     /// The boot file of this process, kept for a rewrite when `unrecovered` becomes empty.
-    noted: Option<Boot>,
+    pending_boot_file: Option<BootFile>,
     /// Logs for which `recovery` was called, and which may have changed since.
     touched: BTreeSet<PartitionName>,
     /// The checkpoint as read at startup. The caller tracks later values.
@@ -119,11 +119,11 @@ impl<D: Disk> Directory<D> {
     pub async fn open(disk: D) -> Result<Directory<D>, DirectoryError> {
         let lock = disk.lock(Path::new(LOCK)).await?;
         let meta = MetaProperties::read(&disk).await?;
-        let mut damage = Vec::new();
-        let recovery_points = read_or_nothing(&disk, RECOVERY_POINTS, &mut damage).await?;
-        let log_starts = read_or_nothing(&disk, LOG_STARTS, &mut damage).await?;
-        let cleaned = read_or_nothing(&disk, CLEANED, &mut damage).await?;
-        let high_watermarks = read_or_nothing(&disk, HIGH_WATERMARKS, &mut damage).await?;
+        let mut corrupt_checkpoints = Vec::new();
+        let recovery_points = read_or_empty(&disk, RECOVERY_POINTS, &mut corrupt_checkpoints).await?;
+        let log_starts = read_or_empty(&disk, LOG_STARTS, &mut corrupt_checkpoints).await?;
+        let cleaned = read_or_empty(&disk, CLEANED, &mut corrupt_checkpoints).await?;
+        let high_watermarks = read_or_empty(&disk, HIGH_WATERMARKS, &mut corrupt_checkpoints).await?;
         let boot = boot_id::read(&disk).await?;
         let last_time = clock_file::read(&disk).await?;
         let clean = clean_shutdown::read(&disk).await?;
@@ -138,13 +138,13 @@ impl<D: Disk> Directory<D> {
             settled: false,
             killed: false,
             unrecovered: BTreeSet::new(),
-            noted: None,
+            pending_boot_file: None,
             touched: BTreeSet::new(),
             recovery_points,
             log_starts,
             cleaned,
             high_watermarks,
-            damage,
+            damage: corrupt_checkpoints,
         })
     }
 
@@ -153,7 +153,7 @@ impl<D: Disk> Directory<D> {
     /// Without recovery points, every log is validated in full. Without log start offsets, deleted records
     /// may reappear. Without cleaner offsets, logs are compacted again. Without high watermarks, fewer
     /// records are known to be committed until other replicas report.
-    pub fn damage(&self) -> &[CheckpointError] {
+    pub fn corrupt_checkpoints(&self) -> &[CheckpointError] {
         &self.damage
     }
 
@@ -191,7 +191,7 @@ impl<D: Disk> Directory<D> {
     pub async fn begin(&mut self, boot: Option<&str>, incarnation: Uuid) -> Result<(), DiskError> {
         if self.clean.is_none() {
             self.killed =
-                self.boot.as_ref().is_some_and(|last| last.recovered && Some(last.boot.as_str()) == boot);
+                self.boot.as_ref().is_some_and(|last| last.recovered && Some(last.boot_id.as_str()) == boot);
             if !self.killed {
                 self.unrecovered = self.partitions().await?.into_iter().collect();
             }
@@ -206,8 +206,8 @@ impl<D: Disk> Directory<D> {
         }
         clean_shutdown::remove(&self.disk).await?;
         self.begun = true;
-        let somebody_was_here = self.boot.is_some() || !self.recovery_points.is_empty();
-        if self.clean.is_none() && somebody_was_here {
+        let was_used = self.boot.is_some() || !self.recovery_points.is_empty();
+        if self.clean.is_none() && was_used {
             self.settled = self.disk.sync_all().await;
         }
         Ok(())
@@ -216,8 +216,11 @@ impl<D: Disk> Directory<D> {
     /// The previous process, if it left all replicas intact.
     pub fn predecessor(&self, boot: Option<&str>) -> Option<Predecessor> {
         let stopped = self.clean.and_then(|clean| clean.broker_epoch).filter(|epoch| epoch.0 >= 0);
-        let same = self.boot.as_ref().filter(|last| boot == Some(last.boot.as_str()));
-        let killed = |last: &Boot| Predecessor::Killed { incarnation: last.incarnation, found: last.found };
+        let same = self.boot.as_ref().filter(|last| boot == Some(last.boot_id.as_str()));
+        let killed = |last: &BootFile| Predecessor::Killed {
+            incarnation: last.incarnation,
+            found: last.previous_epoch,
+        };
         stopped.map(Predecessor::Stopped).or(same.map(killed))
     }
 
@@ -230,9 +233,9 @@ impl<D: Disk> Directory<D> {
         found: Option<BrokerEpoch>,
     ) -> Result<(), DiskError> {
         let recovered = self.unrecovered.is_empty();
-        let boot = Boot { boot: boot.to_owned(), incarnation, found, recovered };
+        let boot = BootFile { boot_id: boot.to_owned(), incarnation, previous_epoch: found, recovered };
         boot_id::write(&self.disk, &boot).await?;
-        self.noted = (!recovered).then_some(boot);
+        self.pending_boot_file = (!recovered).then_some(boot);
         Ok(())
     }
 
@@ -242,16 +245,16 @@ impl<D: Disk> Directory<D> {
     pub async fn recovered(&mut self, partition: &PartitionName) -> Result<(), DiskError> {
         self.unrecovered.remove(partition);
         if self.unrecovered.is_empty()
-            && let Some(noted) = &self.noted
+            && let Some(pending_boot_file) = &self.pending_boot_file
         {
-            boot_id::write(&self.disk, &Boot { recovered: true, ..noted.clone() }).await?;
-            self.noted = None;
+            boot_id::write(&self.disk, &BootFile { recovered: true, ..pending_boot_file.clone() }).await?;
+            self.pending_boot_file = None;
         }
         Ok(())
     }
 
     /// Removes the boot file, because written data may be lost even without a reboot.
-    pub async fn forget_boot(&self) -> Result<(), DiskError> {
+    pub async fn remove_boot_file(&self) -> Result<(), DiskError> {
         boot_id::remove(&self.disk).await
     }
 
@@ -280,7 +283,7 @@ impl<D: Disk> Directory<D> {
 
     /// Discards the checkpointed offsets of `partition`, because they belong to an earlier log with the same
     /// name.
-    pub fn forget(&mut self, partition: &PartitionName) {
+    pub fn discard_checkpoints(&mut self, partition: &PartitionName) {
         self.recovery_points.remove(partition);
         self.log_starts.remove(partition);
         self.cleaned.remove(partition);
@@ -356,16 +359,16 @@ pub async fn lock_existing<D: Disk>(disk: &D) -> Result<Option<D::Lock>, Directo
     }
 }
 
-async fn read_or_nothing<D: Disk>(
+async fn read_or_empty<D: Disk>(
     disk: &D,
     name: &str,
-    damage: &mut Vec<CheckpointError>,
+    corrupt_checkpoints: &mut Vec<CheckpointError>,
 ) -> Result<OffsetCheckpoint, DiskError> {
     match read_offsets(disk, Path::new(name)).await {
         Ok(offsets) => Ok(offsets),
         Err(CheckpointError::Disk(error)) => Err(error),
         Err(malformed) => {
-            damage.push(malformed);
+            corrupt_checkpoints.push(malformed);
             Ok(OffsetCheckpoint::new())
         }
     }

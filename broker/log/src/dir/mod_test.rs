@@ -50,7 +50,7 @@ fn a_stop_in_order_vouches_for_the_next_start_alone() {
         Recovery { clean: true, recovery_point: Offset(9), log_start: Offset(2), ..Recovery::default() };
     assert_eq!(recovery, known);
     assert_eq!(directory.recovery(&name(2)), Recovery { clean: true, ..Recovery::default() });
-    directory.forget(&name(1));
+    directory.discard_checkpoints(&name(1));
     assert_eq!(directory.recovery(&name(1)), Recovery { clean: true, ..Recovery::default() });
     assert_eq!(directory.recovery(&name(0)).recovery_point, Offset(7), "nobody else is forgotten");
     drop(directory);
@@ -120,12 +120,12 @@ fn a_kill_explains_what_is_found_once_all_logs_were_opened_after_a_power_cut() {
     let disk = MemoryDisk::default();
     disk.put("t-0/x", b"");
     disk.put("t-1/x", b"");
-    let explains = |boot, incarnation| begin(&disk, boot, incarnation).recovery(&name(0)).killed;
+    let was_killed = |boot, incarnation| begin(&disk, boot, incarnation).recovery(&name(0)).killed;
     let mut directory = begin(&disk, "b", 1);
     finish(directory.write_boot("b", Uuid([1; 16]), None)).unwrap();
     finish(directory.recovered(&name(0))).unwrap();
     drop(directory);
-    assert!(!explains("b", 2), "the other one may be torn as it was");
+    assert!(!was_killed("b", 2), "the other one may be torn as it was");
     let mut directory = begin(&disk, "b", 3);
     finish(directory.recovered(&name(1))).unwrap();
     finish(directory.write_boot("b", Uuid([3; 16]), None)).unwrap();
@@ -134,12 +134,12 @@ fn a_kill_explains_what_is_found_once_all_logs_were_opened_after_a_power_cut() {
     disk.set_space(None);
     finish(directory.recovered(&name(7))).unwrap();
     drop(directory);
-    assert!(explains("b", 4));
-    assert!(!explains("c", 5), "a power cut");
+    assert!(was_killed("b", 4));
+    assert!(!was_killed("c", 5), "a power cut");
 
     finish(begin(&disk, "c", 6).close(BrokerEpoch(5))).unwrap();
-    assert!(!explains("d", 7), "closed in order: there is nothing to explain");
-    assert!(explains("d", 8), "whatever of it was opened since");
+    assert!(!was_killed("d", 7), "closed in order: there is nothing to explain");
+    assert!(was_killed("d", 8), "whatever of it was opened since");
 }
 
 #[test]
@@ -162,7 +162,7 @@ fn damaged_checkpoints_are_empty_ones() {
     disk.put(LOG_STARTS, b"what?");
     let mut directory = open(&disk);
     assert_eq!(directory.recovery(&name(0)), Recovery::default());
-    assert_eq!(directory.damage().len(), 2);
+    assert_eq!(directory.corrupt_checkpoints().len(), 2);
 }
 
 #[test]

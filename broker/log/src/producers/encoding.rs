@@ -10,7 +10,7 @@
 //! earlier batch. Tidemark writes the earlier batches as additional entries of the same producer, before the
 //! last one. Kafka's reader keeps the last entry.
 
-use super::{BATCHES_MAX, Kept, Producer, Producers};
+use super::{BATCHES_MAX, BatchMetadata, Producer, Producers};
 use bytes::Bytes;
 use model::{Offset, ProducerId, Timestamp};
 use records::batch::crc32c;
@@ -28,11 +28,13 @@ pub(super) fn encode(table: &Producers) -> Bytes {
     let mut count = 0i32;
     for (id, producer) in table.iter() {
         let (last, earlier) = match producer.batches.split_last() {
-            Some((last, earlier)) => (Some(Kept { timestamp: producer.timestamp, ..*last }), earlier),
+            Some((last, earlier)) => {
+                (Some(BatchMetadata { timestamp: producer.timestamp, ..*last }), earlier)
+            }
             None => (None, &[][..]),
         };
-        for kept in earlier.iter().copied().map(Some).chain([last]) {
-            put(&mut bytes, id, producer, kept);
+        for batch in earlier.iter().copied().map(Some).chain([last]) {
+            put(&mut bytes, id, producer, batch);
             count += 1;
         }
     }
@@ -43,16 +45,20 @@ pub(super) fn encode(table: &Producers) -> Bytes {
     bytes.into()
 }
 
-fn put(bytes: &mut Vec<u8>, id: ProducerId, producer: &Producer, kept: Option<Kept>) {
-    let none =
-        Kept { last_sequence: -1, last_offset: Offset(-1), offset_delta: 0, timestamp: producer.timestamp };
-    let kept = kept.unwrap_or(none);
+fn put(bytes: &mut Vec<u8>, id: ProducerId, producer: &Producer, batch: Option<BatchMetadata>) {
+    let none = BatchMetadata {
+        last_sequence: -1,
+        last_offset: Offset(-1),
+        offset_delta: 0,
+        timestamp: producer.timestamp,
+    };
+    let batch = batch.unwrap_or(none);
     bytes.extend_from_slice(&id.0.to_be_bytes());
     bytes.extend_from_slice(&producer.epoch.to_be_bytes());
-    bytes.extend_from_slice(&kept.last_sequence.to_be_bytes());
-    bytes.extend_from_slice(&kept.last_offset.0.to_be_bytes());
-    bytes.extend_from_slice(&kept.offset_delta.to_be_bytes());
-    bytes.extend_from_slice(&kept.timestamp.0.to_be_bytes());
+    bytes.extend_from_slice(&batch.last_sequence.to_be_bytes());
+    bytes.extend_from_slice(&batch.last_offset.0.to_be_bytes());
+    bytes.extend_from_slice(&batch.offset_delta.to_be_bytes());
+    bytes.extend_from_slice(&batch.timestamp.0.to_be_bytes());
     bytes.extend_from_slice(&producer.coordinator_epoch.to_be_bytes());
     bytes.extend_from_slice(&producer.transaction.map_or(-1, |first| first.0).to_be_bytes());
 }
@@ -61,10 +67,10 @@ fn put(bytes: &mut Vec<u8>, id: ProducerId, producer: &Producer, kept: Option<Ke
 pub(super) fn decode(bytes: &[u8], end: Offset) -> Option<Producers> {
     let entries = bytes.get(ENTRIES_AT..)?;
     let count = usize::try_from(i32::from_be_bytes(field(bytes, COUNT_AT))).ok()?;
-    let whole = i16::from_be_bytes(field(bytes, 0)) == VERSION
+    let is_valid = i16::from_be_bytes(field(bytes, 0)) == VERSION
         && u32::from_be_bytes(field(bytes, CRC_AT)) == crc32c(&bytes[COUNT_AT..])
         && count.checked_mul(ENTRY_LEN).is_some_and(|len| len <= entries.len());
-    if !whole {
+    if !is_valid {
         return None;
     }
     let mut producers: BTreeMap<ProducerId, Producer> = BTreeMap::new();
@@ -76,16 +82,16 @@ pub(super) fn decode(bytes: &[u8], end: Offset) -> Option<Producers> {
             && before.last_offset() < last.first_offset()
         {
             (producer.batches, producer.run) = (before.batches, before.run);
-            producer.remember(last);
+            producer.cache_batch(last);
         }
         producers.insert(id, producer);
     }
-    Some(Producers::of(producers, end))
+    Some(Producers::from_snapshot(producers, end))
 }
 
 fn read(entry: &[u8]) -> (ProducerId, Producer) {
     let timestamp = Timestamp(i64::from_be_bytes(field(entry, 26)));
-    let kept = Kept {
+    let batch = BatchMetadata {
         last_sequence: i32::from_be_bytes(field(entry, 10)),
         last_offset: Offset(i64::from_be_bytes(field(entry, 14))),
         offset_delta: i32::from_be_bytes(field(entry, 22)),
@@ -100,9 +106,9 @@ fn read(entry: &[u8]) -> (ProducerId, Producer) {
         timestamp,
         transaction: (transaction >= Offset::ZERO).then_some(transaction),
     };
-    if kept.last_offset >= Offset::ZERO {
+    if batch.last_offset >= Offset::ZERO {
         producer.batches.reserve_exact(BATCHES_MAX);
-        producer.remember(kept);
+        producer.cache_batch(batch);
     }
     (ProducerId(i64::from_be_bytes(field(entry, 0))), producer)
 }

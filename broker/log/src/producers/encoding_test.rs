@@ -3,13 +3,18 @@
 use super::*;
 use proptest::prelude::*;
 
-fn kept(last_sequence: i32, last_offset: i64, offset_delta: i32, timestamp: i64) -> Kept {
-    Kept { last_sequence, last_offset: Offset(last_offset), offset_delta, timestamp: Timestamp(timestamp) }
+fn kept(last_sequence: i32, last_offset: i64, offset_delta: i32, timestamp: i64) -> BatchMetadata {
+    BatchMetadata {
+        last_sequence,
+        last_offset: Offset(last_offset),
+        offset_delta,
+        timestamp: Timestamp(timestamp),
+    }
 }
 
 fn table(producers: impl IntoIterator<Item = (i64, Producer)>) -> Producers {
     let producers = producers.into_iter().map(|(id, producer)| (ProducerId(id), producer));
-    Producers::of(producers.collect(), Offset(1000))
+    Producers::from_snapshot(producers.collect(), Offset(1000))
 }
 
 fn listed(table: &Producers) -> Vec<(ProducerId, Producer)> {
@@ -17,10 +22,10 @@ fn listed(table: &Producers) -> Vec<(ProducerId, Producer)> {
 }
 
 /// A producer with these batches.
-fn of(epoch: i16, batches: &[Kept]) -> Producer {
+fn producer_with(epoch: i16, batches: &[BatchMetadata]) -> Producer {
     let timestamp = batches.last().map_or(Timestamp::NONE, |last| last.timestamp);
     let mut producer = Producer { epoch, timestamp, ..Producer::default() };
-    batches.iter().for_each(|batch| producer.remember(*batch));
+    batches.iter().for_each(|batch| producer.cache_batch(*batch));
     producer
 }
 
@@ -55,7 +60,7 @@ fn the_file_is_kafkas() {
 
 #[test]
 fn earlier_batches_stand_before_the_last_one() {
-    let producer = of(1, &[kept(0, 5, 0, 10), kept(3, 8, 2, 12), kept(4, 20, 0, 11)]);
+    let producer = producer_with(1, &[kept(0, 5, 0, 10), kept(3, 8, 2, 12), kept(4, 20, 0, 11)]);
     let before = table([(6, Producer::default()), (7, producer)]);
     let bytes = encode(&before);
     assert_eq!(bytes.len(), ENTRIES_AT + 4 * ENTRY_LEN);
@@ -67,7 +72,7 @@ fn earlier_batches_stand_before_the_last_one() {
 
 #[test]
 fn a_later_entry_that_does_not_follow_takes_the_earlier_ones_place() {
-    let one = |epoch, batch: Kept| of(epoch, &[batch]);
+    let one = |epoch, batch: BatchMetadata| producer_with(epoch, &[batch]);
     for (first, second) in [
         (one(0, kept(5, 5, 0, 1)), one(1, kept(0, 6, 0, 2))),
         (one(0, kept(5, 50, 0, 1)), one(0, kept(6, 50, 0, 2))),
@@ -95,26 +100,26 @@ fn what_is_damaged_is_not_read() {
         assert!(decode(&bytes[..len], Offset(0)).is_none(), "cut to {len}");
     }
     for at in 0..bytes.len() {
-        let mut spoilt = bytes.clone();
-        spoilt[at] ^= 0x10;
-        assert!(decode(&spoilt, Offset(0)).is_none(), "at {at}");
+        let mut corrupted = bytes.clone();
+        corrupted[at] ^= 0x10;
+        assert!(decode(&corrupted, Offset(0)).is_none(), "at {at}");
     }
     assert!(decode(&vec![0; bytes.len()], Offset(0)).is_none(), "a length without its data");
     // A count that exceeds the entries, with a valid checksum.
-    let mut spoilt = bytes;
-    spoilt[COUNT_AT..ENTRIES_AT].copy_from_slice(&4i32.to_be_bytes());
-    let crc = crc32c(&spoilt[COUNT_AT..]);
-    spoilt[CRC_AT..COUNT_AT].copy_from_slice(&crc.to_be_bytes());
-    assert!(decode(&spoilt, Offset(0)).is_none());
+    let mut corrupted = bytes;
+    corrupted[COUNT_AT..ENTRIES_AT].copy_from_slice(&4i32.to_be_bytes());
+    let crc = crc32c(&corrupted[COUNT_AT..]);
+    corrupted[CRC_AT..COUNT_AT].copy_from_slice(&crc.to_be_bytes());
+    assert!(decode(&corrupted, Offset(0)).is_none());
 }
 
 proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn any_bytes_are_read_or_refused(bytes in prop::collection::vec(any::<u8>(), 0..200), right in any::<bool>()) {
+    fn any_bytes_are_read_or_refused(bytes in prop::collection::vec(any::<u8>(), 0..200), has_valid_header in any::<bool>()) {
         let mut bytes = bytes;
-        if right && bytes.len() >= ENTRIES_AT {
+        if has_valid_header && bytes.len() >= ENTRIES_AT {
             let count = ((bytes.len() - ENTRIES_AT) / ENTRY_LEN) as i32;
             bytes[COUNT_AT..ENTRIES_AT].copy_from_slice(&count.to_be_bytes());
             let crc = crc32c(&bytes[COUNT_AT..]);
@@ -122,7 +127,7 @@ proptest! {
             bytes[..CRC_AT].copy_from_slice(&VERSION.to_be_bytes());
         }
         let read = decode(&bytes, Offset(0));
-        prop_assert_eq!(read.is_some(), right && bytes.len() >= ENTRIES_AT);
+        prop_assert_eq!(read.is_some(), has_valid_header && bytes.len() >= ENTRIES_AT);
         if let Some(table) = read {
             // Any decoded table must round-trip.
             let again = decode(&encode(&table), Offset(0)).expect("just written");

@@ -18,7 +18,7 @@
 use super::encoding::{decode, encode};
 use super::{Marker, Producers};
 use crate::aborted::TransactionIndex;
-use crate::batch_scanner::{Step, Walk};
+use crate::batch_scanner::{BatchScanner, ScanStep};
 use crate::names::{self, TEMPORARY, segment_file};
 use crate::{CheckpointError, Log};
 use model::Offset;
@@ -29,14 +29,14 @@ use std::path::{Path, PathBuf};
 
 /// A log's producer table, its snapshot files and its aborted transactions.
 #[derive(Default)]
-pub(crate) struct Account {
+pub(crate) struct ProducerState {
     pub(crate) table: Producers,
     /// The offsets of the snapshots in the directory.
     pub(crate) snapshots: BTreeSet<Offset>,
     pub(crate) transactions: TransactionIndex,
 }
 
-impl Account {
+impl ProducerState {
     /// Applies a batch that is in the log. `bytes` returns the whole batch, and is called only for a marker.
     pub(crate) fn apply(&mut self, header: &BatchHeader, bytes: impl FnOnce() -> bytes::Bytes) {
         let control = Marker::is_in(header).then(bytes);
@@ -57,7 +57,7 @@ impl Account {
         if self.snapshots.contains(&at) {
             return Ok(None);
         }
-        let path = unfinished(dir, at);
+        let path = temp_path(dir, at);
         let written = async {
             let file = disk.open(&path, OpenMode::Truncate).await?;
             file.write_at(0, vec![encode(&self.table)]).await?;
@@ -74,8 +74,13 @@ impl Account {
     }
 
     /// Renames an fsynced snapshot to its final name, which is durable after an fsync of the directory.
-    pub(crate) async fn place<D: Disk>(&mut self, disk: &D, dir: &Path, at: Offset) -> Result<(), DiskError> {
-        disk.rename(&unfinished(dir, at), &segment_file(dir, at, names::PRODUCERS)).await?;
+    pub(crate) async fn publish<D: Disk>(
+        &mut self,
+        disk: &D,
+        dir: &Path,
+        at: Offset,
+    ) -> Result<(), DiskError> {
+        disk.rename(&temp_path(dir, at), &segment_file(dir, at, names::PRODUCERS)).await?;
         self.snapshots.insert(at);
         Ok(())
     }
@@ -92,7 +97,7 @@ impl Account {
     }
 
     /// The snapshots that are obsolete once the first segment starts at `first`.
-    pub(crate) fn needless_from(&self, first: Offset) -> Vec<Offset> {
+    pub(crate) fn obsolete_snapshots(&self, first: Offset) -> Vec<Offset> {
         let Some(kept) = self.snapshots.range(..=first).next_back() else { return Vec::new() };
         self.snapshots.range(..kept).copied().collect()
     }
@@ -103,13 +108,13 @@ impl Account {
         dir: &Path,
         keep: impl Fn(Offset) -> bool,
     ) -> Result<bool, DiskError> {
-        let gone: Vec<Offset> = self.snapshots.iter().copied().filter(|at| !keep(*at)).collect();
+        let obsolete: Vec<Offset> = self.snapshots.iter().copied().filter(|at| !keep(*at)).collect();
         // Remove the latest first, because recovery after a crash uses the latest snapshot within the log.
-        for at in gone.iter().rev() {
+        for at in obsolete.iter().rev() {
             remove(disk, dir, *at).await?;
             self.snapshots.remove(at);
         }
-        Ok(!gone.is_empty())
+        Ok(!obsolete.is_empty())
     }
 
     /// Loads the latest valid snapshot, and removes later corrupt ones. Returns its offset.
@@ -138,30 +143,30 @@ impl<D: Disk> Log<D> {
             return Ok(());
         }
         let transactions = TransactionIndex::load(&self.disk, &self.dir, transaction_indexes).await?;
-        self.account = Account { table: Producers::default(), snapshots: found, transactions };
+        self.producer_state = ProducerState { table: Producers::default(), snapshots: found, transactions };
         self.truncate_aborted().await?;
-        if self.account.remove_beyond(&self.disk, &self.dir, self.end.0).await? {
+        if self.producer_state.remove_beyond(&self.disk, &self.dir, self.end.0).await? {
             self.disk.sync_dir(&self.dir).await?;
         }
-        let from = self.account.load(&self.disk, &self.dir).await?;
+        let from = self.producer_state.load(&self.disk, &self.dir).await?;
         let mut wanted: BTreeSet<Offset> = self.segment_bases().collect();
         wanted.extend(from);
         let first = wanted.first().copied().expect("a segment at least");
-        wanted.extend(self.account.snapshots.range(..=first).next_back());
-        self.account.retain(&self.disk, &self.dir, |at| wanted.contains(&at)).await?;
+        wanted.extend(self.producer_state.snapshots.range(..=first).next_back());
+        self.producer_state.retain(&self.disk, &self.dir, |at| wanted.contains(&at)).await?;
         self.replay_producers(from).await
     }
 
     /// Rebuilds the producer state after a truncation, if the removed batches affected it.
     pub(crate) async fn reload_producers(&mut self) -> Result<(), DiskError> {
-        if self.account.remove_beyond(&self.disk, &self.dir, self.end.0).await? {
+        if self.producer_state.remove_beyond(&self.disk, &self.dir, self.end.0).await? {
             self.disk.sync_dir(&self.dir).await?;
         }
         self.truncate_aborted().await?;
-        if self.account.table.is_of_log_to(self.end.0) {
+        if self.producer_state.table.is_valid_at(self.end.0) {
             return Ok(());
         }
-        let from = self.account.load(&self.disk, &self.dir).await?;
+        let from = self.producer_state.load(&self.disk, &self.dir).await?;
         self.replay_producers(from).await
     }
 
@@ -190,8 +195,8 @@ impl<D: Disk> Log<D> {
             true => self.active.file.clone(),
             false => self.disk.open(&segment_file(&self.dir, base, names::LOG), OpenMode::Read).await?,
         };
-        let mut walk = Walk::new(file, 0, size);
-        while let Step::Batch(at) = walk.next().await? {
+        let mut scanner = BatchScanner::new(file, 0, size);
+        while let ScanStep::Batch(at) = scanner.next().await? {
             if at.header.base_offset >= end {
                 break;
             }
@@ -199,10 +204,10 @@ impl<D: Disk> Log<D> {
                 continue;
             }
             let bytes = match Marker::is_in(&at.header) {
-                true => walk.checked(&at).await?.ok(),
+                true => scanner.read_verified(&at).await?.ok(),
                 false => None,
             };
-            self.account.apply(&at.header, || bytes.unwrap_or_default());
+            self.producer_state.apply(&at.header, || bytes.unwrap_or_default());
         }
         Ok(())
     }
@@ -230,7 +235,7 @@ async fn read<D: Disk>(disk: &D, dir: &Path, at: Offset) -> Result<Option<Produc
     }
 }
 
-fn unfinished(dir: &Path, at: Offset) -> PathBuf {
+fn temp_path(dir: &Path, at: Offset) -> PathBuf {
     segment_file(dir, at, &format!("{}{TEMPORARY}", names::PRODUCERS))
 }
 

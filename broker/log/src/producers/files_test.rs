@@ -1,11 +1,10 @@
 //! Tests of producer snapshots, with kills and power losses at each disk operation of a roll, truncation or
 //! close.
 
-use crate::Recovery;
 use crate::memory_disk::{MemoryDisk, finish, run};
 use crate::producers::encoding::{decode, encode};
 use crate::recovery_tests::{TestLog, append, batch, check_producers, check_records, open, point, sync};
-use crate::{AppendBatch, AppendError, Log, OpenError};
+use crate::{AppendBatch, AppendError, Log, OpenError, Recovery};
 use model::{LeaderEpoch, Offset, ProducerId, Timestamp};
 use records::batch::{BatchBuilder, BatchHeader};
 use std::path::PathBuf;
@@ -249,7 +248,7 @@ fn a_crash_at_any_operation_of_a_closing_loses_no_producer() {
 
 #[test]
 fn a_damaged_one_is_removed_and_the_one_before_it_serves() {
-    for how in [point(8), clean(8)] {
+    for recovery in [point(8), clean(8)] {
         let (disk, log) = written(8);
         finish(log.close()).expect("closes");
         for at in [8, 6] {
@@ -257,14 +256,14 @@ fn a_damaged_one_is_removed_and_the_one_before_it_serves() {
             content[20] ^= 1;
             disk.put(path(at), &content);
         }
-        let log = open(&disk, how);
+        let log = open(&disk, recovery);
         check_records(&log);
         assert_eq!(snapshots(&disk), [3]);
         drop(log);
         for at in [3, 5] {
             disk.put(path(at), b"");
         }
-        let log = open(&disk, how);
+        let log = open(&disk, recovery);
         check_records(&log);
         assert_eq!(snapshots(&disk), Vec::<i64>::new(), "from the log's beginning");
     }
@@ -290,35 +289,35 @@ fn those_below_the_log_go_with_its_segments_and_what_they_told_stays_known() {
     }
     sync(&disk2, &mut log2);
     for (disk, log) in [(&disk, &mut log), (&disk2, &mut log2)] {
-        finish(log.trim_to(Offset(7))).expect("trims");
+        finish(log.advance_start(Offset(7))).expect("trims");
         assert_eq!(snapshots(disk), [6, 9]);
     }
     drop(log2);
     disk2.power_loss(0);
-    let how = Recovery { log_start: Offset(7), ..point(0) };
-    let log2 = open(&disk2, how);
+    let recovery = Recovery { log_start: Offset(7), ..point(0) };
+    let log2 = open(&disk2, recovery);
     assert_eq!(log2.producers().get(ProducerId(77)).map(|other| other.last_offset()), Some(Offset(1)));
     check_records(&log);
-    finish(log.trim_to(Offset(11))).expect("trims");
+    finish(log.advance_start(Offset(11))).expect("trims");
     assert_eq!(snapshots(&disk), [9]);
 }
 
 #[test]
 fn a_log_that_starts_over_knows_nobody() {
     let (disk, mut log) = written(8);
-    finish(log.start_over(Offset(6))).expect("starts over");
+    finish(log.reset_to(Offset(6))).expect("starts over");
     assert!(log.producers().is_empty());
     assert_eq!(snapshots(&disk), Vec::<i64>::new());
     drop(log);
     disk.power_loss(0);
-    let how = Recovery { log_start: Offset(6), ..point(0) };
-    assert!(open(&disk, how).producers().is_empty());
+    let recovery = Recovery { log_start: Offset(6), ..point(0) };
+    assert!(open(&disk, recovery).producers().is_empty());
 
     // The same applies to a log whose records are all below the log start offset.
     let (disk, log) = written(8);
     drop(log);
-    let how = Recovery { log_start: Offset(20), ..point(0) };
-    assert!(open(&disk, how).producers().is_empty());
+    let recovery = Recovery { log_start: Offset(20), ..point(0) };
+    assert!(open(&disk, recovery).producers().is_empty());
     assert_eq!(snapshots(&disk), Vec::<i64>::new());
 }
 
@@ -326,7 +325,7 @@ fn a_log_that_starts_over_knows_nobody() {
 fn snapshots_without_segments_are_of_no_log() {
     let (disk, mut log) = written(4);
     let stored = disk.content(path(3)).expect("there");
-    finish(log.start_over(Offset(0))).expect("starts over");
+    finish(log.reset_to(Offset(0))).expect("starts over");
     drop(log);
     finish(runtime::Disk::remove_file(&disk, &PathBuf::from("t-0/00000000000000000000.log"))).expect("there");
     disk.put(path(0), &stored);

@@ -27,7 +27,7 @@ pub struct Producer {
     pub(super) epoch: i16,
     /// Its last batches in this epoch, oldest first, at most [`BATCHES_MAX`]. Empty after a marker with a new
     /// epoch.
-    pub(super) batches: Vec<Kept>,
+    pub(super) batches: Vec<BatchMetadata>,
     /// The number of consecutive records in this epoch, up to the last one, that are known to be in the log.
     /// At most [`RUN_MAX`].
     pub(super) run: u32,
@@ -41,7 +41,7 @@ pub struct Producer {
 
 /// The cached metadata of a producer's batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Kept {
+pub struct BatchMetadata {
     /// Sequence number of its last record.
     pub last_sequence: i32,
     /// Offset of its last record.
@@ -54,11 +54,11 @@ pub struct Kept {
 
 /// The outcome for a batch that passes producer validation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Verdict {
+pub enum Admission {
     /// The batch is next in sequence and must be appended.
     Append,
     /// The batch is a duplicate of this cached batch.
-    Duplicate(Kept),
+    Duplicate(BatchMetadata),
     /// The batch is a duplicate, but its offset is no longer cached.
     Written {
         /// An exclusive upper bound of its offsets.
@@ -68,7 +68,7 @@ pub enum Verdict {
 
 /// The reason why producer validation rejects a batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Refusal {
+pub enum ProducerStateError {
     /// The producer has already written with a later epoch.
     StaleEpoch {
         /// The batch's epoch.
@@ -90,22 +90,26 @@ pub enum Refusal {
     InTransaction,
 }
 
-impl fmt::Display for Refusal {
+impl fmt::Display for ProducerStateError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Refusal::StaleEpoch { found, known } => write!(f, "producer epoch {found} after {known}"),
-            Refusal::OutOfOrder { found, last } => write!(f, "sequence number {found} after {last}"),
-            Refusal::NoTransaction => f.write_str("part of a transaction that has not begun"),
-            Refusal::InTransaction => f.write_str("part of no transaction while one is open"),
+            ProducerStateError::StaleEpoch { found, known } => {
+                write!(f, "producer epoch {found} after {known}")
+            }
+            ProducerStateError::OutOfOrder { found, last } => {
+                write!(f, "sequence number {found} after {last}")
+            }
+            ProducerStateError::NoTransaction => f.write_str("part of a transaction that has not begun"),
+            ProducerStateError::InTransaction => f.write_str("part of no transaction while one is open"),
         }
     }
 }
 
-impl std::error::Error for Refusal {}
+impl std::error::Error for ProducerStateError {}
 
-impl Kept {
-    fn of(header: &BatchHeader) -> Kept {
-        Kept {
+impl BatchMetadata {
+    fn from_header(header: &BatchHeader) -> BatchMetadata {
+        BatchMetadata {
             last_sequence: header.last_sequence(),
             last_offset: header.last_offset(),
             offset_delta: header.last_offset_delta,
@@ -150,7 +154,7 @@ impl Producer {
     }
 
     /// Its last batches, oldest first.
-    pub fn batches(&self) -> &[Kept] {
+    pub fn batches(&self) -> &[BatchMetadata] {
         &self.batches
     }
 
@@ -180,20 +184,20 @@ impl Producer {
     }
 
     /// Validates a client's batch. The checks run in Kafka's order: duplicate, epoch, transaction, sequence.
-    pub(super) fn judge(&self, header: &BatchHeader) -> Result<Verdict, Refusal> {
-        if let Some(kept) = self.find(header) {
-            return Ok(Verdict::Duplicate(kept));
+    pub(super) fn validate(&self, header: &BatchHeader) -> Result<Admission, ProducerStateError> {
+        if let Some(batch) = self.find_duplicate(header) {
+            return Ok(Admission::Duplicate(batch));
         }
         if let Some(below) = self.written_below(header) {
-            return Ok(Verdict::Written { below });
+            return Ok(Admission::Written { below });
         }
         let (epoch, first) = (header.producer_epoch, header.base_sequence);
         if epoch < self.epoch {
-            return Err(Refusal::StaleEpoch { found: epoch, known: self.epoch });
+            return Err(ProducerStateError::StaleEpoch { found: epoch, known: self.epoch });
         }
         let in_transaction = self.transaction.is_some() && epoch == self.epoch;
         if header.is_transactional() && !in_transaction {
-            return Err(Refusal::NoTransaction);
+            return Err(ProducerStateError::NoTransaction);
         }
         let next = match (self.epoch, self.last_sequence()) {
             // An unknown producer's records may have been deleted, so any sequence is accepted.
@@ -204,21 +208,21 @@ impl Producer {
         };
         if !next {
             let last = if epoch == self.epoch { self.last_sequence() } else { -1 };
-            return Err(Refusal::OutOfOrder { found: first, last });
+            return Err(ProducerStateError::OutOfOrder { found: first, last });
         }
         if self.transaction.is_some() && !header.is_transactional() {
-            return Err(Refusal::InTransaction);
+            return Err(ProducerStateError::InTransaction);
         }
-        Ok(Verdict::Append)
+        Ok(Admission::Append)
     }
 
     /// The cached batch with the same epoch and sequence numbers.
-    fn find(&self, header: &BatchHeader) -> Option<Kept> {
+    fn find_duplicate(&self, header: &BatchHeader) -> Option<BatchMetadata> {
         if header.producer_epoch != self.epoch {
             return None;
         }
         let (first, last) = (header.base_sequence, header.last_sequence());
-        let same = |kept: &&Kept| kept.first_sequence() == first && kept.last_sequence == last;
+        let same = |batch: &&BatchMetadata| batch.first_sequence() == first && batch.last_sequence == last;
         self.batches.iter().find(same).copied()
     }
 
@@ -229,15 +233,15 @@ impl Producer {
         // The distance from a sequence number to the last one.
         let ago = |sequence: i32| (self.last_sequence().wrapping_sub(sequence) & i32::MAX) as u32;
         let (first, last) = (ago(header.base_sequence), ago(header.last_sequence()));
-        let remembered = self.batches.iter().fold(0u32, |sum, kept| sum.saturating_add(kept.records()));
-        let before = remembered <= last && last <= first && first < self.run;
+        let cached_records = self.batches.iter().fold(0u32, |sum, batch| sum.saturating_add(batch.records()));
+        let before = cached_records <= last && last <= first && first < self.run;
         (before && header.base_sequence >= 0).then(|| oldest.first_offset())
     }
 
     /// Applies a data batch that is in the log.
     pub(super) fn append(&mut self, header: &BatchHeader) {
-        self.enter(header.producer_epoch);
-        self.remember(Kept::of(header));
+        self.set_epoch(header.producer_epoch);
+        self.cache_batch(BatchMetadata::from_header(header));
         self.timestamp = header.max_timestamp;
         if header.is_transactional() {
             self.transaction.get_or_insert(header.base_offset);
@@ -245,28 +249,28 @@ impl Producer {
     }
 
     /// Applies a transaction marker that is in the log.
-    pub(super) fn end(&mut self, epoch: i16, marker: Marker) {
-        self.enter(epoch);
+    pub(super) fn end_transaction(&mut self, epoch: i16, marker: Marker) {
+        self.set_epoch(epoch);
         self.coordinator_epoch = marker.coordinator_epoch;
         self.timestamp = marker.timestamp;
         self.transaction = None;
     }
 
-    pub(super) fn remember(&mut self, kept: Kept) {
-        let follows = self.last_sequence().wrapping_add(1) & i32::MAX == kept.first_sequence();
+    pub(super) fn cache_batch(&mut self, batch: BatchMetadata) {
+        let follows = self.last_sequence().wrapping_add(1) & i32::MAX == batch.first_sequence();
         let before = if follows { self.run } else { 0 };
-        self.run = before.saturating_add(kept.records()).min(RUN_MAX);
+        self.run = before.saturating_add(batch.records()).min(RUN_MAX);
         if self.batches.len() == BATCHES_MAX {
             self.batches.remove(0);
         }
-        self.batches.push(kept);
+        self.batches.push(batch);
     }
 
     pub(super) fn is_expired(&self, now: Timestamp, after_ms: i64) -> bool {
         self.transaction.is_none() && now.0.saturating_sub(self.timestamp.0) >= after_ms
     }
 
-    fn enter(&mut self, epoch: i16) {
+    fn set_epoch(&mut self, epoch: i16) {
         if self.epoch != epoch {
             self.batches.clear();
             (self.run, self.epoch) = (0, epoch);

@@ -234,7 +234,7 @@ impl BrokerSettings {
         pairs: BTreeMap<String, String>,
     ) -> Result<(BrokerSettings, Vec<Notice>), Vec<ConfigError>> {
         let mut given = Overrides::new();
-        let (mut notices, mut errors, mut protective) = (Vec::new(), Vec::new(), Vec::new());
+        let (mut notices, mut errors, mut security_settings) = (Vec::new(), Vec::new(), Vec::new());
         for (name, text) in &pairs {
             match lookup(Scope::Broker, name) {
                 Lookup::Known(entry) => match entry.parse(text) {
@@ -246,16 +246,16 @@ impl BrokerSettings {
                     }
                     Err(error) => errors.push(error),
                 },
-                _ if security::asks_for_protection(name, text) => protective.push(name.as_str()),
+                _ if security::requires_security(name, text) => security_settings.push(name.as_str()),
                 // Only PLAINTEXT reaches this arm, and brokers already use it.
                 _ if name == "security.inter.broker.protocol" => {}
                 _ if security::is_security_setting(name) => notices.push(Notice::KafkaOnly(name.clone())),
                 Lookup::KafkaOnly => notices.push(Notice::KafkaOnly(name.clone())),
-                Lookup::Unknown => notices.push(Notice::of_unknown(name.clone())),
+                Lookup::Unknown => notices.push(Notice::for_unknown_name(name.clone())),
             }
         }
-        if !protective.is_empty() {
-            errors.push(security::unsupported(&protective));
+        if !security_settings.is_empty() {
+            errors.push(security::unsupported(&security_settings));
         }
         // If only one of the two is set, copy it to the other.
         for (name, other) in [("node.id", "broker.id"), ("broker.id", "node.id")] {
@@ -264,7 +264,7 @@ impl BrokerSettings {
                 given.insert(Arc::from(name), id);
             }
         }
-        let given = Given(given);
+        let given = StaticConfigs(given);
         errors.extend(given.listener_errors());
         if !errors.is_empty() {
             return Err(errors);
@@ -272,14 +272,14 @@ impl BrokerSettings {
         Ok((BrokerSettings::read(given).map_err(|error| vec![error])?, notices))
     }
 
-    fn read(given: Given) -> Result<BrokerSettings, ConfigError> {
+    fn read(given: StaticConfigs) -> Result<BrokerSettings, ConfigError> {
         let (listeners, controller_listeners) = given.split_listeners()?;
         let log_dirs = given.optional("log.dirs").unwrap_or_else(|| given.value("log.dir")).list();
         let log_dirs: Vec<PathBuf> = log_dirs.into_iter().map(PathBuf::from).collect();
         let metadata_log_dir = given.optional("metadata.log.dir").map(|dir| PathBuf::from(dir.text()));
         // Kafka defaults to the listener named by `security.inter.broker.protocol`, which is PLAINTEXT.
         let plaintext = listeners.iter().find(|listener| listener.name == "PLAINTEXT");
-        let among_brokers = plaintext.or(listeners.first()).map(|listener| listener.name.clone());
+        let default_inter_broker = plaintext.or(listeners.first()).map(|listener| listener.name.clone());
         let inter_broker =
             given.optional("inter.broker.listener.name").map(|name| name.text().to_ascii_uppercase());
         let settings = BrokerSettings {
@@ -287,7 +287,7 @@ impl BrokerSettings {
             roles: given.roles(),
             cluster_id: given.optional("tidemark.cluster.id").map(|id| ClusterId(Arc::from(id.text()))),
             rack: given.optional("broker.rack").map(Value::text),
-            inter_broker_listener: inter_broker.or(among_brokers).unwrap_or_default(),
+            inter_broker_listener: inter_broker.or(default_inter_broker).unwrap_or_default(),
             listeners,
             controller_listeners,
             advertised_listeners: given.advertised()?,
@@ -397,9 +397,9 @@ impl BrokerSettings {
 }
 
 /// The configs that were set, each already validated.
-struct Given(Overrides);
+struct StaticConfigs(Overrides);
 
-impl Given {
+impl StaticConfigs {
     fn optional(&self, name: &str) -> Option<Value> {
         let text = self.0.get(name)?;
         Some(row(Scope::Broker, name).parse(text).expect("checked when it was taken in"))
@@ -483,7 +483,7 @@ impl Given {
             }
         }
         let all = brokers.iter().chain(&controllers);
-        all.filter_map(|listener| plain_text(listener, &protocols).err()).collect()
+        all.filter_map(|listener| require_plaintext(listener, &protocols).err()).collect()
     }
 
     /// Returns the broker listeners and the controller listeners.
@@ -521,7 +521,7 @@ impl Given {
 
 /// Rejects a listener whose protocol is not PLAINTEXT. As in Kafka's default setup, the CONTROLLER listener
 /// is plaintext if the map omits it; any other unmapped name is an error.
-fn plain_text(listener: &Listener, protocols: &str) -> Result<(), ConfigError> {
+fn require_plaintext(listener: &Listener, protocols: &str) -> Result<(), ConfigError> {
     let mut pairs = protocols.split(',').filter_map(|pair| pair.trim().split_once(':'));
     let mapped = pairs.rfind(|(name, _)| name.trim().eq_ignore_ascii_case(&listener.name));
     match mapped.map(|(_, protocol)| protocol.trim().to_ascii_uppercase()).as_deref() {

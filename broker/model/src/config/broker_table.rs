@@ -22,11 +22,11 @@ pub(super) const RACK_SELECTOR: &str = "org.apache.kafka.common.replica.RackAwar
 const MAX: &str = "9223372036854775807";
 const INT_MAX: &str = "2147483647";
 const PROTOCOLS: &str = "SASL_SSL:SASL_SSL,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT";
-const SOME: Check = Check::ListOf { of: &[], empty: false };
+const NON_EMPTY_LIST: Check = Check::ListOf { of: &[], empty: false };
 
 #[rustfmt::skip]
 pub(super) static BROKER: &[Entry] = &[
-    Entry::broker("advertised.listeners", Kind::List, "").unset().check(SOME).obeyed(),
+    Entry::broker("advertised.listeners", Kind::List, "").unset().check(NON_EMPTY_LIST).obeyed(),
     Entry::broker("auto.create.topics.enable", Kind::Bool, "true").obeyed(),
     Entry::broker("auto.leader.rebalance.enable", Kind::Bool, "true").obeyed(),
     Entry::broker("background.threads", Kind::Int, "10").check(Check::AtLeast(1)).change(Change::ClusterWide),
@@ -40,7 +40,7 @@ pub(super) static BROKER: &[Entry] = &[
     Entry::broker("compression.zstd.level", Kind::Int, "3").check(Check::Between(-131072, 22)).change(Change::ClusterWide).obeyed(),
     Entry::broker("connections.max.idle.ms", Kind::Long, "600000").obeyed(),
     Entry::broker("controlled.shutdown.enable", Kind::Bool, "true"),
-    Entry::broker("controller.listener.names", Kind::List, "CONTROLLER").check(SOME).obeyed(),
+    Entry::broker("controller.listener.names", Kind::List, "CONTROLLER").check(NON_EMPTY_LIST).obeyed(),
     Entry::broker("controller.quorum.append.linger.ms", Kind::Int, "25").check(Check::AtLeast(0)),
     Entry::broker("controller.quorum.bootstrap.servers", Kind::List, "").obeyed(),
     Entry::broker("controller.quorum.election.backoff.max.ms", Kind::Int, "1000").check(Check::AtLeast(0)).obeyed(),
@@ -65,7 +65,7 @@ pub(super) static BROKER: &[Entry] = &[
     Entry::broker("leader.imbalance.check.interval.seconds", Kind::Long, "300").check(Check::AtLeast(1)).obeyed(),
     Entry::broker("leader.replication.throttled.rate", Kind::Long, "").unset().check(Check::AtLeast(0)).change(Change::ClusterWide).obeyed().internal(),
     Entry::broker("listener.security.protocol.map", Kind::Text, PROTOCOLS).obeyed(),
-    Entry::broker("listeners", Kind::List, "PLAINTEXT://127.0.0.1:9092").check(SOME).obeyed(),
+    Entry::broker("listeners", Kind::List, "PLAINTEXT://127.0.0.1:9092").check(NON_EMPTY_LIST).obeyed(),
     Entry::broker("log.cleaner.backoff.ms", Kind::Long, "15000").check(Check::AtLeast(0)).change(Change::ClusterWide).obeyed(),
     Entry::broker("log.cleaner.dedupe.buffer.size", Kind::Long, "134217728").check(Check::AtLeast(1 << 20)).change(Change::ClusterWide).obeyed(),
     Entry::broker("log.cleaner.delete.retention.ms", Kind::Long, "86400000").check(Check::AtLeast(0)).change(Change::ClusterWide).obeyed(),
@@ -79,8 +79,8 @@ pub(super) static BROKER: &[Entry] = &[
     Entry::broker("log.cleaner.threads", Kind::Int, "1").check(Check::AtLeast(0)).change(Change::ClusterWide),
     Entry::broker("log.cleanup.policy", Kind::List, "delete").check(Check::ListOf { of: &["compact", "delete"], empty: true })
         .change(Change::ClusterWide).obeyed(),
-    Entry::broker("log.dir", Kind::List, "tidemark-data").check(SOME).obeyed(),
-    Entry::broker("log.dirs", Kind::List, "").unset().check(SOME).obeyed(),
+    Entry::broker("log.dir", Kind::List, "tidemark-data").check(NON_EMPTY_LIST).obeyed(),
+    Entry::broker("log.dirs", Kind::List, "").unset().check(NON_EMPTY_LIST).obeyed(),
     Entry::broker("log.flush.interval.messages", Kind::Long, "1").check(Check::AtLeast(1)).change(Change::ClusterWide).obeyed(),
     Entry::broker("log.flush.interval.ms", Kind::Long, "").unset().check(Check::AtLeast(0)).change(Change::ClusterWide).obeyed(),
     Entry::broker("log.flush.offset.checkpoint.interval.ms", Kind::Int, "60000").check(Check::AtLeast(0)),

@@ -7,7 +7,7 @@ fn settings(text: &str) -> (BrokerSettings, Vec<Notice>) {
     BrokerSettings::from_pairs(properties::parse(text).unwrap()).unwrap()
 }
 
-fn refused(text: &str, message: &str) {
+fn assert_rejected(text: &str, message: &str) {
     let error = BrokerSettings::from_pairs(properties::parse(text).unwrap()).unwrap_err();
     assert_eq!(error.to_string(), message);
 }
@@ -95,19 +95,19 @@ fn what_is_obeyed_is_not_said_to_have_no_effect() {
 
 #[test]
 fn security_that_does_not_exist_is_refused_and_not_ignored() {
-    refused(
+    assert_rejected(
         "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
         "Configuration authorizer.class.name is not supported: Tidemark has no TLS, SASL or authorization",
     );
-    refused(
+    assert_rejected(
         "ssl.keystore.location=/etc/keys",
         "Configuration ssl.keystore.location is not supported: Tidemark has no TLS, SASL or authorization",
     );
-    refused(
+    assert_rejected(
         "listeners=SASL_SSL://:9092",
         "Listener SASL_SSL has the security protocol SASL_SSL: only PLAINTEXT is supported",
     );
-    refused(
+    assert_rejected(
         "listeners=PUBLIC://:9092",
         "No security protocol defined for listener PUBLIC: add it to listener.security.protocol.map",
     );
@@ -116,35 +116,35 @@ fn security_that_does_not_exist_is_refused_and_not_ignored() {
 
 #[test]
 fn values_are_refused_with_the_name_and_the_reason() {
-    refused("node.id=one", "Invalid value one for configuration node.id: Not a number of type INT");
-    refused("node.id=-2", "Invalid value -2 for configuration node.id: Value must be at least 0");
-    refused(
+    assert_rejected("node.id=one", "Invalid value one for configuration node.id: Not a number of type INT");
+    assert_rejected("node.id=-2", "Invalid value -2 for configuration node.id: Value must be at least 0");
+    assert_rejected(
         "listeners=9092",
         "Invalid value 9092 for configuration listeners: Expected a listener such as PLAINTEXT://host:port",
     );
-    refused(
+    assert_rejected(
         "listeners=A://:1,a://:2",
         "Invalid value a://:2 for configuration listeners: Each listener must have a different name",
     );
-    refused(
+    assert_rejected(
         "advertised.listeners=PLAINTEXT://0.0.0.0:9092",
         "Invalid value PLAINTEXT://0.0.0.0:9092 for configuration advertised.listeners: An address that clients can \
          connect to is needed, not one of every interface",
     );
-    refused(
+    assert_rejected(
         "controller.quorum.voters=1-localhost:9093",
         "Invalid value 1-localhost:9093 for configuration controller.quorum.voters: Expected {id}@{host}:{port}",
     );
-    refused(
+    assert_rejected(
         "default.replication.factor=0",
         "Invalid value 0 for configuration default.replication.factor: Value must be at least 1 and no more than \
          32767",
     );
-    refused(
+    assert_rejected(
         "log.dirs=",
         "Configuration 'log.dirs' must not be empty. Valid values include: any non-empty value",
     );
-    refused(
+    assert_rejected(
         "process.roles=zookeeper",
         "Invalid value zookeeper for configuration process.roles: String must be one of: broker, controller",
     );
@@ -152,27 +152,27 @@ fn values_are_refused_with_the_name_and_the_reason() {
 
 #[test]
 fn contradictions_are_refused() {
-    refused(
+    assert_rejected(
         "node.id=1\nbroker.id=2",
         "You must set node.id to the same value as broker.id: they are 1 and 2",
     );
-    refused(
+    assert_rejected(
         "listeners=CONTROLLER://:9093",
         "listeners must name a listener that is not in controller.listener.names",
     );
-    refused(
+    assert_rejected(
         "inter.broker.listener.name=PRIVATE",
         "inter.broker.listener.name PRIVATE must be one of the listeners",
     );
-    refused(
+    assert_rejected(
         "controller.quorum.voters=2@b:9093",
         "controller.quorum.voters must contain node.id 1: process.roles says it is a controller",
     );
-    refused(
+    assert_rejected(
         "process.roles=broker\ncontroller.quorum.voters=1@b:9093",
         "controller.quorum.voters must not contain node.id 1: process.roles says it is not a controller",
     );
-    refused(
+    assert_rejected(
         "log.cleaner.min.compaction.lag.ms=2\nlog.cleaner.max.compaction.lag.ms=1",
         "conflict topic config setting min.compaction.lag.ms (2) > max.compaction.lag.ms (1)",
     );

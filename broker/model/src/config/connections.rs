@@ -59,9 +59,9 @@ pub(super) fn overrides(text: &str) -> Result<Vec<(String, usize)>, ConfigError>
         let count = trim(count).parse::<i128>().ok()?;
         Some((host.to_owned(), usize::try_from(count.max(0)).ok()?)).filter(|_| !host.is_empty())
     };
-    let refused = |pair| ConfigError::invalid(OVERRIDES, pair, "Expected a host, a colon and a number");
+    let invalid = |pair| ConfigError::invalid(OVERRIDES, pair, "Expected a host, a colon and a number");
     let pairs = text.split(',').filter(|pair| !trim(pair).is_empty());
-    pairs.map(|pair| read(pair).ok_or_else(|| refused(pair))).collect()
+    pairs.map(|pair| read(pair).ok_or_else(|| invalid(pair))).collect()
 }
 
 #[cfg(test)]

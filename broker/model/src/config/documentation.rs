@@ -11,7 +11,9 @@ pub fn documentation(entry: &Entry) -> String {
         Scope::Topic => sentence(TOPIC, entry.name).map(str::to_owned),
         Scope::Group => sentence(GROUP, entry.name).map(str::to_owned),
         Scope::ClientMetrics => sentence(CLIENT_METRICS, entry.name).map(str::to_owned),
-        Scope::Broker => sentence(BROKER, entry.name).map(str::to_owned).or_else(|| default_of(entry.name)),
+        Scope::Broker => {
+            sentence(BROKER, entry.name).map(str::to_owned).or_else(|| describe_topic_default(entry.name))
+        }
     }
     .unwrap_or_else(|| panic!("{}: a new config needs a sentence in documentation.rs", entry.name));
     if entry.effect == Effect::AcceptedWithoutEffect {
@@ -26,7 +28,7 @@ fn sentence(sentences: &[(&str, &'static str)], name: &str) -> Option<&'static s
 }
 
 /// The description of a broker config that supplies the default of a topic config.
-fn default_of(name: &str) -> Option<String> {
+fn describe_topic_default(name: &str) -> Option<String> {
     let synonyms =
         table(Scope::Topic).iter().flat_map(|topic| topic.synonyms.iter().map(move |it| (topic, it)));
     let (topic, synonym) = synonyms.into_iter().find(|(_, synonym)| synonym.name == name)?;

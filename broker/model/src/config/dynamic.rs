@@ -24,38 +24,38 @@ pub fn check_own(scope: Scope, overrides: &Overrides) -> Result<(), ConfigError>
 }
 
 /// Validates dynamic configs for one broker, or for all brokers if `cluster_wide` is set.
-pub fn check_dynamic(overrides: &Overrides, of_all: bool) -> Result<(), ConfigError> {
+pub fn check_dynamic(overrides: &Overrides, cluster_wide: bool) -> Result<(), ConfigError> {
     let mut known: Vec<(&Entry, &str)> = Vec::new();
-    let (mut protective, mut refused) = (Vec::new(), Vec::new());
+    let (mut security_settings, mut rejected) = (Vec::new(), Vec::new());
     for (name, text) in overrides {
         match lookup(Scope::Broker, name) {
             Lookup::Known(entry) => known.push((entry, text)),
-            _ if security::asks_for_protection(name, text) => protective.push(&**name),
-            Lookup::KafkaOnly => refused.push(format!("Configuration {name} is not supported")),
-            Lookup::Unknown => refused.push(format!("Configuration {name} is not known")),
+            _ if security::requires_security(name, text) => security_settings.push(&**name),
+            Lookup::KafkaOnly => rejected.push(format!("Configuration {name} is not supported")),
+            Lookup::Unknown => rejected.push(format!("Configuration {name} is not known")),
         }
     }
-    if !protective.is_empty() {
-        refused.push(security::unsupported(&protective).to_string());
+    if !security_settings.is_empty() {
+        rejected.push(security::unsupported(&security_settings).to_string());
     }
-    if !refused.is_empty() {
-        return Err(ConfigError::Conflict(refused.join("; ")));
+    if !rejected.is_empty() {
+        return Err(ConfigError::Conflict(rejected.join("; ")));
     }
-    refuse_any(&known, Change::Restart, "Cannot update these configs dynamically")?;
+    reject_any(&known, Change::Restart, "Cannot update these configs dynamically")?;
     for (entry, text) in &known {
         Value::check_new(entry, text)?;
     }
-    if of_all {
+    if cluster_wide {
         let message = "Cannot update these configs at default cluster level, broker id must be specified";
-        refuse_any(&known, Change::PerBroker, message)?;
+        reject_any(&known, Change::PerBroker, message)?;
     }
     Ok(())
 }
 
 /// Rejects all configs with the update mode `change`, and lists their names in the error.
-fn refuse_any(known: &[(&Entry, &str)], change: Change, message: &str) -> Result<(), ConfigError> {
-    let such = known.iter().filter(|(entry, _)| entry.change == change);
-    let names: Vec<&str> = such.map(|(entry, _)| entry.name).collect();
+fn reject_any(known: &[(&Entry, &str)], change: Change, message: &str) -> Result<(), ConfigError> {
+    let matching = known.iter().filter(|(entry, _)| entry.change == change);
+    let names: Vec<&str> = matching.map(|(entry, _)| entry.name).collect();
     if names.is_empty() {
         return Ok(());
     }

@@ -8,11 +8,11 @@ fn overrides(pairs: &[(&str, &str)]) -> Overrides {
     pairs.iter().map(|(name, value)| (Arc::from(*name), Arc::from(*value))).collect()
 }
 
-fn of_brokers(pairs: &[(&str, &str)], of_all: bool) -> String {
-    check_dynamic(&overrides(pairs), of_all).map_or_else(|error| error.to_string(), |()| String::new())
+fn broker_error(pairs: &[(&str, &str)], cluster_wide: bool) -> String {
+    check_dynamic(&overrides(pairs), cluster_wide).map_or_else(|error| error.to_string(), |()| String::new())
 }
 
-fn of(scope: Scope, pairs: &[(&str, &str)]) -> String {
+fn scope_error(scope: Scope, pairs: &[(&str, &str)]) -> String {
     check_own(scope, &overrides(pairs)).map_or_else(|error| error.to_string(), |()| String::new())
 }
 
@@ -20,57 +20,60 @@ fn of(scope: Scope, pairs: &[(&str, &str)]) -> String {
 fn what_only_a_restart_changes_is_refused_and_all_else_is_taken() {
     for entry in table(Scope::Broker) {
         let Some(text) = entry.default else { continue };
-        let told = of_brokers(&[(entry.name, text)], false);
+        let error = broker_error(&[(entry.name, text)], false);
         let expected = match entry.change {
             Change::Restart => format!("Cannot update these configs dynamically: [{}]", entry.name),
             _ => String::new(),
         };
-        assert_eq!(told, expected);
+        assert_eq!(error, expected);
     }
     let two = [("log.retention.ms", "x"), ("node.id", "2"), ("log.dirs", "/a")];
-    assert_eq!(of_brokers(&two, true), "Cannot update these configs dynamically: [log.dirs, node.id]");
+    assert_eq!(broker_error(&two, true), "Cannot update these configs dynamically: [log.dirs, node.id]");
 }
 
 #[test]
 fn values_are_read_as_at_the_start() {
     let message = "Invalid value x for configuration log.retention.ms: Not a number of type LONG";
-    assert_eq!(of_brokers(&[("log.retention.ms", "x")], true), message);
+    assert_eq!(broker_error(&[("log.retention.ms", "x")], true), message);
     let message = "Invalid value 0 for configuration background.threads: Value must be at least 1";
-    assert_eq!(of_brokers(&[("background.threads", "0")], false), message);
+    assert_eq!(broker_error(&[("background.threads", "0")], false), message);
 }
 
 #[test]
 fn names_that_mean_nothing_here_are_refused() {
-    assert_eq!(of_brokers(&[("foo.bar", "1")], false), "Configuration foo.bar is not known");
+    assert_eq!(broker_error(&[("foo.bar", "1")], false), "Configuration foo.bar is not known");
     assert_eq!(
-        of_brokers(&[("metric.reporters", "2")], false),
+        broker_error(&[("metric.reporters", "2")], false),
         "Configuration metric.reporters is not supported"
     );
-    let keystore = of_brokers(&[("listener.name.external.ssl.keystore.location", "/k")], false);
+    let keystore = broker_error(&[("listener.name.external.ssl.keystore.location", "/k")], false);
     assert!(keystore.ends_with("Tidemark has no TLS, SASL or authorization"), "{keystore}");
 }
 
 #[test]
 fn groups_and_subscriptions_have_configs_of_their_own() {
-    assert_eq!(of(Scope::Group, &[("consumer.session.timeout.ms", "50000")]), "");
+    assert_eq!(scope_error(Scope::Group, &[("consumer.session.timeout.ms", "50000")]), "");
     let message =
         "Invalid value 5 for configuration consumer.session.timeout.ms: Value must be at least 45000";
-    assert_eq!(of(Scope::Group, &[("consumer.session.timeout.ms", "5")]), message);
-    let reset = |text| of(Scope::Group, &[("share.auto.offset.reset", text)]);
+    assert_eq!(scope_error(Scope::Group, &[("consumer.session.timeout.ms", "5")]), message);
+    let reset = |text| scope_error(Scope::Group, &[("share.auto.offset.reset", text)]);
     for text in ["earliest", "by_duration:PT1H", "by_duration:P2D", "by_duration:P1DT2H3M4.5S"] {
         assert_eq!(reset(text), "");
     }
     for text in ["none", "by_duration:P", "by_duration:PT", "by_duration:P1H", "by_duration:PT-1S"] {
         assert!(reset(text).starts_with("Invalid value"), "{text}");
     }
-    assert_eq!(of(Scope::Group, &[("retention.ms", "5")]), "Unknown group config name: retention.ms");
+    assert_eq!(
+        scope_error(Scope::Group, &[("retention.ms", "5")]),
+        "Unknown group config name: retention.ms"
+    );
     let pairs =
         [("match", "client_id=b.*,client_software_name=Java"), ("metrics", "*"), ("interval.ms", "100")];
-    assert_eq!(of(Scope::ClientMetrics, &pairs), "");
+    assert_eq!(scope_error(Scope::ClientMetrics, &pairs), "");
     for pattern in ["foo=bar", "client_id", "client_id=", "client_id=a=b"] {
         let message = format!("Illegal client matching pattern: {pattern}");
-        assert_eq!(of(Scope::ClientMetrics, &[("match", pattern)]), message);
+        assert_eq!(scope_error(Scope::ClientMetrics, &[("match", pattern)]), message);
     }
     let message = "Unknown client metrics configuration: nonsense";
-    assert_eq!(of(Scope::ClientMetrics, &[("nonsense", "1"), ("interval.ms", "x")]), message);
+    assert_eq!(scope_error(Scope::ClientMetrics, &[("nonsense", "1"), ("interval.ms", "x")]), message);
 }

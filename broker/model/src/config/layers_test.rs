@@ -64,20 +64,20 @@ fn synonyms_come_layer_by_layer_and_within_one_as_they_count() {
     let broker = overrides(&[("log.retention.minutes", "7")]);
     let fixed = overrides(&[("log.retention.hours", "9"), ("log.retention.ms", "8")]);
     let layers = Layers { own: &topic, broker: &broker, cluster: &none, fixed: &fixed };
-    let told = layers.synonyms(entry(Scope::Topic, "retention.ms"));
-    let told: Vec<_> = told.iter().map(|it| (it.name, it.value.as_str(), it.source)).collect();
+    let synonyms = layers.synonyms(entry(Scope::Topic, "retention.ms"));
+    let synonyms: Vec<_> = synonyms.iter().map(|it| (it.name, it.value.as_str(), it.source)).collect();
     let expected = [
         ("retention.ms", "5", Source::Topic),
         ("log.retention.ms", "8", Source::Static),
         ("log.retention.hours", "9", Source::Static),
         ("log.retention.hours", "168", Source::Default),
     ];
-    assert_eq!(told, expected);
-    let told = |name, layers: &Layers<'_>| layers.synonyms(entry(Scope::Broker, name)).len();
-    assert_eq!((told("log.retention.ms", &layers), told("log.retention.minutes", &layers)), (3, 4));
+    assert_eq!(synonyms, expected);
+    let synonyms = |name, layers: &Layers<'_>| layers.synonyms(entry(Scope::Broker, name)).len();
+    assert_eq!((synonyms("log.retention.ms", &layers), synonyms("log.retention.minutes", &layers)), (3, 4));
     let hours = Layers { own: &none, ..Layers::fixed(&fixed, &none) };
-    assert_eq!(told("log.roll.ms", &hours), 0, "hours are told behind milliseconds only");
-    assert_eq!(told("log.roll.hours", &hours), 1);
+    assert_eq!(synonyms("log.roll.ms", &hours), 0, "hours are told behind milliseconds only");
+    assert_eq!(synonyms("log.roll.hours", &hours), 1);
 }
 
 #[test]
@@ -88,8 +88,8 @@ fn only_what_all_brokers_were_told_is_the_clusters() {
     let layers = Layers { own: &none, broker: &none, cluster: &cluster, fixed: &fixed };
     let entries = layers.cluster_entries();
     assert_eq!(entries.len(), 1);
-    let told = (entries[0].name, entries[0].value.as_deref(), entries[0].source, entries[0].read_only);
-    assert_eq!(told, ("message.max.bytes", Some("6000"), Source::Cluster, false));
+    let synonyms = (entries[0].name, entries[0].value.as_deref(), entries[0].source, entries[0].read_only);
+    assert_eq!(synonyms, ("message.max.bytes", Some("6000"), Source::Cluster, false));
 }
 
 #[test]

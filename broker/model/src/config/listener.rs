@@ -78,17 +78,17 @@ impl fmt::Display for Listener {
 pub(super) fn listeners(config: &str, members: &[String]) -> Result<Vec<Listener>, ConfigError> {
     let mut listeners: Vec<Listener> = Vec::with_capacity(members.len());
     for member in members {
-        let refuse = |reason: &str| Err(ConfigError::invalid(config, member, reason));
+        let reject = |reason: &str| Err(ConfigError::invalid(config, member, reason));
         let Some(listener) = listener(member) else {
-            return refuse("Expected a listener such as PLAINTEXT://host:port");
+            return reject("Expected a listener such as PLAINTEXT://host:port");
         };
         if listeners.iter().any(|other| other.name == listener.name) {
-            return refuse("Each listener must have a different name");
+            return reject("Each listener must have a different name");
         }
         let taken =
             |other: &Listener| other.endpoint.port == listener.endpoint.port && other.endpoint.port != 0;
         if config == "listeners" && listeners.iter().any(taken) {
-            return refuse("Each listener must have a different port");
+            return reject("Each listener must have a different port");
         }
         listeners.push(listener);
     }
@@ -108,14 +108,14 @@ pub(super) fn voters(members: &[String]) -> Result<Vec<Voter>, ConfigError> {
     let name = "controller.quorum.voters";
     let mut voters: Vec<Voter> = Vec::with_capacity(members.len());
     for member in members {
-        let refuse = |reason: &str| ConfigError::invalid(name, member, reason);
-        let (id, endpoint) = member.split_once('@').ok_or_else(|| refuse("Expected {id}@{host}:{port}"))?;
+        let reject = |reason: &str| ConfigError::invalid(name, member, reason);
+        let (id, endpoint) = member.split_once('@').ok_or_else(|| reject("Expected {id}@{host}:{port}"))?;
         let id = id.parse::<i32>().ok().filter(|id| *id >= 0);
-        let id = BrokerId(id.ok_or_else(|| refuse("Expected the id before @ to be a number from 0 up"))?);
+        let id = BrokerId(id.ok_or_else(|| reject("Expected the id before @ to be a number from 0 up"))?);
         let endpoint = Endpoint::parse(endpoint).filter(|at| !at.host.is_empty());
-        let endpoint = endpoint.ok_or_else(|| refuse("Expected {host}:{port} after @"))?;
+        let endpoint = endpoint.ok_or_else(|| reject("Expected {host}:{port} after @"))?;
         if voters.iter().any(|voter| voter.id == id) {
-            return Err(refuse("Each voter must have a different id"));
+            return Err(reject("Each voter must have a different id"));
         }
         voters.push(Voter { id, endpoint });
     }

@@ -27,7 +27,7 @@ pub enum Notice {
 
 impl Notice {
     /// The notice for a name that is not a broker config.
-    pub(super) fn of_unknown(name: String) -> Notice {
+    pub(super) fn for_unknown_name(name: String) -> Notice {
         match lookup(Scope::Topic, &name) {
             Lookup::Known(entry) => {
                 let default = entry.synonyms.first().map(|synonym| synonym.name);

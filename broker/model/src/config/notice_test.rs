@@ -2,27 +2,27 @@
 
 use super::*;
 
-fn told(name: &str) -> (&'static str, String) {
-    let notice = Notice::of_unknown(name.to_owned());
+fn notice_for(name: &str) -> (&'static str, String) {
+    let notice = Notice::for_unknown_name(name.to_owned());
     (notice.why(), notice.to_string())
 }
 
 #[test]
 fn a_topics_config_is_told_with_the_brokers_name_for_it() {
-    let (why, shown) = told("flush.messages");
+    let (why, shown) = notice_for("flush.messages");
     assert!(why.starts_with("settings of topics"), "{why}");
     assert_eq!(shown, "flush.messages (log.flush.interval.messages)");
-    assert_eq!(told("retention.ms").1, "retention.ms (log.retention.ms)");
-    assert_eq!(told("max.message.bytes").1, "max.message.bytes (message.max.bytes)");
-    assert_eq!(told("remote.storage.enable"), (why, "remote.storage.enable".to_owned()));
+    assert_eq!(notice_for("retention.ms").1, "retention.ms (log.retention.ms)");
+    assert_eq!(notice_for("max.message.bytes").1, "max.message.bytes (message.max.bytes)");
+    assert_eq!(notice_for("remote.storage.enable"), (why, "remote.storage.enable".to_owned()));
 }
 
 #[test]
 fn what_kafka_has_given_up_is_no_misspelling() {
     for name in ["zookeeper.connect", "inter.broker.protocol.version", "host.name", "port"] {
-        assert_eq!(Notice::of_unknown(name.to_owned()), Notice::Former(name.to_owned()));
+        assert_eq!(Notice::for_unknown_name(name.to_owned()), Notice::Former(name.to_owned()));
     }
-    assert_eq!(Notice::of_unknown("ports".to_owned()), Notice::Unknown("ports".to_owned()));
+    assert_eq!(Notice::for_unknown_name("ports".to_owned()), Notice::Unknown("ports".to_owned()));
 }
 
 #[test]

@@ -31,12 +31,12 @@ pub struct RequestSettings {
 impl RequestSettings {
     /// Resolves the settings from a broker's layers, without topic overrides.
     pub fn resolve(below: &Layers<'_>) -> RequestSettings {
-        let of_topics = |name| below.valid(name).expect("a topic config with a default");
+        let topic_default = |name| below.valid(name).expect("a topic config with a default");
         let rate = |name| below.broker_value(name).map(|rate| rate.number().unsigned_abs());
         RequestSettings {
-            compression: CompressionType::of(of_topics("compression.type")),
-            levels: LEVELS.map(|(_, name)| of_topics(name).number() as i32),
-            cleanup: Cleanup::of(of_topics("cleanup.policy")),
+            compression: CompressionType::from_value(topic_default("compression.type")),
+            levels: LEVELS.map(|(_, name)| topic_default(name).number() as i32),
+            cleanup: Cleanup::from_value(topic_default("cleanup.policy")),
             led_per_second: rate("leader.replication.throttled.rate"),
             followed_per_second: rate("follower.replication.throttled.rate"),
         }
@@ -44,7 +44,7 @@ impl RequestSettings {
 
     /// The compression type of a topic with the overrides `own`. Matches [`super::TopicConfig::in_force`].
     pub fn compression(&self, own: &Overrides) -> CompressionType {
-        own_value(own, "compression.type").map_or(self.compression, CompressionType::of)
+        own_value(own, "compression.type").map_or(self.compression, CompressionType::from_value)
     }
 
     /// The level at which the broker compresses with `codec` for a topic that has the overrides `own`.
@@ -56,7 +56,7 @@ impl RequestSettings {
 
     /// The cleanup policy of a topic with the overrides `own`.
     pub fn cleanup(&self, own: &Overrides) -> Cleanup {
-        own_value(own, "cleanup.policy").map_or(self.cleanup, Cleanup::of)
+        own_value(own, "cleanup.policy").map_or(self.cleanup, Cleanup::from_value)
     }
 }
 

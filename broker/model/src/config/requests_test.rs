@@ -13,10 +13,10 @@ fn a_topic_has_what_it_says_itself_unless_that_is_nonsense() {
     for cluster in [&none, &some] {
         let below = Layers { cluster, ..Layers::fixed(&none, &none) };
         let settings = RequestSettings::resolve(&below);
-        for says in ["zstd", "compact,delete", "nonsense"] {
+        for value in ["zstd", "compact,delete", "nonsense"] {
             let own = Overrides::from([
-                ("compression.type".into(), says.into()),
-                ("cleanup.policy".into(), says.into()),
+                ("compression.type".into(), value.into()),
+                ("cleanup.policy".into(), value.into()),
             ]);
             for own in [&own, &none] {
                 let config = TopicConfig::in_force(&Layers { own, ..below });

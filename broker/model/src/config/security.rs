@@ -90,7 +90,7 @@ pub(super) fn is_security_setting(name: &str) -> bool {
 }
 
 /// Whether ignoring the setting would leave the node less secure than the operator intended.
-pub(super) fn asks_for_protection(name: &str, text: &str) -> bool {
+pub(super) fn requires_security(name: &str, text: &str) -> bool {
     let of_listener = name.strip_prefix("listener.name.").and_then(|rest| rest.split_once('.'));
     let base = of_listener.map_or(name, |(_, base)| base);
     let text = trim(text);

@@ -10,7 +10,7 @@ fn every_security_default_of_kafka_is_harmless() {
     for row in rows.map(|line| line.split('\t').collect::<Vec<_>>()) {
         if row[0] == "broker" && is_security_setting(row[1]) && row[3] != "null" {
             let default = row[3].trim_matches(['[', ']']).trim_start_matches("class ");
-            assert!(!asks_for_protection(row[1], default), "{row:?}");
+            assert!(!requires_security(row[1], default), "{row:?}");
             checked += 1;
         }
     }

@@ -35,7 +35,7 @@ pub struct Cleanup {
 
 impl Cleanup {
     /// Converts a validated `cleanup.policy` value.
-    pub(super) fn of(value: Value) -> Cleanup {
+    pub(super) fn from_value(value: Value) -> Cleanup {
         let policies = value.list();
         let has = |policy: &str| policies.iter().any(|given| given == policy);
         Cleanup { compact: has("compact"), delete: has("delete") }
@@ -61,7 +61,7 @@ pub enum CompressionType {
 
 impl CompressionType {
     /// Converts a validated `compression.type` value.
-    pub(super) fn of(value: Value) -> CompressionType {
+    pub(super) fn from_value(value: Value) -> CompressionType {
         match value.text().as_str() {
             "uncompressed" => CompressionType::Uncompressed,
             "gzip" => CompressionType::Gzip,
@@ -212,8 +212,8 @@ impl TopicConfig {
             None => int("segment.bytes")?,
         };
         Ok(TopicConfig {
-            cleanup: Cleanup::of(value("cleanup.policy")?),
-            compression: CompressionType::of(value("compression.type")?),
+            cleanup: Cleanup::from_value(value("cleanup.policy")?),
+            compression: CompressionType::from_value(value("compression.type")?),
             gzip_level: level("compression.gzip.level")?,
             lz4_level: level("compression.lz4.level")?,
             zstd_level: level("compression.zstd.level")?,

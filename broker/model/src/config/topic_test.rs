@@ -9,7 +9,7 @@ fn overrides(pairs: &[(&str, &str)]) -> Overrides {
     pairs.iter().map(|(name, value)| (Arc::from(*name), Arc::from(*value))).collect()
 }
 
-fn refused(pairs: &[(&str, &str)], message: &str) {
+fn assert_rejected(pairs: &[(&str, &str)], message: &str) {
     let none = Overrides::new();
     let error = TopicConfig::validate(&overrides(pairs), Layers::fixed(&none, &none)).unwrap_err();
     assert_eq!(error.to_string(), message);
@@ -146,47 +146,50 @@ fn kafka_4_3_lists_these_topic_configs_and_no_internal_ones() {
 
 #[test]
 fn refusals_say_what_was_wrong_as_kafka_says_it() {
-    refused(&[("no.such.config", "1")], "Unknown topic config name: no.such.config");
-    refused(&[("log.segment.bytes", "1048576")], "Unknown topic config name: log.segment.bytes");
-    refused(
+    assert_rejected(&[("no.such.config", "1")], "Unknown topic config name: no.such.config");
+    assert_rejected(&[("log.segment.bytes", "1048576")], "Unknown topic config name: log.segment.bytes");
+    assert_rejected(
         &[("segment.bytes", "many")],
         "Invalid value many for configuration segment.bytes: Not a number of type INT",
     );
-    refused(
+    assert_rejected(
         &[("segment.bytes", "2147483648")],
         "Invalid value 2147483648 for configuration segment.bytes: Not a number of type INT",
     );
-    refused(
+    assert_rejected(
         &[("segment.bytes", "10")],
         "Invalid value 10 for configuration segment.bytes: Value must be at least 1048576",
     );
-    refused(
+    assert_rejected(
         &[("min.cleanable.dirty.ratio", "1.5")],
         "Invalid value 1.5 for configuration min.cleanable.dirty.ratio: Value must be no more than 1",
     );
-    refused(
+    assert_rejected(
         &[("compression.gzip.level", "0")],
         "Invalid value 0 for configuration compression.gzip.level: Value must be between 1 and 9 or equal to -1",
     );
-    refused(
+    assert_rejected(
         &[("preallocate", "yes")],
         "Invalid value yes for configuration preallocate: Expected value to be either true or false",
     );
-    refused(
+    assert_rejected(
         &[("message.timestamp.type", "Whenever")],
         "Invalid value Whenever for configuration message.timestamp.type: String must be one of: CreateTime, \
          LogAppendTime",
     );
-    refused(
+    assert_rejected(
         &[("cleanup.policy", "delete,shred")],
         "Invalid value shred for configuration cleanup.policy: String must be one of: compact, delete",
     );
-    refused(&[("cleanup.policy", "delete,")], "Configuration 'cleanup.policy' values must not be empty.");
-    refused(
+    assert_rejected(
+        &[("cleanup.policy", "delete,")],
+        "Configuration 'cleanup.policy' values must not be empty.",
+    );
+    assert_rejected(
         &[("min.compaction.lag.ms", "5"), ("max.compaction.lag.ms", "4")],
         "conflict topic config setting min.compaction.lag.ms (5) > max.compaction.lag.ms (4)",
     );
-    refused(
+    assert_rejected(
         &[("remote.storage.enable", "true")],
         "Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log \
          storage.",

@@ -1,9 +1,8 @@
 //! Parsing and validation of config values, with Kafka's error messages.
 
-use super::connections;
 use super::entry::{Check, Entry, Kind, Scope};
 use super::group_table::CLIENT_ATTRIBUTES;
-use super::{java, throttled};
+use super::{connections, java, throttled};
 use std::collections::BTreeSet;
 use std::fmt;
 

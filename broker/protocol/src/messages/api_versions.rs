@@ -102,7 +102,7 @@ impl ApiVersionsResponse {
 
     /// Removes the features with a minimum level of 0 if `version` is below 4, because such clients cannot
     /// read them (KAFKA-17492).
-    pub fn suited_to(mut self, version: i16) -> ApiVersionsResponse {
+    pub fn for_version(mut self, version: i16) -> ApiVersionsResponse {
         if version < 4 {
             self.supported_features.retain(|feature| feature.min_version != 0);
         }

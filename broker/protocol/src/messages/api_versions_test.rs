@@ -39,7 +39,7 @@ fn features_that_begin_at_0_are_told_from_version_4_on() {
     let names = |version| -> Vec<String> {
         response
             .clone()
-            .suited_to(version)
+            .for_version(version)
             .supported_features
             .into_iter()
             .map(|feature| feature.name)

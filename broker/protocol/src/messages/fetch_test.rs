@@ -5,7 +5,7 @@ use records::message::Message;
 
 use super::*;
 
-fn answer(data: PartitionData) -> FetchResponse {
+fn response_with(data: PartitionData) -> FetchResponse {
     let topic = FetchableTopicResponse { partitions: vec![data], ..FetchableTopicResponse::default() };
     FetchResponse { responses: vec![topic], ..FetchResponse::default() }
 }
@@ -15,7 +15,7 @@ fn answer(data: PartitionData) -> FetchResponse {
 fn an_answer_without_records_carries_empty_ones_not_null() {
     for version in 4..=18 {
         let mut writer = Writer::new();
-        answer(PartitionData::default()).encode(&mut writer, version).unwrap();
+        response_with(PartitionData::default()).encode(&mut writer, version).unwrap();
         let bytes = writer.into_bytes();
         // From the end: the tagged fields of response, topic and partition (if flexible), then the records
         // length.
@@ -29,12 +29,12 @@ fn an_answer_without_records_carries_empty_ones_not_null() {
 #[test]
 fn null_records_are_read_as_none() {
     let mut writer = Writer::new();
-    answer(PartitionData::default()).encode(&mut writer, 12).unwrap();
+    response_with(PartitionData::default()).encode(&mut writer, 12).unwrap();
     let mut bytes = writer.into_bytes().to_vec();
     let at = bytes.len() - 4;
     bytes[at] = 0;
     let decoded = FetchResponse::decode(&mut Reader::new(bytes.into()), 12).unwrap();
-    assert_eq!(decoded, answer(PartitionData::default()));
+    assert_eq!(decoded, response_with(PartitionData::default()));
 }
 
 /// The caller may set both name and id. The encoder uses the one that the version has.

@@ -98,7 +98,7 @@ pair!(Metadata: MetadataRequest, MetadataResponse);
 impl MetadataRequest {
     /// The requested topics, or `None` for all. In version 0, an empty list means all. In later versions,
     /// null means all and an empty list means none.
-    pub fn asked(&self, version: i16) -> Option<&[MetadataRequestTopic]> {
+    pub fn requested_topics(&self, version: i16) -> Option<&[MetadataRequestTopic]> {
         match &self.topics {
             Some(topics) if topics.is_empty() && version == 0 => None,
             topics => topics.as_deref(),

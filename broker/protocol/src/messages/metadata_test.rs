@@ -12,11 +12,11 @@ fn decoded(bytes: &'static [u8], version: i16) -> MetadataRequest {
 /// From version 1 on, an empty list means no topics.
 #[test]
 fn all_topics_is_an_empty_list_in_version_0_and_null_later() {
-    assert_eq!(decoded(&[0, 0, 0, 0], 0).asked(0), None);
-    assert_eq!(decoded(&[0, 0, 0, 0], 1).asked(1), Some(&[][..]));
-    assert_eq!(decoded(&[0xff, 0xff, 0xff, 0xff], 1).asked(1), None);
-    assert_eq!(decoded(&[0, 1, 0, 0, 0], 12).asked(12), None);
-    assert_eq!(decoded(&[1, 1, 0, 0, 0], 12).asked(12), Some(&[][..]));
+    assert_eq!(decoded(&[0, 0, 0, 0], 0).requested_topics(0), None);
+    assert_eq!(decoded(&[0, 0, 0, 0], 1).requested_topics(1), Some(&[][..]));
+    assert_eq!(decoded(&[0xff, 0xff, 0xff, 0xff], 1).requested_topics(1), None);
+    assert_eq!(decoded(&[0, 1, 0, 0, 0], 12).requested_topics(12), None);
+    assert_eq!(decoded(&[1, 1, 0, 0, 0], 12).requested_topics(12), Some(&[][..]));
 }
 
 /// Before version 4, a client cannot disable auto-creation.

@@ -5,7 +5,7 @@ use records::message::Message;
 
 use super::*;
 
-fn answer(partition: PartitionProduceResponse) -> ProduceResponse {
+fn response_with(partition: PartitionProduceResponse) -> ProduceResponse {
     let topic = TopicProduceResponse {
         name: "t".into(),
         topic_id: Uuid([5; 16]),
@@ -25,7 +25,7 @@ fn an_explanation_is_dropped_before_version_8() {
     };
     let read = |version| {
         let mut writer = Writer::new();
-        answer(partition.clone()).encode(&mut writer, version).unwrap();
+        response_with(partition.clone()).encode(&mut writer, version).unwrap();
         let decoded = ProduceResponse::decode(&mut Reader::new(writer.into_bytes()), version).unwrap();
         decoded.responses[0].partition_responses[0].clone()
     };
@@ -38,7 +38,8 @@ fn an_explanation_is_dropped_before_version_8() {
 #[test]
 fn the_current_leader_is_told_from_version_10_on() {
     let current_leader = LeaderIdAndEpoch { leader_id: 2, leader_epoch: 4 };
-    let response = answer(PartitionProduceResponse { current_leader, ..PartitionProduceResponse::default() });
+    let response =
+        response_with(PartitionProduceResponse { current_leader, ..PartitionProduceResponse::default() });
     let mut writer = Writer::new();
     response.encode(&mut writer, 10).unwrap();
     let decoded = ProduceResponse::decode(&mut Reader::new(writer.into_bytes()), 10).unwrap();

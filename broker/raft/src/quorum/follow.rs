@@ -3,41 +3,41 @@
 //! A follower fetches only when its whole log is durable, so the leader may count the fetch offset as an
 //! acknowledgement. Fetched records are appended and fsynced, and the next fetch acknowledges them.
 
-use super::{Quorum, share};
+use super::{Quorum, jitter};
 use crate::effect::{Effect, Failure, RequestId};
 use crate::log_view::{EpochEnd, SnapshotId};
-use crate::message::{Answer, Batches, Fetch, FetchSnapshot, Records, Rejection, Request};
-use crate::role::{Download, Fetching, Role};
+use crate::message::{Batches, Fetch, FetchSnapshot, Records, Rejection, Request, ResponseBody};
+use crate::role::{FetchState, Role, SnapshotDownload};
 use crate::voters::ReplicaKey;
 use model::time::Duration;
 use model::{BrokerId, Instant};
 
 impl Quorum {
     /// Sends the next Fetch or FetchSnapshot to the leader, if one is due.
-    pub(super) fn ask_leader(&mut self, effects: &mut Vec<Effect>) {
+    pub(super) fn fetch_if_due(&mut self, effects: &mut Vec<Effect>) {
         let now = self.now;
         let Role::Follower(follower) = &self.role else { return };
         let leader = follower.leader;
         match follower.fetching {
-            Fetching::NotBefore(at) if at <= now && self.log.is_durable() => {
-                let id = self.ask_for_records(leader, self.config.timeouts.wait(), effects);
-                self.set_fetching(Fetching::Waiting(id));
+            FetchState::NotBefore(at) if at <= now && self.log.is_durable() => {
+                let id = self.send_fetch(leader, self.config.timeouts.wait(), effects);
+                self.set_fetching(FetchState::InFlight(id));
                 if let Role::Follower(follower) = &mut self.role {
-                    follower.asked = now;
+                    follower.fetch_sent_at = now;
                 }
             }
-            Fetching::Snapshot(download) if download.waiting.is_none() && download.not_before <= now => {
-                let Download { id, position, .. } = download;
+            FetchState::Snapshot(download) if download.waiting.is_none() && download.not_before <= now => {
+                let SnapshotDownload { id, position, .. } = download;
                 let fetch = FetchSnapshot { replica: self.config.me, epoch: self.epoch, id, position };
                 let waiting = Some(self.send(leader, Request::FetchSnapshot(fetch), effects));
-                self.set_fetching(Fetching::Snapshot(Download { waiting, ..download }));
+                self.set_fetching(FetchState::Snapshot(SnapshotDownload { waiting, ..download }));
             }
             _ => {}
         }
     }
 
     /// Sends a Fetch from the log end to `peer`. The log must be durable.
-    pub(super) fn ask_for_records(
+    pub(super) fn send_fetch(
         &mut self,
         peer: BrokerId,
         wait: Duration,
@@ -60,33 +60,33 @@ impl Quorum {
     pub(super) fn next_fetch(&self) -> Option<Instant> {
         let Role::Follower(follower) = &self.role else { return None };
         match &follower.fetching {
-            Fetching::NotBefore(at) => self.log.is_durable().then_some(*at),
-            Fetching::Snapshot(download) => download.waiting.is_none().then_some(download.not_before),
-            Fetching::Waiting(_) | Fetching::Appending(_) | Fetching::Installing(_) => None,
+            FetchState::NotBefore(at) => self.log.is_durable().then_some(*at),
+            FetchState::Snapshot(download) => download.waiting.is_none().then_some(download.not_before),
+            FetchState::InFlight(_) | FetchState::Appending(_) | FetchState::Installing(_) => None,
         }
     }
 
     /// Handles the response to a Fetch or FetchSnapshot.
-    pub(super) fn fetched(
+    pub(super) fn handle_fetch_response(
         &mut self,
         id: RequestId,
-        body: Result<Answer, Rejection>,
+        body: Result<ResponseBody, Rejection>,
         effects: &mut Vec<Effect>,
     ) {
         let Role::Follower(follower) = &self.role else { return };
         match follower.fetching {
-            Fetching::Waiting(waiting) if waiting == id => {}
-            Fetching::Snapshot(download) if download.waiting == Some(id) => {
-                return self.piece_fetched(download, body, effects);
+            FetchState::InFlight(waiting) if waiting == id => {}
+            FetchState::Snapshot(download) if download.waiting == Some(id) => {
+                return self.handle_snapshot_response(download, body, effects);
             }
             _ => return,
         }
         // Retry after the backoff, unless a branch below decides otherwise.
-        self.set_fetching(Fetching::NotBefore(self.now + self.config.timeouts.backoff));
+        self.set_fetching(FetchState::NotBefore(self.now + self.config.timeouts.backoff));
         match body {
-            Ok(Answer::Records(records)) => self.records_fetched(records, effects),
-            Ok(Answer::Diverging(theirs)) => {
-                let to = self.log.agreement(theirs);
+            Ok(ResponseBody::Records(records)) => self.handle_records(records, effects),
+            Ok(ResponseBody::Diverging(theirs)) => {
+                let to = self.log.truncation_offset(theirs);
                 // An elected leader has all committed records.
                 assert!(
                     self.high_watermark.is_none_or(|committed| to >= committed),
@@ -96,42 +96,42 @@ impl Quorum {
                     self.log.truncated(to);
                     self.placed_end = to;
                     effects.push(Effect::Truncate(to));
-                    self.set_fetching(Fetching::NotBefore(self.now));
+                    self.set_fetching(FetchState::NotBefore(self.now));
                 }
-                self.heard();
+                self.on_leader_contact();
             }
-            Ok(Answer::Snapshot(id)) => {
+            Ok(ResponseBody::Snapshot(id)) => {
                 if id.epoch <= self.epoch && self.high_watermark.is_none_or(|committed| id.end >= committed) {
                     let not_before = self.now;
-                    let download = Download { id, position: 0, waiting: None, not_before };
-                    self.set_fetching(Fetching::Snapshot(download));
-                    self.heard();
+                    let download = SnapshotDownload { id, position: 0, waiting: None, not_before };
+                    self.set_fetching(FetchState::Snapshot(download));
+                    self.on_leader_contact();
                 }
             }
             // The leader of this epoch has resigned or restarted, and a replica never leads the same epoch
             // again.
-            Err(Rejection::NotLeader) => self.leader_gone(),
+            Err(Rejection::NotLeader) => self.on_leader_down(),
             Ok(_) | Err(_) => {}
         }
     }
 
-    fn records_fetched(&mut self, records: Records, effects: &mut Vec<Effect>) {
+    fn handle_records(&mut self, records: Records, effects: &mut Vec<Effect>) {
         let end = self.log.end().0;
         let Records { from, high_watermark, batches } = records;
-        if from != end || batches.as_ref().is_some_and(|batches| !self.fits(batches)) {
+        if from != end || batches.as_ref().is_some_and(|batches| !self.is_appendable(batches)) {
             return;
         }
-        self.heard();
+        self.on_leader_contact();
         if let Role::Follower(follower) = &mut self.role {
-            follower.told_committed = follower.told_committed.max(high_watermark);
-            follower.told_at = follower.asked;
+            follower.leader_high_watermark = follower.leader_high_watermark.max(high_watermark);
+            follower.high_watermark_as_of = follower.fetch_sent_at;
         }
         match batches {
             Some(batches) => {
-                self.set_fetching(Fetching::Appending(batches.clone()));
+                self.set_fetching(FetchState::Appending(batches.clone()));
                 effects.push(Effect::Append(batches));
             }
-            None => self.set_fetching(Fetching::NotBefore(self.now)),
+            None => self.set_fetching(FetchState::NotBefore(self.now)),
         }
         self.advance_as_follower(effects);
     }
@@ -139,23 +139,23 @@ impl Quorum {
     /// Advances a follower's high watermark to the leader's, but not beyond its own durable end.
     pub(super) fn advance_as_follower(&mut self, effects: &mut Vec<Effect>) {
         let Role::Follower(follower) = &self.role else { return };
-        let told_at = follower.told_at;
-        if let Some(told) = follower.told_committed {
-            let to = told.min(self.log.durable().0);
+        let reported_at = follower.high_watermark_as_of;
+        if let Some(leader_high_watermark) = follower.leader_high_watermark {
+            let to = leader_high_watermark.min(self.log.durable().0);
             self.advance_high_watermark(to, effects);
             // Only a commit in the leader's own epoch proves that no committed record is missing. A new
             // leader's high watermark may be lower than its predecessors'.
-            if to == told && self.log.has_epoch_below(self.epoch, told) {
-                self.end_doubt(effects);
+            if to == leader_high_watermark && self.log.has_epoch_below(self.epoch, leader_high_watermark) {
+                self.finish_recovery(effects);
                 if let Role::Follower(follower) = &mut self.role {
-                    follower.current_at = Some(told_at);
+                    follower.current_at = Some(reported_at);
                 }
             }
         }
     }
 
     /// Whether the batches start at the log end and have valid epochs.
-    fn fits(&self, batches: &Batches) -> bool {
+    fn is_appendable(&self, batches: &Batches) -> bool {
         let Batches { base, end, epochs, .. } = batches;
         let last = self.log.last();
         let ascending =
@@ -166,41 +166,42 @@ impl Quorum {
         *base == last.end && ascending && first && at_last
     }
 
-    fn piece_fetched(
+    fn handle_snapshot_response(
         &mut self,
-        download: Download,
-        body: Result<Answer, Rejection>,
+        download: SnapshotDownload,
+        body: Result<ResponseBody, Rejection>,
         effects: &mut Vec<Effect>,
     ) {
-        let Download { id, position, .. } = download;
-        let later = self.now + self.config.timeouts.backoff;
+        let SnapshotDownload { id, position, .. } = download;
+        let retry_at = self.now + self.config.timeouts.backoff;
         match body {
-            Ok(Answer::SnapshotPiece(piece)) if piece.id == id && piece.position == position => {
-                let end = position + piece.bytes.len() as u64;
-                if piece.bytes.is_empty() || end > piece.size {
-                    return self.set_fetching(Fetching::NotBefore(later));
+            Ok(ResponseBody::SnapshotPiece(chunk)) if chunk.id == id && chunk.position == position => {
+                let end = position + chunk.bytes.len() as u64;
+                if chunk.bytes.is_empty() || end > chunk.size {
+                    return self.set_fetching(FetchState::NotBefore(retry_at));
                 }
-                let whole = end == piece.size;
-                effects.push(Effect::WriteSnapshot(piece));
-                match whole {
+                let is_complete = end == chunk.size;
+                effects.push(Effect::WriteSnapshot(chunk));
+                match is_complete {
                     true => {
                         effects.push(Effect::InstallSnapshot(id));
-                        self.set_fetching(Fetching::Installing(id));
+                        self.set_fetching(FetchState::Installing(id));
                     }
                     false => {
-                        let next = Download { id, position: end, waiting: None, not_before: self.now };
-                        self.set_fetching(Fetching::Snapshot(next));
+                        let next =
+                            SnapshotDownload { id, position: end, waiting: None, not_before: self.now };
+                        self.set_fetching(FetchState::Snapshot(next));
                     }
                 }
-                self.heard();
+                self.on_leader_contact();
             }
             // The snapshot was deleted or replaced. The next Fetch returns the current one.
             Ok(_) | Err(Rejection::SnapshotNotFound | Rejection::PositionOutOfRange) => {
-                self.set_fetching(Fetching::NotBefore(later));
+                self.set_fetching(FetchState::NotBefore(retry_at));
             }
-            Err(_) => self.set_fetching(Fetching::Snapshot(Download {
+            Err(_) => self.set_fetching(FetchState::Snapshot(SnapshotDownload {
                 waiting: None,
-                not_before: later,
+                not_before: retry_at,
                 ..download
             })),
         }
@@ -213,14 +214,14 @@ impl Quorum {
         self.placed_end = id.end;
         // A snapshot contains only committed records.
         self.advance_high_watermark(id.end, effects);
-        self.set_fetching(Fetching::NotBefore(self.now));
+        self.set_fetching(FetchState::NotBefore(self.now));
     }
 
     /// Handles a snapshot that could not be written or is invalid. An immediate retry would probably fail
     /// too.
     pub(super) fn install_failed(&mut self, id: SnapshotId) {
         if self.fetching() == Some(id) {
-            self.set_fetching(Fetching::NotBefore(self.now + self.silence()));
+            self.set_fetching(FetchState::NotBefore(self.now + self.begin_epoch_interval()));
         }
     }
 
@@ -232,31 +233,31 @@ impl Quorum {
             Failure::Lost => backoff / 4,
             Failure::Refused | Failure::TimedOut | Failure::Mute => backoff,
         };
-        if self.fetch_again(id, self.now + pause) && matches!(failure, Failure::Refused | Failure::Mute) {
-            self.leader_gone();
+        if self.retry_fetch(id, self.now + pause) && matches!(failure, Failure::Refused | Failure::Mute) {
+            self.on_leader_down();
         }
     }
 
     /// Shortens the fetch timeout because the leader is known to be down. The other voters find that out at
     /// about the same time, and a split vote costs an election timeout. So each voter leaves every voter with
     /// a lower ID enough time for an election.
-    fn leader_gone(&mut self) {
+    fn on_leader_down(&mut self) {
         if let Role::Follower(follower) = &mut self.role {
             let before = |voter: &ReplicaKey| voter.id < self.config.me.id && voter.id != follower.leader;
             let before = self.config.voters.iter().filter(before).count() as u32;
             let backoff = self.config.timeouts.backoff;
-            let deadline = self.now + backoff * (3 * before) + share(backoff, self.draw);
-            follower.content = false;
+            let deadline = self.now + backoff * (3 * before) + jitter(backoff, self.random);
+            follower.leader_alive = false;
             follower.deadline = follower.deadline.min(deadline);
         }
     }
 
     /// Schedules a retry of fetch `id` for `at`. Returns false if that request is not in flight.
-    pub(super) fn fetch_again(&mut self, id: RequestId, at: Instant) -> bool {
+    pub(super) fn retry_fetch(&mut self, id: RequestId, at: Instant) -> bool {
         let Role::Follower(follower) = &mut self.role else { return false };
         match &mut follower.fetching {
-            Fetching::Waiting(waiting) if *waiting == id => follower.fetching = Fetching::NotBefore(at),
-            Fetching::Snapshot(download) if download.waiting == Some(id) => {
+            FetchState::InFlight(waiting) if *waiting == id => follower.fetching = FetchState::NotBefore(at),
+            FetchState::Snapshot(download) if download.waiting == Some(id) => {
                 (download.waiting, download.not_before) = (None, at);
             }
             _ => return false,
@@ -265,15 +266,15 @@ impl Quorum {
     }
 
     /// Restarts the fetch timeout after a valid response from the leader.
-    fn heard(&mut self) {
+    fn on_leader_contact(&mut self) {
         let deadline = self.now + self.config.timeouts.fetch;
         if let Role::Follower(follower) = &mut self.role {
             follower.deadline = deadline;
-            follower.content = true;
+            follower.leader_alive = true;
         }
     }
 
-    fn set_fetching(&mut self, fetching: Fetching) {
+    fn set_fetching(&mut self, fetching: FetchState) {
         if let Role::Follower(follower) = &mut self.role {
             follower.fetching = fetching;
         }

@@ -16,13 +16,13 @@ impl Quorum {
         if !self.running {
             return None;
         }
-        let parked = match &self.role {
-            Role::Leader(leader) => leader.parked.values().map(|parked| parked.deadline).min(),
+        let delayed = match &self.role {
+            Role::Leader(leader) => leader.delayed_fetches.values().map(|delayed| delayed.deadline).min(),
             _ => None,
         };
-        let canvass = self.role.asked().and_then(|canvass| canvass.next_deadline());
-        let canvass = canvass.filter(|_| !matches!(self.role, Role::Unattached(_)) || self.log.is_durable());
-        [self.role.deadline(), canvass, self.next_fetch(), parked].into_iter().flatten().min()
+        let tracker = self.role.requests().and_then(|tracker| tracker.next_deadline());
+        let tracker = tracker.filter(|_| !matches!(self.role, Role::Unattached(_)) || self.log.is_durable());
+        [self.role.deadline(), tracker, self.next_fetch(), delayed].into_iter().flatten().min()
     }
 
     /// Handles expired timeouts and sends the requests that are due.
@@ -32,61 +32,62 @@ impl Quorum {
                 if self.role.deadline().is_none_or(|deadline| deadline > self.now) {
                     break;
                 }
-                self.role_over(effects);
+                self.on_role_timeout(effects);
             }
-            self.expire_parked(effects);
-            self.ask_leader(effects);
+            self.expire_delayed_fetches(effects);
+            self.fetch_if_due(effects);
         }
-        self.ask_peers(effects);
+        self.send_due_requests(effects);
     }
 
-    fn role_over(&mut self, effects: &mut Vec<Effect>) {
-        let in_doubt = self.doubt.is_some();
+    fn on_role_timeout(&mut self, effects: &mut Vec<Effect>) {
+        let is_recovering = self.recovery.is_some();
         match &mut self.role {
-            Role::Unattached(role) if in_doubt => {
+            Role::Unattached(role) if is_recovering => {
                 role.deadline = Some(self.now + self.config.timeouts.election)
             }
-            Role::Unattached(_) => self.stand(0, effects),
-            Role::Follower(_) if !in_doubt && self.config.is_voter() => self.stand(0, effects),
+            Role::Unattached(_) => self.start_election(0, effects),
+            Role::Follower(_) if !is_recovering && self.config.is_voter() => self.start_election(0, effects),
             // An observer or a recovering voter cannot start an election, so it searches for another leader.
-            Role::Follower(_) => self.detach(self.epoch, None, effects),
-            Role::Prospective(_) => self.lost(effects),
-            Role::Candidate(_) => self.lost(effects),
+            Role::Follower(_) => self.become_unattached(self.epoch, None, effects),
+            Role::Prospective(_) => self.on_election_lost(effects),
+            Role::Candidate(_) => self.on_election_lost(effects),
             Role::Leader(leader) => {
-                let heard = leader.majority_heard(&self.config);
-                let until = heard.map(|heard| heard + self.config.timeouts.check_quorum());
+                let last_contact = leader.majority_fetched_at(&self.config);
+                let until =
+                    last_contact.map(|last_contact| last_contact + self.config.timeouts.check_quorum());
                 match until.filter(|until| *until > self.now) {
                     Some(until) => leader.check_quorum = Some(until),
                     None => self.resign(effects),
                 }
             }
-            Role::Resigned(_) => self.detach(self.epoch, None, effects),
+            Role::Resigned(_) => self.become_unattached(self.epoch, None, effects),
         }
     }
 
     /// Sends the role's request to every peer for which it is due.
-    fn ask_peers(&mut self, effects: &mut Vec<Effect>) {
+    fn send_due_requests(&mut self, effects: &mut Vec<Effect>) {
         let now = self.now;
-        let Some(canvass) = self.role.asked() else { return };
-        for peer in canvass.due(now) {
+        let Some(tracker) = self.role.requests() else { return };
+        for peer in tracker.due(now) {
             let id = match &self.role {
-                Role::Prospective(_) | Role::Candidate(_) => self.ask_for_vote(peer, effects),
+                Role::Prospective(_) | Role::Candidate(_) => self.send_vote(peer, effects),
                 Role::Leader(leader) => {
-                    let since = Instant(now.0.saturating_sub(nanos(self.silence())));
+                    let since = Instant(now.0.saturating_sub(nanos(self.begin_epoch_interval())));
                     if leader.has_fetched_since(peer, since) {
-                        let at = now + self.silence();
-                        self.role.canvass().expect("a leader has one").again(peer, at);
+                        let at = now + self.begin_epoch_interval();
+                        self.role.requests_mut().expect("a leader has one").schedule(peer, at);
                         continue;
                     }
-                    self.tell_epoch(peer, effects)
+                    self.send_epoch_request(peer, effects)
                 }
-                Role::Resigned(_) => self.tell_epoch(peer, effects),
+                Role::Resigned(_) => self.send_epoch_request(peer, effects),
                 // A fetch acknowledges the log, so wait until the log is durable.
                 Role::Unattached(_) if !self.log.is_durable() => return,
-                Role::Unattached(_) => self.ask_for_records(peer, Duration::ZERO, effects),
+                Role::Unattached(_) => self.send_fetch(peer, Duration::ZERO, effects),
                 Role::Follower(_) => unreachable!("a follower asks its leader only"),
             };
-            self.role.canvass().expect("it asked above").asked(peer, id);
+            self.role.requests_mut().expect("it asked above").on_sent(peer, id);
         }
     }
 }

@@ -1,9 +1,9 @@
 //! Votes and pre-votes (KIP-595, KIP-996): requesting, granting and counting them.
 
-use super::{Quorum, share};
-use crate::canvass::Canvass;
+use super::{Quorum, jitter};
 use crate::effect::{Effect, RequestId};
-use crate::message::{Answer, Rejection, Request, Vote};
+use crate::message::{Rejection, Request, ResponseBody, Vote};
+use crate::request_tracker::RequestTracker;
 use crate::role::{Candidate, Prospective, Role};
 use model::time::Duration;
 use model::{BrokerId, Instant, LeaderEpoch};
@@ -11,7 +11,11 @@ use std::collections::BTreeSet;
 
 impl Quorum {
     /// Handles a Vote request.
-    pub(super) fn vote_asked(&mut self, vote: Vote, effects: &mut Vec<Effect>) -> Result<Answer, Rejection> {
+    pub(super) fn handle_vote(
+        &mut self,
+        vote: Vote,
+        effects: &mut Vec<Effect>,
+    ) -> Result<ResponseBody, Rejection> {
         let Vote { epoch, candidate, last, pre_vote } = vote;
         if epoch < self.epoch {
             return Err(Rejection::FencedEpoch);
@@ -23,16 +27,16 @@ impl Quorum {
             return Err(Rejection::Invalid);
         }
         if !self.running {
-            return Ok(Answer::Vote { granted: false });
+            return Ok(ResponseBody::Vote { granted: false });
         }
-        let later = epoch > self.epoch;
+        let is_newer_epoch = epoch > self.epoch;
         // Committed records are durable on a majority, so a candidate whose log is behind a voter's may lack
         // some.
-        let ahead = last >= self.log.last();
-        let free = match &self.role {
-            _ if self.doubt.is_some() => false,
-            _ if later => true,
-            Role::Follower(follower) => pre_vote && !follower.content,
+        let is_up_to_date = last >= self.log.last();
+        let can_grant = match &self.role {
+            _ if self.recovery.is_some() => false,
+            _ if is_newer_epoch => true,
+            Role::Follower(follower) => pre_vote && !follower.leader_alive,
             Role::Leader(_) => false,
             _ if pre_vote => true,
             Role::Unattached(_) | Role::Prospective(_) => {
@@ -42,27 +46,27 @@ impl Quorum {
             }
             Role::Candidate(_) | Role::Resigned(_) => false,
         };
-        let granted = ahead && free;
-        let again = !later && self.role.voted(self.config.me).is_some();
-        if granted && !pre_vote && !again {
-            self.detach(epoch, Some(candidate), effects);
-        } else if later {
-            self.detach(epoch, None, effects);
+        let granted = is_up_to_date && can_grant;
+        let already_voted = !is_newer_epoch && self.role.voted(self.config.me).is_some();
+        if granted && !pre_vote && !already_voted {
+            self.become_unattached(epoch, Some(candidate), effects);
+        } else if is_newer_epoch {
+            self.become_unattached(epoch, None, effects);
         }
-        Ok(Answer::Vote { granted })
+        Ok(ResponseBody::Vote { granted })
     }
 
     /// Starts a pre-vote or, as the only voter, becomes the leader. `lost` is the number of consecutive lost
     /// elections.
-    pub(super) fn stand(&mut self, lost: u32, effects: &mut Vec<Effect>) {
+    pub(super) fn start_election(&mut self, lost: u32, effects: &mut Vec<Effect>) {
         let me = self.config.me;
         if self.epoch == LeaderEpoch(i32::MAX) {
             // No higher epoch exists. Keep waiting, because this epoch's leader may still be discovered.
-            let later = self.now + self.config.timeouts.election;
+            let retry_at = self.now + self.config.timeouts.election;
             match &mut self.role {
-                Role::Unattached(role) => role.deadline = Some(later),
-                Role::Follower(role) => role.deadline = later,
-                Role::Candidate(role) => role.deadline = later,
+                Role::Unattached(role) => role.deadline = Some(retry_at),
+                Role::Follower(role) => role.deadline = retry_at,
+                Role::Candidate(role) => role.deadline = retry_at,
                 Role::Prospective(_) | Role::Leader(_) | Role::Resigned(_) => {
                     unreachable!("{} does not stand", self.role.name())
                 }
@@ -72,100 +76,100 @@ impl Quorum {
         if self.config.voters.is_only(me) {
             // The replica's own vote decides the election. One write persists both the vote and the result,
             // so the log never has a leader that the file lacks.
-            return self.lead(self.epoch.next(), vec![me.id], effects);
+            return self.become_leader(self.epoch.next(), vec![me.id], effects);
         }
         let prospective = Prospective {
             voted: self.role.voted(me),
             leader: self.role.elected(me),
             granted: BTreeSet::from([me.id]),
             rejected: BTreeSet::new(),
-            canvass: Canvass::new(self.config.peers().map(|peer| peer.id)),
+            vote_requests: RequestTracker::new(self.config.peers().map(|peer| peer.id)),
             deadline: self.election_deadline(),
-            lost,
+            elections_lost: lost,
         };
-        self.take_role(self.epoch, Role::Prospective(prospective), effects);
+        self.transition(self.epoch, Role::Prospective(prospective), effects);
     }
 
     /// Sends a Vote request as a candidate, or a pre-vote as a prospective.
-    pub(super) fn ask_for_vote(&mut self, peer: BrokerId, effects: &mut Vec<Effect>) -> RequestId {
+    pub(super) fn send_vote(&mut self, peer: BrokerId, effects: &mut Vec<Effect>) -> RequestId {
         let pre_vote = matches!(self.role, Role::Prospective(_));
         let vote = Vote { epoch: self.epoch, candidate: self.config.me, last: self.log.last(), pre_vote };
         self.send(peer, Request::Vote(vote), effects)
     }
 
     /// Handles a Vote response.
-    pub(super) fn voted(
+    pub(super) fn handle_vote_response(
         &mut self,
         id: RequestId,
-        body: Result<Answer, Rejection>,
+        body: Result<ResponseBody, Rejection>,
         effects: &mut Vec<Effect>,
     ) {
-        let (granted, rejected, canvass) = match &mut self.role {
+        let (granted, rejected, tracker) = match &mut self.role {
             // Ignore votes after the deadline, however long this process was paused. A voter may have lost
             // its disk since, and relies on this election having ended.
             Role::Candidate(role) if role.deadline <= self.now => return,
-            Role::Prospective(role) => (&mut role.granted, &mut role.rejected, &mut role.canvass),
-            Role::Candidate(role) => (&mut role.granted, &mut role.rejected, &mut role.canvass),
+            Role::Prospective(role) => (&mut role.granted, &mut role.rejected, &mut role.vote_requests),
+            Role::Candidate(role) => (&mut role.granted, &mut role.rejected, &mut role.vote_requests),
             _ => return,
         };
-        let Some(voter) = canvass.whom(id) else { return };
-        canvass.done(voter);
+        let Some(voter) = tracker.peer_of(id) else { return };
+        tracker.done(voter);
         match body {
-            Ok(Answer::Vote { granted: true }) => granted.insert(voter),
+            Ok(ResponseBody::Vote { granted: true }) => granted.insert(voter),
             _ => rejected.insert(voter),
         };
         let majority = self.config.voters.majority();
         if granted.len() >= majority {
-            self.won(effects);
+            self.on_election_won(effects);
         } else if rejected.len() > self.config.voters.len() - majority {
-            self.lost(effects);
+            self.on_election_lost(effects);
         }
     }
 
     /// Handles a majority of grants: a prospective becomes a candidate, and a candidate becomes the leader.
-    fn won(&mut self, effects: &mut Vec<Effect>) {
+    fn on_election_won(&mut self, effects: &mut Vec<Effect>) {
         match &self.role {
             Role::Prospective(prospective) => {
                 let candidate = Candidate {
                     granted: BTreeSet::from([self.config.me.id]),
                     rejected: BTreeSet::new(),
-                    canvass: Canvass::new(self.config.peers().map(|peer| peer.id)),
+                    vote_requests: RequestTracker::new(self.config.peers().map(|peer| peer.id)),
                     deadline: self.election_deadline(),
-                    lost: prospective.lost,
+                    elections_lost: prospective.elections_lost,
                 };
-                self.take_role(self.epoch.next(), Role::Candidate(candidate), effects);
+                self.transition(self.epoch.next(), Role::Candidate(candidate), effects);
             }
             Role::Candidate(candidate) => {
                 let granting = candidate.granted.iter().copied().collect();
-                self.lead(self.epoch, granting, effects);
+                self.become_leader(self.epoch, granting, effects);
             }
             _ => unreachable!("only who stands can win"),
         }
     }
 
     /// Handles an election that a majority rejected or that timed out.
-    pub(super) fn lost(&mut self, effects: &mut Vec<Effect>) {
+    pub(super) fn on_election_lost(&mut self, effects: &mut Vec<Effect>) {
         match &mut self.role {
             Role::Prospective(prospective) => {
-                let (leader, lost) = (prospective.leader, prospective.lost);
-                let at = self.now + self.pause(lost);
+                let (leader, lost) = (prospective.leader, prospective.elections_lost);
+                let at = self.now + self.election_backoff(lost);
                 match leader {
                     // The other voters may still reach the leader, so follow it again.
-                    Some(leader) => self.follow(self.epoch, leader, effects),
+                    Some(leader) => self.become_follower(self.epoch, leader, effects),
                     None => {
                         let Role::Prospective(prospective) = &mut self.role else { unreachable!() };
                         prospective.deadline = at;
-                        self.detach(self.epoch, None, effects);
+                        self.become_unattached(self.epoch, None, effects);
                     }
                 }
             }
             Role::Candidate(candidate) => {
-                let lost = candidate.lost;
-                let at = self.now + self.pause(lost);
+                let lost = candidate.elections_lost;
+                let at = self.now + self.election_backoff(lost);
                 let Role::Candidate(candidate) = &mut self.role else { unreachable!() };
                 if candidate.deadline <= self.now {
                     // The election timed out, so start again with a pre-vote.
-                    return self.stand(lost + 1, effects);
+                    return self.start_election(lost + 1, effects);
                 }
                 candidate.deadline = candidate.deadline.min(at);
             }
@@ -175,14 +179,14 @@ impl Quorum {
 
     /// The randomized deadline of an election that starts now.
     fn election_deadline(&self) -> Instant {
-        self.now + self.config.timeouts.election + share(self.config.timeouts.election, self.draw)
+        self.now + self.config.timeouts.election + jitter(self.config.timeouts.election, self.random)
     }
 
     /// The backoff after `lost` consecutive lost elections. It is random, so that two candidates do not
     /// collide again.
-    fn pause(&self, lost: u32) -> Duration {
+    fn election_backoff(&self, lost: u32) -> Duration {
         let timeouts = &self.config.timeouts;
         let span = timeouts.backoff.saturating_mul(2 << lost.min(10)).min(timeouts.election_backoff_max);
-        timeouts.backoff + share(span, self.draw)
+        timeouts.backoff + jitter(span, self.random)
     }
 }

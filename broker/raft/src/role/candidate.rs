@@ -1,6 +1,6 @@
 //! The candidate role: the replica has started an election and persisted its vote for itself.
 
-use crate::canvass::Canvass;
+use crate::request_tracker::RequestTracker;
 use model::{BrokerId, Instant};
 use std::collections::BTreeSet;
 
@@ -9,8 +9,8 @@ pub(crate) struct Candidate {
     /// The voters that granted their vote, including this replica.
     pub(crate) granted: BTreeSet<BrokerId>,
     pub(crate) rejected: BTreeSet<BrokerId>,
-    pub(crate) canvass: Canvass,
+    pub(crate) vote_requests: RequestTracker,
     pub(crate) deadline: Instant,
     /// Number of consecutive elections lost before this one.
-    pub(crate) lost: u32,
+    pub(crate) elections_lost: u32,
 }

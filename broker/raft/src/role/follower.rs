@@ -16,38 +16,38 @@ pub(crate) struct Follower {
     pub(crate) deadline: Instant,
     /// Whether the leader has been heard from in this epoch and is not suspected to be down. While this is
     /// set, pre-votes are rejected.
-    pub(crate) content: bool,
+    pub(crate) leader_alive: bool,
     /// The high watermark that the leader reported. The local log may not have reached it yet.
-    pub(crate) told_committed: Option<Offset>,
+    pub(crate) leader_high_watermark: Option<Offset>,
     /// When the fetch that returned that high watermark was sent. No more was committed at that time.
-    pub(crate) told_at: Instant,
+    pub(crate) high_watermark_as_of: Instant,
     /// The latest time at which this replica is known to have had all committed records.
     pub(crate) current_at: Option<Instant>,
     /// The state of the current fetch.
-    pub(crate) fetching: Fetching,
+    pub(crate) fetching: FetchState,
     /// When the last Fetch was sent.
-    pub(crate) asked: Instant,
+    pub(crate) fetch_sent_at: Instant,
 }
 
 /// The state of a follower's fetch. No Fetch is sent until the whole log is durable, because a Fetch
 /// acknowledges it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Fetching {
+pub(crate) enum FetchState {
     /// The next Fetch is due at this time.
     NotBefore(Instant),
     /// A Fetch is in flight.
-    Waiting(RequestId),
+    InFlight(RequestId),
     /// The fetched batches are being appended.
     Appending(Batches),
     /// A snapshot is being fetched.
-    Snapshot(Download),
+    Snapshot(SnapshotDownload),
     /// The complete snapshot is replacing the log.
     Installing(SnapshotId),
 }
 
 /// A snapshot that is being fetched.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Download {
+pub(crate) struct SnapshotDownload {
     pub(crate) id: SnapshotId,
     /// Bytes written so far.
     pub(crate) position: u64,

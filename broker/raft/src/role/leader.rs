@@ -1,10 +1,10 @@
 //! The leader role: the replica assigns offsets to proposals, serves fetches, and tracks each replica's
 //! durable end.
 
-use crate::canvass::Canvass;
 use crate::config::Config;
 use crate::effect::Token;
 use crate::message::Fetch;
+use crate::request_tracker::RequestTracker;
 use crate::voters::{ReplicaKey, Voters};
 use model::{BrokerId, DurableEnd, Instant, LeaderEpoch, Offset};
 use records::control::{LeaderChangeMessage, LeaderChangeVoter};
@@ -27,9 +27,9 @@ pub(crate) struct Leader {
     /// When the leader resigns unless a majority has fetched. `None` if it is the only voter.
     pub(crate) check_quorum: Option<Instant>,
     /// The BeginQuorumEpoch requests, which are repeated until each voter fetches.
-    pub(crate) begin: Canvass,
+    pub(crate) begin_epoch_requests: RequestTracker,
     /// Delayed fetches that wait for new data, at most one per replica.
-    pub(crate) parked: BTreeMap<ReplicaKey, Parked>,
+    pub(crate) delayed_fetches: BTreeMap<ReplicaKey, DelayedFetch>,
 }
 
 /// The replication progress of a voter or observer.
@@ -51,7 +51,7 @@ pub struct Progress {
 
 /// A fetch that waits for new data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Parked {
+pub(crate) struct DelayedFetch {
     pub(crate) token: Token,
     pub(crate) fetch: Fetch,
     pub(crate) deadline: Instant,
@@ -74,8 +74,8 @@ impl Leader {
             voters: BTreeMap::new(),
             observers: BTreeMap::new(),
             check_quorum: (!alone).then(|| now + config.timeouts.check_quorum()),
-            begin: Canvass::new(config.peers().map(|peer| peer.id)),
-            parked: BTreeMap::new(),
+            begin_epoch_requests: RequestTracker::new(config.peers().map(|peer| peer.id)),
+            delayed_fetches: BTreeMap::new(),
         }
     }
 
@@ -88,7 +88,7 @@ impl Leader {
     }
 
     /// Records a fetch from offset `end`, which acknowledges all records below it as durable.
-    pub(crate) fn heard_of(
+    pub(crate) fn record_fetch(
         &mut self,
         replica: ReplicaKey,
         end: Offset,
@@ -124,12 +124,12 @@ impl Leader {
     }
 
     /// The latest time since which a majority, including this leader, has fetched.
-    pub(crate) fn majority_heard(&self, config: &Config) -> Option<Instant> {
+    pub(crate) fn majority_fetched_at(&self, config: &Config) -> Option<Instant> {
         self.majority_at(config, |progress| Some(progress.fetched))
     }
 
     /// The latest time at which a majority, including this leader, certainly followed it.
-    pub(crate) fn majority_followed(&self, config: &Config) -> Option<Instant> {
+    pub(crate) fn majority_followed_at(&self, config: &Config) -> Option<Instant> {
         self.majority_at(config, |progress| progress.followed)
     }
 

@@ -1,7 +1,7 @@
 //! The prospective role: the replica requests pre-votes without increasing its epoch (KIP-996), so that a
 //! replica returning from a network partition does not disrupt the leader.
 
-use crate::canvass::Canvass;
+use crate::request_tracker::RequestTracker;
 use crate::voters::ReplicaKey;
 use model::{BrokerId, Instant};
 use std::collections::BTreeSet;
@@ -14,8 +14,8 @@ pub(crate) struct Prospective {
     pub(crate) leader: Option<BrokerId>,
     pub(crate) granted: BTreeSet<BrokerId>,
     pub(crate) rejected: BTreeSet<BrokerId>,
-    pub(crate) canvass: Canvass,
+    pub(crate) vote_requests: RequestTracker,
     pub(crate) deadline: Instant,
     /// Number of consecutive lost elections.
-    pub(crate) lost: u32,
+    pub(crate) elections_lost: u32,
 }

@@ -2,7 +2,7 @@
 //! resume its old epoch: unsynced records may have been lost, and their offsets would be assigned again in
 //! the same epoch (KAFKA-10527).
 
-use crate::canvass::Canvass;
+use crate::request_tracker::RequestTracker;
 use crate::voters::ReplicaKey;
 use model::Instant;
 
@@ -13,5 +13,5 @@ pub(crate) struct Unattached {
     /// When the replica starts an election. `None` for an observer, and before the start.
     pub(crate) deadline: Option<Instant>,
     /// The fetches that are sent to the voters to discover the leader.
-    pub(crate) discovery: Canvass,
+    pub(crate) discovery: RequestTracker,
 }

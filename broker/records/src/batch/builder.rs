@@ -1,8 +1,7 @@
 //! Builds a batch, for the metadata log, compaction, the simulator's clients, the load generator and tests.
 
 use super::{Attributes, BatchHeader, Compression, HEADER_LEN, LENGTH_PREFIX_LEN, Record, TimestampType};
-use crate::compression;
-use crate::varint;
+use crate::{compression, varint};
 use bytes::Bytes;
 use model::{LeaderEpoch, Offset, ProducerId, Timestamp};
 
@@ -161,7 +160,7 @@ impl BatchBuilder {
         assert!(self.record_count > 0, "a batch without records");
         let records = match self.attributes.compression() {
             Compression::None => self.body,
-            how => compression::compress(how, &self.body),
+            codec => compression::compress(codec, &self.body),
         };
         let length = HEADER_LEN - LENGTH_PREFIX_LEN + records.len();
         let mut header = BatchHeader {

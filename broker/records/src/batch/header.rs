@@ -147,7 +147,7 @@ impl BatchHeader {
     }
 
     /// Sets the base offset and the leader epoch. The CRC covers neither, so the records need not be read.
-    pub fn place(&mut self, base_offset: Offset, leader_epoch: LeaderEpoch) {
+    pub fn assign_offset(&mut self, base_offset: Offset, leader_epoch: LeaderEpoch) {
         assert!(base_offset >= Offset::ZERO, "a batch is placed at offset {base_offset}");
         self.base_offset = base_offset;
         self.leader_epoch = leader_epoch;

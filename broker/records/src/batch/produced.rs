@@ -46,7 +46,7 @@ pub struct Produced {
 
 /// The reason why a produced batch is rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ProduceRefusal {
+pub enum ProduceValidationError {
     /// No batch at all.
     NoBatch,
     /// More than one batch for a partition.
@@ -115,27 +115,29 @@ pub enum ProduceRefusal {
 /// the size limit, with the right CRC and a consistent header. The returned header is not corrected yet.
 ///
 /// The checks run in Kafka's order, which decides the error code for a batch with several faults.
-pub fn check_envelope(bytes: &Bytes, rules: &ProduceRules) -> Result<Produced, ProduceRefusal> {
+pub fn check_envelope(bytes: &Bytes, rules: &ProduceRules) -> Result<Produced, ProduceValidationError> {
     if bytes.is_empty() {
-        return Err(ProduceRefusal::NoBatch);
+        return Err(ProduceValidationError::NoBatch);
     }
     let total = frame(bytes)?;
     if !rules.zstd && bytes[ATTRIBUTES_LOW_BYTE] & 7 == Compression::Zstd as u8 {
-        return Err(ProduceRefusal::ZstdTooEarly);
+        return Err(ProduceValidationError::ZstdTooEarly);
     }
     // Fewer bytes cannot be the start of another batch. Kafka drops them too.
     if bytes.len() - total >= LENGTH_PREFIX_LEN {
         return Err(match frame(&bytes[total..]) {
-            Ok(_) => ProduceRefusal::MoreThanOneBatch,
-            Err(_) => ProduceRefusal::Corrupt(BatchError::TrailingBytes { extra: bytes.len() - total }),
+            Ok(_) => ProduceValidationError::MoreThanOneBatch,
+            Err(_) => {
+                ProduceValidationError::Corrupt(BatchError::TrailingBytes { extra: bytes.len() - total })
+            }
         });
     }
     let base_offset = i64::from_be_bytes(*bytes.first_chunk().expect("a whole header"));
     if base_offset != 0 {
-        return Err(ProduceRefusal::BaseOffset(base_offset));
+        return Err(ProduceValidationError::BaseOffset(base_offset));
     }
     if total > rules.batch_bytes_max {
-        return Err(ProduceRefusal::TooLarge { bytes: total, max: rules.batch_bytes_max });
+        return Err(ProduceValidationError::TooLarge { bytes: total, max: rules.batch_bytes_max });
     }
     let batch = bytes.slice(..total);
     check_crc(&batch)?;
@@ -144,83 +146,93 @@ pub fn check_envelope(bytes: &Bytes, rules: &ProduceRules) -> Result<Produced, P
     Ok(Produced { header, batch })
 }
 
-fn check_header(header: &BatchHeader) -> Result<(), ProduceRefusal> {
+fn check_header(header: &BatchHeader) -> Result<(), ProduceValidationError> {
     let (count, last_offset_delta) = (header.record_count, header.last_offset_delta);
     if count == 0 {
-        return Err(ProduceRefusal::NoRecords);
+        return Err(ProduceValidationError::NoRecords);
     }
     if count > RECORDS_MAX {
-        return Err(ProduceRefusal::TooManyRecords { count });
+        return Err(ProduceValidationError::TooManyRecords { count });
     }
     if i64::from(count) != i64::from(last_offset_delta) + 1 {
-        return Err(ProduceRefusal::CountMismatch { count, last_offset_delta });
+        return Err(ProduceValidationError::CountMismatch { count, last_offset_delta });
     }
     if header.is_control() {
-        return Err(ProduceRefusal::ControlBatch);
+        return Err(ProduceValidationError::ControlBatch);
     }
     check_producer(header)
 }
 
 /// Checks that a producer ID has an epoch and a sequence number, and that a transactional batch has a
 /// producer ID.
-fn check_producer(header: &BatchHeader) -> Result<(), ProduceRefusal> {
+fn check_producer(header: &BatchHeader) -> Result<(), ProduceValidationError> {
     let (epoch, base_sequence) = (header.producer_epoch, header.base_sequence);
     if !header.has_producer_id() {
         return if header.is_transactional() {
-            Err(ProduceRefusal::TransactionWithoutProducer)
+            Err(ProduceValidationError::TransactionWithoutProducer)
         } else {
             Ok(())
         };
     }
     if epoch < 0 || base_sequence < 0 {
-        return Err(ProduceRefusal::Sequence { epoch, base_sequence });
+        return Err(ProduceValidationError::Sequence { epoch, base_sequence });
     }
     Ok(())
 }
 
-impl From<BatchError> for ProduceRefusal {
-    fn from(error: BatchError) -> ProduceRefusal {
+impl From<BatchError> for ProduceValidationError {
+    fn from(error: BatchError) -> ProduceValidationError {
         match error {
-            BatchError::UnsupportedMagic(magic) => ProduceRefusal::Magic(magic),
-            BatchError::UnknownCompression(id) => ProduceRefusal::UnknownCompression(id),
-            BatchError::NegativeBaseOffset(offset) => ProduceRefusal::BaseOffset(offset),
+            BatchError::UnsupportedMagic(magic) => ProduceValidationError::Magic(magic),
+            BatchError::UnknownCompression(id) => ProduceValidationError::UnknownCompression(id),
+            BatchError::NegativeBaseOffset(offset) => ProduceValidationError::BaseOffset(offset),
             BatchError::CountOutOfRange { count, last_offset_delta } => {
-                ProduceRefusal::CountMismatch { count, last_offset_delta }
+                ProduceValidationError::CountMismatch { count, last_offset_delta }
             }
-            error => ProduceRefusal::Corrupt(error),
+            error => ProduceValidationError::Corrupt(error),
         }
     }
 }
 
-impl fmt::Display for ProduceRefusal {
+impl fmt::Display for ProduceValidationError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match *self {
-            ProduceRefusal::NoBatch => f.write_str("no record batch"),
-            ProduceRefusal::MoreThanOneBatch => f.write_str("more than one record batch for a partition"),
-            ProduceRefusal::Corrupt(error) => error.fmt(f),
-            ProduceRefusal::Magic(magic) => write!(f, "record format version {magic} is no longer accepted"),
-            ProduceRefusal::TooLarge { bytes, max } => write!(f, "batch of {bytes} bytes, {max} allowed"),
-            ProduceRefusal::UnknownCompression(id) => write!(f, "compression {id} is unknown"),
-            ProduceRefusal::ZstdTooEarly => f.write_str("zstd needs Produce version 7 or above"),
-            ProduceRefusal::BaseOffset(offset) => write!(f, "base offset {offset}, 0 expected"),
-            ProduceRefusal::NoRecords => f.write_str("batch without records"),
-            ProduceRefusal::TooManyRecords { count } => write!(f, "{count} records in one batch"),
-            ProduceRefusal::CountMismatch { count, last_offset_delta } => {
+            ProduceValidationError::NoBatch => f.write_str("no record batch"),
+            ProduceValidationError::MoreThanOneBatch => {
+                f.write_str("more than one record batch for a partition")
+            }
+            ProduceValidationError::Corrupt(error) => error.fmt(f),
+            ProduceValidationError::Magic(magic) => {
+                write!(f, "record format version {magic} is no longer accepted")
+            }
+            ProduceValidationError::TooLarge { bytes, max } => {
+                write!(f, "batch of {bytes} bytes, {max} allowed")
+            }
+            ProduceValidationError::UnknownCompression(id) => write!(f, "compression {id} is unknown"),
+            ProduceValidationError::ZstdTooEarly => f.write_str("zstd needs Produce version 7 or above"),
+            ProduceValidationError::BaseOffset(offset) => write!(f, "base offset {offset}, 0 expected"),
+            ProduceValidationError::NoRecords => f.write_str("batch without records"),
+            ProduceValidationError::TooManyRecords { count } => write!(f, "{count} records in one batch"),
+            ProduceValidationError::CountMismatch { count, last_offset_delta } => {
                 write!(f, "{count} records with last offset delta {last_offset_delta}")
             }
-            ProduceRefusal::ControlBatch => f.write_str("clients may not write control records"),
-            ProduceRefusal::LogAppendTime => f.write_str("clients may not set LogAppendTime"),
-            ProduceRefusal::DeleteHorizon => f.write_str("clients may not set a delete horizon"),
-            ProduceRefusal::Sequence { epoch, base_sequence } => {
+            ProduceValidationError::ControlBatch => f.write_str("clients may not write control records"),
+            ProduceValidationError::LogAppendTime => f.write_str("clients may not set LogAppendTime"),
+            ProduceValidationError::DeleteHorizon => f.write_str("clients may not set a delete horizon"),
+            ProduceValidationError::Sequence { epoch, base_sequence } => {
                 write!(f, "producer id with epoch {epoch} and sequence number {base_sequence}")
             }
-            ProduceRefusal::TransactionWithoutProducer => f.write_str("transactional without producer id"),
-            ProduceRefusal::Timestamp { timestamp, .. } => {
+            ProduceValidationError::TransactionWithoutProducer => {
+                f.write_str("transactional without producer id")
+            }
+            ProduceValidationError::Timestamp { timestamp, .. } => {
                 write!(f, "timestamp {timestamp} is out of range")
             }
-            ProduceRefusal::NoKey { index } => write!(f, "record {index} has no key in a compacted topic"),
+            ProduceValidationError::NoKey { index } => {
+                write!(f, "record {index} has no key in a compacted topic")
+            }
         }
     }
 }
 
-impl std::error::Error for ProduceRefusal {}
+impl std::error::Error for ProduceValidationError {}

@@ -6,7 +6,7 @@
 use super::scanner::{Prefix, next_bytes};
 use super::{
     BatchError, BatchHeader, Compression, DECOMPRESSED_BYTES_MAX, HEADER_LEN, LENGTH_PREFIX_LEN,
-    ProduceRefusal, Produced,
+    ProduceValidationError, Produced,
 };
 use crate::compression::{DecodeLimits, Decoder, Encoder};
 use crate::varint;
@@ -76,7 +76,7 @@ impl<'a> Recompression<'a> {
     }
 
     /// Rewrites about `bytes` more decompressed bytes, and returns whether it reached the end. An error ends the rewrite.
-    pub fn take_over(&mut self, bytes: usize) -> Result<bool, BatchError> {
+    pub fn step(&mut self, bytes: usize) -> Result<bool, BatchError> {
         let pause_at = self.source.consumed().saturating_add(bytes);
         while self.source.consumed() < pause_at {
             let mut len = pause_at - self.source.consumed();
@@ -122,10 +122,10 @@ impl<'a> Recompression<'a> {
     }
 
     /// As [`Recompression::finish`], but rejects a batch of more than `max` bytes.
-    pub fn finish_within(self, max: usize) -> Result<Produced, ProduceRefusal> {
+    pub fn finish_within(self, max: usize) -> Result<Produced, ProduceValidationError> {
         let mut batch = self.batch.finish();
         if batch.len() > max {
-            return Err(ProduceRefusal::TooLarge { bytes: batch.len(), max });
+            return Err(ProduceValidationError::TooLarge { bytes: batch.len(), max });
         }
         let length = i32::try_from(batch.len() - LENGTH_PREFIX_LEN).expect("a batch is below 2 GiB");
         let attributes = self.header.attributes.with_compression(self.to);

@@ -9,8 +9,8 @@ use proptest::prelude::*;
 const ALL: [Compression; 5] =
     [Compression::None, Compression::Gzip, Compression::Snappy, Compression::Lz4, Compression::Zstd];
 
-fn batch(how: Compression, lens: &[usize]) -> Bytes {
-    let mut builder = BatchBuilder::produced().compression(how).producer(ProducerId(7), 1, 20);
+fn batch(codec: Compression, lens: &[usize]) -> Bytes {
+    let mut builder = BatchBuilder::produced().compression(codec).producer(ProducerId(7), 1, 20);
     for (at, len) in lens.iter().enumerate() {
         builder.push(Timestamp(at as i64), None, Some(&vec![at as u8; *len]));
     }
@@ -18,10 +18,10 @@ fn batch(how: Compression, lens: &[usize]) -> Bytes {
 }
 
 /// Recompresses the batch in steps of `step_bytes`.
-fn recompressed(batch: &Bytes, to: Compression, at_once: usize) -> Result<Bytes, BatchError> {
-    let mut anew = Recompression::new(BatchHeader::parse(batch)?, batch, to)?;
-    while !anew.take_over(at_once)? {}
-    Ok(anew.finish())
+fn recompressed(batch: &Bytes, to: Compression, step_bytes: usize) -> Result<Bytes, BatchError> {
+    let mut recompression = Recompression::new(BatchHeader::parse(batch)?, batch, to)?;
+    while !recompression.step(step_bytes)? {}
+    Ok(recompression.finish())
 }
 
 fn read(batch: &Bytes) -> Result<Vec<Record>, BatchError> {
@@ -34,11 +34,11 @@ proptest! {
     #[test]
     fn records_and_header_stay_as_they_are(
         lens in prop::collection::vec(0..20_000usize, 1..8),
-        at_once in 1..100_000usize,
+        step_bytes in 1..100_000usize,
     ) {
         for (from, to) in ALL.iter().flat_map(|from| ALL.map(|to| (*from, to))) {
             let before = batch(from, &lens);
-            let after = recompressed(&before, to, at_once).unwrap();
+            let after = recompressed(&before, to, step_bytes).unwrap();
             prop_assert_eq!(check_crc(&after), Ok(()));
             prop_assert_eq!(read(&after), read(&before), "{} to {}", from.name(), to.name());
             let (old, new) = (BatchHeader::parse(&before).unwrap(), BatchHeader::parse(&after).unwrap());
@@ -54,10 +54,10 @@ fn a_bomb_is_seen_to_grow_while_it_does() {
     let bomb = batch(Compression::Zstd, &[50_000_000]);
     assert!(bomb.len() < 100_000);
     let header = BatchHeader::parse(&bomb).unwrap();
-    let mut anew = Recompression::new(header, &bomb, Compression::None).unwrap();
-    assert_eq!(anew.take_over(1_000_000), Ok(false));
-    assert!((1_000_000..1_100_000).contains(&anew.batch_len()), "{}", anew.batch_len());
-    assert_eq!(anew.read_bytes() as usize, anew.batch_len() - HEADER_LEN);
+    let mut recompression = Recompression::new(header, &bomb, Compression::None).unwrap();
+    assert_eq!(recompression.step(1_000_000), Ok(false));
+    assert!((1_000_000..1_100_000).contains(&recompression.batch_len()), "{}", recompression.batch_len());
+    assert_eq!(recompression.read_bytes() as usize, recompression.batch_len() - HEADER_LEN);
 }
 
 #[test]

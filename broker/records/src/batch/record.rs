@@ -209,19 +209,19 @@ impl<'a> RawRecord<'a> {
             VarintError::Overflow => RecordProblem::Varint,
         })?;
         let length = usize::try_from(length).map_err(|_| RecordProblem::Length)?;
-        let (mut record, behind) = input.split_at_checked(length).ok_or(RecordProblem::Truncated)?;
+        let (mut record, after) = input.split_at_checked(length).ok_or(RecordProblem::Truncated)?;
         let (_attributes, rest) = record.split_first().ok_or(RecordProblem::Length)?;
         record = rest;
-        let timestamp_delta = varint::read_i64(&mut record).map_err(within)?;
-        let offset_delta = varint::read_i32(&mut record).map_err(within)?;
+        let timestamp_delta = varint::read_i64(&mut record).map_err(varint_problem)?;
+        let offset_delta = varint::read_i32(&mut record).map_err(varint_problem)?;
         let key = bytes_field::<NULL_MIN>(&mut record)?;
         let value = bytes_field::<NULL_MIN>(&mut record)?;
-        let header_count = varint::read_i32(&mut record).map_err(within)?;
+        let header_count = varint::read_i32(&mut record).map_err(varint_problem)?;
         let header_count = usize::try_from(header_count).map_err(|_| RecordProblem::Headers)?;
         if header_count > record.len() / 2 {
             return Err(RecordProblem::Headers);
         }
-        *input = behind;
+        *input = after;
         Ok(RawRecord { timestamp_delta, offset_delta, key, value, header_count, headers: record })
     }
 
@@ -265,7 +265,7 @@ pub(super) const STRICT: i32 = -1;
 /// A varint length and that many bytes. A length from `NULL_MIN` to -1 means null.
 #[inline]
 fn bytes_field<'a, const NULL_MIN: i32>(input: &mut &'a [u8]) -> Result<Option<&'a [u8]>, RecordProblem> {
-    let length = varint::read_i32(input).map_err(within)?;
+    let length = varint::read_i32(input).map_err(varint_problem)?;
     let Ok(length) = usize::try_from(length) else {
         return if length < NULL_MIN { Err(RecordProblem::Length) } else { Ok(None) };
     };
@@ -275,7 +275,7 @@ fn bytes_field<'a, const NULL_MIN: i32>(input: &mut &'a [u8]) -> Result<Option<&
 }
 
 /// Within a record, running out of bytes means that its length is wrong.
-pub(super) fn within(error: VarintError) -> RecordProblem {
+pub(super) fn varint_problem(error: VarintError) -> RecordProblem {
     match error {
         VarintError::Truncated => RecordProblem::Length,
         VarintError::Overflow => RecordProblem::Varint,

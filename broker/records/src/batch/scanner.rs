@@ -3,7 +3,7 @@
 //! A record that lies within one decompressed chunk is parsed as a slice. One that crosses chunks is read field by
 //! field. The scan can pause inside such a record, so that a huge record does not keep a thread from other work.
 
-use super::record::{HEADERS_MAX, RawRecord, STRICT, within};
+use super::record::{HEADERS_MAX, RawRecord, STRICT, varint_problem};
 use super::{BatchError, BatchHeader, HEADER_LEN, RecordProblem};
 use crate::compression::{DecodeLimits, Decoder, Framing};
 use crate::varint::{self, VARINT_BYTES_MAX, VARLONG_BYTES_MAX, VarintError};
@@ -83,8 +83,8 @@ impl<'a> Scanner<'a> {
         assert_eq!(batch.len(), header.total_len(), "header of another batch");
         let payload = &batch[HEADER_LEN..];
         // Kafka's cleaner may leave a header without a payload, and with the codec of the removed records.
-        let how = if payload.is_empty() { super::Compression::None } else { header.compression() };
-        let decoder = Decoder::new(how, payload, limits).map_err(BatchError::Compression)?;
+        let codec = if payload.is_empty() { super::Compression::None } else { header.compression() };
+        let decoder = Decoder::new(codec, payload, limits).map_err(BatchError::Compression)?;
         Ok(Scanner { header, decoder, index: 0, partial: None })
     }
 
@@ -135,8 +135,8 @@ impl<'a> Scanner<'a> {
         let (mut rest, mut index) = (chunk, self.index);
         let (mut flow, mut crosses) = (ControlFlow::Continue(()), false);
         while index < header.record_count as u32 && chunk.len() - rest.len() < bytes && flow.is_continue() {
-            let mut behind = rest;
-            match summarize(&header, &mut behind, index) {
+            let mut after = rest;
+            match summarize(&header, &mut after, index) {
                 Ok(summary) => flow = visit(summary),
                 Err(RecordProblem::Truncated) => {
                     crosses = true;
@@ -144,7 +144,7 @@ impl<'a> Scanner<'a> {
                 }
                 Err(problem) => return Err(BatchError::Record { index, problem }),
             }
-            (rest, index) = (behind, index + 1);
+            (rest, index) = (after, index + 1);
         }
         let read = chunk.len() - rest.len();
         self.decoder.consume(read);
@@ -224,7 +224,7 @@ impl Prefix {
         let wrong_length = BatchError::Record { index, problem: RecordProblem::Length };
         let length = read_varint(decoder, index, VARINT_BYTES_MAX, varint::read_i32)?;
         let length = usize::try_from(length).map_err(|_| wrong_length)?;
-        decoder.check_room(length).map_err(BatchError::Compression)?;
+        decoder.check_limit(length).map_err(BatchError::Compression)?;
         let end = decoder.consumed() + length;
         let attributes = read_byte(decoder, index)?;
         let timestamp_delta = read_varint(decoder, index, VARLONG_BYTES_MAX, varint::read_i64)?;
@@ -261,5 +261,5 @@ fn read_varint<T>(
         bytes[len] = read_byte(decoder, index)?;
         len += 1;
     }
-    parse(&mut &bytes[..len]).map_err(|error| BatchError::Record { index, problem: within(error) })
+    parse(&mut &bytes[..len]).map_err(|error| BatchError::Record { index, problem: varint_problem(error) })
 }

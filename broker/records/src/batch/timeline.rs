@@ -3,7 +3,7 @@
 //! It reads only the first fields of a record and skips the rest. [`super::Scanner`] checks whole records and takes
 //! its memory limit from the caller.
 
-use super::record::{RawRecord, within};
+use super::record::{RawRecord, varint_problem};
 use super::{BatchError, BatchHeader, Compression, HEADER_LEN, RecordProblem};
 use crate::compression::{CompressionError, DecodeLimits, Decoder};
 use crate::varint::{self, VARINT_BYTES_MAX, VARLONG_BYTES_MAX};
@@ -14,7 +14,7 @@ const MEMORY_BYTES_MAX: usize = 9 << 20;
 
 /// The offset, timestamp and key presence of one record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Glimpse {
+pub struct RecordInfo {
     /// Its offset.
     pub offset: Offset,
     /// Its timestamp.
@@ -31,7 +31,7 @@ pub struct Timeline<'a> {
     /// Bytes that may be decompressed.
     limit: u64,
     /// Bytes of the previous record that have not been skipped yet.
-    behind: usize,
+    unskipped: usize,
     /// Records that have been read.
     index: u32,
     /// Offset delta of the record before, -1 at first.
@@ -54,7 +54,7 @@ impl<'a> Timeline<'a> {
         };
         let limits = DecodeLimits { memory_bytes: MEMORY_BYTES_MAX, decompressed_bytes: usize::MAX };
         let source = Decoder::new(header.compression(), records, limits);
-        Ok(Timeline { header, source, limit, behind: 0, index: 0, last_delta: -1, failed: false })
+        Ok(Timeline { header, source, limit, unskipped: 0, index: 0, last_delta: -1, failed: false })
     }
 
     /// Bytes of records that were read so far, decompressed.
@@ -62,8 +62,8 @@ impl<'a> Timeline<'a> {
         self.source.as_ref().map_or(0, |source| source.consumed() as u64)
     }
 
-    fn record(&mut self) -> Result<Glimpse, BatchError> {
-        self.pass_over(usize::MAX)?;
+    fn record(&mut self) -> Result<RecordInfo, BatchError> {
+        self.skip_record_bytes(usize::MAX)?;
         let mut length = 0;
         let claimed = self.number(VARINT_BYTES_MAX, &mut length, varint::read_i32)?;
         let rest = usize::try_from(claimed).map_err(|_| self.malformed(RecordProblem::Length))?;
@@ -72,7 +72,7 @@ impl<'a> Timeline<'a> {
         let timestamp_delta = self.number(VARLONG_BYTES_MAX, &mut taken, varint::read_i64)?;
         let offset_delta = self.number(VARINT_BYTES_MAX, &mut taken, varint::read_i32)?;
         let key_len = self.number(VARINT_BYTES_MAX, &mut taken, varint::read_i32)?;
-        self.behind = rest.checked_sub(taken).ok_or(self.malformed(RecordProblem::Length))?;
+        self.unskipped = rest.checked_sub(taken).ok_or(self.malformed(RecordProblem::Length))?;
         if offset_delta <= self.last_delta || offset_delta > self.header.last_offset_delta {
             return Err(self.malformed(RecordProblem::Offset));
         }
@@ -80,7 +80,7 @@ impl<'a> Timeline<'a> {
             .map_err(|problem| self.malformed(problem))?;
         self.last_delta = offset_delta;
         let offset = self.header.base_offset.plus(i64::from(offset_delta));
-        Ok(Glimpse { offset, timestamp, has_key: key_len >= 0 })
+        Ok(RecordInfo { offset, timestamp, has_key: key_len >= 0 })
     }
 
     fn malformed(&self, problem: RecordProblem) -> BatchError {
@@ -112,14 +112,14 @@ impl<'a> Timeline<'a> {
 
     /// Skips at most `bytes_max` bytes of the last returned record, so that the caller can yield in between.
     /// Returns whether the end of the record was reached.
-    pub fn pass_over(&mut self, mut bytes_max: usize) -> Result<bool, BatchError> {
-        while self.behind > 0 && bytes_max > 0 {
-            let here = self.buffered()?.len().min(self.behind).min(bytes_max);
+    pub fn skip_record_bytes(&mut self, mut bytes_max: usize) -> Result<bool, BatchError> {
+        while self.unskipped > 0 && bytes_max > 0 {
+            let here = self.buffered()?.len().min(self.unskipped).min(bytes_max);
             self.consume(here);
-            self.behind -= here;
+            self.unskipped -= here;
             bytes_max -= here;
         }
-        Ok(self.behind == 0)
+        Ok(self.unskipped == 0)
     }
 
     /// Reads a varint of at most `bytes_max` bytes and parses it with `read`.
@@ -135,14 +135,14 @@ impl<'a> Timeline<'a> {
             bytes[len] = self.byte(taken)?;
             len += 1;
             if bytes[len - 1] < 0x80 || len == bytes_max {
-                return read(&mut &bytes[..len]).map_err(|error| self.malformed(within(error)));
+                return read(&mut &bytes[..len]).map_err(|error| self.malformed(varint_problem(error)));
             }
         }
     }
 }
 
 impl Iterator for Timeline<'_> {
-    type Item = Result<Glimpse, BatchError>;
+    type Item = Result<RecordInfo, BatchError>;
 
     fn next(&mut self) -> Option<Self::Item> {
         if self.failed || i64::from(self.index) >= i64::from(self.header.record_count) {

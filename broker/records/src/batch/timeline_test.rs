@@ -10,8 +10,8 @@ const ALL: [Compression; 5] =
     [Compression::None, Compression::Gzip, Compression::Snappy, Compression::Lz4, Compression::Zstd];
 
 /// A batch with these timestamps and value lengths. Records with an even timestamp have a key.
-fn batch(how: Compression, records: &[(i64, usize)]) -> Bytes {
-    let mut builder = BatchBuilder::new(Offset(100), LeaderEpoch(3)).compression(how);
+fn batch(codec: Compression, records: &[(i64, usize)]) -> Bytes {
+    let mut builder = BatchBuilder::new(Offset(100), LeaderEpoch(3)).compression(codec);
     for (timestamp, len) in records {
         let key = (timestamp % 2 == 0).then_some(&b"k"[..*len % 2]);
         builder.push(Timestamp(*timestamp), key, Some(&vec![7; *len]));
@@ -19,32 +19,32 @@ fn batch(how: Compression, records: &[(i64, usize)]) -> Bytes {
     builder.build()
 }
 
-fn glimpse(offset: i64, timestamp: i64) -> Glimpse {
-    Glimpse { offset: Offset(offset), timestamp: Timestamp(timestamp), has_key: timestamp % 2 == 0 }
+fn record_info(offset: i64, timestamp: i64) -> RecordInfo {
+    RecordInfo { offset: Offset(offset), timestamp: Timestamp(timestamp), has_key: timestamp % 2 == 0 }
 }
 
 proptest! {
     #[test]
-    fn it_agrees_with_the_records(told in prop::collection::vec((0..i32::MAX, 0..20_000usize), 1..20)) {
-        let told: Vec<_> = told.into_iter().map(|(timestamp, len)| (timestamp.into(), len)).collect();
-        for how in ALL {
-            let batch = batch(how, &told);
+    fn it_agrees_with_the_records(specs in prop::collection::vec((0..i32::MAX, 0..20_000usize), 1..20)) {
+        let specs: Vec<_> = specs.into_iter().map(|(timestamp, len)| (timestamp.into(), len)).collect();
+        for codec in ALL {
+            let batch = batch(codec, &specs);
             let seen: Result<Vec<_>, _> = Timeline::new(&batch, 1 << 20).unwrap().collect();
-            let told = |Record { offset, timestamp, key, .. }| {
-                Glimpse { offset, timestamp, has_key: key.is_some() }
+            let specs = |Record { offset, timestamp, key, .. }| {
+                RecordInfo { offset, timestamp, has_key: key.is_some() }
             };
-            let expected: Result<Vec<_>, _> = records(&batch).map(|record| record.map(told)).collect();
-            prop_assert_eq!(seen, expected, "{}", how.name());
+            let expected: Result<Vec<_>, _> = records(&batch).map(|record| record.map(specs)).collect();
+            prop_assert_eq!(seen, expected, "{}", codec.name());
         }
     }
 
     #[test]
     fn damage_never_panics_and_ends_it(at: prop::sample::Index, byte: u8) {
-        for how in ALL {
-            let mut damaged = batch(how, &[(5, 100), (6, 3000), (7, 0)]).to_vec();
-            let at = at.index(damaged.len());
-            damaged[at] = byte;
-            let Ok(timeline) = Timeline::new(&damaged, 4000) else { continue };
+        for codec in ALL {
+            let mut corrupted = batch(codec, &[(5, 100), (6, 3000), (7, 0)]).to_vec();
+            let at = at.index(corrupted.len());
+            corrupted[at] = byte;
+            let Ok(timeline) = Timeline::new(&corrupted, 4000) else { continue };
             prop_assert!(timeline.count() <= 3 || at < HEADER_LEN);
         }
     }
@@ -52,13 +52,13 @@ proptest! {
 
 #[test]
 fn no_more_is_decompressed_than_allowed() {
-    for how in &ALL[1..] {
-        let batch = batch(*how, &[(1, 10), (2, 100_000), (3, 10)]);
+    for codec in &ALL[1..] {
+        let batch = batch(*codec, &[(1, 10), (2, 100_000), (3, 10)]);
         let mut timeline = Timeline::new(&batch, 50_000).unwrap();
-        assert_eq!(timeline.next(), Some(Ok(glimpse(100, 1))), "{}", how.name());
-        assert_eq!(timeline.next(), Some(Ok(glimpse(101, 2))), "{}", how.name());
-        let refused = BatchError::Compression(CompressionError::TooLarge { cap_bytes: 50_000 });
-        assert_eq!(timeline.next(), Some(Err(refused)), "{}", how.name());
-        assert_eq!((timeline.next(), timeline.read_bytes()), (None, 50_000), "{}", how.name());
+        assert_eq!(timeline.next(), Some(Ok(record_info(100, 1))), "{}", codec.name());
+        assert_eq!(timeline.next(), Some(Ok(record_info(101, 2))), "{}", codec.name());
+        let too_large = BatchError::Compression(CompressionError::TooLarge { cap_bytes: 50_000 });
+        assert_eq!(timeline.next(), Some(Err(too_large)), "{}", codec.name());
+        assert_eq!((timeline.next(), timeline.read_bytes()), (None, 50_000), "{}", codec.name());
     }
 }

@@ -9,9 +9,9 @@
 //! | no key on a compacted topic, timestamp out of range | rejected, with the index of each such record |
 
 use super::{
-    BatchError, BatchHeader, Compression, DECOMPRESSED_BYTES_MAX, HEADER_LEN, ProduceRefusal, ProduceRules,
-    Produced, Progress, Recompression, RecordProblem, RecordSummary, Rewrite, Scanner, TimestampType,
-    check_envelope,
+    BatchError, BatchHeader, Compression, DECOMPRESSED_BYTES_MAX, HEADER_LEN, ProduceRules,
+    ProduceValidationError, Produced, Progress, Recompression, RecordProblem, RecordSummary, Rewrite,
+    Scanner, TimestampType, check_envelope,
 };
 use crate::compression::{CompressionError, DecodeLimits, Framing};
 use bytes::Bytes;
@@ -22,9 +22,9 @@ use std::ops::ControlFlow;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Rejection {
     /// The reason that decides the error code. An invalid timestamp outranks a missing key, as in Kafka.
-    pub why: ProduceRefusal,
+    pub why: ProduceValidationError,
     /// The first records with an invalid timestamp or a missing key, in order (KIP-467).
-    pub faults: Vec<ProduceRefusal>,
+    pub faults: Vec<ProduceValidationError>,
 }
 
 /// A batch whose records passed validation.
@@ -143,19 +143,23 @@ impl Findings {
         let is_in_range =
             (self.earliest..=self.latest).contains(&timestamp.0) || timestamp == Timestamp::NONE;
         if self.keys && !has_key {
-            self.fault(ProduceRefusal::NoKey { index });
+            self.fault(ProduceValidationError::NoKey { index });
         } else if !is_in_range || self.flagged.is_some() {
             let timestamp = self.flagged.unwrap_or(timestamp).0;
-            self.fault(ProduceRefusal::Timestamp { timestamp, index: Some(index) });
+            self.fault(ProduceValidationError::Timestamp { timestamp, index: Some(index) });
         }
     }
 
     #[cold]
-    fn fault(&mut self, fault: ProduceRefusal) {
-        let is_timestamp = matches!(fault, ProduceRefusal::Timestamp { .. });
-        let why = if is_timestamp && self.flagged.is_some() { ProduceRefusal::LogAppendTime } else { fault };
+    fn fault(&mut self, fault: ProduceValidationError) {
+        let is_timestamp = matches!(fault, ProduceValidationError::Timestamp { .. });
+        let why = if is_timestamp && self.flagged.is_some() {
+            ProduceValidationError::LogAppendTime
+        } else {
+            fault
+        };
         let rejection = self.rejection.get_or_insert(Rejection { why, faults: Vec::new() });
-        if is_timestamp && matches!(rejection.why, ProduceRefusal::NoKey { .. }) {
+        if is_timestamp && matches!(rejection.why, ProduceValidationError::NoKey { .. }) {
             rejection.why = why;
         }
         if rejection.faults.len() < self.faults_max {
@@ -184,15 +188,15 @@ impl Validated {
     }
 }
 
-impl From<ProduceRefusal> for Rejection {
-    fn from(why: ProduceRefusal) -> Rejection {
+impl From<ProduceValidationError> for Rejection {
+    fn from(why: ProduceValidationError) -> Rejection {
         Rejection { why, faults: Vec::new() }
     }
 }
 
 impl From<BatchError> for Rejection {
     fn from(error: BatchError) -> Rejection {
-        ProduceRefusal::Corrupt(error).into()
+        ProduceValidationError::Corrupt(error).into()
     }
 }
 
@@ -209,18 +213,18 @@ pub fn validate(bytes: &Bytes, rules: &ProduceRules, faults_max: usize) -> Resul
         return Ok(Produced { header: validated.header, batch: produced.batch });
     };
     let mut recompression = Recompression::with(validated.header, &produced.batch, rewrite, limits)?;
-    recompression.take_over(usize::MAX)?;
+    recompression.step(usize::MAX)?;
     Ok(recompression.finish_within(rules.batch_bytes_max)?)
 }
 
 /// As [`validate`], without the list of invalid records.
-pub fn check_produced(bytes: &Bytes, rules: &ProduceRules) -> Result<Produced, ProduceRefusal> {
+pub fn check_produced(bytes: &Bytes, rules: &ProduceRules) -> Result<Produced, ProduceValidationError> {
     validate(bytes, rules, 0).map_err(|rejection| rejection.why)
 }
 
 /// The first `max` records for which [`check_produced`] rejects a batch: those without a key, and those with a
 /// timestamp out of range.
-pub fn record_faults(batch: &[u8], rules: &ProduceRules, max: usize) -> Vec<ProduceRefusal> {
+pub fn record_faults(batch: &[u8], rules: &ProduceRules, max: usize) -> Vec<ProduceValidationError> {
     validate(&Bytes::copy_from_slice(batch), rules, max)
         .err()
         .map_or_else(Vec::new, |rejection| rejection.faults)

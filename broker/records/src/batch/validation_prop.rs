@@ -14,8 +14,8 @@ type Field = Option<Vec<u8>>;
 fn payloads() -> impl Strategy<Value = (usize, Vec<u8>)> {
     let field = || prop::option::of(prop::collection::vec(any::<u8>(), 0..200));
     let record = (-5000..5000i64, field(), field(), prop::collection::vec(("[a-z]{0,3}", field()), 0..3));
-    let damage = prop::collection::vec((any::<Index>(), any::<u8>()), 0..3);
-    (prop::collection::vec(record, 1..8), damage).prop_map(|(records, damage)| {
+    let overwrites = prop::collection::vec((any::<Index>(), any::<u8>()), 0..3);
+    (prop::collection::vec(record, 1..8), overwrites).prop_map(|(records, overwrites)| {
         let mut builder = BatchBuilder::produced();
         for (time, key, value, headers) in &records {
             let headers: Vec<_> = headers
@@ -25,7 +25,7 @@ fn payloads() -> impl Strategy<Value = (usize, Vec<u8>)> {
             builder.push_with_headers(Timestamp(NOW + time), key.as_deref(), value.as_deref(), &headers);
         }
         let mut payload = builder.build()[HEADER_LEN..].to_vec();
-        for (at, byte) in damage {
+        for (at, byte) in overwrites {
             *at.get_mut(&mut payload) = byte;
         }
         (records.len(), payload)
@@ -33,7 +33,11 @@ fn payloads() -> impl Strategy<Value = (usize, Vec<u8>)> {
 }
 
 /// The max timestamp and the first misnumbered record, or the invalid records of a rejected batch.
-fn outcome(sent: &Bytes, keys: bool, step: usize) -> Result<(Timestamp, Option<u32>), Vec<ProduceRefusal>> {
+fn outcome(
+    sent: &Bytes,
+    keys: bool,
+    step: usize,
+) -> Result<(Timestamp, Option<u32>), Vec<ProduceValidationError>> {
     let rules = ProduceRules { keys, ..RULES };
     let produced = check_envelope(sent, &rules).unwrap();
     let mut validation = Validation::new(&produced, &rules, DecodeLimits::up_to(1 << 20), 100).unwrap();
@@ -53,8 +57,8 @@ proptest! {
         step in 1..500usize,
     ) {
         let expected = outcome(&batch(Compression::None, count, &payload), keys, usize::MAX);
-        for how in ALL {
-            prop_assert_eq!(&outcome(&batch(how, count, &compress(how, &payload)), keys, step), &expected);
+        for codec in ALL {
+            prop_assert_eq!(&outcome(&batch(codec, count, &compress(codec, &payload)), keys, step), &expected);
         }
         // Each snappy block is one chunk.
         let blocks: Vec<u8> = payload.chunks(chunk).flat_map(|part| compress(Compression::Snappy, part)).collect();
@@ -64,14 +68,14 @@ proptest! {
     #[test]
     fn accepted_batch_is_readable_and_its_header_is_true(
         (count, payload) in payloads(),
-        how in prop::sample::select(&ALL[..]),
+        codec in prop::sample::select(&ALL[..]),
         flip in prop::option::of((any::<Index>(), 0..8u8)),
     ) {
-        let mut compressed = compress(how, &payload);
+        let mut compressed = compress(codec, &payload);
         if let Some((at, bit)) = flip {
             *at.get_mut(&mut compressed) ^= 1 << bit;
         }
-        if let Ok(produced) = check_produced(&batch(how, count, &compressed), &RULES) {
+        if let Ok(produced) = check_produced(&batch(codec, count, &compressed), &RULES) {
             let records = read(&stored(&produced));
             prop_assert!(records.iter().map(|record| record.offset.0).eq(0..count as i64));
             let latest = records.iter().map(|record| record.timestamp).fold(Timestamp::NONE, Timestamp::max);

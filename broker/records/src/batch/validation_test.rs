@@ -37,12 +37,12 @@ pub(super) fn record(offset_delta: i32, timestamp_delta: i64, key: Option<&[u8]>
 }
 
 /// Wraps `payload` in a header that declares `count` records and [`NOW`] as the max timestamp.
-pub(super) fn batch(how: Compression, count: usize, payload: &[u8]) -> Bytes {
-    edited(how, count, payload, |_| {})
+pub(super) fn batch(codec: Compression, count: usize, payload: &[u8]) -> Bytes {
+    edited(codec, count, payload, |_| {})
 }
 
-fn edited(how: Compression, count: usize, payload: &[u8], edit: impl Fn(&mut BatchHeader)) -> Bytes {
-    let mut builder = BatchBuilder::produced().compression(how);
+fn edited(codec: Compression, count: usize, payload: &[u8], edit: impl Fn(&mut BatchHeader)) -> Bytes {
+    let mut builder = BatchBuilder::produced().compression(codec);
     builder.push(Timestamp(NOW), None, None);
     let mut header = BatchHeader::parse(&builder.build()).unwrap();
     header.length = (HEADER_LEN - LENGTH_PREFIX_LEN + payload.len()) as i32;
@@ -87,8 +87,11 @@ fn zstd_window(window_log: u8, input: &[u8]) -> Vec<u8> {
 fn max_timestamp_is_corrected_for_every_codec() {
     let body =
         [record(0, -9000, None, b"old"), record(1, 5, None, b"new"), record(2, -8000, None, b"old")].concat();
-    for (how, claimed) in ALL.into_iter().flat_map(|how| [-1, NOW - 8000, i64::MAX].map(|time| (how, time))) {
-        let sent = edited(how, 3, &compress(how, &body), |header| header.max_timestamp = Timestamp(claimed));
+    for (codec, claimed) in
+        ALL.into_iter().flat_map(|codec| [-1, NOW - 8000, i64::MAX].map(|time| (codec, time)))
+    {
+        let sent =
+            edited(codec, 3, &compress(codec, &body), |header| header.max_timestamp = Timestamp(claimed));
         let produced = check_produced(&sent, &RULES).unwrap();
         assert_eq!(produced.header.max_timestamp, Timestamp(NOW + 5));
         assert_eq!(stored(&produced)[HEADER_LEN..], sent[HEADER_LEN..], "the payload is the producer's");
@@ -97,13 +100,13 @@ fn max_timestamp_is_corrected_for_every_codec() {
 
 #[test]
 fn wrong_record_count_is_rejected() {
-    for (how, count) in ALL.into_iter().flat_map(|how| [(how, 2), (how, 5)]) {
-        let result = check_produced(&batch(how, count, &compress(how, &three([0, 1, 2]))), &RULES);
+    for (codec, count) in ALL.into_iter().flat_map(|codec| [(codec, 2), (codec, 5)]) {
+        let result = check_produced(&batch(codec, count, &compress(codec, &three([0, 1, 2]))), &RULES);
         let expected = match count {
             2 => BatchError::BytesAfterRecords { extra: three([0, 1, 2]).len() / 3 },
             _ => BatchError::Record { index: 3, problem: RecordProblem::Truncated },
         };
-        assert_eq!(result, Err(ProduceRefusal::Corrupt(expected)), "{}", how.name());
+        assert_eq!(result, Err(ProduceValidationError::Corrupt(expected)), "{}", codec.name());
     }
 }
 
@@ -121,7 +124,7 @@ fn wrong_offset_deltas_are_rejected_only_in_a_compressed_batch_that_keeps_its_co
         }
         let mut rewriting =
             Recompression::with(validated.header, &sent.batch, rewrite.unwrap().unwrap(), limits).unwrap();
-        while !rewriting.take_over(7).unwrap() {}
+        while !rewriting.step(7).unwrap() {}
         assert_eq!(read(&rewriting.finish()), expected, "{} to {}", from.name(), to.name());
     }
 }
@@ -133,7 +136,7 @@ fn framing_that_both_clients_read_is_stored_as_sent() {
     let checked =
         FrameInfo::new().content_checksum(true).block_checksums(true).content_size(Some(body.len() as u64));
     let skippable = [0x50, 0x2a, 0x4d, 0x18, 2, 0, 0, 0, 7, 7];
-    for (how, payload) in [
+    for (codec, payload) in [
         (Compression::Gzip, [compress(Compression::Gzip, &body), vec![0; 8]].concat()),
         (Compression::Snappy, snap::raw::Encoder::new().compress_vec(&body).unwrap()),
         (Compression::Lz4, lz4(checked.block_size(BlockSize::Max4MB), &body)),
@@ -141,8 +144,8 @@ fn framing_that_both_clients_read_is_stored_as_sent() {
         (Compression::Zstd, zstd::bulk::compress(&body, 22).unwrap()),
         (Compression::Zstd, zstd_window(27, &body)),
     ] {
-        let sent = batch(how, 3, &payload);
-        assert_eq!(stored(&check_produced(&sent, &RULES).unwrap()), sent, "{}", how.name());
+        let sent = batch(codec, 3, &payload);
+        assert_eq!(stored(&check_produced(&sent, &RULES).unwrap()), sent, "{}", codec.name());
         assert_eq!(read(&sent).len(), 3);
     }
 }
@@ -153,17 +156,17 @@ fn framing_that_only_java_reads_is_rewritten() {
     let (front, back) = body.split_at(150);
     let mut wrong_checksum = lz4(FrameInfo::new().content_checksum(true), &body);
     *wrong_checksum.last_mut().unwrap() ^= 1;
-    let halves = |how| (how, [compress(how, front), compress(how, back)].concat());
-    let padded = |how| (how, [compress(how, &body), vec![0; 3]].concat());
-    for (how, payload) in [
+    let halves = |codec| (codec, [compress(codec, front), compress(codec, back)].concat());
+    let padded = |codec| (codec, [compress(codec, &body), vec![0; 3]].concat());
+    for (codec, payload) in [
         halves(Compression::Gzip),
         halves(Compression::Snappy),
         padded(Compression::Snappy),
         padded(Compression::Lz4),
         (Compression::Lz4, wrong_checksum),
     ] {
-        let produced = check_produced(&batch(how, 3, &payload), &RULES).unwrap();
-        assert_eq!(stored(&produced), batch(how, 3, &compress(how, &body)), "{}", how.name());
+        let produced = check_produced(&batch(codec, 3, &payload), &RULES).unwrap();
+        assert_eq!(stored(&produced), batch(codec, 3, &compress(codec, &body)), "{}", codec.name());
     }
 }
 
@@ -178,13 +181,14 @@ fn framing_that_java_cannot_read_is_rejected() {
         (Compression::Zstd, zstd_window(28, &body)),
         (Compression::Zstd, [compress(Compression::Zstd, &body), vec![0; 8]].concat()),
     ];
-    for how in &ALL[1..] {
-        let whole = compress(*how, &body);
-        payloads.extend([(*how, body.clone()), (*how, whole[..whole.len() - 1].to_vec())]);
+    for codec in &ALL[1..] {
+        let whole = compress(*codec, &body);
+        payloads.extend([(*codec, body.clone()), (*codec, whole[..whole.len() - 1].to_vec())]);
     }
-    for (how, payload) in payloads {
-        let malformed = ProduceRefusal::Corrupt(BatchError::Compression(CompressionError::Malformed(how)));
-        assert_eq!(check_produced(&batch(how, 3, &payload), &RULES), Err(malformed), "{payload:02x?}");
+    for (codec, payload) in payloads {
+        let malformed =
+            ProduceValidationError::Corrupt(BatchError::Compression(CompressionError::Malformed(codec)));
+        assert_eq!(check_produced(&batch(codec, 3, &payload), &RULES), Err(malformed), "{payload:02x?}");
     }
 }
 
@@ -201,10 +205,10 @@ fn every_invalid_record_is_listed_and_a_timestamp_outranks_a_key() {
     let body =
         [record(0, 0, None, b""), record(1, 0, Some(b""), b""), record(2, late, Some(b""), b"")].concat();
     let rules = ProduceRules { keys: true, ..RULES };
-    let why = ProduceRefusal::Timestamp { timestamp: NOW + late, index: Some(2) };
-    let no_key = ProduceRefusal::NoKey { index: 0 };
-    for how in ALL {
-        let sent = batch(how, 3, &compress(how, &body));
+    let why = ProduceValidationError::Timestamp { timestamp: NOW + late, index: Some(2) };
+    let no_key = ProduceValidationError::NoKey { index: 0 };
+    for codec in ALL {
+        let sent = batch(codec, 3, &compress(codec, &body));
         assert_eq!(validate(&sent, &rules, 9), Err(Rejection { why, faults: vec![no_key, why] }));
         assert_eq!(validate(&sent, &rules, 1), Err(Rejection { why, faults: vec![no_key] }));
     }
@@ -215,14 +219,14 @@ fn missing_key_is_found_after_80_megabytes() {
     let body = [record(0, 0, Some(b"k"), &vec![0; 80 << 20]), record(1, 0, None, b"v")].concat();
     let sent = batch(Compression::Zstd, 2, &zstd_at(1, &body));
     let rules = ProduceRules { keys: true, ..RULES };
-    assert_eq!(check_produced(&sent, &rules), Err(ProduceRefusal::NoKey { index: 1 }));
+    assert_eq!(check_produced(&sent, &rules), Err(ProduceValidationError::NoKey { index: 1 }));
 }
 
 #[test]
 fn batch_over_the_limit_is_rejected_and_one_at_the_limit_is_accepted() {
     let body: Vec<u8> = (0..40).flat_map(|index| record(index, 0, None, &[0; 100_000])).collect();
-    for how in &ALL[1..] {
-        let sent = check_envelope(&batch(*how, 40, &compress(*how, &body)), &RULES).unwrap();
+    for codec in &ALL[1..] {
+        let sent = check_envelope(&batch(*codec, 40, &compress(*codec, &body)), &RULES).unwrap();
         let run = |limit| Validation::new(&sent, &RULES, DecodeLimits::up_to(limit), 0)?.step(usize::MAX);
         assert!(run(body.len()).is_ok_and(|validated| validated.is_some()));
         let too_large = CompressionError::TooLarge { cap_bytes: body.len() - 1 };
@@ -238,7 +242,7 @@ fn record_that_declares_more_than_the_limit_is_rejected_before_it_is_read() {
     let too_large = CompressionError::TooLarge { cap_bytes: DECOMPRESSED_BYTES_MAX };
     assert_eq!(
         check_produced(&sent, &RULES),
-        Err(ProduceRefusal::Corrupt(BatchError::Compression(too_large)))
+        Err(ProduceValidationError::Corrupt(BatchError::Compression(too_large)))
     );
 }
 
@@ -256,7 +260,7 @@ fn null_length_below_minus_one_is_rejected_but_stays_readable() {
     body[4] = 3;
     let sent = batch(Compression::None, 1, &body);
     let malformed = BatchError::Record { index: 0, problem: RecordProblem::Length };
-    assert_eq!(check_produced(&sent, &RULES), Err(ProduceRefusal::Corrupt(malformed)));
+    assert_eq!(check_produced(&sent, &RULES), Err(ProduceValidationError::Corrupt(malformed)));
     assert_eq!(read(&sent)[0].key, None);
 }
 
@@ -271,7 +275,7 @@ fn flags_that_only_a_broker_may_set_are_cleared() {
     assert_eq!((produced.header.attributes.bits(), produced.header.max_timestamp), (0, Timestamp(NOW + 7)));
     assert_eq!(read(&stored(&produced))[0].timestamp, Timestamp(NOW + 7));
     let stamping = ProduceRules { timestamp_type: TimestampType::LogAppendTime, ..RULES };
-    assert_eq!(check_produced(&sent, &stamping), Err(ProduceRefusal::LogAppendTime));
+    assert_eq!(check_produced(&sent, &stamping), Err(ProduceValidationError::LogAppendTime));
 }
 
 #[test]
@@ -297,7 +301,7 @@ fn higher_compression_level_gives_a_smaller_batch() {
             let rewrite = Rewrite { to, level: Some(level), renumber: false, decompressed_bytes: sent.len() };
             let header = BatchHeader::parse(&sent).unwrap();
             let mut rewriting = Recompression::with(header, &sent, rewrite, DecodeLimits::up_to(0)).unwrap();
-            while !rewriting.take_over(10_000).unwrap() {}
+            while !rewriting.step(10_000).unwrap() {}
             let rewritten = rewriting.finish();
             assert_eq!(read(&rewritten), read(&sent));
             assert_eq!(check_produced(&rewritten, &RULES).unwrap().batch, rewritten, "standard framing");
@@ -322,8 +326,8 @@ fn gzip_payload_has_at_most_4096_members() {
 
 #[test]
 fn record_is_accepted_only_with_as_many_headers_as_the_cleaner_can_read() {
-    for (how, count) in ALL.into_iter().flat_map(|how| [(how, 65_536), (how, 65_537)]) {
-        let mut builder = BatchBuilder::produced().compression(how);
+    for (codec, count) in ALL.into_iter().flat_map(|codec| [(codec, 65_536), (codec, 65_537)]) {
+        let mut builder = BatchBuilder::produced().compression(codec);
         builder.push_with_headers(Timestamp(NOW), None, None, &vec![("", None); count]);
         let sent = builder.build();
         let is_readable = records(&sent).all(|record| record.is_ok());

@@ -57,7 +57,7 @@ impl Writer {
     /// The written bytes as non-empty segments, for one vectored write.
     pub fn finish(self) -> Vec<Bytes> {
         assert!(!self.framed, "a frame is finished with its length");
-        self.cut()
+        self.into_segments()
     }
 
     /// The segments of a frame begun with [`Writer::frame`]: an int32 length, then what was written.
@@ -65,17 +65,17 @@ impl Writer {
         assert!(self.framed, "only what began as a frame has a place for its length");
         let length = i32::try_from(self.len()).map_err(|_| EncodeError::FrameTooLong)?;
         self.gathered[..PREFIX].copy_from_slice(&length.to_be_bytes());
-        Ok(self.cut())
+        Ok(self.into_segments())
     }
 
-    fn cut(self) -> Vec<Bytes> {
+    fn into_segments(self) -> Vec<Bytes> {
         let mut gathered = self.gathered.freeze();
         let mut segments = Vec::with_capacity(2 * self.shared.len() + 1);
         let mut cut = 0;
-        for (place, bytes) in self.shared {
-            if place > cut {
-                segments.push(gathered.split_to(place - cut));
-                cut = place;
+        for (position, bytes) in self.shared {
+            if position > cut {
+                segments.push(gathered.split_to(position - cut));
+                cut = position;
             }
             segments.push(bytes);
         }
@@ -214,24 +214,24 @@ impl Writer {
     /// size is too large.
     #[must_use]
     pub(crate) fn end_sized(&mut self, begin: (usize, usize)) -> bool {
-        let (place, shared) = begin;
+        let (position, shared) = begin;
         let shared_len: usize = self.shared[shared..].iter().map(|(_, bytes)| bytes.len()).sum();
-        let size = self.gathered.len() - place + shared_len;
+        let size = self.gathered.len() - position + shared_len;
         let Ok(size) = i32::try_from(size) else { return false };
         let (bytes, length) = uvarint_bytes(size as u64);
         for (later, _) in &mut self.shared[shared..] {
             *later += length;
         }
-        self.open_gap(place, length);
-        self.gathered[place..place + length].copy_from_slice(&bytes[..length]);
+        self.open_gap(position, length);
+        self.gathered[position..position + length].copy_from_slice(&bytes[..length]);
         true
     }
 
     /// Shifts the buffered bytes from `position` on by `length` bytes.
-    fn open_gap(&mut self, place: usize, length: usize) {
+    fn open_gap(&mut self, position: usize, length: usize) {
         let end = self.gathered.len();
         self.gathered.put_bytes(0, length);
-        self.gathered.copy_within(place..end, place + length);
+        self.gathered.copy_within(position..end, position + length);
     }
 }
 

@@ -30,7 +30,7 @@ pub(super) fn reserve(buffer: &mut Vec<u8>, len: usize) -> &mut [u8] {
 
 /// A buffered reader over the decompressed payload.
 pub(crate) struct Decoder<'a> {
-    how: Compression,
+    codec: Compression,
     reader: Reader<'a>,
     limit: usize,
     /// Holds the current chunk of a compressed payload.
@@ -55,17 +55,17 @@ impl<'a> Decoder<'a> {
     /// Reads the framing, and fails before it allocates if the payload needs more memory than `limits` allows. The
     /// limits do not apply to an uncompressed payload.
     pub(crate) fn new(
-        how: Compression,
+        codec: Compression,
         input: &'a [u8],
         limits: DecodeLimits,
     ) -> Result<Decoder<'a>, CompressionError> {
-        let malformed = |Malformed| CompressionError::Malformed(how);
-        let reader = match how {
+        let malformed = |Malformed| CompressionError::Malformed(codec);
+        let reader = match codec {
             Compression::None => {
                 let (reader, end) = (Reader::None(input), input.len());
                 let buffer = Vec::new();
                 return Ok(Decoder {
-                    how,
+                    codec,
                     reader,
                     limit: usize::MAX,
                     buffer,
@@ -90,7 +90,7 @@ impl<'a> Decoder<'a> {
         if memory > limits.memory_bytes {
             return Err(CompressionError::TooLarge { cap_bytes: limit });
         }
-        Ok(Decoder { how, reader, limit, buffer: SPARE.take(), start: 0, end: 0, decompressed: 0 })
+        Ok(Decoder { codec, reader, limit, buffer: SPARE.take(), start: 0, end: 0, decompressed: 0 })
     }
 
     /// The unconsumed bytes of the current chunk, or the next chunk if there are none. Empty at the end of the payload.
@@ -119,7 +119,7 @@ impl<'a> Decoder<'a> {
     }
 
     /// Fails if `len` more bytes would exceed the limit, which saves decompressing them.
-    pub(crate) fn check_room(&self, len: usize) -> Result<(), CompressionError> {
+    pub(crate) fn check_limit(&self, len: usize) -> Result<(), CompressionError> {
         if self.consumed().saturating_add(len) > self.limit {
             return Err(CompressionError::TooLarge { cap_bytes: self.limit });
         }
@@ -145,11 +145,11 @@ impl<'a> Decoder<'a> {
                 Reader::Lz4(reader) => reader.read(&mut self.buffer),
                 Reader::Zstd(reader) => reader.read(&mut self.buffer),
             };
-            match read.map_err(|Malformed| CompressionError::Malformed(self.how))? {
+            match read.map_err(|Malformed| CompressionError::Malformed(self.codec))? {
                 None => return Ok(()),
                 Some(0) => {}
                 Some(len) => {
-                    self.check_room(len)?;
+                    self.check_limit(len)?;
                     (self.start, self.end) = (0, len);
                     self.decompressed += len;
                     return Ok(());

@@ -109,7 +109,7 @@ impl<'a> Reader<'a> {
         } else {
             self.decompress(block, buffer)?
         };
-        self.note(&buffer[..written]);
+        self.track_output(&buffer[..written]);
         Ok(Some(written))
     }
 
@@ -123,7 +123,7 @@ impl<'a> Reader<'a> {
         .ok_or(Malformed)
     }
 
-    fn note(&mut self, output: &[u8]) {
+    fn track_output(&mut self, output: &[u8]) {
         self.content_left = self.content_left.map(|left| left.wrapping_sub(output.len() as u64));
         if let Some(hash) = &mut self.content_hash {
             hash.write(output);

@@ -73,25 +73,25 @@ impl<'a> Blocks<'a> {
             self.framing = self.framing.max(Framing::JavaOnly);
             self.skip_preamble()?;
         }
-        let Some((length, behind)) = self.rest.split_first_chunk::<4>() else {
+        let Some((length, after)) = self.rest.split_first_chunk::<4>() else {
             if !self.rest.is_empty() {
                 self.framing = self.framing.max(Framing::JavaOnly);
             }
             return Ok(None);
         };
         let length = usize::try_from(i32::from_be_bytes(*length)).map_err(|_| Malformed)?;
-        let (block, behind) = behind.split_at_checked(length).ok_or(Malformed)?;
-        self.rest = behind;
+        let (block, after) = after.split_at_checked(length).ok_or(Malformed)?;
+        self.rest = after;
         Ok(Some(block))
     }
 
     fn skip_preamble(&mut self) -> Result<(), Malformed> {
-        let (preamble, behind) = self.rest.split_first_chunk::<PREAMBLE_LEN>().ok_or(Malformed)?;
+        let (preamble, after) = self.rest.split_first_chunk::<PREAMBLE_LEN>().ok_or(Malformed)?;
         let version = i32::from_be_bytes([preamble[8], preamble[9], preamble[10], preamble[11]]);
         if version < 1 {
             self.framing = Framing::NotJava;
         }
-        self.rest = behind;
+        self.rest = after;
         Ok(())
     }
 }

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use super::{Field, List, Place, Schema, Structure, Type, Value};
+use super::{Field, FieldContext, List, Schema, Structure, Type, Value};
 use crate::codec::{DecodeError, EncodeError, Reader, Writer};
 
 /// Reads a message into a structure that holds its defaults.
@@ -42,7 +42,7 @@ pub(super) fn decode_structure(
     for (index, field) in schema.fields.iter().enumerate() {
         if field.versions.contains(version) && !field.tagged.contains(version) {
             reader.begin_field(field.name);
-            structure.field_mut(index).decode_value(reader, Place::of(field, version, flexible))?;
+            structure.field_mut(index).decode_value(reader, FieldContext::new(field, version, flexible))?;
         }
     }
     if flexible { decode_tagged(structure, schema, reader, version) } else { Ok(()) }
@@ -72,7 +72,7 @@ fn decode_tagged(
         let field = &schema.fields[index];
         reader.begin_field(field.name);
         let outer = reader.narrow(size)?;
-        structure.field_mut(index).decode_value(reader, Place::of(field, version, true))?;
+        structure.field_mut(index).decode_value(reader, FieldContext::new(field, version, true))?;
         reader.widen(outer)?;
     }
     Ok(())
@@ -95,7 +95,7 @@ pub(super) fn encode_structure(
         } else if field.tagged.contains(version) {
             tagged += u32::from(!value.is_default(field.default));
         } else {
-            value.encode_value(writer, Place::of(field, version, flexible))?;
+            value.encode_value(writer, FieldContext::new(field, version, flexible))?;
         }
     }
     if flexible {
@@ -128,7 +128,7 @@ fn encode_tagged(
         left -= 1;
         writer.uvarint(tag);
         let begin = writer.begin_sized();
-        value.encode_value(writer, Place::of(field, version, true))?;
+        value.encode_value(writer, FieldContext::new(field, version, true))?;
         if !writer.end_sized(begin) {
             return Err(EncodeError::TooLong { field: field.name });
         }
@@ -147,31 +147,35 @@ pub(super) fn decode_list(
     list: &mut dyn List,
     count: usize,
     reader: &mut Reader,
-    place: Place,
+    context: FieldContext,
 ) -> Result<(), DecodeError> {
     if count == 0 {
         // Fast path: most lists are empty.
         return Ok(());
     }
-    let Type::Array(element) = place.field.ty else { unreachable!("a list is declared as an array") };
-    if count > reader.remaining() / element.min_size(place.version, place.flexible) {
+    let Type::Array(element) = context.field.ty else { unreachable!("a list is declared as an array") };
+    if count > reader.remaining() / element.min_size(context.version, context.flexible) {
         return Err(DecodeError::ArrayTooLong);
     }
     reader.charge(count.saturating_mul(list.element_size()))?;
     list.reserve(count);
     for _ in 0..count {
-        list.push_default().decode_value(reader, place.element())?;
+        list.push_default().decode_value(reader, context.element())?;
     }
     Ok(())
 }
 
 /// Writes the length and the elements of a list.
-pub(super) fn encode_list(list: &dyn List, writer: &mut Writer, place: Place) -> Result<(), EncodeError> {
-    if !writer.long_length(Some(list.count()), place.flexible) {
-        return Err(EncodeError::TooLong { field: place.field.name });
+pub(super) fn encode_list(
+    list: &dyn List,
+    writer: &mut Writer,
+    context: FieldContext,
+) -> Result<(), EncodeError> {
+    if !writer.long_length(Some(list.count()), context.flexible) {
+        return Err(EncodeError::TooLong { field: context.field.name });
     }
     for index in 0..list.count() {
-        list.element(index).encode_value(writer, place.element())?;
+        list.element(index).encode_value(writer, context.element())?;
     }
     Ok(())
 }

@@ -13,7 +13,7 @@ use crate::codec::{DecodeError, EncodeError, Reader, STRING_BYTES_MAX, Writer};
 
 /// The context of a value: its field, and the version that is being decoded or encoded.
 #[derive(Clone, Copy, Debug)]
-pub struct Place {
+pub struct FieldContext {
     /// The field, also for the elements of an array.
     pub field: &'static Field,
     /// The version of the message.
@@ -24,14 +24,14 @@ pub struct Place {
     pub nullable: bool,
 }
 
-impl Place {
-    pub(super) fn of(field: &'static Field, version: i16, flexible: bool) -> Place {
-        Place { field, version, flexible, nullable: field.nullable.contains(version) }
+impl FieldContext {
+    pub(super) fn new(field: &'static Field, version: i16, flexible: bool) -> FieldContext {
+        FieldContext { field, version, flexible, nullable: field.nullable.contains(version) }
     }
 
     /// The context of an array's elements, which are never null.
-    pub(super) fn element(self) -> Place {
-        Place { nullable: false, ..self }
+    pub(super) fn element(self) -> FieldContext {
+        FieldContext { nullable: false, ..self }
     }
 
     /// The decoded null, or an error if the value is not nullable.
@@ -55,9 +55,9 @@ impl Place {
 /// A value of a field, read and written in place.
 pub trait Value {
     /// Decodes into the value, which holds its default.
-    fn decode_value(&mut self, reader: &mut Reader, place: Place) -> Result<(), DecodeError>;
+    fn decode_value(&mut self, reader: &mut Reader, context: FieldContext) -> Result<(), DecodeError>;
     /// Writes the value.
-    fn encode_value(&self, writer: &mut Writer, place: Place) -> Result<(), EncodeError>;
+    fn encode_value(&self, writer: &mut Writer, context: FieldContext) -> Result<(), EncodeError>;
     /// True if the value equals the field's default.
     fn is_default(&self, default: Fallback) -> bool;
     /// Prints the value; bytes and records by length only.
@@ -91,12 +91,12 @@ pub trait List {
 macro_rules! numbers {
     ($($rust:ident $method:ident $ty:ident),* $(,)?) => { $(
         impl Value for $rust {
-            fn decode_value(&mut self, reader: &mut Reader, _: Place) -> Result<(), DecodeError> {
+            fn decode_value(&mut self, reader: &mut Reader, _: FieldContext) -> Result<(), DecodeError> {
                 *self = reader.$method()?;
                 Ok(())
             }
 
-            fn encode_value(&self, writer: &mut Writer, _: Place) -> Result<(), EncodeError> {
+            fn encode_value(&self, writer: &mut Writer, _: FieldContext) -> Result<(), EncodeError> {
                 writer.$method(*self);
                 Ok(())
             }
@@ -126,12 +126,12 @@ macro_rules! numbers {
 numbers!(i8 i8 Int8, i16 i16 Int16, u16 u16 Uint16, i32 i32 Int32, u32 u32 Uint32, i64 i64 Int64, f64 f64 Float64);
 
 impl Value for bool {
-    fn decode_value(&mut self, reader: &mut Reader, _: Place) -> Result<(), DecodeError> {
+    fn decode_value(&mut self, reader: &mut Reader, _: FieldContext) -> Result<(), DecodeError> {
         *self = reader.bool()?;
         Ok(())
     }
 
-    fn encode_value(&self, writer: &mut Writer, _: Place) -> Result<(), EncodeError> {
+    fn encode_value(&self, writer: &mut Writer, _: FieldContext) -> Result<(), EncodeError> {
         writer.bool(*self);
         Ok(())
     }
@@ -154,12 +154,12 @@ impl Typed for bool {
 }
 
 impl Value for Uuid {
-    fn decode_value(&mut self, reader: &mut Reader, _: Place) -> Result<(), DecodeError> {
+    fn decode_value(&mut self, reader: &mut Reader, _: FieldContext) -> Result<(), DecodeError> {
         *self = reader.uuid()?;
         Ok(())
     }
 
-    fn encode_value(&self, writer: &mut Writer, _: Place) -> Result<(), EncodeError> {
+    fn encode_value(&self, writer: &mut Writer, _: FieldContext) -> Result<(), EncodeError> {
         writer.uuid(*self);
         Ok(())
     }
@@ -182,13 +182,13 @@ impl Typed for Uuid {
 }
 
 impl Value for String {
-    fn decode_value(&mut self, reader: &mut Reader, place: Place) -> Result<(), DecodeError> {
-        *self = reader.string(place.flexible)?;
+    fn decode_value(&mut self, reader: &mut Reader, context: FieldContext) -> Result<(), DecodeError> {
+        *self = reader.string(context.flexible)?;
         Ok(())
     }
 
-    fn encode_value(&self, writer: &mut Writer, place: Place) -> Result<(), EncodeError> {
-        place.check_length(writer.string_length(Some(self.len()), place.flexible))?;
+    fn encode_value(&self, writer: &mut Writer, context: FieldContext) -> Result<(), EncodeError> {
+        context.check_length(writer.string_length(Some(self.len()), context.flexible))?;
         writer.raw(self.as_bytes());
         Ok(())
     }
@@ -211,23 +211,23 @@ impl Typed for String {
 }
 
 impl Value for Option<String> {
-    fn decode_value(&mut self, reader: &mut Reader, place: Place) -> Result<(), DecodeError> {
-        *self = match reader.nullable_string(place.flexible)? {
-            None => place.null()?,
+    fn decode_value(&mut self, reader: &mut Reader, context: FieldContext) -> Result<(), DecodeError> {
+        *self = match reader.nullable_string(context.flexible)? {
+            None => context.null()?,
             some => some,
         };
         Ok(())
     }
 
-    fn encode_value(&self, writer: &mut Writer, place: Place) -> Result<(), EncodeError> {
+    fn encode_value(&self, writer: &mut Writer, context: FieldContext) -> Result<(), EncodeError> {
         match self {
-            Some(text) if text.len() > STRING_BYTES_MAX && place.field.abridged => {
-                text[..text.floor_char_boundary(STRING_BYTES_MAX)].to_owned().encode_value(writer, place)
+            Some(text) if text.len() > STRING_BYTES_MAX && context.field.abridged => {
+                text[..text.floor_char_boundary(STRING_BYTES_MAX)].to_owned().encode_value(writer, context)
             }
-            Some(text) => text.encode_value(writer, place),
+            Some(text) => text.encode_value(writer, context),
             None => {
-                place.check_null()?;
-                place.check_length(writer.string_length(None, place.flexible))
+                context.check_null()?;
+                context.check_length(writer.string_length(None, context.flexible))
             }
         }
     }
@@ -251,13 +251,13 @@ impl Typed for Option<String> {
 }
 
 impl Value for Bytes {
-    fn decode_value(&mut self, reader: &mut Reader, place: Place) -> Result<(), DecodeError> {
-        *self = reader.nullable_bytes(place.flexible)?.ok_or(DecodeError::UnexpectedNull)?;
+    fn decode_value(&mut self, reader: &mut Reader, context: FieldContext) -> Result<(), DecodeError> {
+        *self = reader.nullable_bytes(context.flexible)?.ok_or(DecodeError::UnexpectedNull)?;
         Ok(())
     }
 
-    fn encode_value(&self, writer: &mut Writer, place: Place) -> Result<(), EncodeError> {
-        place.check_length(writer.long_length(Some(self.len()), place.flexible))?;
+    fn encode_value(&self, writer: &mut Writer, context: FieldContext) -> Result<(), EncodeError> {
+        context.check_length(writer.long_length(Some(self.len()), context.flexible))?;
         writer.shared(self);
         Ok(())
     }
@@ -280,20 +280,20 @@ impl Typed for Bytes {
 }
 
 impl Value for Option<Bytes> {
-    fn decode_value(&mut self, reader: &mut Reader, place: Place) -> Result<(), DecodeError> {
-        *self = match reader.nullable_bytes(place.flexible)? {
-            None => place.null()?,
+    fn decode_value(&mut self, reader: &mut Reader, context: FieldContext) -> Result<(), DecodeError> {
+        *self = match reader.nullable_bytes(context.flexible)? {
+            None => context.null()?,
             some => some,
         };
         Ok(())
     }
 
-    fn encode_value(&self, writer: &mut Writer, place: Place) -> Result<(), EncodeError> {
+    fn encode_value(&self, writer: &mut Writer, context: FieldContext) -> Result<(), EncodeError> {
         match self {
-            Some(bytes) => bytes.encode_value(writer, place),
+            Some(bytes) => bytes.encode_value(writer, context),
             None => {
-                place.check_null()?;
-                place.check_length(writer.long_length(None, place.flexible))
+                context.check_null()?;
+                context.check_length(writer.long_length(None, context.flexible))
             }
         }
     }
@@ -317,13 +317,13 @@ impl Typed for Option<Bytes> {
 }
 
 impl Value for RecordBytes {
-    fn decode_value(&mut self, reader: &mut Reader, place: Place) -> Result<(), DecodeError> {
-        *self = reader.nullable_bytes(place.flexible)?.unwrap_or_default().into();
+    fn decode_value(&mut self, reader: &mut Reader, context: FieldContext) -> Result<(), DecodeError> {
+        *self = reader.nullable_bytes(context.flexible)?.unwrap_or_default().into();
         Ok(())
     }
 
-    fn encode_value(&self, writer: &mut Writer, place: Place) -> Result<(), EncodeError> {
-        place.check_length(writer.long_length(Some(self.len()), place.flexible))?;
+    fn encode_value(&self, writer: &mut Writer, context: FieldContext) -> Result<(), EncodeError> {
+        context.check_length(writer.long_length(Some(self.len()), context.flexible))?;
         self.segments().for_each(|segment| writer.shared(segment));
         Ok(())
     }
@@ -347,12 +347,12 @@ impl Typed for RecordBytes {
 }
 
 impl<T: Message> Value for T {
-    fn decode_value(&mut self, reader: &mut Reader, place: Place) -> Result<(), DecodeError> {
-        coding::decode_structure(self, reader, place.version, place.flexible)
+    fn decode_value(&mut self, reader: &mut Reader, context: FieldContext) -> Result<(), DecodeError> {
+        coding::decode_structure(self, reader, context.version, context.flexible)
     }
 
-    fn encode_value(&self, writer: &mut Writer, place: Place) -> Result<(), EncodeError> {
-        coding::encode_structure(self, writer, place.version, place.flexible)
+    fn encode_value(&self, writer: &mut Writer, context: FieldContext) -> Result<(), EncodeError> {
+        coding::encode_structure(self, writer, context.version, context.flexible)
     }
 
     fn is_default(&self, _: Fallback) -> bool {
@@ -366,24 +366,24 @@ impl<T: Message> Value for T {
 
 /// A structure that may be null is written with a byte before it: -1 for null, 1 otherwise.
 impl<T: Message> Value for Option<T> {
-    fn decode_value(&mut self, reader: &mut Reader, place: Place) -> Result<(), DecodeError> {
-        if place.nullable && reader.i8()? < 0 {
+    fn decode_value(&mut self, reader: &mut Reader, context: FieldContext) -> Result<(), DecodeError> {
+        if context.nullable && reader.i8()? < 0 {
             *self = None;
             return Ok(());
         }
-        coding::decode_structure(self.insert(T::default()), reader, place.version, place.flexible)
+        coding::decode_structure(self.insert(T::default()), reader, context.version, context.flexible)
     }
 
-    fn encode_value(&self, writer: &mut Writer, place: Place) -> Result<(), EncodeError> {
+    fn encode_value(&self, writer: &mut Writer, context: FieldContext) -> Result<(), EncodeError> {
         let Some(structure) = self else {
-            place.check_null()?;
+            context.check_null()?;
             writer.i8(-1);
             return Ok(());
         };
-        if place.nullable {
+        if context.nullable {
             writer.i8(1);
         }
-        coding::encode_structure(structure, writer, place.version, place.flexible)
+        coding::encode_structure(structure, writer, context.version, context.flexible)
     }
 
     fn is_default(&self, default: Fallback) -> bool {
@@ -428,13 +428,13 @@ impl<T: Value + Typed> List for Vec<T> {
 }
 
 impl<T: Value + Typed> Value for Vec<T> {
-    fn decode_value(&mut self, reader: &mut Reader, place: Place) -> Result<(), DecodeError> {
-        let count = reader.long_length(place.flexible)?.ok_or(DecodeError::UnexpectedNull)?;
-        coding::decode_list(self, count, reader, place)
+    fn decode_value(&mut self, reader: &mut Reader, context: FieldContext) -> Result<(), DecodeError> {
+        let count = reader.long_length(context.flexible)?.ok_or(DecodeError::UnexpectedNull)?;
+        coding::decode_list(self, count, reader, context)
     }
 
-    fn encode_value(&self, writer: &mut Writer, place: Place) -> Result<(), EncodeError> {
-        coding::encode_list(self, writer, place)
+    fn encode_value(&self, writer: &mut Writer, context: FieldContext) -> Result<(), EncodeError> {
+        coding::encode_list(self, writer, context)
     }
 
     fn is_default(&self, _: Fallback) -> bool {
@@ -455,20 +455,20 @@ impl<T: Typed> Typed for Vec<T> {
 }
 
 impl<T: Value + Typed> Value for Option<Vec<T>> {
-    fn decode_value(&mut self, reader: &mut Reader, place: Place) -> Result<(), DecodeError> {
-        match reader.long_length(place.flexible)? {
-            None => *self = place.null()?,
-            Some(count) => coding::decode_list(self.insert(Vec::new()), count, reader, place)?,
+    fn decode_value(&mut self, reader: &mut Reader, context: FieldContext) -> Result<(), DecodeError> {
+        match reader.long_length(context.flexible)? {
+            None => *self = context.null()?,
+            Some(count) => coding::decode_list(self.insert(Vec::new()), count, reader, context)?,
         }
         Ok(())
     }
 
-    fn encode_value(&self, writer: &mut Writer, place: Place) -> Result<(), EncodeError> {
+    fn encode_value(&self, writer: &mut Writer, context: FieldContext) -> Result<(), EncodeError> {
         match self {
-            Some(list) => coding::encode_list(list, writer, place),
+            Some(list) => coding::encode_list(list, writer, context),
             None => {
-                place.check_null()?;
-                place.check_length(writer.long_length(None, place.flexible))
+                context.check_null()?;
+                context.check_length(writer.long_length(None, context.flexible))
             }
         }
     }

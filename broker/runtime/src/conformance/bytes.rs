@@ -1,7 +1,7 @@
 //! Checks for data transfer: order, volume and backpressure.
 
-use super::net::{ANY, hear, pair, say};
-use super::{PATIENCE, pause, within};
+use super::net::{ANY, pair, receive, send};
+use super::{HANG_TIMEOUT, pause, within};
 use crate::{Listener, Runtime, Stream};
 use std::future::poll_fn;
 use std::io::{self, IoSlice};
@@ -28,7 +28,7 @@ pub(super) async fn bytes_arrive_in_order<R: Runtime>(rt: &R) {
         Ok::<usize, io::Error>(sent)
     });
     let mut got = Vec::new();
-    let read = within(rt, PATIENCE, accepted.read_to_end(&mut got)).await;
+    let read = within(rt, HANG_TIMEOUT, accepted.read_to_end(&mut got)).await;
     read.expect("the transfer hangs").expect("the transfer ends in order");
     let sent = sending.await.expect("nobody aborts it").expect("writing succeeds");
     assert_eq!(got.len(), sent, "bytes are missing");
@@ -52,7 +52,7 @@ pub(super) async fn vectored_writes_keep_their_order<R: Runtime>(rt: &R) {
         }
         writer.flush().await
     });
-    assert_eq!(hear(rt, &mut accepted, len).await, whole, "parts arrived out of order");
+    assert_eq!(receive(rt, &mut accepted, len).await, whole, "parts arrived out of order");
     sending.await.expect("nobody aborts it").expect("writing succeeds");
 }
 
@@ -69,9 +69,9 @@ pub(super) async fn both_directions_at_once<R: Runtime>(rt: &R) {
         ends.push((sending, receiving));
     }
     for (sending, receiving) in ends {
-        let sent = within(rt, PATIENCE, sending).await.expect("the two directions block each other");
+        let sent = within(rt, HANG_TIMEOUT, sending).await.expect("the two directions block each other");
         sent.expect("nobody aborts it").expect("writing succeeds");
-        let got = within(rt, PATIENCE, receiving).await.expect("the end of file never comes");
+        let got = within(rt, HANG_TIMEOUT, receiving).await.expect("the end of file never comes");
         assert_eq!(got.expect("nobody aborts it").expect("reading succeeds"), 4 << 20);
     }
 }
@@ -84,7 +84,7 @@ pub(super) async fn a_reader_that_waits_holds_the_writer_back<R: Runtime>(rt: &R
     let mut got = 0;
     let mut buffer = vec![0; 100_000];
     loop {
-        let read = within(rt, PATIENCE, accepted.read(&mut buffer)).await.expect("the transfer hangs");
+        let read = within(rt, HANG_TIMEOUT, accepted.read(&mut buffer)).await.expect("the transfer hangs");
         match read.expect("reading succeeds") {
             0 => break,
             read => got += read,
@@ -117,16 +117,16 @@ pub(super) async fn many_connections_at_once<R: Runtime>(rt: &R) {
             let mut stream = inner.connect(addr).await.expect("a listening port is connected to");
             pause(&inner, (client % 7) as u64).await;
             let word = (client as u64).to_be_bytes();
-            say(&inner, &mut stream, &word).await;
-            assert_eq!(hear(&inner, &mut stream, 8).await, word, "connections are mixed up");
+            send(&inner, &mut stream, &word).await;
+            assert_eq!(receive(&inner, &mut stream, 8).await, word, "connections are mixed up");
         }));
     }
     for client in clients {
-        within(rt, PATIENCE, client).await.expect("a client hangs").expect("nobody aborts it");
+        within(rt, HANG_TIMEOUT, client).await.expect("a client hangs").expect("nobody aborts it");
     }
 }
 
 /// The byte that the suite sends at each position of a stream.
-fn byte_at(place: usize) -> u8 {
-    (place % 251) as u8
+fn byte_at(position: usize) -> u8 {
+    (position % 251) as u8
 }

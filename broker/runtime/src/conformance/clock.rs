@@ -28,10 +28,10 @@ pub(super) async fn a_sleep_lasts_until_its_deadline<R: Runtime>(rt: &R) {
 pub(super) async fn a_deadline_that_passed_is_at_once<R: Runtime>(rt: &R) {
     let then = rt.now();
     pause(rt, 50).await;
-    let asked = rt.now();
+    let start = rt.now();
     rt.sleep_until(then).await;
-    rt.sleep_until(asked).await;
-    let took = rt.now().since(asked);
+    rt.sleep_until(start).await;
+    let took = rt.now().since(start);
     assert!(took < Duration::from_secs(5), "a deadline in the past took {took:?}");
 }
 

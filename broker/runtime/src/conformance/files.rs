@@ -1,49 +1,50 @@
 //! Checks for a single file: open modes, reads, writes, and renaming or removing it while it is open.
 
-use super::{Corner, content, refused};
+use super::{CheckDir, content, error_kind};
 use crate::{Disk, DiskErrorKind, File, OpenMode, Runtime};
 use bytes::Bytes;
 use std::time::Duration;
 
 pub(super) async fn open_read_wants_a_file<R: Runtime>(rt: &R) {
-    let corner = Corner::new(rt, "open-read").await;
-    let missing = rt.disk().open(&corner.path("none"), OpenMode::Read).await;
-    assert_eq!(refused(missing, "opening a missing file"), DiskErrorKind::NotFound);
-    corner.file(rt, "some", b"abc").await;
-    let file = rt.disk().open(&corner.path("some"), OpenMode::Read).await.expect("an existing file opens");
+    let check_dir = CheckDir::new(rt, "open-read").await;
+    let missing = rt.disk().open(&check_dir.path("none"), OpenMode::Read).await;
+    assert_eq!(error_kind(missing, "opening a missing file"), DiskErrorKind::NotFound);
+    check_dir.file(rt, "some", b"abc").await;
+    let file = rt.disk().open(&check_dir.path("some"), OpenMode::Read).await.expect("an existing file opens");
     assert_eq!(content(&file).await, b"abc");
 }
 
 pub(super) async fn open_write_wants_a_file<R: Runtime>(rt: &R) {
-    let corner = Corner::new(rt, "open-write").await;
-    let missing = rt.disk().open(&corner.path("none"), OpenMode::Write).await;
-    assert_eq!(refused(missing, "opening a missing file"), DiskErrorKind::NotFound);
-    corner.file(rt, "some", b"abc").await;
-    let file = rt.disk().open(&corner.path("some"), OpenMode::Write).await.expect("an existing file opens");
+    let check_dir = CheckDir::new(rt, "open-write").await;
+    let missing = rt.disk().open(&check_dir.path("none"), OpenMode::Write).await;
+    assert_eq!(error_kind(missing, "opening a missing file"), DiskErrorKind::NotFound);
+    check_dir.file(rt, "some", b"abc").await;
+    let file =
+        rt.disk().open(&check_dir.path("some"), OpenMode::Write).await.expect("an existing file opens");
     file.write_at(1, vec![Bytes::from_static(b"X")]).await.expect("it can be written");
     assert_eq!(content(&file).await, b"aXc", "Write keeps what was there");
 }
 
 pub(super) async fn open_create_new_wants_none<R: Runtime>(rt: &R) {
-    let corner = Corner::new(rt, "open-create-new").await;
-    let file = corner.file(rt, "some", b"").await;
+    let check_dir = CheckDir::new(rt, "open-create-new").await;
+    let file = check_dir.file(rt, "some", b"").await;
     assert_eq!(file.len().await.expect("a file has a length"), 0);
-    let again = rt.disk().open(&corner.path("some"), OpenMode::CreateNew).await;
-    assert_eq!(refused(again, "creating a file twice"), DiskErrorKind::AlreadyExists);
-    rt.disk().create_dir(&corner.path("dir")).await.expect("a directory can be created");
-    let taken = rt.disk().open(&corner.path("dir"), OpenMode::CreateNew).await;
-    assert_eq!(refused(taken, "creating a file in a directory's place"), DiskErrorKind::AlreadyExists);
+    let again = rt.disk().open(&check_dir.path("some"), OpenMode::CreateNew).await;
+    assert_eq!(error_kind(again, "creating a file twice"), DiskErrorKind::AlreadyExists);
+    rt.disk().create_dir(&check_dir.path("dir")).await.expect("a directory can be created");
+    let taken = rt.disk().open(&check_dir.path("dir"), OpenMode::CreateNew).await;
+    assert_eq!(error_kind(taken, "creating a file in a directory's place"), DiskErrorKind::AlreadyExists);
 }
 
 pub(super) async fn open_truncate_empties<R: Runtime>(rt: &R) {
-    let corner = Corner::new(rt, "open-truncate").await;
-    let old = corner.file(rt, "some", b"abc").await;
+    let check_dir = CheckDir::new(rt, "open-truncate").await;
+    let old = check_dir.file(rt, "some", b"abc").await;
     let file =
-        rt.disk().open(&corner.path("some"), OpenMode::Truncate).await.expect("an existing file opens");
+        rt.disk().open(&check_dir.path("some"), OpenMode::Truncate).await.expect("an existing file opens");
     assert_eq!(file.len().await.expect("a file has a length"), 0);
     assert_eq!(old.len().await.expect("a file has a length"), 0, "it is the same file, not another one");
     let new =
-        rt.disk().open(&corner.path("new"), OpenMode::Truncate).await.expect("a missing file is created");
+        rt.disk().open(&check_dir.path("new"), OpenMode::Truncate).await.expect("a missing file is created");
     new.write_at(0, vec![Bytes::from_static(b"n")]).await.expect("it can be written");
     assert_eq!(content(&new).await, b"n");
 }
@@ -51,8 +52,8 @@ pub(super) async fn open_truncate_empties<R: Runtime>(rt: &R) {
 pub(super) async fn a_file_knows_when_it_was_written_to<R: Runtime>(rt: &R) {
     /// Tolerance for file system clocks, which tick only a few hundred times per second.
     const TICK_MS: i64 = 100;
-    let corner = Corner::new(rt, "modified").await;
-    let file = corner.file(rt, "some", b"abc").await;
+    let check_dir = CheckDir::new(rt, "modified").await;
+    let file = check_dir.file(rt, "some", b"abc").await;
     let written = file.modified().await.expect("a file has a time");
     let now = rt.wall_ms();
     assert!((now - 60_000..=now + TICK_MS).contains(&written), "written at {written}, it is {now}");
@@ -64,8 +65,8 @@ pub(super) async fn a_file_knows_when_it_was_written_to<R: Runtime>(rt: &R) {
 }
 
 pub(super) async fn what_was_written_is_read<R: Runtime>(rt: &R) {
-    let corner = Corner::new(rt, "write-read").await;
-    let file = corner.file(rt, "some", b"0123456789").await;
+    let check_dir = CheckDir::new(rt, "write-read").await;
+    let file = check_dir.file(rt, "some", b"0123456789").await;
     file.write_at(3, vec![Bytes::from_static(b"abc")]).await.expect("a write inside");
     file.write_at(9, vec![Bytes::from_static(b"xyz")]).await.expect("a write across the end");
     file.write_at(2, Vec::new()).await.expect("a write of nothing");
@@ -77,16 +78,16 @@ pub(super) async fn what_was_written_is_read<R: Runtime>(rt: &R) {
 }
 
 pub(super) async fn parts_are_written_in_order<R: Runtime>(rt: &R) {
-    let corner = Corner::new(rt, "parts").await;
-    let file = corner.file(rt, "some", b"....").await;
+    let check_dir = CheckDir::new(rt, "parts").await;
+    let file = check_dir.file(rt, "some", b"....").await;
     let parts = ["one", "", "two", "three", ""].map(|part| Bytes::from_static(part.as_bytes()));
     file.write_at(4, parts.to_vec()).await.expect("parts can be written");
     assert_eq!(content(&file).await, b"....onetwothree");
 }
 
 pub(super) async fn a_thousand_and_more_parts<R: Runtime>(rt: &R) {
-    let corner = Corner::new(rt, "many-parts").await;
-    let file = corner.file(rt, "some", b"").await;
+    let check_dir = CheckDir::new(rt, "many-parts").await;
+    let file = check_dir.file(rt, "some", b"").await;
     // More parts than one system call accepts.
     let parts: Vec<Bytes> = (0..2500u32).map(|n| Bytes::copy_from_slice(&n.to_be_bytes())).collect();
     file.write_at(0, parts.clone()).await.expect("many parts can be written");
@@ -94,8 +95,8 @@ pub(super) async fn a_thousand_and_more_parts<R: Runtime>(rt: &R) {
 }
 
 pub(super) async fn a_large_write_arrives_whole<R: Runtime>(rt: &R) {
-    let corner = Corner::new(rt, "large").await;
-    let file = corner.file(rt, "some", b"").await;
+    let check_dir = CheckDir::new(rt, "large").await;
+    let file = check_dir.file(rt, "some", b"").await;
     let large: Vec<u8> = (0..5_000_000u32).map(|n| (n % 253) as u8).collect();
     let (front, back) = large.split_at(1_234_567);
     let parts = vec![Bytes::copy_from_slice(front), Bytes::copy_from_slice(back)];
@@ -108,18 +109,18 @@ pub(super) async fn a_large_write_arrives_whole<R: Runtime>(rt: &R) {
 }
 
 pub(super) async fn a_write_past_the_end_leaves_zeros<R: Runtime>(rt: &R) {
-    let corner = Corner::new(rt, "sparse").await;
-    let file = corner.file(rt, "some", b"ab").await;
+    let check_dir = CheckDir::new(rt, "sparse").await;
+    let file = check_dir.file(rt, "some", b"ab").await;
     file.write_at(10_000, vec![Bytes::from_static(b"z")]).await.expect("a write past the end");
-    let mut wanted = vec![0; 10_001];
-    wanted[..2].copy_from_slice(b"ab");
-    wanted[10_000] = b'z';
-    assert!(content(&file).await == wanted, "the gap does not read as zeros");
+    let mut expected = vec![0; 10_001];
+    expected[..2].copy_from_slice(b"ab");
+    expected[10_000] = b'z';
+    assert!(content(&file).await == expected, "the gap does not read as zeros");
 }
 
 pub(super) async fn reads_end_where_the_file_ends<R: Runtime>(rt: &R) {
-    let corner = Corner::new(rt, "ends").await;
-    let file = corner.file(rt, "some", b"0123456789").await;
+    let check_dir = CheckDir::new(rt, "ends").await;
+    let file = check_dir.file(rt, "some", b"0123456789").await;
     assert_eq!(&file.read_at(7, 100).await.expect("a read across the end")[..], b"789");
     assert_eq!(&file.read_at(10, 5).await.expect("a read at the end")[..], b"");
     assert_eq!(&file.read_at(1 << 40, 5).await.expect("a read past the end")[..], b"");
@@ -128,8 +129,8 @@ pub(super) async fn reads_end_where_the_file_ends<R: Runtime>(rt: &R) {
 }
 
 pub(super) async fn set_len_cuts_and_extends<R: Runtime>(rt: &R) {
-    let corner = Corner::new(rt, "set-len").await;
-    let file = corner.file(rt, "some", b"0123456789").await;
+    let check_dir = CheckDir::new(rt, "set-len").await;
+    let file = check_dir.file(rt, "some", b"0123456789").await;
     file.set_len(4).await.expect("a file can be cut");
     assert_eq!(content(&file).await, b"0123");
     file.set_len(8).await.expect("a file can be extended");
@@ -139,9 +140,9 @@ pub(super) async fn set_len_cuts_and_extends<R: Runtime>(rt: &R) {
 }
 
 pub(super) async fn two_handles_see_one_file<R: Runtime>(rt: &R) {
-    let corner = Corner::new(rt, "two-handles").await;
-    let one = corner.file(rt, "some", b"abc").await;
-    let other = rt.disk().open(&corner.path("some"), OpenMode::Write).await.expect("a file opens twice");
+    let check_dir = CheckDir::new(rt, "two-handles").await;
+    let one = check_dir.file(rt, "some", b"abc").await;
+    let other = rt.disk().open(&check_dir.path("some"), OpenMode::Write).await.expect("a file opens twice");
     let clone = one.clone();
     one.write_at(0, vec![Bytes::from_static(b"A")]).await.expect("written by one");
     other.write_at(1, vec![Bytes::from_static(b"B")]).await.expect("written by the other");
@@ -151,43 +152,43 @@ pub(super) async fn two_handles_see_one_file<R: Runtime>(rt: &R) {
 }
 
 pub(super) async fn a_renamed_file_stays_open<R: Runtime>(rt: &R) {
-    let corner = Corner::new(rt, "renamed").await;
-    let file = corner.file(rt, "old", b"abc").await;
-    rt.disk().rename(&corner.path("old"), &corner.path("new")).await.expect("a file can be renamed");
+    let check_dir = CheckDir::new(rt, "renamed").await;
+    let file = check_dir.file(rt, "old", b"abc").await;
+    rt.disk().rename(&check_dir.path("old"), &check_dir.path("new")).await.expect("a file can be renamed");
     file.write_at(3, vec![Bytes::from_static(b"def")]).await.expect("it can still be written");
     file.sync().await.expect("it can still be synced");
-    let found = rt.disk().open(&corner.path("new"), OpenMode::Read).await.expect("it has its new name");
+    let found = rt.disk().open(&check_dir.path("new"), OpenMode::Read).await.expect("it has its new name");
     assert_eq!(content(&found).await, b"abcdef");
 }
 
 pub(super) async fn a_removed_file_stays_open<R: Runtime>(rt: &R) {
-    let corner = Corner::new(rt, "removed").await;
-    let file = corner.file(rt, "some", b"abc").await;
-    rt.disk().remove_file(&corner.path("some")).await.expect("a file can be removed");
+    let check_dir = CheckDir::new(rt, "removed").await;
+    let file = check_dir.file(rt, "some", b"abc").await;
+    rt.disk().remove_file(&check_dir.path("some")).await.expect("a file can be removed");
     file.write_at(3, vec![Bytes::from_static(b"d")]).await.expect("it can still be written");
     file.sync().await.expect("it can still be synced");
     assert_eq!(content(&file).await, b"abcd");
-    let other = corner.file(rt, "some", b"other").await;
+    let other = check_dir.file(rt, "some", b"other").await;
     assert_eq!(content(&file).await, b"abcd", "the name's next file is another one");
     assert_eq!(content(&other).await, b"other");
 }
 
 pub(super) async fn a_reader_may_not_write<R: Runtime>(rt: &R) {
-    let corner = Corner::new(rt, "reader").await;
-    corner.file(rt, "some", b"abc").await;
-    let file = rt.disk().open(&corner.path("some"), OpenMode::Read).await.expect("an existing file opens");
+    let check_dir = CheckDir::new(rt, "reader").await;
+    check_dir.file(rt, "some", b"abc").await;
+    let file = rt.disk().open(&check_dir.path("some"), OpenMode::Read).await.expect("an existing file opens");
     let written = file.write_at(0, vec![Bytes::from_static(b"X")]).await;
-    assert_eq!(refused(written, "writing through Read"), DiskErrorKind::Io);
-    assert_eq!(refused(file.set_len(0).await, "cutting through Read"), DiskErrorKind::Io);
+    assert_eq!(error_kind(written, "writing through Read"), DiskErrorKind::Io);
+    assert_eq!(error_kind(file.set_len(0).await, "cutting through Read"), DiskErrorKind::Io);
     assert_eq!(content(&file).await, b"abc");
 }
 
 pub(super) async fn free_space_is_told<R: Runtime>(rt: &R) {
-    let corner = Corner::new(rt, "free-space").await;
+    let check_dir = CheckDir::new(rt, "free-space").await;
     let free = rt.disk().free().await.expect("a disk says what is free");
     // Other processes may use the disk too, so write only one byte.
     assert!(free > 1, "this suite needs some space");
     let size = rt.disk().size().await.expect("a disk says how large it is");
     assert!(size >= free, "{free} bytes are free of {size}");
-    corner.file(rt, "some", b"a").await;
+    check_dir.file(rt, "some", b"a").await;
 }

@@ -1,6 +1,6 @@
 //! Checks for listening, connecting and closing.
 
-use super::{PATIENCE, within};
+use super::{HANG_TIMEOUT, within};
 use crate::{Listener, Runtime, Stream};
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -21,9 +21,9 @@ pub(super) async fn pair<R: Runtime>(rt: &R) -> (R::Stream, R::Stream) {
     let (mut listener, addr) = listener(rt).await;
     let inner = rt.clone();
     let connecting = rt.spawn("connect", async move { inner.connect(addr).await });
-    let accepted = within(rt, PATIENCE, listener.accept()).await;
+    let accepted = within(rt, HANG_TIMEOUT, listener.accept()).await;
     let (accepted, _) = accepted.expect("accept hangs").expect("a connection is accepted");
-    let connected = within(rt, PATIENCE, connecting).await.expect("connect hangs");
+    let connected = within(rt, HANG_TIMEOUT, connecting).await.expect("connect hangs");
     (connected.expect("nobody aborts it").expect("a listening port is connected to"), accepted)
 }
 
@@ -36,9 +36,9 @@ pub(super) async fn port_zero_is_some_port<R: Runtime>(rt: &R) {
 }
 
 pub(super) async fn an_address_is_its_own_name<R: Runtime>(rt: &R) {
-    let found = within(rt, PATIENCE, rt.resolve("127.0.0.1", 9092)).await.expect("resolving hangs");
+    let found = within(rt, HANG_TIMEOUT, rt.resolve("127.0.0.1", 9092)).await.expect("resolving hangs");
     assert_eq!(found.expect("an address"), [SocketAddr::new(ANY.ip(), 9092)]);
-    let unknown = within(rt, PATIENCE, rt.resolve("no name at all", 9092)).await;
+    let unknown = within(rt, HANG_TIMEOUT, rt.resolve("no name at all", 9092)).await;
     assert!(unknown.is_some_and(|found| found.is_err()), "a host without an address");
 }
 
@@ -55,17 +55,17 @@ pub(super) async fn both_ends_know_each_other<R: Runtime>(rt: &R) {
     let inner = rt.clone();
     let connecting = rt.spawn("connect", async move { inner.connect(addr).await });
     let (accepted, peer) =
-        within(rt, PATIENCE, listener.accept()).await.expect("accept hangs").expect("accepted");
+        within(rt, HANG_TIMEOUT, listener.accept()).await.expect("accept hangs").expect("accepted");
     let connected = connecting.await.expect("nobody aborts it").expect("connected");
     assert_eq!(connected.peer_addr().expect("a stream has a peer"), addr);
     assert_eq!(accepted.peer_addr().expect("a stream has a peer"), peer);
     assert_ne!(peer, addr, "both ends have one address");
 }
 
-pub(super) async fn connecting_to_nobody_is_refused<R: Runtime>(rt: &R) {
+pub(super) async fn connecting_to_a_closed_port_is_refused<R: Runtime>(rt: &R) {
     let (listener, addr) = listener(rt).await;
     drop(listener);
-    match within(rt, PATIENCE, rt.connect(addr)).await.expect("connecting to a closed port hangs") {
+    match within(rt, HANG_TIMEOUT, rt.connect(addr)).await.expect("connecting to a closed port hangs") {
         Ok(_) => panic!("connected to a port that nobody listens on"),
         Err(error) => assert_eq!(error.kind(), io::ErrorKind::ConnectionRefused, "{error}"),
     }
@@ -80,46 +80,46 @@ pub(super) async fn a_dropped_listener_stops_listening<R: Runtime>(rt: &R) {
 pub(super) async fn streams_outlive_their_listener<R: Runtime>(rt: &R) {
     // `pair` drops its listener.
     let (mut connected, mut accepted) = pair(rt).await;
-    say(rt, &mut connected, b"still here").await;
-    assert_eq!(hear(rt, &mut accepted, 10).await, b"still here");
+    send(rt, &mut connected, b"still here").await;
+    assert_eq!(receive(rt, &mut accepted, 10).await, b"still here");
 }
 
 pub(super) async fn dropping_a_stream_is_the_end_of_file<R: Runtime>(rt: &R) {
     let (mut connected, mut accepted) = pair(rt).await;
-    say(rt, &mut connected, b"last words").await;
+    send(rt, &mut connected, b"last words").await;
     drop(connected);
-    let mut heard = Vec::new();
-    let read = within(rt, PATIENCE, accepted.read_to_end(&mut heard)).await;
+    let mut received = Vec::new();
+    let read = within(rt, HANG_TIMEOUT, accepted.read_to_end(&mut received)).await;
     read.expect("the end of file never comes").expect("an orderly close is no error");
-    assert_eq!(heard, b"last words", "bytes written before the close are lost");
+    assert_eq!(received, b"last words", "bytes written before the close are lost");
 }
 
 pub(super) async fn dropping_the_writer_closes_half<R: Runtime>(rt: &R) {
     let (connected, accepted) = pair(rt).await;
     let (mut reader, mut writer) = connected.into_split();
     let (mut far_reader, mut far_writer) = accepted.into_split();
-    say(rt, &mut writer, b"question").await;
+    send(rt, &mut writer, b"question").await;
     drop(writer);
-    let mut heard = Vec::new();
-    let read = within(rt, PATIENCE, far_reader.read_to_end(&mut heard)).await;
+    let mut received = Vec::new();
+    let read = within(rt, HANG_TIMEOUT, far_reader.read_to_end(&mut received)).await;
     read.expect("a dropped writer sends no end of file").expect("an orderly close is no error");
-    assert_eq!(heard, b"question");
-    say(rt, &mut far_writer, b"answer").await;
-    assert_eq!(hear(rt, &mut reader, 6).await, b"answer", "the other direction closed too");
+    assert_eq!(received, b"question");
+    send(rt, &mut far_writer, b"answer").await;
+    assert_eq!(receive(rt, &mut reader, 6).await, b"answer", "the other direction closed too");
 }
 
 pub(super) async fn dropping_the_reader_closes_nothing<R: Runtime>(rt: &R) {
     let (connected, mut accepted) = pair(rt).await;
     let (reader, mut writer) = connected.into_split();
     drop(reader);
-    say(rt, &mut writer, b"onwards").await;
-    assert_eq!(hear(rt, &mut accepted, 7).await, b"onwards");
-    say(rt, &mut accepted, b"unheard").await;
-    say(rt, &mut writer, b"and on").await;
-    assert_eq!(hear(rt, &mut accepted, 6).await, b"and on");
+    send(rt, &mut writer, b"onwards").await;
+    assert_eq!(receive(rt, &mut accepted, 7).await, b"onwards");
+    send(rt, &mut accepted, b"unheard").await;
+    send(rt, &mut writer, b"and on").await;
+    assert_eq!(receive(rt, &mut accepted, 6).await, b"and on");
 }
 
-pub(super) async fn writing_to_nobody_fails_in_the_end<R: Runtime>(rt: &R) {
+pub(super) async fn writing_to_a_closed_connection_fails<R: Runtime>(rt: &R) {
     let (mut connected, accepted) = pair(rt).await;
     drop(accepted);
     let writing = async {
@@ -129,31 +129,32 @@ pub(super) async fn writing_to_nobody_fails_in_the_end<R: Runtime>(rt: &R) {
             }
         }
     };
-    let error = within(rt, PATIENCE, writing).await.expect("writing to a closed connection goes on for ever");
+    let error =
+        within(rt, HANG_TIMEOUT, writing).await.expect("writing to a closed connection goes on for ever");
     let kinds = [io::ErrorKind::BrokenPipe, io::ErrorKind::ConnectionReset, io::ErrorKind::ConnectionAborted];
     assert!(kinds.contains(&error.kind()), "{error}");
 }
 
 /// Writes all of `bytes` and flushes.
-pub(super) async fn say<R: Runtime, W: tokio::io::AsyncWrite + Unpin>(rt: &R, to: &mut W, bytes: &[u8]) {
+pub(super) async fn send<R: Runtime, W: tokio::io::AsyncWrite + Unpin>(rt: &R, to: &mut W, bytes: &[u8]) {
     let writing = async {
         to.write_all(bytes).await?;
         to.flush().await
     };
-    within(rt, PATIENCE, writing)
+    within(rt, HANG_TIMEOUT, writing)
         .await
         .expect("a write hangs")
         .expect("a write to a live connection succeeds");
 }
 
 /// Reads exactly `len` bytes.
-pub(super) async fn hear<R: Runtime, S: tokio::io::AsyncRead + Unpin>(
+pub(super) async fn receive<R: Runtime, S: tokio::io::AsyncRead + Unpin>(
     rt: &R,
     from: &mut S,
     len: usize,
 ) -> Vec<u8> {
-    let mut heard = vec![0; len];
-    let read = within(rt, PATIENCE, from.read_exact(&mut heard)).await;
+    let mut received = vec![0; len];
+    let read = within(rt, HANG_TIMEOUT, from.read_exact(&mut received)).await;
     read.expect("a read hangs").expect("a read from a live connection succeeds");
-    heard
+    received
 }

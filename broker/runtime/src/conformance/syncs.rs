@@ -1,13 +1,13 @@
 //! Checks for successful syncs. The simulator tests the state after a crash.
 
-use super::{Corner, content, refused};
+use super::{CheckDir, content, error_kind};
 use crate::{Disk, DiskErrorKind, File, OpenMode, Runtime};
 use bytes::Bytes;
 use std::path::Path;
 
 pub(super) async fn a_file_syncs<R: Runtime>(rt: &R) {
-    let corner = Corner::new(rt, "sync").await;
-    let file = corner.file(rt, "file", b"abc").await;
+    let check_dir = CheckDir::new(rt, "sync").await;
+    let file = check_dir.file(rt, "file", b"abc").await;
     file.sync().await.expect("a written file syncs");
     file.write_at(3, vec![Bytes::from_static(b"def")]).await.expect("it can be written again");
     file.sync().await.expect("and synced again");
@@ -17,38 +17,38 @@ pub(super) async fn a_file_syncs<R: Runtime>(rt: &R) {
 }
 
 pub(super) async fn an_untouched_file_syncs<R: Runtime>(rt: &R) {
-    let corner = Corner::new(rt, "sync-untouched").await;
-    corner.file(rt, "file", b"abc").await;
-    let file = rt.disk().open(&corner.path("file"), OpenMode::Read).await.expect("an existing file opens");
+    let check_dir = CheckDir::new(rt, "sync-untouched").await;
+    check_dir.file(rt, "file", b"abc").await;
+    let file = rt.disk().open(&check_dir.path("file"), OpenMode::Read).await.expect("an existing file opens");
     file.sync().await.expect("a file that was only read syncs");
 }
 
 pub(super) async fn a_directory_syncs<R: Runtime>(rt: &R) {
-    let corner = Corner::new(rt, "sync-dir").await;
-    corner.file(rt, "file", b"").await;
-    rt.disk().sync_dir(&corner.0).await.expect("a directory syncs");
+    let check_dir = CheckDir::new(rt, "sync-dir").await;
+    check_dir.file(rt, "file", b"").await;
+    rt.disk().sync_dir(&check_dir.0).await.expect("a directory syncs");
     rt.disk().sync_dir(Path::new("")).await.expect("the root syncs");
 }
 
 pub(super) async fn syncing_no_directory_is_not_found<R: Runtime>(rt: &R) {
-    let corner = Corner::new(rt, "sync-nothing").await;
-    let missing = rt.disk().sync_dir(&corner.path("none")).await;
-    assert_eq!(refused(missing, "syncing a missing directory"), DiskErrorKind::NotFound);
-    corner.file(rt, "file", b"").await;
-    let file = rt.disk().sync_dir(&corner.path("file")).await;
-    assert_eq!(refused(file, "sync_dir of a file"), DiskErrorKind::WrongKind);
+    let check_dir = CheckDir::new(rt, "sync-nothing").await;
+    let missing = rt.disk().sync_dir(&check_dir.path("none")).await;
+    assert_eq!(error_kind(missing, "syncing a missing directory"), DiskErrorKind::NotFound);
+    check_dir.file(rt, "file", b"").await;
+    let file = rt.disk().sync_dir(&check_dir.path("file")).await;
+    assert_eq!(error_kind(file, "sync_dir of a file"), DiskErrorKind::WrongKind);
 }
 
 pub(super) async fn many_files_sync_as_one_round<R: Runtime>(rt: &R) {
-    let corner = Corner::new(rt, "sync-many").await;
+    let check_dir = CheckDir::new(rt, "sync-many").await;
     // Cover the file counts at which an implementation might switch strategies.
-    for round in [1, 2, 3, 8, 64, 65, 200] {
+    for count in [1, 2, 3, 8, 64, 65, 200] {
         let mut files = Vec::new();
-        for n in 0..round {
-            files.push(corner.file(rt, &format!("{round}-{n}"), b"dirty").await);
+        for n in 0..count {
+            files.push(check_dir.file(rt, &format!("{count}-{n}"), b"dirty").await);
         }
         let synced = rt.disk().sync_many(files.clone()).await;
-        synced.unwrap_or_else(|error| panic!("a round of {round} files syncs: {error}"));
+        synced.unwrap_or_else(|error| panic!("a round of {count} files syncs: {error}"));
         assert_eq!(content(&files[0]).await, b"dirty");
     }
 }
@@ -58,8 +58,8 @@ pub(super) async fn an_empty_round_is_fine<R: Runtime>(rt: &R) {
 }
 
 pub(super) async fn everything_may_sync<R: Runtime>(rt: &R) {
-    let corner = Corner::new(rt, "sync-all").await;
-    let file = corner.file(rt, "file", b"abc").await;
+    let check_dir = CheckDir::new(rt, "sync-all").await;
+    let file = check_dir.file(rt, "file", b"abc").await;
     // The result depends on the platform. Either way, the file's content must not change.
     let _done = rt.disk().sync_all().await;
     file.write_at(3, vec![Bytes::from_static(b"def")]).await.expect("it can be written again");
@@ -68,8 +68,8 @@ pub(super) async fn everything_may_sync<R: Runtime>(rt: &R) {
 }
 
 pub(super) async fn writes_go_on_while_a_sync_runs<R: Runtime>(rt: &R) {
-    let corner = Corner::new(rt, "sync-and-write").await;
-    let file = corner.file(rt, "file", b"").await;
+    let check_dir = CheckDir::new(rt, "sync-and-write").await;
+    let file = check_dir.file(rt, "file", b"").await;
     let syncing = file.clone();
     let syncs = rt.spawn("sync", async move {
         for _ in 0..10 {
@@ -82,6 +82,6 @@ pub(super) async fn writes_go_on_while_a_sync_runs<R: Runtime>(rt: &R) {
             .expect("a write during a sync");
     }
     syncs.await.expect("nobody aborts it");
-    let wanted: Vec<u8> = (0..100u64).flat_map(u64::to_be_bytes).collect();
-    assert_eq!(content(&file).await, wanted);
+    let expected: Vec<u8> = (0..100u64).flat_map(u64::to_be_bytes).collect();
+    assert_eq!(content(&file).await, expected);
 }

@@ -14,31 +14,24 @@
 //! the live one. The live broker notices that its epoch is rejected and registers again. A Kafka controller
 //! accepts a new incarnation only after the last one's session has expired.
 
-use super::controller_channel::{Controller, Way};
+use super::controller_channel::{ControllerChannel, ControllerTarget};
 use super::lifecycle_error::LifecycleError;
 use super::previous_epoch;
-use crate::cluster::lifecycle_error::Failed;
-use crate::cluster::lifecycle_error::check;
-use crate::cluster::lifecycle_error::lost;
-use crate::cluster::lifecycle_error::no_controller;
-use crate::cluster::lifecycle_error::refused;
-use crate::kraft::Handle;
-use crate::kraft::Replicas;
+use crate::cluster::lifecycle_error::{AttemptError, check, from_link_error, from_rejection, no_controller};
+use crate::kraft::{Handle, QuorumMembers};
 use crate::storage::checkpoints::Checkpoints;
-use crate::storage::dir_failure::Fences;
+use crate::storage::dir_failure::LogDirFailure;
 use crate::storage::disk_space;
-use crate::storage::disk_space::Space;
-use crate::storage::disk_stall::Stall;
+use crate::storage::disk_space::DiskSpaceMonitor;
+use crate::storage::disk_stall::DiskStall;
 use controller::{BrokerRegistration, ClusterImage, Heartbeat, HeartbeatReply, NodeEndpoint, features};
-use log::MetaProperties;
-use log::Predecessor;
-use model::Uuid;
+use log::{MetaProperties, Predecessor};
 use model::config::BrokerSettings;
 use model::time::Duration;
-use model::{BrokerEpoch, BrokerId, Offset};
+use model::{BrokerEpoch, BrokerId, Offset, Uuid};
 use protocol::messages::broker_heartbeat::BrokerHeartbeatRequest;
 use protocol::messages::broker_registration::{BrokerRegistrationRequest, Feature, Listener};
-use runtime::{Event, Fence, Runtime};
+use runtime::{Event, OfflineReason, Runtime};
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 use sync::Snapshot;
@@ -46,21 +39,21 @@ use tokio::sync::{mpsc, oneshot};
 use tracing::{debug, error, info, warn};
 
 /// Backoff after a failed request.
-const PAUSE: Duration = Duration::from_millis(50);
+const RETRY_BACKOFF: Duration = Duration::from_millis(50);
 /// Initial registration backoff of a single node, whose election takes only a few fsyncs. It doubles up to
 /// [`RETRY_BACKOFF`].
-const PAUSE_ALONE: Duration = Duration::from_millis(1);
+const SINGLE_NODE_BACKOFF: Duration = Duration::from_millis(1);
 /// Heartbeat interval while the broker waits to be unfenced or to shut down.
-const EAGER: Duration = Duration::from_millis(10);
+const FAST_HEARTBEAT_INTERVAL: Duration = Duration::from_millis(10);
 /// Heartbeat interval while the disk is full.
-const SHORT: Duration = Duration::from_millis(200);
+const DISK_FULL_HEARTBEAT_INTERVAL: Duration = Duration::from_millis(200);
 /// Maximum random delay before a broker reports that its disk is full or has space again.
-const APART_MS: u64 = 200;
+const JITTER_MS: u64 = 200;
 /// A stopping broker abandons the controlled shutdown if no controller has responded for this long. The last
 /// nodes of a stopping cluster have none. The timeout is longer than an election.
-const UNANSWERED_MAX: Duration = Duration::from_secs(3);
+const NO_CONTROLLER_TIMEOUT: Duration = Duration::from_secs(3);
 /// Interval between warnings while the broker is not registered.
-const TELL_EVERY: Duration = Duration::from_secs(5);
+const REPORT_INTERVAL: Duration = Duration::from_secs(5);
 /// Maximum number of times that a displaced broker registers again. Late requests of earlier incarnations
 /// cause fewer; more means another process with a copy of the directory.
 const DISPLACED_MAX: u32 = 16;
@@ -72,8 +65,8 @@ const HEARTBEAT: RangeInclusive<i16> = 0..=1;
 /// The task's state.
 pub struct Lifecycle<R: Runtime> {
     rt: R,
-    every: Duration,
-    patience: Duration,
+    heartbeat_interval: Duration,
+    timeout: Duration,
     registration: BrokerRegistration,
     /// The previous incarnation, if all replicas are exactly as it left them; `None` after registration.
     predecessor: Option<Predecessor>,
@@ -81,10 +74,10 @@ pub struct Lifecycle<R: Runtime> {
     published: Arc<Snapshot<ClusterImage>>,
     /// Whether the quorum has at most one voter.
     alone: bool,
-    way: Way<R>,
-    fences: Fences,
-    space: Space,
-    stall: Stall,
+    channel: ControllerChannel<R>,
+    dir_failure: LogDirFailure,
+    space: DiskSpaceMonitor,
+    stall: DiskStall,
     checkpoints: Checkpoints,
     /// This incarnation's broker epoch; -1 before it is registered.
     epoch: Arc<Snapshot<BrokerEpoch>>,
@@ -94,7 +87,7 @@ pub struct Lifecycle<R: Runtime> {
 
 /// The lifecycle phase in which a heartbeat is sent.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Wish {
+enum HeartbeatPhase {
     /// Waiting to be unfenced. A full disk is ignored, because its data can still be read.
     Join,
     /// Running normally.
@@ -112,8 +105,8 @@ impl<R: Runtime> Lifecycle<R> {
         rt: R,
         settings: &BrokerSettings,
         identity: Identity,
-        (metadata, published, replicas): (Handle, Arc<Snapshot<ClusterImage>>, &Replicas),
-        (fences, space, stall): (Fences, Space, Stall),
+        (metadata, published, replicas): (Handle, Arc<Snapshot<ClusterImage>>, &QuorumMembers),
+        (dir_failure, space, stall): (LogDirFailure, DiskSpaceMonitor, DiskStall),
         checkpoints: Checkpoints,
     ) -> Lifecycle<R> {
         let registration = BrokerRegistration {
@@ -127,18 +120,24 @@ impl<R: Runtime> Lifecycle<R> {
             previous_epoch: None,
         };
         let id = settings.node_id;
-        let way = Way::new(rt.clone(), id, metadata.clone(), replicas, format!("broker-{id}-lifecycle"));
+        let channel = ControllerChannel::new(
+            rt.clone(),
+            id,
+            metadata.clone(),
+            replicas,
+            format!("broker-{id}-lifecycle"),
+        );
         Lifecycle {
             rt,
-            every: Duration::from_millis(settings.heartbeat_interval_ms),
-            patience: Duration::from_millis(settings.quorum.request_timeout_ms),
+            heartbeat_interval: Duration::from_millis(settings.heartbeat_interval_ms),
+            timeout: Duration::from_millis(settings.quorum.request_timeout_ms),
             registration,
             predecessor: identity.predecessor,
             metadata,
             published,
             alone: replicas.voters.len() <= 1,
-            way,
-            fences,
+            channel,
+            dir_failure,
             space,
             stall,
             checkpoints,
@@ -155,11 +154,11 @@ impl<R: Runtime> Lifecycle<R> {
     /// Registers the broker and waits until it is unfenced and leads its partitions. An error is permanent.
     pub async fn join(&mut self) -> Result<(), LifecycleError> {
         loop {
-            self.registered().await?;
-            if self.holds().await? && self.is_let_in().await {
+            self.register_with_retries().await?;
+            if self.wait_until_applied().await? && self.wait_until_unfenced().await {
                 return Ok(());
             }
-            self.is_displaced()?;
+            self.record_displacement()?;
         }
     }
 
@@ -167,48 +166,48 @@ impl<R: Runtime> Lifecycle<R> {
     pub async fn run(mut self, mut leaving: mpsc::Receiver<Leave>) {
         let leave = tokio::select! { biased;
             leave = leaving.recv() => leave,
-            why = self.stay() => {
+            why = self.heartbeat_loop() => {
                 error!(%why, "this broker has lost its place in the cluster");
-                if self.fences.fence(Fence::Displaced) {
-                    self.rt.observe(Event::Fenced(Fence::Displaced));
+                if self.dir_failure.fail(OfflineReason::Displaced) {
+                    self.rt.observe(Event::Fenced(OfflineReason::Displaced));
                 }
                 return;
             }
         };
         let Some(leave) = leave else { return };
         let rt = self.rt.clone();
-        let mut answered = rt.now();
+        let mut last_response = rt.now();
         while !leave.is_closed() {
-            match self.heartbeat(self.applied(), Wish::Leave).await {
+            match self.heartbeat(self.applied(), HeartbeatPhase::Leave).await {
                 Ok(HeartbeatReply { should_shut_down: true, .. }) => break,
                 Ok(_) => {
-                    answered = rt.now();
-                    rt.sleep_until(rt.now() + EAGER).await;
+                    last_response = rt.now();
+                    rt.sleep_until(rt.now() + FAST_HEARTBEAT_INTERVAL).await;
                 }
-                Err(Failed::Stale(why)) => {
+                Err(AttemptError::Stale(why)) => {
                     info!(why, "this broker is not registered any more: it stops at once");
                     break;
                 }
-                Err(_) if rt.now() >= answered + UNANSWERED_MAX => {
+                Err(_) if rt.now() >= last_response + NO_CONTROLLER_TIMEOUT => {
                     warn!("there is no controller to let this broker go: it stops all the same");
                     break;
                 }
-                Err(failed) => self.pause(&failed.why(), PAUSE).await,
+                Err(failed) => self.pause(&failed.why(), RETRY_BACKOFF).await,
             }
         }
         let _ = leave.send(());
     }
 
     /// Registers the broker, retrying without a time limit.
-    async fn registered(&mut self) -> Result<(), LifecycleError> {
+    async fn register_with_retries(&mut self) -> Result<(), LifecycleError> {
         self.registration.previous_epoch = self.previous_epoch().await?;
         let epoch = loop {
             let registration = self.registration.clone();
             if let Some(boot) = self.rt.boot() {
                 let found = registration.previous_epoch;
-                self.checkpoints.note_registering(boot, registration.incarnation, found).await;
+                self.checkpoints.record_registration(boot, registration.incarnation, found).await;
             }
-            match self.accepted(&registration).await? {
+            match self.retry_until_accepted(&registration).await? {
                 Some(epoch) => break epoch,
                 // Another incarnation has registered since that epoch. If it is the predecessor, through a
                 // late request, its epoch is known now. Otherwise the state of the replicas is unknown.
@@ -235,37 +234,37 @@ impl<R: Runtime> Lifecycle<R> {
             // A killed broker may have been registered without receiving the response.
             Some(Predecessor::Killed { incarnation, found }) => {
                 let endpoints = Vec::new();
-                let question = BrokerRegistration { incarnation, endpoints, ..self.registration.clone() };
-                Ok(self.accepted(&question).await?.or(found))
+                let lookup = BrokerRegistration { incarnation, endpoints, ..self.registration.clone() };
+                Ok(self.retry_until_accepted(&lookup).await?.or(found))
             }
         }
     }
 
     /// Retries a registration until it is accepted. `None` if a later registration exists.
-    async fn accepted(
+    async fn retry_until_accepted(
         &mut self,
         registration: &BrokerRegistration,
     ) -> Result<Option<BrokerEpoch>, LifecycleError> {
-        let mut tell = self.rt.now() + TELL_EVERY;
-        let mut pause = if self.alone { PAUSE_ALONE } else { PAUSE };
+        let mut next_warning = self.rt.now() + REPORT_INTERVAL;
+        let mut pause = if self.alone { SINGLE_NODE_BACKOFF } else { RETRY_BACKOFF };
         loop {
             let failed = match self.register(registration.clone()).await {
                 Ok(epoch) => return Ok(Some(epoch)),
                 Err(failed) => failed,
             };
             match failed {
-                Failed::Stale(_) => return Ok(None),
-                Failed::ForGood(why) => return Err(LifecycleError::Rejected(why)),
+                AttemptError::Stale(_) => return Ok(None),
+                AttemptError::Fatal(why) => return Err(LifecycleError::Rejected(why)),
                 // This broker was registered until that process took over its ID.
-                Failed::Taken(why) if *self.epoch.load() >= BrokerEpoch(0) => {
+                AttemptError::Duplicate(why) if *self.epoch.load() >= BrokerEpoch(0) => {
                     return Err(LifecycleError::Rejected(why));
                 }
                 failed => {
-                    let taken = matches!(failed, Failed::Taken(_));
+                    let is_duplicate = matches!(failed, AttemptError::Duplicate(_));
                     let why = failed.why();
-                    if self.rt.now() >= tell {
-                        tell = self.rt.now() + TELL_EVERY;
-                        match taken {
+                    if self.rt.now() >= next_warning {
+                        next_warning = self.rt.now() + REPORT_INTERVAL;
+                        match is_duplicate {
                             true => warn!(why, "not registered yet: another process may be this broker"),
                             false => {
                                 warn!(why, "not registered yet: a majority of the controllers has to run")
@@ -273,7 +272,7 @@ impl<R: Runtime> Lifecycle<R> {
                         }
                     }
                     self.pause(&why, pause).await;
-                    pause = PAUSE.min(pause * 2);
+                    pause = RETRY_BACKOFF.min(pause * 2);
                 }
             }
         }
@@ -281,12 +280,12 @@ impl<R: Runtime> Lifecycle<R> {
 
     /// Waits until the broker has applied an image with its registration. Returns false if its epoch becomes
     /// stale first.
-    async fn holds(&mut self) -> Result<bool, LifecycleError> {
+    async fn wait_until_applied(&mut self) -> Result<bool, LifecycleError> {
         let (metadata, epoch) = (self.metadata.clone(), *self.epoch.load());
         let joined = metadata.joined(epoch);
         tokio::pin!(joined);
         loop {
-            let next = self.rt.now() + self.every;
+            let next = self.rt.now() + self.heartbeat_interval;
             tokio::select! { biased;
                 joined = &mut joined => {
                     return if joined { Ok(true) } else { Err(LifecycleError::MetadataNotApplied) };
@@ -294,23 +293,23 @@ impl<R: Runtime> Lifecycle<R> {
                 () = self.rt.sleep_until(next) => {}
             }
             // Report offset -1 so that the broker stays fenced: this incarnation has applied nothing yet.
-            if let Err(Failed::Stale(_)) = self.heartbeat(Offset(-1), Wish::Join).await {
+            if let Err(AttemptError::Stale(_)) = self.heartbeat(Offset(-1), HeartbeatPhase::Join).await {
                 return Ok(false);
             }
         }
     }
 
     /// Waits until the broker's own image shows it unfenced. Returns false if its epoch becomes stale first.
-    async fn is_let_in(&mut self) -> bool {
+    async fn wait_until_unfenced(&mut self) -> bool {
         // The controller may fence the broker again before it has applied the unfencing, so heartbeats
         // continue until then.
         while !self.is_available() {
-            let pause = match self.heartbeat(self.applied(), Wish::Join).await {
-                Ok(_) => EAGER,
-                Err(Failed::Stale(_)) => return false,
+            let pause = match self.heartbeat(self.applied(), HeartbeatPhase::Join).await {
+                Ok(_) => FAST_HEARTBEAT_INTERVAL,
+                Err(AttemptError::Stale(_)) => return false,
                 Err(failed) => {
                     debug!(why = failed.why(), "the controller can't be asked now");
-                    PAUSE
+                    RETRY_BACKOFF
                 }
             };
             let next = self.rt.now() + pause;
@@ -322,53 +321,53 @@ impl<R: Runtime> Lifecycle<R> {
     }
 
     /// Sends heartbeats, and registers again if displaced. Returns the reason when that fails permanently.
-    async fn stay(&mut self) -> LifecycleError {
-        let mut told = false;
-        let mut next = self.rt.now() + self.every;
+    async fn heartbeat_loop(&mut self) -> LifecycleError {
+        let mut warned = false;
+        let mut next = self.rt.now() + self.heartbeat_interval;
         loop {
-            let turned = tokio::select! { biased;
+            let space_changed = tokio::select! { biased;
                 () = self.rt.sleep_until(next) => false,
-                () = self.space.turned() => true,
+                () = self.space.changed() => true,
             };
-            if turned {
+            if space_changed {
                 // Disks with the same load fill up together. The jitter lets the second broker see that the
                 // first has resigned.
-                let apart = Duration::from_millis(self.rt.draw() % APART_MS);
-                self.rt.sleep_until(self.rt.now() + apart).await;
+                let jitter = Duration::from_millis(self.rt.draw() % JITTER_MS);
+                self.rt.sleep_until(self.rt.now() + jitter).await;
             }
-            let pause = match self.heartbeat(self.applied(), Wish::Stay).await {
+            let pause = match self.heartbeat(self.applied(), HeartbeatPhase::Stay).await {
                 // Another broker may be fenced at any moment, and then this one is needed again.
-                Ok(_) if self.space.is_short() => SHORT.min(self.every),
-                Ok(_) => self.every,
-                Err(Failed::Stale(why)) => match self.registered_epoch() {
+                Ok(_) if self.space.is_short() => DISK_FULL_HEARTBEAT_INTERVAL.min(self.heartbeat_interval),
+                Ok(_) => self.heartbeat_interval,
+                Err(AttemptError::Stale(why)) => match self.registered_epoch() {
                     // An administrator has unregistered the broker. That stands until a restart.
                     None => {
-                        if !told {
+                        if !warned {
                             warn!(
                                 why,
                                 "this broker has been unregistered: it is to be stopped, or started again"
                             );
                         }
-                        told = true;
-                        self.every
+                        warned = true;
+                        self.heartbeat_interval
                     }
                     // The local image is behind the controller's.
-                    Some(epoch) if epoch == *self.epoch.load() => PAUSE,
+                    Some(epoch) if epoch == *self.epoch.load() => RETRY_BACKOFF,
                     Some(_) => {
-                        let back = match self.is_displaced() {
+                        let back = match self.record_displacement() {
                             Ok(()) => self.join().await,
                             Err(why) => Err(why),
                         };
                         if let Err(why) = back {
                             return why;
                         }
-                        self.every
+                        self.heartbeat_interval
                     }
                 },
                 Err(failed) => {
                     debug!(why = failed.why(), "a heartbeat came to nothing");
-                    self.way.missed();
-                    PAUSE.min(self.every)
+                    self.channel.request_failed();
+                    RETRY_BACKOFF.min(self.heartbeat_interval)
                 }
             };
             next = self.rt.now() + pause;
@@ -376,7 +375,7 @@ impl<R: Runtime> Lifecycle<R> {
     }
 
     /// Counts a displacement of this incarnation's registration. Fails after `DISPLACED_MAX` of them.
-    fn is_displaced(&mut self) -> Result<(), LifecycleError> {
+    fn record_displacement(&mut self) -> Result<(), LifecycleError> {
         self.displaced += 1;
         if self.displaced > DISPLACED_MAX {
             return Err(LifecycleError::Displaced);
@@ -411,64 +410,70 @@ impl<R: Runtime> Lifecycle<R> {
     /// Whether the broker should ask to be fenced because its disk is full or stalled. Without new metadata
     /// it does not know what it leads, and a broker that cannot write should not lead partitions that others
     /// can.
-    fn is_of_no_use(&self, wish: Wish) -> bool {
+    fn wants_fence(&self, phase: HeartbeatPhase) -> bool {
         let now = self.rt.now();
         // The active controller first resigns from the quorum, if there is another voter.
-        let stuck = !self.way.leads_here() && self.metadata.is_stuck(now);
-        let gives_way = || disk_space::gives_way(&self.published.load(), self.registration.id);
-        let can_write = !self.space.is_short() && !self.stall.lasts(now);
-        stuck || (wish == Wish::Stay && !can_write && gives_way())
+        let stuck = !self.channel.is_local() && self.metadata.is_stuck(now);
+        let should_resign = || disk_space::should_resign(&self.published.load(), self.registration.id);
+        let can_write = !self.space.is_short() && !self.stall.is_stalled(now);
+        stuck || (phase == HeartbeatPhase::Stay && !can_write && should_resign())
     }
 
-    async fn register(&mut self, mut request: BrokerRegistration) -> Result<BrokerEpoch, Failed> {
+    async fn register(&mut self, mut request: BrokerRegistration) -> Result<BrokerEpoch, AttemptError> {
         let alone = self.alone;
-        let link = match self.way.controller().ok_or_else(no_controller)? {
-            Controller::Here(metadata) => {
-                let registered = metadata.decide(move |desk| {
+        let link = match self.channel.controller().ok_or_else(no_controller)? {
+            ControllerTarget::Local(metadata) => {
+                let registered = metadata.decide(move |context| {
                     if alone {
-                        let image = desk.controller.speculative();
-                        request.previous_epoch = vouched_for(image, request.id).or(request.previous_epoch);
+                        let image = context.controller.speculative();
+                        request.previous_epoch =
+                            sole_broker_epoch(image, request.id).or(request.previous_epoch);
                     }
-                    desk.register_broker(&request)
+                    context.register_broker(&request)
                 });
-                return Ok(registered.await.map_err(refused)?.value);
+                return Ok(registered.await.map_err(from_rejection)?.value);
             }
-            Controller::There(link) => link,
+            ControllerTarget::Remote(link) => link,
         };
-        let deadline = self.rt.now() + self.patience;
-        link.ready(deadline).await.map_err(|failure| lost(failure.into()))?;
+        let deadline = self.rt.now() + self.timeout;
+        link.ready(deadline).await.map_err(|failure| from_link_error(failure.into()))?;
         if !link.is_to_tidemark()
             && let Some(Predecessor::Killed { incarnation, .. }) = self.predecessor
         {
             let killed = previous_epoch::epoch(&self.metadata, request.id, incarnation).await;
-            let killed = killed.map_err(|why| Failed::ForNow(why.to_owned()))?;
+            let killed = killed.map_err(|why| AttemptError::Retriable(why.to_owned()))?;
             if request.endpoints.is_empty() {
-                return killed.ok_or_else(|| Failed::Stale("that incarnation is not registered".to_owned()));
+                return killed
+                    .ok_or_else(|| AttemptError::Stale("that incarnation is not registered".to_owned()));
             }
             // On every attempt: its registration may have been committed since the first one.
             request.previous_epoch = killed.or(request.previous_epoch);
         }
         let make = |_| Some(registration(&request));
-        let (_, answer) = link.call(REGISTRATION, deadline, make).await.map_err(lost)?;
-        check(answer.error_code)?;
-        Ok(BrokerEpoch(answer.broker_epoch))
+        let (_, response) = link.call(REGISTRATION, deadline, make).await.map_err(from_link_error)?;
+        check(response.error_code)?;
+        Ok(BrokerEpoch(response.broker_epoch))
     }
 
-    async fn heartbeat(&mut self, applied: Offset, wish: Wish) -> Result<HeartbeatReply, Failed> {
+    async fn heartbeat(
+        &mut self,
+        applied: Offset,
+        phase: HeartbeatPhase,
+    ) -> Result<HeartbeatReply, AttemptError> {
         let heartbeat = Heartbeat {
             id: self.registration.id,
             epoch: *self.epoch.load(),
             metadata_offset: applied,
-            want_fence: self.is_of_no_use(wish),
-            want_shutdown: wish == Wish::Leave,
+            want_fence: self.wants_fence(phase),
+            want_shutdown: phase == HeartbeatPhase::Leave,
         };
-        let link = match self.way.controller().ok_or_else(no_controller)? {
-            Controller::Here(metadata) => {
-                return Ok(metadata.heartbeat(heartbeat).await.map_err(refused)?.value);
+        let link = match self.channel.controller().ok_or_else(no_controller)? {
+            ControllerTarget::Local(metadata) => {
+                return Ok(metadata.heartbeat(heartbeat).await.map_err(from_rejection)?.value);
             }
-            Controller::There(link) => link,
+            ControllerTarget::Remote(link) => link,
         };
-        let deadline = self.rt.now() + self.patience;
+        let deadline = self.rt.now() + self.timeout;
         let make = |_| {
             Some(BrokerHeartbeatRequest {
                 broker_id: heartbeat.id.0,
@@ -479,19 +484,19 @@ impl<R: Runtime> Lifecycle<R> {
                 ..BrokerHeartbeatRequest::default()
             })
         };
-        let (_, answer) = link.call(HEARTBEAT, deadline, make).await.map_err(lost)?;
-        check(answer.error_code)?;
+        let (_, response) = link.call(HEARTBEAT, deadline, make).await.map_err(from_link_error)?;
+        check(response.error_code)?;
         Ok(HeartbeatReply {
-            caught_up: answer.is_caught_up,
-            fenced: answer.is_fenced,
-            should_shut_down: answer.should_shut_down,
+            caught_up: response.is_caught_up,
+            fenced: response.is_fenced,
+            should_shut_down: response.should_shut_down,
         })
     }
 }
 
 /// The previous epoch of the cluster's only broker. No other replicas exist, so whatever it recovered may
 /// lead. `None` if other brokers are registered, because they may have records that were lost here.
-fn vouched_for(image: &ClusterImage, id: BrokerId) -> Option<BrokerEpoch> {
+fn sole_broker_epoch(image: &ClusterImage, id: BrokerId) -> Option<BrokerEpoch> {
     let alone = image.brokers().all(|broker| broker.id == id);
     image.broker(id).filter(|_| alone).map(|broker| broker.epoch)
 }

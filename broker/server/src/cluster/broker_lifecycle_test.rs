@@ -17,8 +17,8 @@ fn image_of(brokers: &[(i32, i64)]) -> ClusterImage {
 
 #[test]
 fn the_only_broker_vouches_for_what_it_has() {
-    assert_eq!(vouched_for(&image_of(&[(1, 5)]), BrokerId(1)), Some(BrokerEpoch(5)));
-    assert_eq!(vouched_for(&image_of(&[]), BrokerId(1)), None);
+    assert_eq!(sole_broker_epoch(&image_of(&[(1, 5)]), BrokerId(1)), Some(BrokerEpoch(5)));
+    assert_eq!(sole_broker_epoch(&image_of(&[]), BrokerId(1)), None);
 }
 
 #[test]
@@ -31,6 +31,6 @@ fn a_broker_that_is_refused_says_why_and_what_to_do() {
 
 #[test]
 fn the_only_voter_does_not_vouch_while_other_brokers_are_registered() {
-    assert_eq!(vouched_for(&image_of(&[(1, 5), (2, 7)]), BrokerId(1)), None);
-    assert_eq!(vouched_for(&image_of(&[(2, 7)]), BrokerId(1)), None);
+    assert_eq!(sole_broker_epoch(&image_of(&[(1, 5), (2, 7)]), BrokerId(1)), None);
+    assert_eq!(sole_broker_epoch(&image_of(&[(2, 7)]), BrokerId(1)), None);
 }

@@ -5,9 +5,9 @@
 //! failover. The node registers again only if the request was lost or another incarnation has replaced the
 //! record.
 
-use super::controller_channel::{Controller, Way};
-use crate::kraft::{Handle, Replicas};
-use crate::support::node_client::LinkError;
+use super::controller_channel::{ControllerChannel, ControllerTarget};
+use crate::kraft::{Handle, QuorumMembers};
+use crate::support::node_client::NodeClientError;
 use controller::{ClusterImage, ControllerRegistration, NodeEndpoint, features};
 use model::Uuid;
 use model::config::BrokerSettings;
@@ -21,49 +21,55 @@ use sync::Snapshot;
 use tracing::{debug, info};
 
 /// Interval between checks while the controller is not registered.
-const PAUSE: Duration = Duration::from_millis(100);
+const RETRY_BACKOFF: Duration = Duration::from_millis(100);
 /// Versions of ControllerRegistration.
 const REGISTRATION: RangeInclusive<i16> = 0..=0;
 
 /// The task's state.
-pub struct Membership<R: Runtime> {
+pub struct ControllerRegistrar<R: Runtime> {
     rt: R,
     /// Interval between checks while the controller is registered.
-    every: Duration,
-    patience: Duration,
+    check_interval: Duration,
+    timeout: Duration,
     registration: ControllerRegistration,
     published: Arc<Snapshot<ClusterImage>>,
-    way: Way<R>,
+    channel: ControllerChannel<R>,
 }
 
-impl<R: Runtime> Membership<R> {
+impl<R: Runtime> ControllerRegistrar<R> {
     /// Creates the task. `None` unless this node is a controller with an endpoint in the voter list.
     pub fn of(
         rt: R,
         settings: &BrokerSettings,
         metadata: Handle,
         published: Arc<Snapshot<ClusterImage>>,
-        replicas: &Replicas,
-    ) -> Option<Membership<R>> {
+        replicas: &QuorumMembers,
+    ) -> Option<ControllerRegistrar<R>> {
         let endpoints = replicas.local.endpoints.clone();
         if !settings.roles.controller || endpoints.is_empty() {
             return None;
         }
         let registration = ControllerRegistration {
             id: settings.node_id,
-            incarnation: Uuid::from_draws(rt.draw(), rt.draw()),
+            incarnation: Uuid::from_random_bits(rt.draw(), rt.draw()),
             endpoints,
             features: features::supported(),
         };
         let id = settings.node_id;
-        let way = Way::new(rt.clone(), id, metadata, replicas, format!("controller-{id}-registration"));
-        Some(Membership {
+        let channel = ControllerChannel::new(
+            rt.clone(),
+            id,
+            metadata,
+            replicas,
+            format!("controller-{id}-registration"),
+        );
+        Some(ControllerRegistrar {
             rt,
-            every: Duration::from_millis(settings.heartbeat_interval_ms),
-            patience: Duration::from_millis(settings.quorum.request_timeout_ms),
+            check_interval: Duration::from_millis(settings.heartbeat_interval_ms),
+            timeout: Duration::from_millis(settings.quorum.request_timeout_ms),
             registration,
             published,
-            way,
+            channel,
         })
     }
 
@@ -71,13 +77,13 @@ impl<R: Runtime> Membership<R> {
     pub async fn run(mut self) {
         loop {
             let pause = match self.is_known() {
-                true => self.every,
+                true => self.check_interval,
                 false => {
                     match self.register().await {
                         Ok(()) => info!("registered as a controller"),
                         Err(why) => debug!(%why, "not registered as a controller yet"),
                     }
-                    PAUSE
+                    RETRY_BACKOFF
                 }
             };
             self.rt.sleep_until(self.rt.now() + pause).await;
@@ -91,18 +97,18 @@ impl<R: Runtime> Membership<R> {
     }
 
     async fn register(&mut self) -> Result<(), RegistrationError> {
-        let link = match self.way.controller().ok_or(RegistrationError::NoController)? {
-            Controller::Here(metadata) => {
+        let link = match self.channel.controller().ok_or(RegistrationError::NoController)? {
+            ControllerTarget::Local(metadata) => {
                 let registered = metadata.register_controller(self.registration.clone()).await;
                 return registered.map_err(RegistrationError::Rejected);
             }
-            Controller::There(link) => link,
+            ControllerTarget::Remote(link) => link,
         };
-        let deadline = self.rt.now() + self.patience;
+        let deadline = self.rt.now() + self.timeout;
         let request = request(&self.registration);
-        let answer = link.call(REGISTRATION, deadline, |_| Some(request)).await;
-        let (_, answer) = answer.map_err(RegistrationError::Connection)?;
-        match ErrorCode::from_code(answer.error_code) {
+        let response = link.call(REGISTRATION, deadline, |_| Some(request)).await;
+        let (_, response) = response.map_err(RegistrationError::Connection)?;
+        match ErrorCode::from_code(response.error_code) {
             ErrorCode::None => Ok(()),
             code => Err(RegistrationError::Response(code)),
         }
@@ -136,9 +142,9 @@ enum RegistrationError {
     #[error("there is no active controller")]
     NoController,
     #[error("{0}")]
-    Rejected(controller::Refusal),
+    Rejected(controller::ApiError),
     #[error("the request to the active controller failed: {0:?}")]
-    Connection(LinkError),
+    Connection(NodeClientError),
     #[error("the active controller returned {0}")]
     Response(ErrorCode),
 }

@@ -5,8 +5,8 @@
 //! then never sent. For a request in flight the connection is closed, so a late response cannot reach another
 //! caller.
 
-use crate::kraft::{Handle, Replicas};
-use crate::support::node_client::{Link, LinkError};
+use crate::kraft::{Handle, QuorumMembers};
+use crate::support::node_client::{NodeClient, NodeClientError};
 use crate::support::principal::Principal;
 use bytes::Bytes;
 use controller::METADATA_TOPIC;
@@ -25,12 +25,12 @@ use std::pin::pin;
 use tokio::sync::{mpsc, oneshot};
 
 /// Maximum requests queued for one node. Further callers wait.
-const LINE_MAX: usize = 256;
+const QUEUE_MAX: usize = 256;
 /// Timeout for a controller's response. An unreachable controller must not delay requests that another one
 /// could serve.
-const ANSWER_MAX: Duration = Duration::from_secs(5);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// Interval between checks for a new leader.
-const LOOK_EVERY: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Wraps `request`, header included, of the client at `host`. A Kafka controller rejects an envelope
 /// without a principal.
@@ -46,97 +46,99 @@ pub fn envelope(request: Bytes, principal: &Principal, host: IpAddr) -> Envelope
 /// The handle for forwarding requests. Cheap to clone.
 #[derive(Clone)]
 pub struct Forwarder {
-    lines: BTreeMap<BrokerId, mpsc::Sender<Passed>>,
+    queues: BTreeMap<BrokerId, mpsc::Sender<QueuedRequest>>,
 }
 
-struct Passed {
+struct QueuedRequest {
     request: EnvelopeRequest,
     /// Whether the request changes metadata. If so, the high watermark is queried after the response.
-    changes: bool,
+    changes_metadata: bool,
     deadline: Instant,
-    reply: oneshot::Sender<Forwarded>,
+    reply: oneshot::Sender<ForwardResult>,
 }
 
 /// The result of forwarding a request.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Forwarded {
+pub enum ForwardResult {
     /// The controller responded.
-    Answer {
+    Response {
         /// The response, including its header.
-        answer: Bytes,
+        response: Bytes,
         /// For a metadata change, an offset of the metadata log above all of its records, if that could be
         /// determined.
         committed: Option<Offset>,
     },
     /// The node is not the active controller, or is unreachable.
-    Elsewhere,
+    NotController,
     /// The request was sent but got no response. The controller may have executed it, or may still do so.
-    Unanswered,
+    NoResponse,
     /// The controller rejected the envelope.
-    Refused(ErrorCode),
+    Rejected(ErrorCode),
 }
 
 impl Forwarder {
     /// Starts a task for each other voter.
-    pub fn start<R: Runtime>(rt: &R, replicas: &Replicas, metadata: &Handle) -> Forwarder {
+    pub fn start<R: Runtime>(rt: &R, replicas: &QuorumMembers, metadata: &Handle) -> Forwarder {
         let me = replicas.local.me.id;
         let others = replicas.voters.iter().filter(|(id, _)| **id != me);
-        let lines = others.map(|(id, at)| {
-            let (sender, passed) = mpsc::channel(LINE_MAX);
-            let link = Link::new(rt.clone(), at.clone(), format!("broker-{me}-forward"));
-            let line = Line { rt: rt.clone(), to: *id, link, metadata: metadata.clone() };
-            rt.spawn_detached("forwarder", line.run(passed));
+        let queues = others.map(|(id, at)| {
+            let (sender, requests) = mpsc::channel(QUEUE_MAX);
+            let link = NodeClient::new(rt.clone(), at.clone(), format!("broker-{me}-forward"));
+            let forwarder = NodeForwarder { rt: rt.clone(), to: *id, link, metadata: metadata.clone() };
+            rt.spawn_detached("forwarder", forwarder.run(requests));
             (*id, sender)
         });
-        Forwarder { lines: lines.collect() }
+        Forwarder { queues: queues.collect() }
     }
 
     /// Sends an [`envelope`] to node `to`. `changes_metadata` is true if the request changes metadata. If the
     /// future is dropped, the controller may still execute the request.
-    pub async fn pass_on(
+    pub async fn forward(
         &self,
         to: BrokerId,
         request: EnvelopeRequest,
-        changes: bool,
+        changes_metadata: bool,
         deadline: Instant,
-    ) -> Forwarded {
-        let (reply, answer) = oneshot::channel();
-        let Some(line) = self.lines.get(&to) else { return Forwarded::Elsewhere };
-        if line.send(Passed { request, changes, deadline, reply }).await.is_err() {
-            return Forwarded::Elsewhere;
+    ) -> ForwardResult {
+        let (reply, response) = oneshot::channel();
+        let Some(queue) = self.queues.get(&to) else { return ForwardResult::NotController };
+        if queue.send(QueuedRequest { request, changes_metadata, deadline, reply }).await.is_err() {
+            return ForwardResult::NotController;
         }
-        answer.await.unwrap_or(Forwarded::Elsewhere)
+        response.await.unwrap_or(ForwardResult::NotController)
     }
 }
 
 /// The task that forwards requests to one node.
-struct Line<R: Runtime> {
+struct NodeForwarder<R: Runtime> {
     rt: R,
     to: BrokerId,
-    link: Link<R>,
+    link: NodeClient<R>,
     metadata: Handle,
 }
 
-impl<R: Runtime> Line<R> {
-    async fn run(mut self, mut passed: mpsc::Receiver<Passed>) {
-        while let Some(Passed { request, changes, deadline, mut reply }) = passed.recv().await {
+impl<R: Runtime> NodeForwarder<R> {
+    async fn run(mut self, mut requests: mpsc::Receiver<QueuedRequest>) {
+        while let Some(QueuedRequest { request, changes_metadata, deadline, mut reply }) =
+            requests.recv().await
+        {
             let (rt, metadata, to) = (self.rt.clone(), self.metadata.clone(), self.to);
-            let ready_by = deadline.min(self.link.deadline(ANSWER_MAX));
+            let ready_by = deadline.min(self.link.deadline(REQUEST_TIMEOUT));
             let link = &mut self.link;
             let forwarded = tokio::select! { biased;
                 () = reply.closed() => continue,
-                () = succeeded(&rt, &metadata, to) => Forwarded::Elsewhere,
+                () = leader_changed(&rt, &metadata, to) => ForwardResult::NotController,
                 ready = link.ready(ready_by) => match ready {
                     Ok(()) => {
-                        let succeeded = succeeded(&rt, &metadata, to);
-                        let put = async |link: &mut Link<R>| put(link, request, deadline).await;
-                        let committed = async |link: &mut Link<R>| committed(link, deadline).await;
+                        let succeeded = leader_changed(&rt, &metadata, to);
+                        let put = async |link: &mut NodeClient<R>| send_envelope(link, request, deadline).await;
+                        let committed = async |link: &mut NodeClient<R>| committed(link, deadline).await;
                         tokio::select! { biased;
                             () = reply.closed() => continue,
-                            forwarded = exchange(link, changes, put, committed, succeeded) => forwarded,
+                            forwarded = exchange(link, changes_metadata, put, committed, succeeded) => forwarded,
                         }
                     }
-                    Err(_) => Forwarded::Elsewhere,
+                    Err(_) => ForwardResult::NotController,
                 },
             };
             // The caller may have just stopped waiting.
@@ -149,23 +151,23 @@ impl<R: Runtime> Line<R> {
 /// wait, but a response that has arrived is still returned.
 async fn exchange<L>(
     link: &mut L,
-    changes: bool,
-    put: impl AsyncFnOnce(&mut L) -> Forwarded,
+    changes_metadata: bool,
+    send_envelope: impl AsyncFnOnce(&mut L) -> ForwardResult,
     committed: impl AsyncFnOnce(&mut L) -> Option<Offset>,
-    succeeded: impl Future<Output = ()>,
-) -> Forwarded {
-    let mut succeeded = pin!(succeeded);
+    leader_changed: impl Future<Output = ()>,
+) -> ForwardResult {
+    let mut leader_changed = pin!(leader_changed);
     let forwarded = tokio::select! { biased;
-        forwarded = put(link) => forwarded,
-        () = &mut succeeded => return Forwarded::Unanswered,
+        forwarded = send_envelope(link) => forwarded,
+        () = &mut leader_changed => return ForwardResult::NoResponse,
     };
     match forwarded {
-        Forwarded::Answer { answer, .. } if changes => {
+        ForwardResult::Response { response, .. } if changes_metadata => {
             let committed = tokio::select! { biased;
                 committed = committed(link) => committed,
-                () = &mut succeeded => None,
+                () = &mut leader_changed => None,
             };
-            Forwarded::Answer { answer, committed }
+            ForwardResult::Response { response, committed }
         }
         forwarded => forwarded,
     }
@@ -173,34 +175,38 @@ async fn exchange<L>(
 
 /// Waits until a node other than `before` is the leader. While there is no known leader, `before` may still
 /// lead.
-async fn succeeded<R: Runtime>(rt: &R, metadata: &Handle, before: BrokerId) {
+async fn leader_changed<R: Runtime>(rt: &R, metadata: &Handle, before: BrokerId) {
     while metadata.leadership().leader.is_none_or(|leader| leader == before) {
-        rt.sleep_until(rt.now() + LOOK_EVERY).await;
+        rt.sleep_until(rt.now() + POLL_INTERVAL).await;
     }
 }
 
-async fn put<R: Runtime>(link: &mut Link<R>, request: EnvelopeRequest, deadline: Instant) -> Forwarded {
+async fn send_envelope<R: Runtime>(
+    link: &mut NodeClient<R>,
+    request: EnvelopeRequest,
+    deadline: Instant,
+) -> ForwardResult {
     let make = |_| Some(request);
-    let deadline = deadline.min(link.deadline(ANSWER_MAX));
+    let deadline = deadline.min(link.deadline(REQUEST_TIMEOUT));
     match link.call(0..=0, deadline, make).await {
-        Ok((_, answer)) => match (ErrorCode::from_code(answer.error_code), answer.response_data) {
-            (ErrorCode::None, Some(answer)) => Forwarded::Answer { answer, committed: None },
-            (ErrorCode::None | ErrorCode::NotController, _) => Forwarded::Elsewhere,
-            (code, _) => Forwarded::Refused(code),
+        Ok((_, response)) => match (ErrorCode::from_code(response.error_code), response.response_data) {
+            (ErrorCode::None, Some(response)) => ForwardResult::Response { response, committed: None },
+            (ErrorCode::None | ErrorCode::NotController, _) => ForwardResult::NotController,
+            (code, _) => ForwardResult::Rejected(code),
         },
-        Err(LinkError::Failed(_)) => Forwarded::Unanswered,
-        Err(LinkError::Unspoken) => Forwarded::Refused(ErrorCode::UnsupportedVersion),
+        Err(NodeClientError::Failed(_)) => ForwardResult::NoResponse,
+        Err(NodeClientError::UnsupportedVersion) => ForwardResult::Rejected(ErrorCode::UnsupportedVersion),
     }
 }
 
 /// Queries the metadata log's high watermark from its leader. An envelope response has no field for it.
-async fn committed<R: Runtime>(link: &mut Link<R>, deadline: Instant) -> Option<Offset> {
+async fn committed<R: Runtime>(link: &mut NodeClient<R>, deadline: Instant) -> Option<Offset> {
     let partition = RequestedPartitionData { partition_index: 0 };
     let topic = RequestedTopicData { topic_name: METADATA_TOPIC.to_owned(), partitions: vec![partition] };
     let make = |_| Some(DescribeQuorumRequest { topics: vec![topic] });
-    let deadline = deadline.min(link.deadline(ANSWER_MAX));
-    let (_, answer) = link.call(0..=2, deadline, make).await.ok()?;
-    let partition = answer.topics.first()?.partitions.first()?;
+    let deadline = deadline.min(link.deadline(REQUEST_TIMEOUT));
+    let (_, response) = link.call(0..=2, deadline, make).await.ok()?;
+    let partition = response.topics.first()?.partitions.first()?;
     (partition.high_watermark >= 0).then_some(Offset(partition.high_watermark))
 }
 

@@ -1,69 +1,72 @@
 //! Classifies the failures of BrokerRegistration and BrokerHeartbeat requests by whether a retry can succeed.
 
-use crate::support::node_client::LinkError;
-use controller::Refusal;
+use crate::support::node_client::NodeClientError;
+use controller::ApiError;
 use protocol::ErrorCode;
 
 /// Why a registration or heartbeat failed.
-pub(crate) enum Failed {
+pub(crate) enum AttemptError {
     /// A retry may succeed.
-    ForNow(String),
+    Retriable(String),
     /// A retry cannot succeed.
-    ForGood(String),
+    Fatal(String),
     /// This incarnation's epoch is not the registered one.
     Stale(String),
     /// Another process is registered under this broker's id, and may be alive.
-    Taken(String),
+    Duplicate(String),
 }
 
-impl Failed {
+impl AttemptError {
     pub(super) fn why(self) -> String {
-        let (Failed::ForNow(why) | Failed::ForGood(why) | Failed::Stale(why) | Failed::Taken(why)) = self;
+        let (AttemptError::Retriable(why)
+        | AttemptError::Fatal(why)
+        | AttemptError::Stale(why)
+        | AttemptError::Duplicate(why)) = self;
         why
     }
 }
 
-pub(crate) fn no_controller() -> Failed {
-    Failed::ForNow("there is no active controller".to_owned())
+pub(crate) fn no_controller() -> AttemptError {
+    AttemptError::Retriable("there is no active controller".to_owned())
 }
 
-pub(crate) fn refused(refusal: Refusal) -> Failed {
-    let code = crate::kraft::error_codes::controller(refusal.reason);
-    judge(code, refusal.message)
+pub(crate) fn from_rejection(rejection: ApiError) -> AttemptError {
+    let code = crate::kraft::error_codes::controller(rejection.reason);
+    classify(code, rejection.message)
 }
 
-pub(crate) fn lost(error: LinkError) -> Failed {
-    Failed::ForNow(match error {
-        LinkError::Failed(failure) => format!("the active controller has not answered: {failure:?}"),
-        LinkError::Unspoken => "the active controller speaks another version".to_owned(),
+pub(crate) fn from_link_error(error: NodeClientError) -> AttemptError {
+    AttemptError::Retriable(match error {
+        NodeClientError::Failed(failure) => format!("the active controller has not answered: {failure:?}"),
+        NodeClientError::UnsupportedVersion => "the active controller speaks another version".to_owned(),
     })
 }
 
-pub(crate) fn check(code: i16) -> Result<(), Failed> {
+pub(crate) fn check(code: i16) -> Result<(), AttemptError> {
     match ErrorCode::from_code(code) {
         ErrorCode::None => Ok(()),
         ErrorCode::UnsupportedVersion => {
             let why = "The cluster has finalized a feature that this broker does not support.";
-            Err(judge(ErrorCode::UnsupportedVersion, why.to_owned()))
+            Err(classify(ErrorCode::UnsupportedVersion, why.to_owned()))
         }
         // The response has no error message field.
-        code => Err(judge(code, format!("{} ({code:?})", code.description()))),
+        code => Err(classify(code, format!("{} ({code:?})", code.description()))),
     }
 }
 
 /// Classifies an error code from the controller.
-fn judge(code: ErrorCode, why: String) -> Failed {
+fn classify(code: ErrorCode, why: String) -> AttemptError {
     match code {
-        ErrorCode::InconsistentClusterId | ErrorCode::InvalidRegistration => Failed::ForGood(why),
-        ErrorCode::UnsupportedVersion => Failed::ForGood(format!(
+        ErrorCode::InconsistentClusterId | ErrorCode::InvalidRegistration => AttemptError::Fatal(why),
+        ErrorCode::UnsupportedVersion => AttemptError::Fatal(format!(
             "{why} If Apache Kafka was here before: start it again, and take the feature back by \
              `kafka-features downgrade`."
         )),
-        ErrorCode::StaleBrokerEpoch => Failed::Stale(why),
-        ErrorCode::DuplicateBrokerRegistration => {
-            Failed::Taken("another process is registered under this broker's id, and may be alive".to_owned())
-        }
-        _ => Failed::ForNow(why),
+        ErrorCode::StaleBrokerEpoch => AttemptError::Stale(why),
+        ErrorCode::DuplicateBrokerRegistration => AttemptError::Duplicate(
+            "another process is registered under this broker's id, and may be alive".to_owned(),
+        ),
+        _ => AttemptError::Retriable(why),
     }
 }
 

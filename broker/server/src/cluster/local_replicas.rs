@@ -16,124 +16,126 @@
 
 use crate::shard::handle::Shards;
 use crate::shard::messages::Message;
-use crate::shard::replica::messages::{Hold, Leave, Role};
+use crate::shard::replica::messages::{AssignReplica, RemoveReplica, Role};
 use crate::storage::checkpoints::Checkpoints;
-use crate::storage::dir_deletion::Removals;
-use crate::storage::dir_failure::Fences;
+use crate::storage::dir_deletion::DirDeleter;
+use crate::storage::dir_failure::LogDirFailure;
 use crate::storage::dir_rename;
-use crate::storage::dir_rename::Owner;
-use crate::support::topic_stats::Topics;
+use crate::storage::dir_rename::DirOwner;
+use crate::support::topic_stats::TopicStatsRegistry;
 use controller::{
-    Changes, ClusterImage, ConfigResource, Fate, METADATA_TOPIC, Partition, PartitionChange, ResourceKind,
+    Changes, ClusterImage, ConfigResource, METADATA_TOPIC, Partition, PartitionChange, ReplicaChange,
+    ResourceKind,
 };
-use log::{Aside, PartitionName};
+use log::{PartitionName, RenameReason};
 use model::config::{BrokerSettings, TopicConfig};
 use model::{BrokerEpoch, BrokerId, DirectoryId, PartitionKey, TopicId};
 use protocol::ErrorCode;
 use replica::{Isr, Leadership};
-use runtime::{DiskError, DiskErrorKind, Event, Fence, Runtime};
+use runtime::{DiskError, DiskErrorKind, Event, OfflineReason, Runtime};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tokio::sync::oneshot;
 use tracing::{error, warn};
 
 /// This broker's replicas, and the handles needed to change them.
-pub struct Holdings<R: Runtime> {
+pub struct LocalReplicas<R: Runtime> {
     pub(crate) rt: R,
     pub(crate) settings: BrokerSettings,
     pub(crate) shards: Shards,
     pub(crate) checkpoints: Checkpoints,
-    pub(crate) fences: Fences,
-    pub(crate) removals: Removals,
+    pub(crate) dir_failure: LogDirFailure,
+    pub(crate) dir_deleter: DirDeleter,
     /// The last image applied to the shards; `None` until an image has this incarnation.
-    pub(crate) told: Option<ClusterImage>,
+    pub(crate) applied_image: Option<ClusterImage>,
     /// The brokers eligible for an ISR, as last sent to the shards.
     pub(crate) brokers: Arc<BTreeMap<BrokerId, BrokerEpoch>>,
     /// `producer.id.expiration.ms`, as last sent to the shards.
-    pub(crate) forget_after_ms: u64,
+    pub(crate) producer_expiration_ms: u64,
     /// Removed partitions whose directories may still exist. Bound: the partitions that this broker had.
-    pub(crate) going: BTreeMap<PartitionName, TopicId>,
+    pub(crate) pending_deletion: BTreeMap<PartitionName, TopicId>,
     /// The per-topic counters that the shards update.
-    pub(crate) traffic: Topics,
+    pub(crate) traffic: TopicStatsRegistry,
 }
 
 /// A shard has stopped or failed, so the process is ending.
-pub(crate) struct Ended;
+pub(crate) struct ShardStopped;
 
-type Answer = oneshot::Receiver<Result<(), ErrorCode>>;
+type ShardReply = oneshot::Receiver<Result<(), ErrorCode>>;
 
-impl<R: Runtime> Holdings<R> {
+impl<R: Runtime> LocalReplicas<R> {
     /// Creates the state of a broker with no open replica, and starts the task that deletes directories.
     pub fn start(
         rt: &R,
         settings: &BrokerSettings,
         shards: &Shards,
         checkpoints: &Checkpoints,
-        fences: &Fences,
-    ) -> Holdings<R> {
-        Holdings {
+        dir_failure: &LogDirFailure,
+    ) -> LocalReplicas<R> {
+        LocalReplicas {
             rt: rt.clone(),
             settings: settings.clone(),
             shards: shards.clone(),
             checkpoints: checkpoints.clone(),
-            fences: fences.clone(),
-            removals: Removals::start(rt, fences.clone()),
-            told: None,
+            dir_failure: dir_failure.clone(),
+            dir_deleter: DirDeleter::start(rt, dir_failure.clone()),
+            applied_image: None,
             brokers: Arc::default(),
-            forget_after_ms: settings.producers.expiration_ms,
-            going: BTreeMap::new(),
-            traffic: Topics::default(),
+            producer_expiration_ms: settings.producers.expiration_ms,
+            pending_deletion: BTreeMap::new(),
+            traffic: TopicStatsRegistry::default(),
         }
     }
 
     /// Applies the image to the shards.
-    pub(crate) async fn become_as(&mut self, image: &ClusterImage) -> Result<(), Ended> {
-        let before = match self.told.take() {
+    pub(crate) async fn apply_image(&mut self, image: &ClusterImage) -> Result<(), ShardStopped> {
+        let before = match self.applied_image.take() {
             Some(before) => before,
             None => {
-                self.set_strays_aside(image).await?;
+                self.rename_strays(image).await?;
                 ClusterImage::new(image.cluster_id().clone())
             }
         };
         let changes = image.changes_since(&before);
         self.leave(&changes.partitions).await?;
         self.configure(&before, image, &changes).await?;
-        self.tell_forget_after(image).await?;
-        self.tell_brokers(image).await?;
-        self.hold(image, &changes.partitions).await?;
+        self.send_producer_expiration(image).await?;
+        self.send_eligible_brokers(image).await?;
+        self.assign(image, &changes.partitions).await?;
         // From here on, a directory with that name belongs to the newly assigned partition.
         let me = self.settings.node_id;
-        self.going.retain(|name, _| held(image, name).is_none_or(|partition| !partition.is_replica(me)));
-        self.told = Some(image.clone());
+        self.pending_deletion
+            .retain(|name, _| held(image, name).is_none_or(|partition| !partition.is_replica(me)));
+        self.applied_image = Some(image.clone());
         Ok(())
     }
 
     /// Sends the brokers eligible for an ISR to the shards, if they have changed.
-    async fn tell_brokers(&mut self, image: &ClusterImage) -> Result<(), Ended> {
+    async fn send_eligible_brokers(&mut self, image: &ClusterImage) -> Result<(), ShardStopped> {
         let eligible = image.brokers().filter(|broker| !broker.fenced && !broker.in_controlled_shutdown);
         let brokers: BTreeMap<_, _> = eligible.map(|broker| (broker.id, broker.epoch)).collect();
         if brokers == *self.brokers {
             return Ok(());
         }
         self.brokers = Arc::new(brokers);
-        self.tell_all(|| Message::Brokers(self.brokers.clone())).await
+        self.broadcast(|| Message::Brokers(self.brokers.clone())).await
     }
 
     /// Sends `producer.id.expiration.ms` to the shards, if it has changed.
-    async fn tell_forget_after(&mut self, image: &ClusterImage) -> Result<(), Ended> {
+    async fn send_producer_expiration(&mut self, image: &ClusterImage) -> Result<(), ShardStopped> {
         let BrokerSettings { node_id, given, .. } = &self.settings;
         let after = image.layers_below(*node_id, given).broker_value("producer.id.expiration.ms");
         let after_ms = after.expect("a config with a default").number().max(0) as u64;
-        if std::mem::replace(&mut self.forget_after_ms, after_ms) == after_ms {
+        if std::mem::replace(&mut self.producer_expiration_ms, after_ms) == after_ms {
             return Ok(());
         }
-        self.tell_all(|| Message::ForgetAfter(after_ms)).await
+        self.broadcast(|| Message::SetProducerExpiration(after_ms)).await
     }
 
-    async fn tell_all(&self, message: impl Fn() -> Message) -> Result<(), Ended> {
+    async fn broadcast(&self, message: impl Fn() -> Message) -> Result<(), ShardStopped> {
         for shard in 0..self.shards.count() {
             if !self.shards.send(shard, message()).await {
-                return Err(Ended);
+                return Err(ShardStopped);
             }
         }
         Ok(())
@@ -141,84 +143,89 @@ impl<R: Runtime> Holdings<R> {
 
     /// Closes the logs of removed replicas and of corrupt replicas marked as lost, and renames their
     /// directories.
-    async fn leave(&mut self, changes: &[PartitionChange]) -> Result<(), Ended> {
-        let (mut leaving, mut damaged) = (Vec::new(), Vec::new());
+    async fn leave(&mut self, changes: &[PartitionChange]) -> Result<(), ShardStopped> {
+        let (mut leaving, mut corrupt) = (Vec::new(), Vec::new());
         for change in changes {
             let name = || PartitionName::new(&*change.topic, change.key.index);
-            if change.fate(self.settings.node_id) == Some(Fate::Lost) {
-                self.going.insert(name(), change.key.topic);
+            if change.replica_change(self.settings.node_id) == Some(ReplicaChange::Lost) {
+                self.pending_deletion.insert(name(), change.key.topic);
             } else if self.is_given_up(change).await? {
-                damaged.push((name(), change.key));
+                corrupt.push((name(), change.key));
             } else {
                 continue;
             }
             let (done, left) = oneshot::channel();
-            self.send(change.key, Message::Leave(Leave { partition: change.key, done })).await?;
+            self.send(change.key, Message::RemoveReplica(RemoveReplica { partition: change.key, done }))
+                .await?;
             leaving.push(left);
         }
         if !leaving.is_empty() {
-            self.all(leaving).await?;
+            self.wait_all(leaving).await?;
             self.traffic.sweep();
         }
-        self.set_damaged_aside(damaged).await?;
-        if self.going.is_empty() {
+        self.quarantine_corrupt(corrupt).await?;
+        if self.pending_deletion.is_empty() {
             return Ok(());
         }
-        let set_aside = self.set_gone_aside().await;
-        self.judge(set_aside)
+        let renamed = self.delete_removed().await;
+        self.handle_rename_result(renamed)
     }
 
     /// Whether a log is corrupt and the controller has marked it as lost (`damage`). No shard has seen the
     /// new epoch yet, so the old log was never used in it.
-    async fn is_given_up(&self, change: &PartitionChange) -> Result<bool, Ended> {
-        if !counts_no_more(change, self.settings.node_id) {
+    async fn is_given_up(&self, change: &PartitionChange) -> Result<bool, ShardStopped> {
+        if !is_marked_lost(change, self.settings.node_id) {
             return Ok(false);
         }
-        let (reply, answer) = oneshot::channel();
-        let message = Message::Damaged { partition: change.key, is_new: false, reply };
+        let (reply, response) = oneshot::channel();
+        let message = Message::CheckCorrupt { partition: change.key, is_new: false, reply };
         self.send(change.key, message).await?;
-        answer.await.map_err(|_| Ended)
+        response.await.map_err(|_| ShardStopped)
     }
 
     /// Quarantines closed corrupt logs, so that `assign` creates empty ones. If the disk is full, they are
     /// reopened as they are.
-    async fn set_damaged_aside(&self, damaged: Vec<(PartitionName, PartitionKey)>) -> Result<(), Ended> {
-        let (names, keys): (Vec<_>, Vec<_>) = damaged.into_iter().unzip();
-        let set_aside = dir_rename::set_aside(self.rt.disk(), &self.checkpoints, names, Aside::Damaged).await;
-        if set_aside.is_ok() {
+    async fn quarantine_corrupt(
+        &self,
+        corrupt: Vec<(PartitionName, PartitionKey)>,
+    ) -> Result<(), ShardStopped> {
+        let (names, keys): (Vec<_>, Vec<_>) = corrupt.into_iter().unzip();
+        let renamed =
+            dir_rename::rename_dirs(self.rt.disk(), &self.checkpoints, names, RenameReason::Damaged).await;
+        if renamed.is_ok() {
             keys.into_iter().for_each(|partition| self.rt.observe(Event::Left { partition }));
         }
-        self.judge(set_aside)
+        self.handle_rename_result(renamed)
     }
 
-    async fn set_gone_aside(&mut self) -> Result<(), DiskError> {
+    async fn delete_removed(&mut self) -> Result<(), DiskError> {
         let disk = self.rt.disk();
         let mut names = Vec::new();
-        for (name, topic) in &self.going {
+        for (name, topic) in &self.pending_deletion {
             // The directory now belongs to another topic.
-            if matches!(dir_rename::owner(disk, name).await?, Owner::Topic(owner) if owner != *topic) {
+            if matches!(dir_rename::owner(disk, name).await?, DirOwner::Topic(owner) if owner != *topic) {
                 continue;
             }
             names.push(name.clone());
         }
-        dir_rename::set_aside(disk, &self.checkpoints, names, Aside::Deleted).await?;
-        for (name, topic) in std::mem::take(&mut self.going) {
+        dir_rename::rename_dirs(disk, &self.checkpoints, names, RenameReason::Deleted).await?;
+        for (name, topic) in std::mem::take(&mut self.pending_deletion) {
             self.rt.observe(Event::Left { partition: PartitionKey { topic, index: name.index } });
         }
-        self.removals.wake();
+        self.dir_deleter.wake();
         Ok(())
     }
 
     /// Renames the directories of partitions that are not assigned to this broker. A directory whose name is
     /// assigned is checked when its log is opened.
-    async fn set_strays_aside(&mut self, image: &ClusterImage) -> Result<(), Ended> {
-        let set_aside = async {
+    async fn rename_strays(&mut self, image: &ClusterImage) -> Result<(), ShardStopped> {
+        let renamed = async {
             let strays = self.strays(image).await?;
-            dir_rename::set_aside(self.rt.disk(), &self.checkpoints, strays, Aside::Stray).await?;
-            if self.going.is_empty() { Ok(()) } else { self.set_gone_aside().await }
+            dir_rename::rename_dirs(self.rt.disk(), &self.checkpoints, strays, RenameReason::Stray).await?;
+            if self.pending_deletion.is_empty() { Ok(()) } else { self.delete_removed().await }
         };
-        let set_aside = set_aside.await;
-        self.judge(set_aside)
+        let renamed = renamed.await;
+        self.handle_rename_result(renamed)
     }
 
     /// Returns the directories of unknown topics. Those of existing topics without a replica here are queued
@@ -235,7 +242,9 @@ impl<R: Runtime> Holdings<R> {
                 continue;
             }
             match dir_rename::owner(disk, &name).await? {
-                Owner::Topic(topic) if image.topic(topic).is_some() => drop(self.going.insert(name, topic)),
+                DirOwner::Topic(topic) if image.topic(topic).is_some() => {
+                    self.pending_deletion.insert(name, topic);
+                }
                 _ => strays.push(name),
             }
         }
@@ -243,8 +252,8 @@ impl<R: Runtime> Holdings<R> {
     }
 
     /// Handles the result of a rename. A full disk is tolerated; any other error fails the log directory.
-    fn judge(&self, set_aside: Result<(), DiskError>) -> Result<(), Ended> {
-        match set_aside {
+    fn handle_rename_result(&self, renamed: Result<(), DiskError>) -> Result<(), ShardStopped> {
+        match renamed {
             Ok(()) => Ok(()),
             Err(error) if error.kind == DiskErrorKind::NoSpace => {
                 warn!(%error, "no space to set directories aside");
@@ -252,10 +261,10 @@ impl<R: Runtime> Holdings<R> {
             }
             Err(error) => {
                 error!(%error, "directories can't be set aside");
-                if self.fences.fence(Fence::WriteFailed) {
-                    self.rt.observe(Event::Fenced(Fence::WriteFailed));
+                if self.dir_failure.fail(OfflineReason::WriteFailed) {
+                    self.rt.observe(Event::Fenced(OfflineReason::WriteFailed));
                 }
-                Err(Ended)
+                Err(ShardStopped)
             }
         }
     }
@@ -267,7 +276,7 @@ impl<R: Runtime> Holdings<R> {
         before: &ClusterImage,
         image: &ClusterImage,
         changes: &Changes,
-    ) -> Result<(), Ended> {
+    ) -> Result<(), ShardStopped> {
         super::ignored_configs::report(&self.settings, before, image, &changes.configs);
         for (key, config) in reconfigured(&self.settings, before, image, changes) {
             self.send(key, Message::Configure(key, Box::new(config))).await?;
@@ -277,7 +286,11 @@ impl<R: Runtime> Holdings<R> {
 
     /// Sends the roles of the changed partitions to the shards, and waits until the logs that this broker
     /// leads are open.
-    async fn hold(&mut self, image: &ClusterImage, changes: &[PartitionChange]) -> Result<(), Ended> {
+    async fn assign(
+        &mut self,
+        image: &ClusterImage,
+        changes: &[PartitionChange],
+    ) -> Result<(), ShardStopped> {
         let me = self.settings.node_id;
         let (mut leaders, mut followers) = (Vec::new(), Vec::new());
         for PartitionChange { key, topic, after, .. } in changes {
@@ -302,26 +315,27 @@ impl<R: Runtime> Holdings<R> {
             };
             let (done, opened) = oneshot::channel();
             let (topic, has_others) = (topic.clone(), partition.replicas.len() > 1);
-            let traffic = self.traffic.of(key.topic);
-            let hold = Hold { partition: *key, topic, role, has_others, config, traffic, done };
-            self.send(*key, Message::Hold(Box::new(hold))).await?;
+            let traffic = self.traffic.get_or_create(key.topic);
+            let assignment =
+                AssignReplica { partition: *key, topic, role, has_others, config, traffic, done };
+            self.send(*key, Message::AssignReplica(Box::new(assignment))).await?;
             if leader == Some(me) {
                 leading.push(opened);
             }
         }
-        self.all(leading).await
+        self.wait_all(leading).await
     }
 
-    async fn send(&self, key: PartitionKey, message: Message) -> Result<(), Ended> {
-        if self.shards.send(self.shards.of(key), message).await { Ok(()) } else { Err(Ended) }
+    async fn send(&self, key: PartitionKey, message: Message) -> Result<(), ShardStopped> {
+        if self.shards.send(self.shards.shard_of(key), message).await { Ok(()) } else { Err(ShardStopped) }
     }
 
     /// Waits for the shards' replies.
-    async fn all(&self, answers: Vec<Answer>) -> Result<(), Ended> {
-        for answer in answers {
-            match answer.await {
+    async fn wait_all(&self, responses: Vec<ShardReply>) -> Result<(), ShardStopped> {
+        for response in responses {
+            match response.await {
                 Ok(Ok(())) => {}
-                Ok(Err(_)) | Err(_) => return Err(Ended),
+                Ok(Err(_)) | Err(_) => return Err(ShardStopped),
             }
         }
         Ok(())
@@ -354,7 +368,7 @@ fn reconfigured(
     if changed.iter().any(|resource| ours.contains(resource)) {
         names = image.topics().map(|topic| &*topic.name).collect();
     }
-    let otherwise: BTreeSet<PartitionKey> = partitions.iter().map(|change| change.key).collect();
+    let changed_partitions: BTreeSet<PartitionKey> = partitions.iter().map(|change| change.key).collect();
     let mut found = Vec::new();
     for topic in names.into_iter().filter_map(|name| image.topic_named(name)) {
         let config_now = config(settings, image, &topic.name);
@@ -362,7 +376,7 @@ fn reconfigured(
             continue;
         }
         let held = topic.partitions.iter().filter(|(_, partition)| partition.is_replica(me));
-        let same = held.map(|(index, _)| topic.key(*index)).filter(|key| !otherwise.contains(key));
+        let same = held.map(|(index, _)| topic.key(*index)).filter(|key| !changed_partitions.contains(key));
         found.extend(same.map(|key| (key, config_now.clone())));
     }
     found
@@ -370,7 +384,7 @@ fn reconfigured(
 
 /// Whether the controller has begun a leader epoch with the replica on `me` marked as lost. That replica can
 /// then neither be elected nor count towards a commit.
-fn counts_no_more(PartitionChange { before, after, .. }: &PartitionChange, me: BrokerId) -> bool {
+fn is_marked_lost(PartitionChange { before, after, .. }: &PartitionChange, me: BrokerId) -> bool {
     let (Some(before), Some(after)) = (before, after) else { return false };
     let counted = [&after.isr, &after.elr, &after.last_known_elr];
     before.is_replica(me)

@@ -43,16 +43,16 @@ fn who_is_in_sync_and_how_many_have_to_be_are_told_at_once() {
         value: Some("2".into()),
     };
     add(&mut after, config);
-    let told = |after: &ClusterImage| {
-        let told = reconfigured(&settings, &before, after, &after.changes_since(&before));
-        told.into_iter().map(|(key, config)| (key.index, config.min_insync_replicas)).collect::<Vec<_>>()
+    let updates = |after: &ClusterImage| {
+        let updates = reconfigured(&settings, &before, after, &after.changes_since(&before));
+        updates.into_iter().map(|(key, config)| (key.index, config.min_insync_replicas)).collect::<Vec<_>>()
     };
-    assert_eq!(told(&after), [(PartitionIndex(0), 2), (PartitionIndex(1), 2)]);
+    assert_eq!(updates(&after), [(PartitionIndex(0), 2), (PartitionIndex(1), 2)]);
     let smaller =
         PartitionChangeRecord { partition_id: 0, topic_id: TOPIC, isr: Some(vec![1]), ..Default::default() };
     add(&mut after, smaller);
-    assert_eq!(told(&after), [(PartitionIndex(1), 2)]);
-    assert_eq!(told(&before), []);
+    assert_eq!(updates(&after), [(PartitionIndex(1), 2)]);
+    assert_eq!(updates(&before), []);
 }
 
 /// The controller marks broker 1's replica as lost. Until that begins a new epoch, a leader may still count
@@ -68,16 +68,16 @@ fn a_replica_goes_when_an_epoch_has_begun_without_it() {
         directories: Some(vec![DirectoryId::LOST.0, Uuid::ZERO, Uuid::ZERO]),
         ..PartitionChangeRecord::default()
     };
-    let goes = |record: PartitionChangeRecord, me| {
+    let is_lost = |record: PartitionChangeRecord, me| {
         let mut after = before.clone();
         add(&mut after, record);
-        counts_no_more(&after.changes_since(&before).partitions[0], BrokerId(me))
+        is_marked_lost(&after.changes_since(&before).partitions[0], BrokerId(me))
     };
-    assert!(goes(all.clone(), 1));
-    assert!(!goes(all.clone(), 2), "it has lost nothing");
-    assert!(!goes(PartitionChangeRecord { leader: -2, ..all.clone() }, 1), "the epoch is the same");
-    assert!(!goes(PartitionChangeRecord { directories: None, ..all.clone() }, 1), "it is only behind");
-    assert!(!goes(PartitionChangeRecord { isr: Some(vec![1, 2]), ..all.clone() }, 1), "it is in sync");
+    assert!(is_lost(all.clone(), 1));
+    assert!(!is_lost(all.clone(), 2), "it has lost nothing");
+    assert!(!is_lost(PartitionChangeRecord { leader: -2, ..all.clone() }, 1), "the epoch is the same");
+    assert!(!is_lost(PartitionChangeRecord { directories: None, ..all.clone() }, 1), "it is only behind");
+    assert!(!is_lost(PartitionChangeRecord { isr: Some(vec![1, 2]), ..all.clone() }, 1), "it is in sync");
     let eligible = Some(vec![1]);
-    assert!(!goes(PartitionChangeRecord { eligible_leader_replicas: eligible, ..all }, 1), "it may lead");
+    assert!(!is_lost(PartitionChangeRecord { eligible_leader_replicas: eligible, ..all }, 1), "it may lead");
 }

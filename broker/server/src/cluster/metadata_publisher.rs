@@ -4,10 +4,8 @@
 //! It reads only the latest committed image and applies the difference from the previous one, however many
 //! records lie between them. Opening a log can be slow, so the quorum runs in a separate task.
 
-use super::local_replicas::{Ended, Holdings};
-use crate::kraft::committed_image::CommittedImages;
-use crate::kraft::committed_image::INBOX_MAX;
-use crate::kraft::committed_image::Notice;
+use super::local_replicas::{LocalReplicas, ShardStopped};
+use crate::kraft::committed_image::{CommittedImages, INBOX_MAX, PublisherMessage};
 use controller::ClusterImage;
 use model::config::{BrokerSettings, RequestSettings};
 use model::{BrokerEpoch, BrokerId, Offset};
@@ -19,9 +17,9 @@ use tokio::sync::{Notify, mpsc, oneshot};
 use tracing::debug;
 
 /// The task's state.
-pub struct Applier<R: Runtime> {
+pub struct MetadataPublisher<R: Runtime> {
     me: BrokerId,
-    holdings: Holdings<R>,
+    local_replicas: LocalReplicas<R>,
     /// This broker's epoch, once registered. An image from before the registration may be older than the data
     /// on disk.
     epoch: Option<BrokerEpoch>,
@@ -30,7 +28,7 @@ pub struct Applier<R: Runtime> {
     caught_up: bool,
     /// Reply channel of the pending `Joined` message.
     joining: Option<oneshot::Sender<()>>,
-    notices: mpsc::Receiver<Notice>,
+    messages: mpsc::Receiver<PublisherMessage>,
     committed: Arc<Snapshot<ClusterImage>>,
     /// The image that handlers see. Invariant: once it has this incarnation, every partition that this broker
     /// leads in it is open, unless the disk was full; the shard then keeps retrying.
@@ -38,35 +36,39 @@ pub struct Applier<R: Runtime> {
     /// The dynamic request settings derived from that image.
     request_settings: Arc<Snapshot<RequestSettings>>,
     /// Notified whenever a new image is published.
-    news: Arc<Notify>,
+    image_changed: Arc<Notify>,
     /// All records below this offset are applied. Inside a metadata transaction it is ahead of the published
     /// image.
     applied: Offset,
     /// Pending waits, by offset and arrival order. Bound: the requests in progress.
     waiting: BTreeMap<(Offset, u64), oneshot::Sender<()>>,
-    waited: u64,
+    next_wait_id: u64,
 }
 
-impl<R: Runtime> Applier<R> {
+impl<R: Runtime> MetadataPublisher<R> {
     /// Creates the task. It publishes the channel's first image, which is empty, until the driver commits one.
-    pub fn new(me: BrokerId, holdings: Holdings<R>, images: CommittedImages) -> Applier<R> {
-        let CommittedImages { notices, latest: committed } = images;
+    pub fn new(
+        me: BrokerId,
+        local_replicas: LocalReplicas<R>,
+        images: CommittedImages,
+    ) -> MetadataPublisher<R> {
+        let CommittedImages { messages, latest: committed } = images;
         let empty = ClusterImage::clone(&committed.load());
-        let request_settings = Arc::new(Snapshot::new(request_settings(&empty, &holdings.settings)));
-        Applier {
+        let request_settings = Arc::new(Snapshot::new(request_settings(&empty, &local_replicas.settings)));
+        MetadataPublisher {
             me,
-            holdings,
+            local_replicas,
             epoch: None,
             caught_up: false,
             joining: None,
-            notices,
+            messages,
             committed,
             published: Arc::new(Snapshot::new(empty)),
             request_settings,
-            news: Arc::default(),
+            image_changed: Arc::default(),
             applied: Offset::ZERO,
             waiting: BTreeMap::new(),
-            waited: 0,
+            next_wait_id: 0,
         }
     }
 
@@ -81,26 +83,26 @@ impl<R: Runtime> Applier<R> {
     }
 
     /// Notified whenever a new image is published. Supports only one waiting task.
-    pub fn news(&self) -> Arc<Notify> {
-        self.news.clone()
+    pub fn image_changed(&self) -> Arc<Notify> {
+        self.image_changed.clone()
     }
 
     /// Runs until a `Stop` message, until all handles are dropped, or until a shard has stopped.
     pub async fn run(mut self) {
         let mut drained = Vec::with_capacity(INBOX_MAX);
-        while self.notices.recv_many(&mut drained, INBOX_MAX).await > 0 {
-            for notice in drained.drain(..) {
-                match notice {
-                    Notice::Committed => {}
-                    Notice::Wait(end, done) => {
-                        self.waiting.insert((end, self.waited), done);
-                        self.waited += 1;
+        while self.messages.recv_many(&mut drained, INBOX_MAX).await > 0 {
+            for message in drained.drain(..) {
+                match message {
+                    PublisherMessage::Committed => {}
+                    PublisherMessage::Wait(end, done) => {
+                        self.waiting.insert((end, self.next_wait_id), done);
+                        self.next_wait_id += 1;
                     }
-                    Notice::Joined(epoch, done) => {
+                    PublisherMessage::Joined(epoch, done) => {
                         self.epoch = Some(epoch);
                         self.joining = Some(done);
                     }
-                    Notice::Stop(done) => {
+                    PublisherMessage::Stop(done) => {
                         let _ = done.send(());
                         return;
                     }
@@ -108,7 +110,7 @@ impl<R: Runtime> Applier<R> {
             }
             let image = self.committed.load();
             if image.end() > self.applied || self.joining.is_some() {
-                if let Err(Ended) = self.apply(image.visible()).await {
+                if let Err(ShardStopped) = self.apply(image.visible()).await {
                     debug!("shards have stopped: nothing is applied any more");
                     return;
                 }
@@ -124,16 +126,16 @@ impl<R: Runtime> Applier<R> {
     }
 
     /// Applies the image to the shards, then publishes it.
-    async fn apply(&mut self, image: &ClusterImage) -> Result<(), Ended> {
+    async fn apply(&mut self, image: &ClusterImage) -> Result<(), ShardStopped> {
         let known = image.broker(self.me).map(|broker| broker.epoch);
         let registered = self.epoch.is_some() && known == self.epoch;
         self.caught_up |= registered;
         if self.caught_up {
-            self.holdings.become_as(image).await?;
+            self.local_replicas.apply_image(image).await?;
         }
-        self.request_settings.publish(request_settings(image, &self.holdings.settings));
+        self.request_settings.publish(request_settings(image, &self.local_replicas.settings));
         self.published.publish(image.clone());
-        self.news.notify_one();
+        self.image_changed.notify_one();
         if registered {
             // Reply after publishing, so that the caller sees its registration.
             if let Some(joining) = self.joining.take() {

@@ -14,10 +14,10 @@ pub(crate) async fn epoch(
     id: BrokerId,
     incarnation: Uuid,
 ) -> Result<Option<BrokerEpoch>, &'static str> {
-    let looked = metadata.look(move |seen| {
-        seen.quorum.current_at(seen.now)?;
-        let registered = seen.controller.committed().visible().broker(id);
+    let result = metadata.read(move |view| {
+        view.quorum.current_at(view.now)?;
+        let registered = view.controller.committed().visible().broker(id);
         Some(registered.filter(|broker| broker.incarnation == incarnation).map(|broker| broker.epoch))
     });
-    looked.await.flatten().ok_or("this node has not caught up with the metadata log")
+    result.await.flatten().ok_or("this node has not caught up with the metadata log")
 }

@@ -9,7 +9,7 @@
 //! The rest of a block is discarded when the broker stops. If this node is the active controller, the task
 //! calls it directly.
 
-use super::controller_channel::{Controller, Way};
+use super::controller_channel::{ControllerChannel, ControllerTarget};
 use controller::ProducerIdBlock;
 use model::time::Duration;
 use model::{BrokerEpoch, BrokerId, Instant, ProducerId};
@@ -25,30 +25,30 @@ use tracing::debug;
 /// Maximum producers that wait for an ID. Further callers wait in the channel.
 const WAITING_MAX: usize = 256;
 /// Timeout for the controller's response.
-const ANSWER_MAX: Duration = Duration::from_secs(5);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// Backoff after a failed block request (Kafka's `RETRY_BACKOFF_MS`).
-const PAUSE: Duration = Duration::from_millis(50);
+const RETRY_BACKOFF: Duration = Duration::from_millis(50);
 /// The next block is requested when the remaining IDs are at most the block size divided by this.
-const LEFT_SHARE: i64 = 10;
+const PREFETCH_DIVISOR: i64 = 10;
 
 /// The handle for requesting producer IDs. Cheap to clone.
 #[derive(Clone)]
 pub struct ProducerIds {
-    asks: mpsc::Sender<Ask>,
+    requests: mpsc::Sender<IdReply>,
 }
 
 /// The receiving end of [`ProducerIds`], held until the task starts.
-pub struct Asked {
-    asks: mpsc::Receiver<Ask>,
+pub struct ProducerIdReceiver {
+    requests: mpsc::Receiver<IdReply>,
 }
 
-type Ask = oneshot::Sender<Option<ProducerId>>;
+type IdReply = oneshot::Sender<Option<ProducerId>>;
 
 impl ProducerIds {
     /// Creates the handle and its receiver.
-    pub fn new() -> (ProducerIds, Asked) {
+    pub fn new() -> (ProducerIds, ProducerIdReceiver) {
         let (sender, receiver) = mpsc::channel(WAITING_MAX);
-        (ProducerIds { asks: sender }, Asked { asks: receiver })
+        (ProducerIds { requests: sender }, ProducerIdReceiver { requests: receiver })
     }
 
     /// Returns an unused producer ID, or `None` if the controller cannot allocate a block now. A retry may
@@ -56,68 +56,74 @@ impl ProducerIds {
     pub async fn next(&self) -> Option<ProducerId> {
         let (reply, id) = oneshot::channel();
         // The task does not run on a controller-only node or during shutdown.
-        self.asks.send(reply).await.ok()?;
+        self.requests.send(reply).await.ok()?;
         id.await.ok().flatten()
     }
 }
 
 /// Requests blocks from the active controller.
-struct Source<R: Runtime> {
+struct BlockSource<R: Runtime> {
     rt: R,
     me: BrokerId,
     epoch: Arc<Snapshot<BrokerEpoch>>,
-    way: Way<R>,
+    controller_channel: ControllerChannel<R>,
 }
 
 /// Starts the task that allocates IDs. It ends when all handles are dropped.
-pub fn start<R: Runtime>(rt: &R, me: BrokerId, epoch: Arc<Snapshot<BrokerEpoch>>, way: Way<R>, asked: Asked) {
-    let source = Source { rt: rt.clone(), me, epoch, way };
-    rt.spawn_detached("producer-ids", run(rt.clone(), source, asked.asks));
+pub fn start<R: Runtime>(
+    rt: &R,
+    me: BrokerId,
+    epoch: Arc<Snapshot<BrokerEpoch>>,
+    controller_channel: ControllerChannel<R>,
+    receiver: ProducerIdReceiver,
+) {
+    let source = BlockSource { rt: rt.clone(), me, epoch, controller_channel };
+    rt.spawn_detached("producer-ids", run(rt.clone(), source, receiver.requests));
 }
 
 /// The result of a block request: the source, for reuse, and the block if one was allocated.
-type Gone<R> = (Source<R>, Option<ProducerIdBlock>);
+type BlockResult<R> = (BlockSource<R>, Option<ProducerIdBlock>);
 
-async fn run<R: Runtime>(rt: R, source: Source<R>, mut asks: mpsc::Receiver<Ask>) {
-    let mut stock = Stock::default();
-    let mut waiting: VecDeque<Ask> = VecDeque::new();
+async fn run<R: Runtime>(rt: R, source: BlockSource<R>, mut requests: mpsc::Receiver<IdReply>) {
+    let mut blocks = IdBlocks::default();
+    let mut waiting: VecDeque<IdReply> = VecDeque::new();
     let mut idle = Some(source);
-    let mut asking: Option<R::Task<Gone<R>>> = None;
+    let mut block_request: Option<R::Task<BlockResult<R>>> = None;
     loop {
         tokio::select! { biased;
-            asked = async { asking.as_mut().expect("asked only while it is there").await }, if asking.is_some() => {
-                let (source, block) = asked.expect("nobody aborts it");
-                (asking, idle) = (None, Some(source));
-                if !block.is_some_and(|block| stock.add(block)) {
-                    for ask in waiting.drain(..) {
-                        let _ = ask.send(None);
+            finished = async { block_request.as_mut().expect("asked only while it is there").await }, if block_request.is_some() => {
+                let (source, block) = finished.expect("nobody aborts it");
+                (block_request, idle) = (None, Some(source));
+                if !block.is_some_and(|block| blocks.add(block)) {
+                    for reply in waiting.drain(..) {
+                        let _ = reply.send(None);
                     }
                 }
             }
-            ask = asks.recv(), if waiting.len() < WAITING_MAX => match ask {
-                Some(ask) => waiting.push_back(ask),
+            reply = requests.recv(), if waiting.len() < WAITING_MAX => match reply {
+                Some(reply) => waiting.push_back(reply),
                 None => return,
             },
         }
-        while let Some(ask) = waiting.pop_front() {
-            let Some(id) = stock.take() else {
-                waiting.push_front(ask);
+        while let Some(reply) = waiting.pop_front() {
+            let Some(id) = blocks.take() else {
+                waiting.push_front(reply);
                 break;
             };
             // If the caller has stopped waiting, the ID is never used.
-            let _ = ask.send(Some(id));
+            let _ = reply.send(Some(id));
         }
-        if (!waiting.is_empty() || stock.is_short())
+        if (!waiting.is_empty() || blocks.should_prefetch())
             && let Some(source) = idle.take()
         {
-            asking = Some(rt.spawn("producer-block", source.ask()));
+            block_request = Some(rt.spawn("producer-block", source.request_block()));
         }
     }
 }
 
 /// The IDs that this broker can still allocate.
 #[derive(Debug, Default)]
-struct Stock {
+struct IdBlocks {
     /// The next ID to allocate.
     next: i64,
     /// One past the last of the block that `next` is in.
@@ -125,13 +131,13 @@ struct Stock {
     /// The size of the current block.
     size: i64,
     /// The prefetched next block.
-    later: Option<ProducerIdBlock>,
+    prefetched: Option<ProducerIdBlock>,
 }
 
-impl Stock {
+impl IdBlocks {
     fn take(&mut self) -> Option<ProducerId> {
         if self.next == self.end {
-            let block = self.later.take()?;
+            let block = self.prefetched.take()?;
             self.size = i64::from(block.size);
             (self.next, self.end) = (block.first.0, block.first.0 + self.size);
         }
@@ -140,42 +146,42 @@ impl Stock {
     }
 
     /// Whether to prefetch the next block. False until the first block is in use.
-    fn is_short(&self) -> bool {
-        self.size > 0 && self.later.is_none() && (self.end - self.next) * LEFT_SHARE <= self.size
+    fn should_prefetch(&self) -> bool {
+        self.size > 0 && self.prefetched.is_none() && (self.end - self.next) * PREFETCH_DIVISOR <= self.size
     }
 
     /// Adds a block and returns true, unless it is invalid, could repeat earlier IDs, or another block is
     /// already prefetched.
     fn add(&mut self, block: ProducerIdBlock) -> bool {
-        let whole = block.size > 0 && block.first.0.checked_add(i64::from(block.size)).is_some();
-        let new = whole && block.first.0 >= self.end && self.later.is_none();
+        let is_valid = block.size > 0 && block.first.0.checked_add(i64::from(block.size)).is_some();
+        let new = is_valid && block.first.0 >= self.end && self.prefetched.is_none();
         if new {
-            self.later = Some(block);
+            self.prefetched = Some(block);
         }
         new
     }
 }
 
-impl<R: Runtime> Source<R> {
+impl<R: Runtime> BlockSource<R> {
     /// Requests one block. After a failure it returns only when the backoff has passed.
-    async fn ask(mut self) -> Gone<R> {
+    async fn request_block(mut self) -> BlockResult<R> {
         let block = self.block().await;
         if block.is_none() {
-            self.way.missed();
-            self.rt.sleep_until(self.rt.now() + PAUSE).await;
+            self.controller_channel.request_failed();
+            self.rt.sleep_until(self.rt.now() + RETRY_BACKOFF).await;
         }
         (self, block)
     }
 
     async fn block(&mut self) -> Option<ProducerIdBlock> {
         let epoch = *self.epoch.load();
-        let link = match self.way.controller()? {
-            Controller::Here(metadata) => {
+        let link = match self.controller_channel.controller()? {
+            ControllerTarget::Local(metadata) => {
                 return metadata.allocate_producer_ids(self.me, epoch).await.ok();
             }
-            Controller::There(link) => link,
+            ControllerTarget::Remote(link) => link,
         };
-        let deadline: Instant = link.deadline(ANSWER_MAX);
+        let deadline: Instant = link.deadline(REQUEST_TIMEOUT);
         let request = AllocateProducerIdsRequest { broker_id: self.me.0, broker_epoch: epoch.0 };
         match link.call(0..=0, deadline, |_| Some(request)).await {
             Ok((_, response)) => block(&response),

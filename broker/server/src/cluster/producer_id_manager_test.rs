@@ -8,35 +8,35 @@ fn block(first: i64, size: i32) -> ProducerIdBlock {
 
 #[test]
 fn ids_are_given_in_order_block_after_block() {
-    let mut stock = Stock::default();
-    assert_eq!(stock.take(), None);
-    assert!(!stock.is_short(), "nobody has asked yet");
-    assert!(stock.add(block(1000, 20)));
-    let given: Vec<i64> = (0..18).map(|_| stock.take().expect("one of twenty").0).collect();
+    let mut blocks = IdBlocks::default();
+    assert_eq!(blocks.take(), None);
+    assert!(!blocks.should_prefetch(), "nobody has asked yet");
+    assert!(blocks.add(block(1000, 20)));
+    let given: Vec<i64> = (0..18).map(|_| blocks.take().expect("one of twenty").0).collect();
     assert_eq!(given, (1000..1018).collect::<Vec<_>>());
-    assert!(stock.is_short(), "two of twenty are left");
-    assert!(stock.add(block(4000, 20)));
-    assert!(!stock.is_short());
-    let given: Vec<i64> = (0..4).map(|_| stock.take().expect("one of twenty-two").0).collect();
+    assert!(blocks.should_prefetch(), "two of twenty are left");
+    assert!(blocks.add(block(4000, 20)));
+    assert!(!blocks.should_prefetch());
+    let given: Vec<i64> = (0..4).map(|_| blocks.take().expect("one of twenty-two").0).collect();
     assert_eq!(given, [1018, 1019, 4000, 4001]);
 }
 
 #[test]
 fn a_block_that_may_have_been_given_before_is_not_taken() {
-    let mut stock = Stock::default();
+    let mut blocks = IdBlocks::default();
     for wrong in [block(5, 0), block(5, -1), block(i64::MAX, 2)] {
-        assert!(!stock.add(wrong), "{wrong:?}");
+        assert!(!blocks.add(wrong), "{wrong:?}");
     }
-    assert!(stock.add(block(100, 10)));
-    assert!(!stock.add(block(200, 10)), "one is waiting");
-    assert_eq!(stock.take(), Some(ProducerId(100)));
-    assert!(!stock.add(block(105, 10)), "it overlaps");
-    assert!(stock.add(block(110, 10)));
+    assert!(blocks.add(block(100, 10)));
+    assert!(!blocks.add(block(200, 10)), "one is waiting");
+    assert_eq!(blocks.take(), Some(ProducerId(100)));
+    assert!(!blocks.add(block(105, 10)), "it overlaps");
+    assert!(blocks.add(block(110, 10)));
 }
 
 #[test]
 fn what_the_controller_answers_is_looked_at() {
-    let answer = |error_code, producer_id_start, producer_id_len| {
+    let parse = |error_code, producer_id_start, producer_id_len| {
         let response = AllocateProducerIdsResponse {
             error_code,
             producer_id_start,
@@ -45,7 +45,7 @@ fn what_the_controller_answers_is_looked_at() {
         };
         super::block(&response)
     };
-    assert_eq!(answer(0, 3000, 1000), Some(block(3000, 1000)));
-    assert_eq!(answer(0, -1, 1000), None);
-    assert_eq!(answer(ErrorCode::StaleBrokerEpoch as i16, 0, 0), None);
+    assert_eq!(parse(0, 3000, 1000), Some(block(3000, 1000)));
+    assert_eq!(parse(0, -1, 1000), None);
+    assert_eq!(parse(ErrorCode::StaleBrokerEpoch as i16, 0, 0), None);
 }

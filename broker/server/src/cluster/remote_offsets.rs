@@ -1,7 +1,7 @@
 //! Lookup of the high watermarks of partitions that have no local replica. Their leaders are queried on
 //! demand, typically a few times a minute for consumer lag monitoring.
 
-use crate::support::node_client::Link;
+use crate::support::node_client::NodeClient;
 use controller::ClusterImage;
 use model::config::BrokerSettings;
 use model::time::Duration;
@@ -26,46 +26,50 @@ const LATEST: i64 = -1;
 /// records.
 const CONSUMER: BrokerId = BrokerId::NONE;
 /// Timeout for the leaders' responses. The caller needs a result even if some leaders are down.
-const ANSWER_MAX: Duration = Duration::from_secs(1);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
 /// Capacity of the lookup queue. Further callers wait.
 const WAITING_MAX: usize = 16;
 
 /// Handle for looking up remote high watermarks. Cheap to clone.
 #[derive(Clone)]
-pub struct Ends {
-    asks: mpsc::Sender<Ask>,
+pub struct EndOffsetLookup {
+    requests: mpsc::Sender<LookupRequest>,
 }
 
-struct Ask {
+struct LookupRequest {
     partitions: BTreeSet<PartitionKey>,
     reply: oneshot::Sender<BTreeMap<PartitionKey, Offset>>,
 }
 
-impl Ends {
+impl EndOffsetLookup {
     /// Starts the lookup task.
-    pub fn start<R: Runtime>(rt: &R, settings: &BrokerSettings, image: Arc<Snapshot<ClusterImage>>) -> Ends {
-        let (asks, asked) = mpsc::channel(WAITING_MAX);
+    pub fn start<R: Runtime>(
+        rt: &R,
+        settings: &BrokerSettings,
+        image: Arc<Snapshot<ClusterImage>>,
+    ) -> EndOffsetLookup {
+        let (requests, receiver) = mpsc::channel(WAITING_MAX);
         let listener = settings.inter_broker_listener.clone();
         let client_id = format!("broker-{}-ends", settings.node_id);
-        let asker = Asker { rt: rt.clone(), listener, client_id, image };
-        rt.spawn_detached("ends", asker.run(asked));
-        Ends { asks }
+        let task = LookupTask { rt: rt.clone(), listener, client_id, image };
+        rt.spawn_detached("ends", task.run(receiver));
+        EndOffsetLookup { requests }
     }
 
     /// The high watermarks of the `partitions` whose leaders respond in time.
-    pub async fn of(&self, partitions: BTreeSet<PartitionKey>) -> BTreeMap<PartitionKey, Offset> {
+    pub async fn lookup(&self, partitions: BTreeSet<PartitionKey>) -> BTreeMap<PartitionKey, Offset> {
         if partitions.is_empty() {
             return BTreeMap::new();
         }
         let (reply, ends) = oneshot::channel();
         // The receiver is closed only when the process ends.
-        let _ = self.asks.send(Ask { partitions, reply }).await;
+        let _ = self.requests.send(LookupRequest { partitions, reply }).await;
         ends.await.unwrap_or_default()
     }
 }
 
 /// The task's state.
-struct Asker<R: Runtime> {
+struct LookupTask<R: Runtime> {
     rt: R,
     /// The listener by which brokers reach each other.
     listener: String,
@@ -73,9 +77,9 @@ struct Asker<R: Runtime> {
     image: Arc<Snapshot<ClusterImage>>,
 }
 
-impl<R: Runtime> Asker<R> {
-    async fn run(self, mut asked: mpsc::Receiver<Ask>) {
-        while let Some(Ask { partitions, reply }) = asked.recv().await {
+impl<R: Runtime> LookupTask<R> {
+    async fn run(self, mut receiver: mpsc::Receiver<LookupRequest>) {
+        while let Some(LookupRequest { partitions, reply }) = receiver.recv().await {
             // The caller may have stopped waiting.
             let _ = reply.send(self.ends(&partitions).await);
         }
@@ -84,26 +88,26 @@ impl<R: Runtime> Asker<R> {
     /// Queries all leaders concurrently, each over a new connection.
     async fn ends(&self, partitions: &BTreeSet<PartitionKey>) -> BTreeMap<PartitionKey, Offset> {
         let image = self.image.load();
-        let deadline = self.rt.now() + ANSWER_MAX;
-        let mut asking = Vec::new();
+        let deadline = self.rt.now() + REQUEST_TIMEOUT;
+        let mut pending = Vec::new();
         for (leader, topics) in by_leader(&image, partitions) {
             let Some(at) = image.broker(leader).and_then(|broker| broker.endpoint(&self.listener)) else {
                 continue;
             };
-            let link = Link::new(self.rt.clone(), at.clone(), self.client_id.clone());
-            asking.push(self.rt.spawn("end", ask(link, topics, deadline)));
+            let link = NodeClient::new(self.rt.clone(), at.clone(), self.client_id.clone());
+            pending.push(self.rt.spawn("end", list_offsets(link, topics, deadline)));
         }
         let mut ends = BTreeMap::new();
-        for asking in asking {
-            let told = asking.await.unwrap_or_default();
-            ends.extend(told.iter().flat_map(|topic| known(&image, topic)));
+        for pending in pending {
+            let response = pending.await.unwrap_or_default();
+            ends.extend(response.iter().flat_map(|topic| valid_offsets(&image, topic)));
         }
         ends
     }
 }
 
-async fn ask<R: Runtime>(
-    mut link: Link<R>,
+async fn list_offsets<R: Runtime>(
+    mut link: NodeClient<R>,
     topics: Vec<ListOffsetsTopic>,
     deadline: Instant,
 ) -> Vec<ListOffsetsTopicResponse> {
@@ -142,15 +146,16 @@ fn by_leader(
 }
 
 /// The valid offsets in a leader's response for one topic.
-fn known(image: &ClusterImage, told: &ListOffsetsTopicResponse) -> Vec<(PartitionKey, Offset)> {
-    let Some(topic) = image.topic_named(&told.name) else { return Vec::new() };
-    let mut known = Vec::with_capacity(told.partitions.len());
-    for partition in &told.partitions {
+fn valid_offsets(image: &ClusterImage, response: &ListOffsetsTopicResponse) -> Vec<(PartitionKey, Offset)> {
+    let Some(topic) = image.topic_named(&response.name) else { return Vec::new() };
+    let mut valid_offsets = Vec::with_capacity(response.partitions.len());
+    for partition in &response.partitions {
         if partition.error_code == ErrorCode::None as i16 && partition.offset >= 0 {
-            known.push((topic.key(PartitionIndex(partition.partition_index)), Offset(partition.offset)));
+            valid_offsets
+                .push((topic.key(PartitionIndex(partition.partition_index)), Offset(partition.offset)));
         }
     }
-    known
+    valid_offsets
 }
 
 #[cfg(test)]

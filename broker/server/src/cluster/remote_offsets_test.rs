@@ -10,9 +10,9 @@ fn leaders_are_asked_for_what_they_lead() {
     let image = image();
     let keys = [("b", 0), ("b", 1), ("b", 2), ("b", 3), ("a", 1)];
     let key = |(topic, index)| image.topic_named(topic).unwrap().key(PartitionIndex(index));
-    let asked = by_leader(&image, &keys.into_iter().map(key).collect());
-    assert_eq!(asked.keys().collect::<Vec<_>>(), [&BrokerId(1)]);
-    let topics = asked[&BrokerId(1)].iter().map(|topic| {
+    let requests = by_leader(&image, &keys.into_iter().map(key).collect());
+    assert_eq!(requests.keys().collect::<Vec<_>>(), [&BrokerId(1)]);
+    let topics = requests[&BrokerId(1)].iter().map(|topic| {
         assert!(topic.partitions.iter().all(|partition| partition.timestamp == LATEST));
         let indexes: Vec<i32> = topic.partitions.iter().map(|partition| partition.partition_index).collect();
         (topic.name.as_str(), indexes)
@@ -29,10 +29,10 @@ fn what_is_refused_or_of_no_topic_is_not_known() {
         offset,
         ..ListOffsetsPartitionResponse::default()
     };
-    let refused = (1, ErrorCode::NotLeaderOrFollower, -1);
-    let partitions = [(0, ErrorCode::None, 7), refused, (2, ErrorCode::None, -1)].map(partition).to_vec();
-    let told = ListOffsetsTopicResponse { name: "b".to_owned(), partitions };
+    let rejected = (1, ErrorCode::NotLeaderOrFollower, -1);
+    let partitions = [(0, ErrorCode::None, 7), rejected, (2, ErrorCode::None, -1)].map(partition).to_vec();
+    let response = ListOffsetsTopicResponse { name: "b".to_owned(), partitions };
     let key = image.topic_named("b").unwrap().key(PartitionIndex(0));
-    assert_eq!(known(&image, &told), [(key, Offset(7))]);
-    assert_eq!(known(&image, &ListOffsetsTopicResponse { name: "gone".to_owned(), ..told }), []);
+    assert_eq!(valid_offsets(&image, &response), [(key, Offset(7))]);
+    assert_eq!(valid_offsets(&image, &ListOffsetsTopicResponse { name: "gone".to_owned(), ..response }), []);
 }

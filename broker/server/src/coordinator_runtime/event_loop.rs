@@ -9,16 +9,16 @@
 //! The loop drains requests in batches and appends the records of a batch together, in the order of the decisions. It
 //! holds responses until their records are committed, and meanwhile handles further requests on the uncommitted state.
 //! After a failed append that state differs from the log, so the loop drops it and loads the log again. The waiting
-//! clients get NOT_COORDINATOR, and writes pause ([`Pause`]).
+//! clients get NOT_COORDINATOR, and writes pause ([`WriteBackoff`]).
 //!
 //! While the ISR is too small, the leader appends records but commits none. The loop keeps its state, so group members
 //! stay alive. A response that waits too long becomes an error, although its records may still be committed. Records
 //! above the high watermark at the end of a load count as uncommitted in the same way.
 
 use super::coordinator::{Coordinator, Output, Release, Time, Token};
-use super::partition_log::{Appending, Journal, Lost};
+use super::partition_log::{OffsetsLog, PendingAppend, ReloadNeeded};
 use super::router::{Inbox, QueuedRequest, Responder};
-use super::write_backoff::Pause;
+use super::write_backoff::WriteBackoff;
 use model::time::Duration;
 use model::{Instant, Timestamp};
 use protocol::ErrorCode;
@@ -43,10 +43,10 @@ const LOAD_BACKOFF_MAX: Duration = Duration::from_secs(5);
 pub struct EventLoop<R, C> {
     rt: R,
     coordinator: C,
-    log: Journal,
+    log: OffsetsLog,
     /// Maximum time for which a response waits for a commit.
     commit_timeout: Duration,
-    write_backoff: Pause,
+    write_backoff: WriteBackoff,
 }
 
 /// The leadership has ended, or the broker is shutting down.
@@ -62,7 +62,7 @@ struct InFlight<Response> {
 }
 
 struct UncommittedAppend<Response> {
-    append: Appending,
+    append: PendingAppend,
     /// The responses that wait for this append, oldest first.
     responses: Vec<HeldResponse<Response>>,
 }
@@ -75,8 +75,8 @@ struct HeldResponse<Response> {
 
 impl<R: Runtime, C: Coordinator> EventLoop<R, C> {
     /// Creates the task for the partition and leader epoch of `log`.
-    pub fn new(rt: R, coordinator: C, log: Journal, commit_timeout: Duration) -> EventLoop<R, C> {
-        EventLoop { rt, coordinator, log, commit_timeout, write_backoff: Pause::default() }
+    pub fn new(rt: R, coordinator: C, log: OffsetsLog, commit_timeout: Duration) -> EventLoop<R, C> {
+        EventLoop { rt, coordinator, log, commit_timeout, write_backoff: WriteBackoff::default() }
     }
 
     /// Runs until the router closes `inbox` or the shard reports another leader.
@@ -95,7 +95,7 @@ impl<R: Runtime, C: Coordinator> EventLoop<R, C> {
     async fn load(
         &mut self,
         inbox: &mut Inbox<C::Request, C::Response>,
-    ) -> Result<(C::Loader, Option<Appending>), Stopped> {
+    ) -> Result<(C::Loader, Option<PendingAppend>), Stopped> {
         let (rt, log) = (&self.rt, &self.log);
         let grace_end = rt.now() + LOAD_GRACE;
         let (mut backoff, mut delay) = (LOAD_BACKOFF, None);
@@ -131,7 +131,7 @@ impl<R: Runtime, C: Coordinator> EventLoop<R, C> {
     async fn serve(
         &mut self,
         loader: C::Loader,
-        uncommitted: Option<Appending>,
+        uncommitted: Option<PendingAppend>,
         inbox: &mut Inbox<C::Request, C::Response>,
     ) -> Result<(), Stopped> {
         let uncommitted = uncommitted.map(UncommittedAppend::new).into_iter().collect();
@@ -141,7 +141,7 @@ impl<R: Runtime, C: Coordinator> EventLoop<R, C> {
         let mut batch = Vec::with_capacity(DRAIN_MAX);
         loop {
             // Timers generate records, so they wait for the end of a write backoff.
-            let timer = self.coordinator.next_deadline(&state).map(|at| at.max(self.write_backoff.over()));
+            let timer = self.coordinator.next_deadline(&state).map(|at| at.max(self.write_backoff.ends_at()));
             let deadline = timer
                 .into_iter()
                 .chain(in_flight.next_timeout(self.commit_timeout))
@@ -150,11 +150,11 @@ impl<R: Runtime, C: Coordinator> EventLoop<R, C> {
                 committed = async { in_flight.uncommitted[0].append.committed(&self.log, &self.rt).await },
                     if !in_flight.uncommitted.is_empty() =>
                 {
-                    if let Err(Lost) = committed {
-                        self.write_backoff.refused(self.rt.now());
+                    if let Err(ReloadNeeded) = committed {
+                        self.write_backoff.on_failure(self.rt.now());
                         return Ok(());
                     }
-                    self.write_backoff.taken();
+                    self.write_backoff.on_success();
                     let oldest = in_flight.uncommitted.pop_front().expect("the loop waited for this append");
                     self.coordinator.committed(&mut state, oldest.append.records);
                     send_all(oldest.responses);
@@ -182,7 +182,7 @@ impl<R: Runtime, C: Coordinator> EventLoop<R, C> {
         batch: &mut Vec<QueuedRequest<C::Request, C::Response>>,
         time: Time,
     ) -> Vec<Output<C::Response>> {
-        let may_write = time.now >= self.write_backoff.over();
+        let may_write = time.now >= self.write_backoff.ends_at();
         let mut outputs = Vec::with_capacity(batch.len() + 2);
         if may_write {
             outputs.push(self.coordinator.apply_deferred(state, in_flight.token(), time));
@@ -278,7 +278,7 @@ impl<Response> InFlight<Response> {
 }
 
 impl<Response> UncommittedAppend<Response> {
-    fn new(append: Appending) -> UncommittedAppend<Response> {
+    fn new(append: PendingAppend) -> UncommittedAppend<Response> {
         UncommittedAppend { append, responses: Vec::new() }
     }
 }

@@ -18,5 +18,5 @@ mod write_backoff;
 
 pub use coordinator::{Coordinator, Loader, Output, Release, RequestClass, Time, Token};
 pub use event_loop::EventLoop;
-pub use partition_log::Journal;
+pub use partition_log::OffsetsLog;
 pub use router::{Inbox, PendingResponse, Router};

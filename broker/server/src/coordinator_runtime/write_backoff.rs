@@ -7,31 +7,31 @@ use model::Instant;
 use model::time::Duration;
 
 /// The backoff after the first failure. It doubles with each further failure.
-const PAUSE_MIN: Duration = Duration::from_millis(100);
+const BACKOFF_MIN: Duration = Duration::from_millis(100);
 /// The maximum backoff.
-const PAUSE_MAX: Duration = Duration::from_secs(5);
+const BACKOFF_MAX: Duration = Duration::from_secs(5);
 
 /// The write backoff of one coordinator.
 #[derive(Debug, Default)]
-pub(crate) struct Pause {
+pub(crate) struct WriteBackoff {
     until: Instant,
     length: Duration,
 }
 
-impl Pause {
+impl WriteBackoff {
     /// The time at which writes may resume.
-    pub(crate) fn over(&self) -> Instant {
+    pub(crate) fn ends_at(&self) -> Instant {
         self.until
     }
 
     /// Records a failed append.
-    pub(crate) fn refused(&mut self, now: Instant) {
-        self.length = (self.length * 2).clamp(PAUSE_MIN, PAUSE_MAX);
+    pub(crate) fn on_failure(&mut self, now: Instant) {
+        self.length = (self.length * 2).clamp(BACKOFF_MIN, BACKOFF_MAX);
         self.until = now + self.length;
     }
 
     /// Records a successful append, which resets the backoff.
-    pub(crate) fn taken(&mut self) {
+    pub(crate) fn on_success(&mut self) {
         self.length = Duration::ZERO;
     }
 }

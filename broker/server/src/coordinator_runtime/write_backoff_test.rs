@@ -4,14 +4,14 @@ use super::*;
 
 #[test]
 fn pauses_grow_until_something_is_taken() {
-    let (mut pause, mut now) = (Pause::default(), Instant(7));
-    let mut refused = |pause: &mut Pause| {
-        pause.refused(now);
-        let length = pause.over().since(now);
-        now = pause.over();
+    let (mut backoff, mut now) = (WriteBackoff::default(), Instant(7));
+    let mut fail = |backoff: &mut WriteBackoff| {
+        backoff.on_failure(now);
+        let length = backoff.ends_at().since(now);
+        now = backoff.ends_at();
         length.as_millis()
     };
-    assert_eq!([(); 8].map(|()| refused(&mut pause)), [100, 200, 400, 800, 1600, 3200, 5000, 5000]);
-    pause.taken();
-    assert_eq!(refused(&mut pause), 100);
+    assert_eq!([(); 8].map(|()| fail(&mut backoff)), [100, 200, 400, 800, 1600, 3200, 5000, 5000]);
+    backoff.on_success();
+    assert_eq!(fail(&mut backoff), 100);
 }

@@ -4,7 +4,7 @@ use super::deleted_topics;
 use super::loader::GroupLoader;
 use super::memory::{GroupMemory, Sender, Share};
 use crate::coordinator_runtime::{Coordinator, Output, Release, RequestClass, Time, Token};
-use ::coordinator::{Answer, Effects, Groups, Question, Settings, Topics, When};
+use ::coordinator::{Effects, GroupRequest, GroupResponse, Groups, Settings, Topics, When};
 use controller::ClusterImage;
 use model::{Instant, PartitionKey, Uuid};
 use records::group::GroupRecord;
@@ -53,13 +53,13 @@ impl<R: Runtime> GroupCoordinator<R> {
     /// Finds the deleted topics for which groups have committed offsets.
     fn check_topics(&mut self, groups: &Groups, now: Instant) {
         self.next_topic_check = now + self.settings.expiry_check_every;
-        self.deleted_topics.extend(deleted_topics::gone(&self.image.load(), groups.topics()));
+        self.deleted_topics.extend(deleted_topics::nonexistent(&self.image.load(), groups.topics()));
     }
 }
 
 impl<R: Runtime> Coordinator for GroupCoordinator<R> {
-    type Request = Question;
-    type Response = Answer;
+    type Request = GroupRequest;
+    type Response = GroupResponse;
     type Loader = GroupLoader;
     type State = GroupState;
 
@@ -67,7 +67,7 @@ impl<R: Runtime> Coordinator for GroupCoordinator<R> {
         GroupLoader::new(self.partition, Groups::new(self.settings.clone()))
     }
 
-    fn loaded(&mut self, loader: GroupLoader, time: Time) -> (GroupState, Output<Answer>) {
+    fn loaded(&mut self, loader: GroupLoader, time: Time) -> (GroupState, Output<GroupResponse>) {
         let mut state = GroupState { groups: loader.finish(), memory: Share::new(self.memory.clone()) };
         self.check_topics(&state.groups, time.now);
         let effects = state.groups.loaded(time.now, time.wall);
@@ -75,31 +75,31 @@ impl<R: Runtime> Coordinator for GroupCoordinator<R> {
         (state, output(effects))
     }
 
-    fn defer(&mut self, request: Question) -> Option<Question> {
-        let Question::TopicsDeleted(topics) = request else { return Some(request) };
+    fn defer(&mut self, request: GroupRequest) -> Option<GroupRequest> {
+        let GroupRequest::TopicsDeleted(topics) = request else { return Some(request) };
         self.deleted_topics.extend(topics);
         None
     }
 
-    fn classify(request: &Question) -> RequestClass {
+    fn classify(request: &GroupRequest) -> RequestClass {
         let writes = !matches!(
             request,
-            Question::Heartbeat(_)
-                | Question::Describe(_)
-                | Question::List(_)
-                | Question::Survey
-                | Question::Fetch(_)
+            GroupRequest::Heartbeat(_)
+                | GroupRequest::Describe(_)
+                | GroupRequest::List(_)
+                | GroupRequest::Survey
+                | GroupRequest::Fetch(_)
         );
         RequestClass {
             writes,
             // An OffsetFetch with `require_stable` waits for the commits before it.
-            waits_for_commit: writes || matches!(request, Question::Fetch(fetch) if fetch.stable),
-            waits_for_clients: matches!(request, Question::Join(_) | Question::Sync(_)),
+            waits_for_commit: writes || matches!(request, GroupRequest::Fetch(fetch) if fetch.stable),
+            waits_for_clients: matches!(request, GroupRequest::Join(_) | GroupRequest::Sync(_)),
         }
     }
 
     /// Removes the offsets of deleted topics, before a client commits offsets for a new topic of the same name.
-    fn apply_deferred(&mut self, state: &mut GroupState, token: Token, time: Time) -> Output<Answer> {
+    fn apply_deferred(&mut self, state: &mut GroupState, token: Token, time: Time) -> Output<GroupResponse> {
         if time.now >= self.next_topic_check {
             self.check_topics(&state.groups, time.now);
         }
@@ -107,7 +107,7 @@ impl<R: Runtime> Coordinator for GroupCoordinator<R> {
         if topics.is_empty() {
             Output::default()
         } else {
-            self.handle(state, token, Question::TopicsDeleted(topics), time)
+            self.handle(state, token, GroupRequest::TopicsDeleted(topics), time)
         }
     }
 
@@ -115,15 +115,16 @@ impl<R: Runtime> Coordinator for GroupCoordinator<R> {
         &mut self,
         state: &mut GroupState,
         token: Token,
-        request: Question,
+        request: GroupRequest,
         time: Time,
-    ) -> Output<Answer> {
-        let random_id = Uuid::from_draws(self.rt.draw(), self.rt.draw());
+    ) -> Output<GroupResponse> {
+        let random_id = Uuid::from_random_bits(self.rt.draw(), self.rt.draw());
         let sender = Sender::of(&request);
         if sender.is_some() {
             state.memory.update(&mut state.groups);
         }
-        let effects = state.groups.ask(::coordinator::Token(token), request, time.now, time.wall, random_id);
+        let effects =
+            state.groups.handle(::coordinator::Token(token), request, time.now, time.wall, random_id);
         if let Some(sender) = sender {
             state.memory.update(&mut state.groups);
             state.memory.report(&sender, &effects, time.now);
@@ -138,7 +139,7 @@ impl<R: Runtime> Coordinator for GroupCoordinator<R> {
         state.groups.next_deadline().map(|deadline| deadline.min(self.next_topic_check))
     }
 
-    fn tick(&mut self, state: &mut GroupState, time: Time) -> Output<Answer> {
+    fn tick(&mut self, state: &mut GroupState, time: Time) -> Output<GroupResponse> {
         let effects = state.groups.tick(time.now, time.wall);
         state.memory.update(&mut state.groups);
         output(effects)
@@ -148,20 +149,20 @@ impl<R: Runtime> Coordinator for GroupCoordinator<R> {
         state.groups.committed(records);
     }
 
-    fn needs_current_leader(response: &Answer) -> bool {
-        matches!(response, Answer::Offsets(_))
+    fn needs_current_leader(response: &GroupResponse) -> bool {
+        matches!(response, GroupResponse::Offsets(_))
     }
 }
 
-fn output(effects: Effects) -> Output<Answer> {
+fn output(effects: Effects) -> Output<GroupResponse> {
     let encode =
         |record: &GroupRecord| record.encode().expect("the core generates only records that it can encode");
-    let responses = effects.answers.into_iter().map(|answered| {
-        let release = match answered.when {
+    let responses = effects.answers.into_iter().map(|response_result| {
+        let release = match response_result.when {
             When::Now => Release::Now,
             When::Committed => Release::OnCommit,
         };
-        (answered.token.0, release, answered.answer)
+        (response_result.token.0, release, response_result.answer)
     });
     Output { records: effects.records.iter().map(encode).collect(), responses: responses.collect() }
 }

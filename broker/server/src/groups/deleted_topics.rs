@@ -25,7 +25,7 @@ pub(super) fn deleted(before: &ClusterImage, now: &ClusterImage) -> Topics {
 /// A coordinator may pass every topic in its log, with the image that made it the leader or a later one. The
 /// previous leader stopped when it saw such an image, and wrote only about topics that it had seen. So no
 /// missing topic can be one that is yet to be created.
-pub(super) fn gone(image: &ClusterImage, mut topics: Topics) -> Topics {
+pub(super) fn nonexistent(image: &ClusterImage, mut topics: Topics) -> Topics {
     topics.retain(|(name, id)| match *id {
         TopicId(Uuid::ZERO) => image.topic_named(name).is_none(),
         id => image.topic(id).is_none(),

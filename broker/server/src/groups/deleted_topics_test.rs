@@ -18,19 +18,19 @@ fn later() -> ClusterImage {
     with_topic(image, "a", 1)
 }
 
-fn topics(of: &[(&str, TopicId)]) -> Topics {
-    of.iter().map(|(name, id)| (name.to_string(), *id)).collect()
+fn topics(pairs: &[(&str, TopicId)]) -> Topics {
+    pairs.iter().map(|(name, id)| (name.to_string(), *id)).collect()
 }
 
 #[test]
 fn whoever_is_there_is_told_of_topics_that_go_with_their_ids_and_without() {
-    let told = deleted(&image(), &later());
-    assert_eq!(told, topics(&[("a", A), ("a", UNKNOWN), ("b", B), ("b", UNKNOWN)]));
+    let reported = deleted(&image(), &later());
+    assert_eq!(reported, topics(&[("a", A), ("a", UNKNOWN), ("b", B), ("b", UNKNOWN)]));
     assert_eq!(deleted(&later(), &later()), topics(&[]));
 }
 
 #[test]
 fn whoever_looks_finds_what_is_gone_and_leaves_alone_what_a_later_topic_may_have() {
     let known = topics(&[("a", A), ("a", NEW), ("a", UNKNOWN), ("b", B), ("b", UNKNOWN), ("c", UNKNOWN)]);
-    assert_eq!(gone(&later(), known), topics(&[("a", A), ("b", B), ("b", UNKNOWN)]));
+    assert_eq!(nonexistent(&later(), known), topics(&[("a", A), ("b", B), ("b", UNKNOWN)]));
 }

@@ -4,13 +4,13 @@ use super::coordinator::GroupCoordinator;
 use super::deleted_topics::deleted;
 use super::memory::GroupMemory;
 use super::{OFFSETS_TOPIC, partition_of};
-use crate::coordinator_runtime::{EventLoop, Inbox, Journal, PendingResponse, Router};
+use crate::coordinator_runtime::{EventLoop, Inbox, OffsetsLog, PendingResponse, Router};
 use crate::shard::handle::Shards;
-use ::coordinator::{Answer, Question, Topics};
+use ::coordinator::{GroupRequest, GroupResponse, Topics};
 use controller::ClusterImage;
 use model::config::BrokerSettings;
 use model::time::Duration;
-use model::{Calendar, LeaderEpoch, PartitionKey};
+use model::{LeaderEpoch, PartitionKey, RetentionClock};
 use records::batch::Compression;
 use runtime::Runtime;
 use std::sync::Arc;
@@ -21,7 +21,7 @@ use tokio::sync::Notify;
 #[derive(Clone)]
 pub struct Coordinators {
     memory: Arc<GroupMemory>,
-    router: Arc<Router<Question, Answer>>,
+    router: Arc<Router<GroupRequest, GroupResponse>>,
 }
 
 impl Coordinators {
@@ -31,12 +31,12 @@ impl Coordinators {
     }
 
     /// Sends a request to the coordinator of `group`.
-    pub async fn send(&self, group: &str, request: Question) -> PendingResponse<Answer> {
+    pub async fn send(&self, group: &str, request: GroupRequest) -> PendingResponse<GroupResponse> {
         self.router.send(|partitions| partition_of(group, partitions), request).await
     }
 
     /// Sends a request to every coordinator.
-    pub async fn broadcast(&self, request: &Question) -> Vec<PendingResponse<Answer>> {
+    pub async fn broadcast(&self, request: &GroupRequest) -> Vec<PendingResponse<GroupResponse>> {
         self.router.broadcast(request).await
     }
 }
@@ -46,7 +46,7 @@ struct Manager<R> {
     rt: R,
     settings: BrokerSettings,
     /// The retention clock as of the broker's start.
-    calendar: Calendar,
+    calendar: RetentionClock,
     shards: Shards,
     image: Arc<Snapshot<ClusterImage>>,
     previous_image: Option<Arc<ClusterImage>>,
@@ -57,7 +57,7 @@ struct Manager<R> {
 pub fn start<R: Runtime>(
     rt: &R,
     settings: &BrokerSettings,
-    calendar: Calendar,
+    calendar: RetentionClock,
     shards: Shards,
     image: Arc<Snapshot<ClusterImage>>,
     image_changed: Arc<Notify>,
@@ -89,17 +89,22 @@ impl<R: Runtime> Manager<R> {
         let topics = previous.map_or(Topics::new(), |previous| deleted(&previous, &image));
         if !topics.is_empty() {
             // Coordinators that start with this image find the deleted topics when they load. The responses are unused.
-            self.coordinators.broadcast(&Question::TopicsDeleted(topics)).await;
+            self.coordinators.broadcast(&GroupRequest::TopicsDeleted(topics)).await;
         }
         self.coordinators.router.reconcile(&image, self.settings.node_id, |partition, epoch, inbox| {
             self.start_coordinator(partition, epoch, inbox)
         });
     }
 
-    fn start_coordinator(&self, partition: PartitionKey, epoch: LeaderEpoch, inbox: Inbox<Question, Answer>) {
+    fn start_coordinator(
+        &self,
+        partition: PartitionKey,
+        epoch: LeaderEpoch,
+        inbox: Inbox<GroupRequest, GroupResponse>,
+    ) {
         let groups = &self.settings.groups;
         let compression = Compression::from_id(groups.topic_compression).expect("the setting was validated");
-        let log = Journal::new(self.shards.clone(), partition, epoch, compression);
+        let log = OffsetsLog::new(self.shards.clone(), partition, epoch, compression);
         let (image, memory) = (self.image.clone(), self.coordinators.memory.clone());
         let coordinator = GroupCoordinator::new(
             self.rt.clone(),

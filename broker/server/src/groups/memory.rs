@@ -3,7 +3,7 @@
 //! Each coordinator's core enforces the limit. It is told before each request how much the other coordinators hold.
 
 use crate::support::incidents::Incident;
-use ::coordinator::{Answer, Effects, Groups, JoinRefused, Question, Refusal};
+use ::coordinator::{Effects, GroupError, GroupRequest, GroupResponse, Groups, JoinGroupError};
 use model::Instant;
 use std::sync::Arc;
 use sync::Budget;
@@ -54,11 +54,11 @@ impl Share {
 
     /// Counts and logs a request of `sender` if `effects` reject it because of the limit.
     pub(super) fn report(&self, sender: &Sender, effects: &Effects, now: Instant) {
-        let rejected = effects.answers.iter().any(|answered| {
+        let rejected = effects.answers.iter().any(|completed| {
             matches!(
-                answered.answer,
-                Answer::Joined(Err(JoinRefused { refusal: Refusal::MetadataLimitReached, .. }))
-                    | Answer::Synced(Err(Refusal::MetadataLimitReached))
+                completed.answer,
+                GroupResponse::Joined(Err(JoinGroupError { refusal: GroupError::MetadataLimitReached, .. }))
+                    | GroupResponse::Synced(Err(GroupError::MetadataLimitReached))
             )
         });
         if rejected && let Some(total) = self.memory.rejections.count(now) {
@@ -82,10 +82,10 @@ pub(super) struct Sender {
 }
 
 impl Sender {
-    pub(super) fn of(question: &Question) -> Option<Sender> {
-        let (group, client) = match question {
-            Question::Join(join) => (&join.group, format!("{}{}", join.client.id, join.client.host)),
-            Question::Sync(sync) => (&sync.who.group, sync.who.member.clone()),
+    pub(super) fn of(group_request: &GroupRequest) -> Option<Sender> {
+        let (group, client) = match group_request {
+            GroupRequest::Join(join) => (&join.group, format!("{}{}", join.client.id, join.client.host)),
+            GroupRequest::Sync(sync) => (&sync.who.group, sync.who.member.clone()),
             _ => return None,
         };
         Some(Sender { group: group.clone(), client })

@@ -13,7 +13,7 @@ mod txn_offsets;
 pub use manager::{Coordinators, start};
 
 use ::coordinator::Settings;
-use model::Calendar;
+use model::RetentionClock;
 use model::config::GroupSettings;
 use model::time::Duration;
 
@@ -35,15 +35,15 @@ pub fn partition_of(group: &str, partitions: u32) -> i32 {
 }
 
 /// The settings for the coordinator core.
-fn settings(of: &GroupSettings, calendar: Calendar) -> Settings {
+fn settings(config: &GroupSettings, calendar: RetentionClock) -> Settings {
     Settings {
-        session_timeout_min_ms: of.session_timeout_ms_min,
-        session_timeout_max_ms: of.session_timeout_ms_max,
-        initial_rebalance_delay: Duration::from_millis(of.initial_delay_ms),
-        size_max: of.members_max as usize,
-        offset_metadata_bytes_max: of.metadata_bytes_max as usize,
-        offsets_retention: Duration::from_secs(of.retention_minutes * 60),
-        expiry_check_every: Duration::from_millis(of.retention_check_ms),
+        session_timeout_min_ms: config.session_timeout_ms_min,
+        session_timeout_max_ms: config.session_timeout_ms_max,
+        initial_rebalance_delay: Duration::from_millis(config.initial_delay_ms),
+        size_max: config.members_max as usize,
+        offset_metadata_bytes_max: config.metadata_bytes_max as usize,
+        offsets_retention: Duration::from_secs(config.retention_minutes * 60),
+        expiry_check_every: Duration::from_millis(config.retention_check_ms),
         record_bytes_max: RECORD_BYTES_MAX,
         calendar,
     }

@@ -13,26 +13,26 @@ use records::group::GroupRecord;
 use std::collections::BTreeMap;
 
 /// Maximum offsets buffered for all open transactions together: some tens of megabytes.
-const HELD_MAX: usize = 100_000;
+const BUFFERED_MAX: usize = 100_000;
 
 /// The offsets of open transactions, buffered while a log is read.
 #[derive(Default)]
-pub(super) struct Transactions {
+pub(super) struct TxnOffsets {
     /// For each producer with an open transaction: the last record of each key, and its offset.
     open: BTreeMap<ProducerId, BTreeMap<Bytes, (Offset, GroupRecord)>>,
     /// For each key that has been buffered: the offset of its last effective record, or `None` if that
     /// precedes the buffered ones. Empty when no transaction is open.
-    counting: BTreeMap<Bytes, Option<Offset>>,
+    last_effective: BTreeMap<Bytes, Option<Offset>>,
     /// The number of records in `open`. Bound: [`BUFFERED_MAX`].
-    held: usize,
+    buffered: usize,
     /// The number of records that were skipped because the buffer was full.
-    pub(super) passed_over: usize,
+    pub(super) skipped: usize,
 }
 
-impl Transactions {
+impl TxnOffsets {
     /// Processes the next record of the log. `producer` is set if the record is transactional. Returns the
     /// record if it takes effect immediately.
-    pub(super) fn pass(
+    pub(super) fn on_record(
         &mut self,
         producer: Option<ProducerId>,
         at: Offset,
@@ -41,27 +41,27 @@ impl Transactions {
     ) -> Option<GroupRecord> {
         // Only offsets wait for the end of a transaction.
         let (Some(producer), GroupRecord::Offset(..)) = (producer, &record) else {
-            if let Some(last) = self.counting.get_mut(key) {
+            if let Some(last) = self.last_effective.get_mut(key) {
                 *last = Some(at);
             }
             return Some(record);
         };
-        let is_held = self.open.get(&producer).is_some_and(|held| held.contains_key(key));
-        if self.held == HELD_MAX && !is_held {
-            self.passed_over += 1;
+        let is_buffered = self.open.get(&producer).is_some_and(|buffered| buffered.contains_key(key));
+        if self.buffered == BUFFERED_MAX && !is_buffered {
+            self.skipped += 1;
             return None;
         }
         // Copy the key, so that it does not keep the batch allocated.
         let key = Bytes::copy_from_slice(key);
-        self.counting.entry(key.clone()).or_default();
+        self.last_effective.entry(key.clone()).or_default();
         let before = self.open.entry(producer).or_default().insert(key, (at, record));
-        self.held += usize::from(before.is_none());
+        self.buffered += usize::from(before.is_none());
         None
     }
 
     /// Processes a control batch, which may end the producer's transaction. Returns the records that take
     /// effect.
-    pub(super) fn end(&mut self, producer: ProducerId, batch: &Bytes) -> Vec<GroupRecord> {
+    pub(super) fn on_control_batch(&mut self, producer: ProducerId, batch: &Bytes) -> Vec<GroupRecord> {
         let marker = records(batch).next().and_then(|record| ControlRecord::decode(&record.ok()?).ok());
         let committed = match marker {
             Some(ControlRecord::Commit(_)) => true,
@@ -70,19 +70,19 @@ impl Transactions {
             _ => return Vec::new(),
         };
         let ended = self.open.remove(&producer).unwrap_or_default();
-        self.held -= ended.len();
-        let mut count = Vec::new();
+        self.buffered -= ended.len();
+        let mut effective = Vec::new();
         for (key, (at, record)) in ended {
-            let last = self.counting.get_mut(&key).expect("known since it was held");
+            let last = self.last_effective.get_mut(&key).expect("known since it was held");
             if committed && *last < Some(at) {
                 *last = Some(at);
-                count.push(record);
+                effective.push(record);
             }
         }
         if self.open.is_empty() {
-            self.counting.clear();
+            self.last_effective.clear();
         }
-        count
+        effective
     }
 }
 

@@ -10,11 +10,11 @@ enum Entry {
     /// An offset commit for a topic, with the producer ID if it is transactional.
     Commit(&'static str, Option<i64>),
     /// A tombstone for a topic's offset.
-    Forget(&'static str),
+    Tombstone(&'static str),
     /// The end of a producer's transaction.
     End(i64, ControlRecord),
 }
-use Entry::{Commit, End, Forget};
+use Entry::{Commit, End, Tombstone};
 
 fn committed() -> ControlRecord {
     ControlRecord::Commit(Default::default())
@@ -34,36 +34,31 @@ fn key(topic: &str) -> OffsetCommitKey {
 }
 
 fn pass(
-    transactions: &mut Transactions,
+    transactions: &mut TxnOffsets,
     producer: Option<i64>,
     at: Offset,
     record: GroupRecord,
 ) -> Vec<GroupRecord> {
     let (key, _) = record.encode().unwrap();
-    transactions.pass(producer.map(ProducerId), at, &key, record).into_iter().collect()
+    transactions.on_record(producer.map(ProducerId), at, &key, record).into_iter().collect()
 }
 
-fn end(
-    transactions: &mut Transactions,
-    producer: i64,
-    at: Offset,
-    marker: &ControlRecord,
-) -> Vec<GroupRecord> {
+fn end(transactions: &mut TxnOffsets, producer: i64, at: Offset, marker: &ControlRecord) -> Vec<GroupRecord> {
     let mut batch = BatchBuilder::new(at, LeaderEpoch(0)).control();
     batch.push(Timestamp(7), Some(&marker.key()), Some(&marker.value().unwrap()));
-    transactions.end(ProducerId(producer), &batch.build())
+    transactions.on_control_batch(ProducerId(producer), &batch.build())
 }
 
 /// Replays a log. Returns, for each topic, the position of the effective record.
 fn read(log: &[Entry]) -> Vec<String> {
-    let (mut transactions, mut known) = (Transactions::default(), BTreeMap::new());
+    let (mut transactions, mut known) = (TxnOffsets::default(), BTreeMap::new());
     for (at, entry) in (0..).map(Offset).zip(log) {
-        let count = match entry {
+        let effective = match entry {
             Commit(topic, producer) => pass(&mut transactions, *producer, at, offset(topic, at)),
-            Forget(topic) => pass(&mut transactions, None, at, GroupRecord::Offset(key(topic), None)),
+            Tombstone(topic) => pass(&mut transactions, None, at, GroupRecord::Offset(key(topic), None)),
             End(producer, marker) => end(&mut transactions, *producer, at, marker),
         };
-        for record in count {
+        for record in effective {
             let GroupRecord::Offset(key, value) = record else { panic!("{record:?}") };
             match value {
                 Some(value) => known.insert(key.topic, value.offset),
@@ -71,7 +66,7 @@ fn read(log: &[Entry]) -> Vec<String> {
             };
         }
     }
-    assert_eq!(transactions.held, transactions.open.values().map(BTreeMap::len).sum::<usize>());
+    assert_eq!(transactions.buffered, transactions.open.values().map(BTreeMap::len).sum::<usize>());
     known.into_iter().map(|(topic, at)| format!("{topic} {at}")).collect()
 }
 
@@ -104,14 +99,14 @@ fn the_last_record_in_the_log_decides_wherever_the_markers_stand() {
         let two = [t(Some(1)), t(Some(2)), End(first, committed()), End(second, committed())];
         assert_eq!(read(&two), ["t 1"], "{first} ends first");
     }
-    let forgotten = [t(None), t(Some(1)), Forget("t"), End(1, committed())];
-    assert!(read(&forgotten).is_empty());
+    let deleted = [t(None), t(Some(1)), Tombstone("t"), End(1, committed())];
+    assert!(read(&deleted).is_empty());
 }
 
 #[test]
 fn only_so_many_offsets_are_held() {
-    let mut transactions = Transactions { held: HELD_MAX, ..Default::default() };
+    let mut transactions = TxnOffsets { buffered: BUFFERED_MAX, ..Default::default() };
     assert!(pass(&mut transactions, Some(1), Offset(0), offset("t", Offset(0))).is_empty());
-    assert_eq!((transactions.passed_over, transactions.open.len()), (1, 0));
+    assert_eq!((transactions.skipped, transactions.open.len()), (1, 0));
     assert_eq!(pass(&mut transactions, None, Offset(1), offset("t", Offset(1))).len(), 1, "it need not wait");
 }

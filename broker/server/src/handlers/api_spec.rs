@@ -1,10 +1,10 @@
 //! The description of one API: the columns of `api_table`.
 
-use super::common::{Outcome, RequestContext, RequestError, Side};
-use super::connection_state::Conversation;
+use super::common::{ListenerType, Outcome, RequestContext, RequestError};
+use super::connection_state::ConnectionState;
 use crate::context::Context;
 use crate::kraft::Handle;
-use crate::support::request_memory::Kind;
+use crate::support::request_memory::RequestKind;
 use bytes::Bytes;
 use protocol::ApiKey;
 use std::pin::Pin;
@@ -18,7 +18,7 @@ pub type Handler = for<'a> fn(&'a Arc<Context>, RequestContext, Bytes) -> Handle
 
 /// A [`Handler`] that also uses the state of the connection.
 pub type StatefulHandler =
-    for<'a> fn(&'a Arc<Context>, &'a mut Conversation, RequestContext, Bytes) -> HandlerFuture<'a>;
+    for<'a> fn(&'a Arc<Context>, &'a mut ConnectionState, RequestContext, Bytes) -> HandlerFuture<'a>;
 
 /// A [`Handler`] that changes the cluster metadata, and needs only the controller.
 pub type WriteHandler = for<'a> fn(&'a Handle, RequestContext, Bytes) -> HandlerFuture<'a>;
@@ -150,14 +150,15 @@ impl ApiSpec {
     }
 
     /// The pool from which a request takes its memory until it is applied.
-    pub fn memory_pool(&self, listener_type: Side) -> Kind {
+    pub fn memory_pool(&self, listener_type: ListenerType) -> RequestKind {
         match (listener_type, self.broker, self.controller) {
             // Voters probe their leader with ApiVersions.
-            (_, _, ControllerRoute::Dispatcher) | (Side::Controller, _, ControllerRoute::Quorum(_)) => {
-                Kind::Quorum
+            (_, _, ControllerRoute::Dispatcher)
+            | (ListenerType::Controller, _, ControllerRoute::Quorum(_)) => RequestKind::Quorum,
+            (ListenerType::Controller, ..) | (ListenerType::Broker, BrokerRoute::Forwarded, _) => {
+                RequestKind::MetadataChange
             }
-            (Side::Controller, ..) | (Side::Broker, BrokerRoute::Forwarded, _) => Kind::Changes,
-            (Side::Broker, ..) => Kind::Data,
+            (ListenerType::Broker, ..) => RequestKind::Data,
         }
     }
 }

@@ -1,8 +1,8 @@
 //! Compares the API table with the advertised versions and with `docs/apis.md`.
 
 use super::*;
-use crate::handlers::Side;
-use crate::support::request_memory::Kind;
+use crate::handlers::ListenerType;
+use crate::support::request_memory::RequestKind;
 use std::fmt::Write as _;
 
 const PLACEHOLDERS: [(ApiKey, &str); 5] = [
@@ -17,27 +17,27 @@ fn rows() -> impl Iterator<Item = &'static ApiSpec> {
     BY_KEY.into_iter().flatten()
 }
 
-fn advertised(listener_type: Side) -> Vec<ApiKey> {
-    listener_type.offers().iter().map(|versions| versions.key).collect()
+fn advertised(listener_type: ListenerType) -> Vec<ApiKey> {
+    listener_type.supported_apis().iter().map(|versions| versions.key).collect()
 }
 
 #[test]
 fn each_listener_has_handlers_for_exactly_the_apis_that_it_advertises() {
     let on_broker = rows().filter(|api| !matches!(api.broker, BrokerRoute::None));
-    assert_eq!(on_broker.map(|api| api.key).collect::<Vec<_>>(), advertised(Side::Broker));
+    assert_eq!(on_broker.map(|api| api.key).collect::<Vec<_>>(), advertised(ListenerType::Broker));
     let on_controller = rows().filter(|api| !matches!(api.controller, ControllerRoute::None));
-    assert_eq!(on_controller.map(|api| api.key).collect::<Vec<_>>(), advertised(Side::Controller));
+    assert_eq!(on_controller.map(|api| api.key).collect::<Vec<_>>(), advertised(ListenerType::Controller));
 }
 
 #[test]
 fn quorum_requests_and_metadata_writes_do_not_share_memory_with_data() {
     let pool = |key: ApiKey, listener_type| find(key as i16).unwrap().memory_pool(listener_type);
-    assert_eq!(pool(ApiKey::Fetch, Side::Broker), Kind::Data);
-    assert_eq!(pool(ApiKey::Fetch, Side::Controller), Kind::Quorum);
-    assert_eq!(pool(ApiKey::ApiVersions, Side::Broker), Kind::Quorum);
-    assert_eq!(pool(ApiKey::BrokerHeartbeat, Side::Controller), Kind::Quorum);
-    assert_eq!(pool(ApiKey::CreateTopics, Side::Broker), Kind::Changes);
-    assert_eq!(pool(ApiKey::Envelope, Side::Controller), Kind::Changes);
+    assert_eq!(pool(ApiKey::Fetch, ListenerType::Broker), RequestKind::Data);
+    assert_eq!(pool(ApiKey::Fetch, ListenerType::Controller), RequestKind::Quorum);
+    assert_eq!(pool(ApiKey::ApiVersions, ListenerType::Broker), RequestKind::Quorum);
+    assert_eq!(pool(ApiKey::BrokerHeartbeat, ListenerType::Controller), RequestKind::Quorum);
+    assert_eq!(pool(ApiKey::CreateTopics, ListenerType::Broker), RequestKind::MetadataChange);
+    assert_eq!(pool(ApiKey::Envelope, ListenerType::Controller), RequestKind::MetadataChange);
 }
 
 #[test]
@@ -45,8 +45,8 @@ fn key_outside_the_table_has_no_row() {
     assert!([-1, 4, 127, 128, i16::MAX].into_iter().all(|key| find(key).is_none()));
 }
 
-fn versions(key: ApiKey, listener_type: Side) -> String {
-    match listener_type.offers().iter().find(|versions| versions.key == key) {
+fn versions(key: ApiKey, listener_type: ListenerType) -> String {
+    match listener_type.supported_apis().iter().find(|versions| versions.key == key) {
         None => String::new(),
         Some(versions) if versions.served_min == versions.max => versions.max.to_string(),
         Some(versions) => format!("{}–{}", versions.served_min, versions.max),
@@ -64,7 +64,8 @@ fn page() -> String {
     for api in rows().filter(|api| PLACEHOLDERS.iter().all(|(key, _)| *key != api.key)) {
         let (key, acl) = (api.key, api.acl);
         let forwarded = if matches!(api.broker, BrokerRoute::Forwarded) { ", forwarded" } else { "" };
-        let (broker, controller) = (versions(key, Side::Broker), versions(key, Side::Controller));
+        let (broker, controller) =
+            (versions(key, ListenerType::Broker), versions(key, ListenerType::Controller));
         let acl = match acl {
             Acl::None => String::new(),
             Topic(operation) => format!("{operation:?} on the topic"),
@@ -79,8 +80,13 @@ fn page() -> String {
          | key | API | broker listener | behaviour |\n|---:|---|---|---|\n",
     );
     for (key, behaviour) in PLACEHOLDERS {
-        writeln!(page, "| {} | {key:?} | {} | {behaviour} |", key as i16, versions(key, Side::Broker))
-            .unwrap();
+        writeln!(
+            page,
+            "| {} | {key:?} | {} | {behaviour} |",
+            key as i16,
+            versions(key, ListenerType::Broker)
+        )
+        .unwrap();
     }
     page
 }

@@ -6,12 +6,9 @@
 //! * A node that is not the active controller returns NOT_CONTROLLER, and the broker tries another one.
 //! * The controller has no authorizer, so it accepts any principal, and an envelope without one.
 
-use super::common::RequestError;
 use super::common::response::LENGTH_LEN;
-use super::common::{Answer, Outcome, encode};
-use super::common::{RequestContext, Side};
-use super::parsed_request::Origin;
-use super::parsed_request::parse;
+use super::common::{EncodedResponse, ListenerType, Outcome, RequestContext, RequestError, encode};
+use super::parsed_request::{Origin, parse};
 use super::{api_table, serve_on_controller};
 use crate::context::Context;
 use crate::support::principal::Principal;
@@ -24,14 +21,21 @@ use std::sync::Arc;
 
 pub(super) async fn apply(
     context: &Arc<Context>,
-    asked: RequestContext,
+    request_ctx: RequestContext,
     request: EnvelopeRequest,
 ) -> Result<Outcome, RequestError> {
-    let response = match open(context, origin(&asked, &request), asked.arrived, request.request_data).await {
-        Ok(answer) => EnvelopeResponse { response_data: Some(answer), error_code: 0 },
+    let response = match open(
+        context,
+        origin(&request_ctx, &request),
+        request_ctx.arrived,
+        request.request_data,
+    )
+    .await
+    {
+        Ok(frame) => EnvelopeResponse { response_data: Some(frame), error_code: 0 },
         Err(code) => EnvelopeResponse { response_data: None, error_code: code as i16 },
     };
-    Ok(Outcome::Ready(encode(&asked, &response, Vec::new())))
+    Ok(Outcome::Ready(encode(&request_ctx, &response, Vec::new())))
 }
 
 /// The client that sent the request to the forwarding broker.
@@ -43,7 +47,7 @@ fn origin(envelope: &RequestContext, request: &EnvelopeRequest) -> Origin {
     Origin {
         principal: principal.unwrap_or(Principal::Anonymous),
         peer: peer.unwrap_or(envelope.peer),
-        listener_type: Side::Controller,
+        listener_type: ListenerType::Controller,
         listener: 0,
     }
 }
@@ -59,19 +63,21 @@ async fn open(
         return Err(ErrorCode::NotController);
     }
     let parsed = parse(request).map_err(|_| ErrorCode::InvalidRequest)?;
-    let offered = Side::Controller.offers().iter().find(|range| range.key as i16 == parsed.api);
+    let offered =
+        ListenerType::Controller.supported_apis().iter().find(|range| range.key as i16 == parsed.api);
     let api = api_table::find(parsed.api).filter(|api| api.forwardable);
     let api = api.ok_or(ErrorCode::UnknownServerError)?;
     if !offered.is_some_and(|range| range.accepts(parsed.version)) {
         return Err(ErrorCode::UnsupportedVersion);
     }
     let served = serve_on_controller(context, api, parsed.into_request(origin, arrived)).await;
-    let answered = match served.map_err(|_| ErrorCode::InvalidRequest)? {
-        Outcome::Ready(answered) => answered,
-        Outcome::Later(answered) => answered.await,
-        Outcome::Silent(_) => return Err(ErrorCode::UnknownServerError),
+    let response_result = match served.map_err(|_| ErrorCode::InvalidRequest)? {
+        Outcome::Ready(response_result) => response_result,
+        Outcome::Delayed(response_result) => response_result.await,
+        Outcome::NoResponse(_) => return Err(ErrorCode::UnknownServerError),
     };
-    let Answer { parts, not_controller, .. } = answered.map_err(|_| ErrorCode::UnknownServerError)?;
+    let EncodedResponse { parts, not_controller, .. } =
+        response_result.map_err(|_| ErrorCode::UnknownServerError)?;
     if not_controller {
         return Err(ErrorCode::NotController);
     }

@@ -17,16 +17,12 @@
 //! mutes the connection for that long.
 
 use super::api_spec::{ApiSpec, ControllerRoute};
-use super::common::RequestError;
 use super::common::response::LENGTH_LEN;
-use super::common::throttle_time;
-use super::common::{Answer, Outcome};
-use super::common::{RequestContext, Side};
-use super::connection_state::Conversation;
-use super::parsed_request::parse;
-use super::parsed_request::{Origin, Request};
+use super::common::{EncodedResponse, ListenerType, Outcome, RequestContext, RequestError, throttle_time};
+use super::connection_state::ConnectionState;
+use super::parsed_request::{Origin, Request, parse};
 use super::{api_table, serve_on_controller};
-use crate::cluster::forwarding::{Forwarded, envelope};
+use crate::cluster::forwarding::{ForwardResult, envelope};
 use crate::context::Context;
 use crate::support::principal::Principal;
 use bytes::Bytes;
@@ -37,32 +33,37 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 
 /// How long a request waits for an active controller. After that, this node responds itself.
-const PATIENCE: Duration = Duration::from_secs(30);
+const CONTROLLER_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long the response to a change waits for this broker to apply the change.
-const SHOW_MAX: Duration = Duration::from_secs(1);
+const APPLY_TIMEOUT: Duration = Duration::from_secs(1);
 /// The backoff between attempts.
-const PAUSE: Duration = Duration::from_millis(20);
+const RETRY_BACKOFF: Duration = Duration::from_millis(20);
 
 pub(super) async fn apply(
     context: &Arc<Context>,
-    conversation: &mut Conversation,
+    connection: &mut ConnectionState,
     api: &ApiSpec,
     request: Request,
 ) -> Result<Outcome, RequestError> {
-    let (version, deadline) = (request.context.version, request.context.arrived + PATIENCE);
-    let mut outcome = carry(context, api, request, deadline).await?;
-    if let Outcome::Ready(Ok(answer)) = &mut outcome
+    let (version, deadline) = (request.context.version, request.context.arrived + CONTROLLER_TIMEOUT);
+    let mut outcome = route(context, api, request, deadline).await?;
+    if let Outcome::Ready(Ok(response)) = &mut outcome
         && api.is_metadata_write()
     {
-        let throttle = throttle_time::tell(&mut answer.parts, api.key, version, conversation.owed());
-        conversation.mute(context.now(), throttle);
+        let throttle = throttle_time::raise_throttle_time(
+            &mut response.parts,
+            api.key,
+            version,
+            connection.request_throttle_time(),
+        );
+        connection.mute(context.now(), throttle);
     }
     Ok(outcome)
 }
 
 /// Sends a request to the active controller on behalf of a client or of this broker. If it succeeds before
 /// the deadline, its effect is in the image on return.
-pub(super) async fn ask<Q: protocol::Request>(
+pub(super) async fn send<Q: protocol::Request>(
     context: &Arc<Context>,
     client: Option<&RequestContext>,
     version: i16,
@@ -75,14 +76,14 @@ pub(super) async fn ask<Q: protocol::Request>(
     let origin = Origin {
         principal: client.map_or(Principal::Anonymous, |client| client.principal.clone()),
         peer: client.map_or(Ipv4Addr::UNSPECIFIED.into(), |client| client.peer),
-        listener_type: Side::Broker,
+        listener_type: ListenerType::Broker,
         listener: 0,
     };
     let api = api_table::find(parsed.api).expect("the broker forwards only APIs that have a row");
-    carry(context, api, parsed.into_request(origin, context.now()), deadline).await.map(drop)
+    route(context, api, parsed.into_request(origin, context.now()), deadline).await.map(drop)
 }
 
-async fn carry(
+async fn route(
     context: &Arc<Context>,
     api: &ApiSpec,
     request: Request,
@@ -91,43 +92,44 @@ async fn carry(
     loop {
         // Do not send to a controller that has been silent: it might execute the change after the client has
         // stopped waiting.
-        let leader = context.metadata.decider();
-        let patient = context.now() < deadline;
+        let leader = context.metadata.write_target();
+        let has_time = context.now() < deadline;
         match leader {
-            Some(leader) if leader != context.settings.node_id && patient => {
+            Some(leader) if leader != context.settings.node_id && has_time => {
                 let wrapped =
                     envelope(request.frame.clone(), &request.context.principal, request.context.peer);
-                let passed = context.forwarder.pass_on(leader, wrapped, api.is_metadata_write(), deadline);
-                match passed.await {
-                    Forwarded::Answer { answer, committed } => {
+                let forwarded = context.forwarder.forward(leader, wrapped, api.is_metadata_write(), deadline);
+                match forwarded.await {
+                    ForwardResult::Response { response, committed } => {
                         if let Some(end) = committed {
-                            show(context, end).await;
+                            wait_until_applied(context, end).await;
                         }
-                        return Ok(Outcome::Ready(Ok(framed(answer))));
+                        return Ok(Outcome::Ready(Ok(framed(response))));
                     }
-                    Forwarded::Refused(code) => {
+                    ForwardResult::Rejected(code) => {
                         return Err(RequestError::EnvelopeRejected { api: api.key, code });
                     }
-                    Forwarded::Unanswered => {
+                    ForwardResult::NoResponse => {
                         if let ControllerRoute::Write(handler) = api.controller {
                             // The handler builds the NOT_CONTROLLER response, because this handle rejects every write.
-                            return handler(&context.metadata.refusing(), request.context, request.body)
+                            return handler(&context.metadata.rejecting(), request.context, request.body)
                                 .await;
                         }
                     }
-                    Forwarded::Elsewhere => {}
+                    ForwardResult::NotController => {}
                 }
             }
-            None if patient => {}
+            None if has_time => {}
             _ => {
                 let outcome = serve_on_controller(context, api, request.clone()).await?;
-                let elsewhere = matches!(&outcome, Outcome::Ready(Ok(Answer { not_controller: true, .. })));
-                if !elsewhere || !patient {
+                let not_controller =
+                    matches!(&outcome, Outcome::Ready(Ok(EncodedResponse { not_controller: true, .. })));
+                if !not_controller || !has_time {
                     return Ok(outcome);
                 }
             }
         }
-        let again = context.now() + PAUSE;
+        let again = context.now() + RETRY_BACKOFF;
         tokio::select! { biased;
             () = context.closing() => return Err(RequestError::ShuttingDown),
             () = context.sleep_until(again) => {}
@@ -137,17 +139,17 @@ async fn carry(
 
 /// Waits until this broker has applied the metadata below `end`. The wait is short, because the broker may be
 /// partitioned from the quorum.
-async fn show(context: &Context, end: Offset) {
+async fn wait_until_applied(context: &Context, end: Offset) {
     tokio::select! { biased;
         _ = context.metadata.applied(end) => {}
         () = context.closing() => {}
-        () = context.sleep_until(context.now() + SHOW_MAX) => {}
+        () = context.sleep_until(context.now() + APPLY_TIMEOUT) => {}
     }
 }
 
 /// Adds the length prefix to a forwarded response.
-fn framed(answer: Bytes) -> Answer {
-    let length = i32::try_from(answer.len()).expect("it came in a frame");
-    let parts = vec![Bytes::from([&length.to_be_bytes()[..], &answer[..]].concat())];
-    Answer { parts, events: Vec::new(), not_controller: false, holds: None, bill: None }
+fn framed(response: Bytes) -> EncodedResponse {
+    let length = i32::try_from(response.len()).expect("it came in a frame");
+    let parts = vec![Bytes::from([&length.to_be_bytes()[..], &response[..]].concat())];
+    EncodedResponse { parts, events: Vec::new(), not_controller: false, lease: None, charge: None }
 }

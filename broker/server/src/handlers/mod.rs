@@ -19,18 +19,18 @@ mod group;
 mod parsed_request;
 mod request_quota;
 
-pub use common::{Answer, Outcome, RequestError, Side, measured};
-pub use connection_state::Conversation;
+pub use common::{EncodedResponse, ListenerType, Outcome, RequestError, measured};
+pub use connection_state::ConnectionState;
 pub use parsed_request::{heartbeat_of, parse};
 
 use crate::context::Context;
-use crate::quotas::Limited;
+use crate::quotas::QuotaType;
 use admin::{api_versions, broker_loggers};
 use api_spec::{ApiSpec, BrokerRoute, ControllerRoute, HandlerFuture};
-use common::client_quota::Account;
+use common::client_quota::ClientQuota;
 use common::decode;
 use model::Instant;
-use parsed_request::{Parsed, Request};
+use parsed_request::{ParsedRequest, Request};
 use protocol::ApiKey;
 use std::future::ready;
 use std::sync::Arc;
@@ -38,8 +38,8 @@ use std::sync::Arc;
 /// Applies a request. An error closes the connection.
 pub fn apply<'a>(
     context: &'a Arc<Context>,
-    connection: &'a mut Conversation,
-    parsed: Parsed,
+    connection: &'a mut ConnectionState,
+    parsed: ParsedRequest,
     arrived: Instant,
 ) -> HandlerFuture<'a> {
     dispatch(context, connection, parsed, arrived).unwrap_or_else(|error| Box::pin(ready(Err(error))))
@@ -47,19 +47,20 @@ pub fn apply<'a>(
 
 fn dispatch<'a>(
     context: &'a Arc<Context>,
-    connection: &'a mut Conversation,
-    parsed: Parsed,
+    connection: &'a mut ConnectionState,
+    parsed: ParsedRequest,
     arrived: Instant,
 ) -> Result<HandlerFuture<'a>, RequestError> {
     let (key, version, listener_type) = (parsed.api, parsed.version, connection.origin.listener_type);
-    let Some(versions) = listener_type.offers().iter().find(|versions| versions.key as i16 == key) else {
+    let Some(versions) = listener_type.supported_apis().iter().find(|versions| versions.key as i16 == key)
+    else {
         return Err(ApiKey::from_key(key).map_or(RequestError::UnknownApi(key), RequestError::UnsupportedApi));
     };
     let api = api_table::find(key).expect("every advertised API has a row");
     let request = parsed.into_request(connection.origin.clone(), arrived);
     // A client that sends too new a version of ApiVersions needs the response to find a common version.
     if api.key == ApiKey::ApiVersions {
-        let response = api_versions::answer(context, listener_type, &request.context, request.body);
+        let response = api_versions::respond(context, listener_type, &request.context, request.body);
         return Ok(Box::pin(ready(Ok(Outcome::Ready(response)))));
     }
     if !versions.accepts(version) {
@@ -68,15 +69,15 @@ fn dispatch<'a>(
     // Each node changes its own log levels, so such a request is not forwarded.
     if api.key == ApiKey::IncrementalAlterConfigs {
         let message = decode(request.body.clone(), version)?;
-        if broker_loggers::are_meant(&message) {
+        if broker_loggers::is_logger_request(&message) {
             return Ok(Box::pin(ready(broker_loggers::alter(context, &request.context, message))));
         }
     }
-    if listener_type == Side::Controller {
+    if listener_type == ListenerType::Controller {
         return Ok(serve_on_controller(context, api, request));
     }
     if !connection.is_follower
-        && let Some(account) = Account::of(context, &request.context, Limited::Worked)
+        && let Some(account) = ClientQuota::of(context, &request.context, QuotaType::Request)
     {
         return Ok(Box::pin(request_quota::serve(context, connection, account, api, request)));
     }
@@ -86,12 +87,12 @@ fn dispatch<'a>(
 /// Calls the broker's handler for a request, or forwards it.
 fn serve_on_broker<'a>(
     context: &'a Arc<Context>,
-    connection: &'a mut Conversation,
+    connection: &'a mut ConnectionState,
     api: &'static ApiSpec,
     mut request: Request,
 ) -> HandlerFuture<'a> {
     if !matches!(api.broker, BrokerRoute::Forwarded) {
-        request.context.throttle = connection.owed();
+        request.context.throttle = connection.request_throttle_time();
     }
     match api.broker {
         BrokerRoute::Local(handler) => handler(context, request.context, request.body),

@@ -2,22 +2,19 @@
 
 use super::api_spec::PendingMemory;
 use super::api_table;
-use super::common::Side;
-use super::common::{RequestContext, RequestError};
+use super::common::{ListenerType, RequestContext, RequestError};
 use crate::handlers::controller::broker_heartbeat;
 use crate::support::principal::Principal;
-use crate::support::request_memory::Kind;
+use crate::support::request_memory::RequestKind;
 use bytes::Bytes;
-use model::BrokerId;
-use model::Instant;
 use model::time::Duration;
-use protocol::ApiKey;
-use protocol::RequestHeader;
+use model::{BrokerId, Instant};
+use protocol::{ApiKey, RequestHeader};
 use std::net::IpAddr;
 
 /// A request whose header has been read.
 #[derive(Clone)]
-pub struct Parsed {
+pub struct ParsedRequest {
     /// Its API key, known or not.
     pub api: i16,
     /// Its version, supported or not.
@@ -33,7 +30,7 @@ pub struct Parsed {
 pub(super) struct Origin {
     pub(super) principal: Principal,
     pub(super) peer: IpAddr,
-    pub(super) listener_type: Side,
+    pub(super) listener_type: ListenerType,
     pub(super) listener: usize,
 }
 
@@ -46,13 +43,13 @@ pub(super) struct Request {
     pub(super) frame: Bytes,
 }
 
-impl Parsed {
+impl ParsedRequest {
     /// Adds what the request's bytes do not contain.
     pub(super) fn into_request(self, origin: Origin, arrived: Instant) -> Request {
         let Origin { principal, peer, listener_type, listener } = origin;
         let context = RequestContext {
             version: self.version,
-            correlation: self.header.correlation_id,
+            correlation_id: self.header.correlation_id,
             client_id: self.header.client_id,
             principal,
             peer,
@@ -66,16 +63,16 @@ impl Parsed {
     }
 
     /// The memory pool of the request on this type of listener.
-    pub fn kind(&self, listener_type: Side) -> Kind {
+    pub fn kind(&self, listener_type: ListenerType) -> RequestKind {
         match (api_table::find(self.api), listener_type) {
             (Some(api), _) => api.memory_pool(listener_type),
-            (None, Side::Broker) => Kind::Data,
-            (None, Side::Controller) => Kind::Changes,
+            (None, ListenerType::Broker) => RequestKind::Data,
+            (None, ListenerType::Controller) => RequestKind::MetadataChange,
         }
     }
 
     /// The bytes of the request that stay allocated until its response is written.
-    pub fn kept(&self) -> usize {
+    pub fn retained_bytes(&self) -> usize {
         if self.pending_memory() == PendingMemory::None { 0 } else { self.frame.len() }
     }
 
@@ -96,13 +93,13 @@ impl Parsed {
 }
 
 /// Decodes a request's header. An error closes the connection, because the bytes after it cannot be trusted.
-pub fn parse(frame: Bytes) -> Result<Parsed, RequestError> {
+pub fn parse(frame: Bytes) -> Result<ParsedRequest, RequestError> {
     let (header, body) = RequestHeader::decode(frame.clone())?;
-    Ok(Parsed { api: header.api_key, version: header.api_version, header, body, frame })
+    Ok(ParsedRequest { api: header.api_key, version: header.api_version, header, body, frame })
 }
 
 /// The sending broker, if the request is a BrokerHeartbeat.
-pub fn heartbeat_of(side: Side, parsed: &Parsed) -> Option<BrokerId> {
-    let heartbeat = side == Side::Controller && parsed.api == ApiKey::BrokerHeartbeat as i16;
+pub fn heartbeat_of(listener_type: ListenerType, parsed: &ParsedRequest) -> Option<BrokerId> {
+    let heartbeat = listener_type == ListenerType::Controller && parsed.api == ApiKey::BrokerHeartbeat as i16;
     heartbeat.then(|| broker_heartbeat::sender(parsed.body.clone(), parsed.version)).flatten()
 }

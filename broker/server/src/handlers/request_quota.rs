@@ -11,51 +11,48 @@
 //! without a response are not charged. For a client without this quota, the clock is not read.
 
 use super::api_spec::ApiSpec;
-use super::common::Bill;
-use super::common::RequestError;
-use super::common::client_quota::Account;
-use super::common::measured;
-use super::common::{Answer, Answered, Outcome};
-use super::connection_state::Conversation;
+use super::common::client_quota::ClientQuota;
+use super::common::{EncodedResponse, Outcome, RequestCharge, RequestError, ResponseResult, measured};
+use super::connection_state::ConnectionState;
 use super::parsed_request::Request;
 use crate::context::Context;
-use crate::handlers::common::client_quota::Meter;
+use crate::handlers::common::client_quota::RequestMeter;
 use model::time::Duration;
 use std::sync::Arc;
 
 /// Serves a request from a client that has a request quota.
 pub(super) async fn serve(
     context: &Arc<Context>,
-    conversation: &mut Conversation,
-    account: Account,
+    connection: &mut ConnectionState,
+    account: ClientQuota,
     api: &'static ApiSpec,
     request: Request,
 ) -> Result<Outcome, RequestError> {
-    let owed = account.charge(context, 0).await;
-    conversation.mute(context.now(), owed);
-    conversation.meter = Some(Meter { owed, ..Meter::default() });
-    let mut taken = Duration::ZERO;
-    let serving = super::serve_on_broker(context, conversation, api, request);
-    let outcome = measured(serving, Some(&mut taken), || context.now()).await?;
-    taken += conversation.meter.take().unwrap_or_default().appending;
-    if conversation.is_follower {
+    let throttle_time = account.charge(context, 0).await;
+    connection.mute(context.now(), throttle_time);
+    connection.meter = Some(RequestMeter { throttle_time, ..RequestMeter::default() });
+    let mut thread_time = Duration::ZERO;
+    let serving = super::serve_on_broker(context, connection, api, request);
+    let outcome = measured(serving, Some(&mut thread_time), || context.now()).await?;
+    thread_time += connection.meter.take().unwrap_or_default().appending;
+    if connection.is_follower {
         return Ok(outcome);
     }
-    let mut bill = Bill { account, context: context.clone(), taken };
+    let mut charge = RequestCharge { account, context: context.clone(), thread_time };
     Ok(match outcome {
-        Outcome::Ready(answered) => Outcome::Ready(billed(answered, bill)),
-        Outcome::Later(later) => Outcome::Later(Box::pin(async move {
-            let context = bill.context.clone();
-            let answered = measured(later, Some(&mut bill.taken), || context.now()).await;
-            billed(answered, bill)
+        Outcome::Ready(response_result) => Outcome::Ready(with_charge(response_result, charge)),
+        Outcome::Delayed(later) => Outcome::Delayed(Box::pin(async move {
+            let context = charge.context.clone();
+            let response_result = measured(later, Some(&mut charge.thread_time), || context.now()).await;
+            with_charge(response_result, charge)
         })),
         silent => silent,
     })
 }
 
 /// Attaches the charge to a response, so that the time to write it counts too.
-fn billed(answered: Answered, bill: Bill) -> Answered {
-    answered.map(|answer| Answer { bill: Some(Box::new(bill)), ..answer })
+fn with_charge(response_result: ResponseResult, charge: RequestCharge) -> ResponseResult {
+    response_result.map(|response| EncodedResponse { charge: Some(Box::new(charge)), ..response })
 }
 
 #[cfg(test)]

@@ -8,7 +8,7 @@ use std::pin::pin;
 use std::task::{Poll, Waker};
 
 /// Measures a future that takes three polls of 5 ns each, with waits of 100 ns between them.
-fn measure(is_wanted: bool) -> Duration {
+fn measure(is_enabled: bool) -> Duration {
     let (clock, polls, mut taken) = (Cell::new(0), Cell::new(0), Duration::ZERO);
     let work = poll_fn(|_| {
         clock.set(clock.get() + 5);
@@ -16,9 +16,9 @@ fn measure(is_wanted: bool) -> Duration {
         if polls.get() == 3 { Poll::Ready("done") } else { Poll::Pending }
     });
     {
-        let mut measuring = pin!(measured(work, is_wanted.then_some(&mut taken), || Instant(clock.get())));
-        let mut at = std::task::Context::from_waker(Waker::noop());
-        while measuring.as_mut().poll(&mut at) != Poll::Ready("done") {
+        let mut measuring = pin!(measured(work, is_enabled.then_some(&mut taken), || Instant(clock.get())));
+        let mut cx = std::task::Context::from_waker(Waker::noop());
+        while measuring.as_mut().poll(&mut cx) != Poll::Ready("done") {
             clock.set(clock.get() + 100);
         }
     }

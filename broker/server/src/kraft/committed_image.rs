@@ -2,18 +2,16 @@
 //! (`cluster::metadata_publisher`).
 
 use controller::ClusterImage;
-use model::BrokerEpoch;
-use model::Offset;
+use model::{BrokerEpoch, Offset};
 use std::sync::Arc;
 use sync::Snapshot;
-use tokio::sync::mpsc;
-use tokio::sync::oneshot;
+use tokio::sync::{mpsc, oneshot};
 
 /// Capacity of the inbox. A `Committed` message may be dropped while others are queued.
 pub(crate) const INBOX_MAX: usize = 1024;
 
 /// A message to the publisher.
-pub(crate) enum Notice {
+pub(crate) enum PublisherMessage {
     /// There is a new committed image.
     Committed,
     /// Requests a reply once all records below the offset are applied.
@@ -26,49 +24,49 @@ pub(crate) enum Notice {
 
 /// Handle to the publisher task. Cheap to clone.
 #[derive(Clone)]
-pub struct Applied {
-    notices: mpsc::Sender<Notice>,
+pub struct PublisherHandle {
+    messages: mpsc::Sender<PublisherMessage>,
     committed: Arc<Snapshot<ClusterImage>>,
 }
 
-impl Applied {
+impl PublisherHandle {
     /// Passes a committed image to the publisher. Only the metadata task calls this.
     pub(crate) fn committed(&self, image: ClusterImage) {
         self.committed.publish(image);
         // If the inbox is full, the task reads this image after the queued messages.
-        let _ = self.notices.try_send(Notice::Committed);
+        let _ = self.messages.try_send(PublisherMessage::Committed);
     }
 
     /// Waits until all records below `end` are applied. Returns false if the task has stopped.
     pub async fn wait(&self, end: Offset) -> bool {
         let (done, applied) = oneshot::channel();
-        self.notices.send(Notice::Wait(end, done)).await.is_ok() && applied.await.is_ok()
+        self.messages.send(PublisherMessage::Wait(end, done)).await.is_ok() && applied.await.is_ok()
     }
 
     /// This broker is registered in `epoch`. Waits until it holds what it is to hold. False when it never will.
     pub async fn joined(&self, epoch: BrokerEpoch) -> bool {
         let (done, joined) = oneshot::channel();
-        self.notices.send(Notice::Joined(epoch, done)).await.is_ok() && joined.await.is_ok()
+        self.messages.send(PublisherMessage::Joined(epoch, done)).await.is_ok() && joined.await.is_ok()
     }
 
     /// Stops the task after its current work.
     pub async fn stop(&self) {
         let (done, stopped) = oneshot::channel();
-        let _ = self.notices.send(Notice::Stop(done)).await.is_ok() && stopped.await.is_ok();
+        let _ = self.messages.send(PublisherMessage::Stop(done)).await.is_ok() && stopped.await.is_ok();
     }
 }
 
-/// The receiving end of [`Applied`].
+/// The receiving end of [`PublisherHandle`].
 pub struct CommittedImages {
     /// Wakeups and requests from the driver and from other tasks.
-    pub notices: mpsc::Receiver<Notice>,
+    pub messages: mpsc::Receiver<PublisherMessage>,
     /// The latest committed image.
     pub latest: Arc<Snapshot<ClusterImage>>,
 }
 
 /// Creates the channel. Its first image is `empty`.
-pub fn channel(empty: ClusterImage) -> (Applied, CommittedImages) {
-    let (sender, notices) = mpsc::channel(INBOX_MAX);
+pub fn channel(empty: ClusterImage) -> (PublisherHandle, CommittedImages) {
+    let (sender, messages) = mpsc::channel(INBOX_MAX);
     let latest = Arc::new(Snapshot::new(empty));
-    (Applied { notices: sender, committed: latest.clone() }, CommittedImages { notices, latest })
+    (PublisherHandle { messages: sender, committed: latest.clone() }, CommittedImages { messages, latest })
 }

@@ -6,12 +6,12 @@
 //!                                                                        └─▶ resigned: rejected
 //! ```
 
-use super::driver::{Node, NodeError};
-use super::handle::{Decide, Desk, Done, Plan};
+use super::driver::{DriverError, KraftDriver};
+use super::handle::{CommitCallback, PlannedWrite, WriteContext, WriteOperation};
 use crate::quotas::Mutator;
 use controller::{
-    BrokerRegistration, ClusterImage, CreatePartitions, CreateTopics, Decision, Due, PartitionsOutcome,
-    Permits, RECORDS_MAX, Reason, Refusal, TopicOutcome,
+    ApiError, BrokerRegistration, ClusterImage, CreatePartitions, CreateTopics, Decision, PartitionsOutcome,
+    Permits, RECORDS_MAX, Reason, TimedAction, TopicOutcome,
 };
 use log::AppendError;
 use model::time::Duration;
@@ -19,7 +19,7 @@ use model::{BrokerEpoch, BrokerId, Offset, PartitionIndex, PartitionKey, TopicId
 use raft::Input;
 use records::batch::BatchBuilder;
 use records::metadata::MetadataRecord;
-use runtime::{Event, Runtime, Sign};
+use runtime::{Event, FencingReason, Runtime};
 use std::collections::{BTreeMap, VecDeque};
 use tracing::{info, warn};
 
@@ -28,19 +28,19 @@ pub(super) const PENDING_MAX: usize = 4096;
 
 /// Responses and events that wait for an offset to commit.
 #[derive(Default)]
-pub(super) struct Pending {
+pub(super) struct PendingCommits {
     /// Response callbacks, in ascending order of the offset that they wait for.
-    waiting: VecDeque<(Offset, Done)>,
+    waiting: VecDeque<(Offset, CommitCallback)>,
     /// Events to report once their offset commits, in ascending order.
-    facts: VecDeque<(Offset, Event)>,
+    events: VecDeque<(Offset, Event)>,
 }
 
-impl Pending {
+impl PendingCommits {
     pub(super) fn is_full(&self) -> bool {
         self.waiting.len() >= PENDING_MAX
     }
 
-    fn add(&mut self, end: Offset, done: Done) {
+    fn add(&mut self, end: Offset, done: CommitCallback) {
         assert!(self.waiting.back().is_none_or(|(last, _)| *last <= end), "decided later, resting on less");
         self.waiting.push_back((end, done));
     }
@@ -54,14 +54,14 @@ impl Pending {
     }
 
     /// Removes and returns the events that wait for offsets up to `to`.
-    pub(super) fn facts(&mut self, to: Offset) -> impl Iterator<Item = Event> {
-        let known = self.facts.partition_point(|(end, _)| *end <= to);
-        self.facts.drain(..known).map(|(_, fact)| fact)
+    pub(super) fn events(&mut self, to: Offset) -> impl Iterator<Item = Event> {
+        let known = self.events.partition_point(|(end, _)| *end <= to);
+        self.events.drain(..known).map(|(_, event)| event)
     }
 
     /// Fails all pending responses, because a resigned controller cannot learn their outcome.
     pub(super) fn resigned(&mut self) {
-        self.facts.clear();
+        self.events.clear();
         for (_, done) in self.waiting.drain(..) {
             done(Err(resigned()));
         }
@@ -72,29 +72,29 @@ impl Pending {
     }
 }
 
-fn resigned() -> Refusal {
-    Refusal { reason: Reason::NotController, message: "The controller has resigned.".to_owned() }
+fn resigned() -> ApiError {
+    ApiError { reason: Reason::NotController, message: "The controller has resigned.".to_owned() }
 }
 
-impl<R: Runtime> Node<R> {
+impl<R: Runtime> KraftDriver<R> {
     /// Runs a decision, appends its records, and responds when they commit.
-    pub(super) async fn decide(&mut self, decide: Decide) -> Result<(), NodeError> {
+    pub(super) async fn decide(&mut self, decide: WriteOperation) -> Result<(), DriverError> {
         match self.plan(decide) {
-            Some(plan) => self.carry_out(plan).await.map(drop),
+            Some(plan) => self.write_decision(plan).await.map(drop),
             None => Ok(()),
         }
     }
 
-    fn plan(&mut self, decide: Decide) -> Option<Plan> {
+    fn plan(&mut self, decide: WriteOperation) -> Option<PlannedWrite> {
         let rt = self.rt.clone();
-        decide(&mut Desk {
+        decide(&mut WriteContext {
             controller: &mut self.controller,
             now: rt.now(),
             next: self.log.end().0,
             me: self.settings.node_id,
             descriptors: self.descriptors,
             mutations: &mut self.mutations,
-            draw: &mut || rt.draw(),
+            random: &mut || rt.draw(),
         })
     }
 
@@ -104,8 +104,8 @@ impl<R: Runtime> Node<R> {
     /// later commits seen here do not show which.
     ///
     /// Returns whether all records were appended; otherwise the request has been rejected.
-    pub(super) async fn carry_out(&mut self, plan: Plan) -> Result<bool, NodeError> {
-        let Plan { decision, done } = plan;
+    pub(super) async fn write_decision(&mut self, plan: PlannedWrite) -> Result<bool, DriverError> {
+        let PlannedWrite { decision, done } = plan;
         let epoch = self.controller.active();
         if epoch.is_none() {
             done(Err(resigned()));
@@ -118,11 +118,11 @@ impl<R: Runtime> Node<R> {
                     done(Err(resigned()));
                     return Ok(false);
                 }
-                Err(NodeError::Append(AppendError::NoSpace(error))) => {
+                Err(DriverError::Append(AppendError::NoSpace(error))) => {
                     warn!(%error, "the disk is full: a metadata change is refused");
                     let message = "The disk is full.".to_owned();
-                    done(Err(Refusal { reason: Reason::Storage, message }));
-                    self.give_way().await?;
+                    done(Err(ApiError { reason: Reason::Storage, message }));
+                    self.resign_on_full_disk().await?;
                     return Ok(false);
                 }
                 Err(error) => return Err(error),
@@ -138,9 +138,9 @@ impl<R: Runtime> Node<R> {
     }
 
     /// Writes a new active controller's activation records. If the disk is full, the next call retries.
-    pub(super) async fn activate(&mut self) -> Result<(), NodeError> {
+    pub(super) async fn activate(&mut self) -> Result<(), DriverError> {
         while let Some(decision) = self.activation.front().cloned() {
-            if !self.carry_out(Plan { decision, done: Box::new(|_| {}) }).await? {
+            if !self.write_decision(PlannedWrite { decision, done: Box::new(|_| {}) }).await? {
                 return Ok(());
             }
             self.activation.pop_front();
@@ -150,7 +150,7 @@ impl<R: Runtime> Node<R> {
 
     /// Resigns because the disk is full, so that a voter with space can lead. A successor without space
     /// resigns too.
-    async fn give_way(&mut self) -> Result<(), NodeError> {
+    async fn resign_on_full_disk(&mut self) -> Result<(), DriverError> {
         if self.quorum.voters().is_some_and(|voters| voters.len() > 1) {
             warn!("another controller takes over, if one has space");
             self.perform(Input::AppendFailed).await?;
@@ -159,8 +159,8 @@ impl<R: Runtime> Node<R> {
     }
 
     /// Appends metadata records as one batch. A full disk leaves the log, the quorum and the controller as they were.
-    async fn append(&mut self, records: &[MetadataRecord]) -> Result<(), NodeError> {
-        let placed = self.quorum.propose(records.len()).map_err(|_| NodeError::NotLeader)?;
+    async fn append(&mut self, records: &[MetadataRecord]) -> Result<(), DriverError> {
+        let placed = self.quorum.propose(records.len()).map_err(|_| DriverError::NotLeader)?;
         let mut batch = BatchBuilder::new(placed.base, placed.epoch);
         // One timestamp for the batch: Kafka's raft client exits on a timestamp delta other than 0.
         let now = self.wall();
@@ -171,18 +171,18 @@ impl<R: Runtime> Node<R> {
         // Replay before appending, so that an invalid record never reaches the log. Replay on a cheap copy,
         // so that a failed append leaves the controller unchanged.
         let mut controller = self.controller.clone();
-        controller.appended(placed.base, records).map_err(NodeError::Decision)?;
+        controller.appended(placed.base, records).map_err(DriverError::Decision)?;
         let batch = batch.build();
         let bytes = batch.len() as u64;
         match self.append_batches(batch).await {
             Ok(()) => {
                 let (image, end) = (controller.speculative(), self.log.end().0);
                 let changes = records.iter().filter_map(|record| isr_written(image, record));
-                self.pending.facts.extend(changes.map(|fact| (end, fact)));
+                self.pending.events.extend(changes.map(|event| (end, event)));
                 self.controller = controller;
-                self.shelf.appended(bytes);
+                self.snapshot_policy.appended(bytes);
             }
-            Err(error @ NodeError::Append(AppendError::NoSpace(_))) => {
+            Err(error @ DriverError::Append(AppendError::NoSpace(_))) => {
                 self.quorum.withdraw(placed);
                 return Err(error);
             }
@@ -192,49 +192,49 @@ impl<R: Runtime> Node<R> {
     }
 }
 
-impl<R: Runtime> Node<R> {
+impl<R: Runtime> KraftDriver<R> {
     /// Runs the periodic work that is due: fences brokers whose sessions have expired, and elects preferred
     /// leaders.
-    pub(super) async fn expire(&mut self) -> Result<(), NodeError> {
+    pub(super) async fn expire(&mut self) -> Result<(), DriverError> {
         self.activate().await?;
         // Read the clock once. A slow append must not expire other brokers' sessions.
         let now = self.rt.now();
         while let Some(Decision { records, atomicity, reply: due }) = self.controller.expire(now) {
             let decision = Decision { records, atomicity, reply: () };
-            if !self.carry_out(Plan { decision, done: Box::new(|_| {}) }).await? {
+            if !self.write_decision(PlannedWrite { decision, done: Box::new(|_| {}) }).await? {
                 return Ok(());
             }
             match due {
-                Due::Fenced(id, epoch) => {
+                TimedAction::Fenced(id, epoch) => {
                     warn!(%id, "a broker has fallen silent and is fenced");
-                    self.rt.observe(Event::BrokerFenced { broker: id, epoch, sign: Sign::Silent });
+                    self.rt.observe(Event::BrokerFenced { broker: id, epoch, sign: FencingReason::Silent });
                 }
-                Due::Balanced(leaders) => info!(leaders, "preferred leaders lead again"),
+                TimedAction::Balanced(leaders) => info!(leaders, "preferred leaders lead again"),
             }
         }
         Ok(())
     }
 }
 
-impl Desk<'_> {
+impl WriteContext<'_> {
     /// Decides a broker's registration. While the registered incarnation may be alive, a new one is accepted
     /// only with the same data directory. One process at a time can lock that, so the old incarnation is
     /// dead. If instead this is a late request from a dead incarnation, the live one registers again
     /// (`lifecycle`).
-    pub fn register_broker(&self, request: &BrokerRegistration) -> Result<Decision<BrokerEpoch>, Refusal> {
+    pub fn register_broker(&self, request: &BrokerRegistration) -> Result<Decision<BrokerEpoch>, ApiError> {
         let known = self.controller.speculative().broker(request.id);
-        let moved_in = known.is_some_and(|known| known.directories == request.directories);
-        let in_session = self.controller.in_session(self.now, request.id) && !moved_in;
+        let same_directory = known.is_some_and(|known| known.directories == request.directories);
+        let in_session = self.controller.in_session(self.now, request.id) && !same_directory;
         self.controller.register_broker(request, self.next, in_session)
     }
 
     /// Runs `decide` under the client's mutation quota, charges the quota, and adds the throttle time to the
     /// reply.
-    pub(super) fn within<T>(
+    pub(super) fn with_quota<T>(
         &mut self,
         by: &Mutator,
-        decide: impl FnOnce(&Desk<'_>, &mut Permits) -> Result<Decision<T>, Refusal>,
-    ) -> Result<Decision<(T, Duration)>, Refusal> {
+        decide: impl FnOnce(&WriteContext<'_>, &mut Permits) -> Result<Decision<T>, ApiError>,
+    ) -> Result<Decision<(T, Duration)>, ApiError> {
         let mut permits = self.mutations.permits(self.controller.speculative(), by, self.now);
         let Decision { records, atomicity, reply } = decide(self, &mut permits)?;
         // A validate-only request is not charged.
@@ -251,17 +251,17 @@ impl Desk<'_> {
         &self,
         mut request: CreateTopics,
         permits: &mut Permits,
-    ) -> Result<Decision<Vec<TopicOutcome>>, Refusal> {
+    ) -> Result<Decision<Vec<TopicOutcome>>, ApiError> {
         let given = *permits;
         let decision = self.controller.create_topics(&request, permits)?;
-        let beyond = self.beyond(&decision.records, &decision.reply);
-        if beyond.is_empty() {
+        let over_budget = self.over_budget(&decision.records, &decision.reply);
+        if over_budget.is_empty() {
             return Ok(decision);
         }
-        request.topics.retain(|topic| !beyond.contains_key(&topic.name));
+        request.topics.retain(|topic| !over_budget.contains_key(&topic.name));
         *permits = given;
         let mut decision = self.controller.create_topics(&request, permits)?;
-        decision.reply.extend(beyond.into_iter().map(|(name, refusal)| (name, Err(refusal))));
+        decision.reply.extend(over_budget.into_iter().map(|(name, rejection)| (name, Err(rejection))));
         Ok(decision)
     }
 
@@ -271,26 +271,26 @@ impl Desk<'_> {
         &self,
         mut request: CreatePartitions,
         permits: &mut Permits,
-    ) -> Result<Decision<Vec<PartitionsOutcome>>, Refusal> {
+    ) -> Result<Decision<Vec<PartitionsOutcome>>, ApiError> {
         let given = *permits;
         let decision = self.controller.create_partitions(&request, permits)?;
-        let beyond = self.beyond(&decision.records, &decision.reply);
-        if beyond.is_empty() {
+        let over_budget = self.over_budget(&decision.records, &decision.reply);
+        if over_budget.is_empty() {
             return Ok(decision);
         }
-        request.topics.retain(|topic| !beyond.contains_key(&topic.name));
+        request.topics.retain(|topic| !over_budget.contains_key(&topic.name));
         *permits = given;
         let mut decision = self.controller.create_partitions(&request, permits)?;
-        decision.reply.extend(beyond.into_iter().map(|(name, refusal)| (name, Err(refusal))));
+        decision.reply.extend(over_budget.into_iter().map(|(name, rejection)| (name, Err(rejection))));
         Ok(decision)
     }
 
     /// The accepted topics whose new partitions exceed this node's file descriptor budget.
-    fn beyond<T>(
+    fn over_budget<T>(
         &self,
         records: &[MetadataRecord],
-        decided: &[(String, Result<T, Refusal>)],
-    ) -> BTreeMap<String, Refusal> {
+        decided: &[(String, Result<T, ApiError>)],
+    ) -> BTreeMap<String, ApiError> {
         let image = self.controller.speculative();
         let held = image.replicas_on(self.me);
         let here = replicas_on(self.me, image, records);
@@ -298,12 +298,15 @@ impl Desk<'_> {
             outcome.as_ref().ok()?;
             Some((&**name, here.get(&**name).copied().unwrap_or(0)))
         });
-        let beyond = self.descriptors.beyond(held, wanted);
-        if !beyond.is_empty() {
-            warn!(topics = ?beyond, "{}", self.descriptors.refusal(held));
+        let over_budget = self.descriptors.topics_over_limit(held, wanted);
+        if !over_budget.is_empty() {
+            warn!(topics = ?over_budget, "{}", self.descriptors.limit_error_message(held));
         }
-        let refusal = || Refusal { reason: Reason::PolicyViolation, message: self.descriptors.refusal(held) };
-        beyond.into_iter().map(|name| (name, refusal())).collect()
+        let rejection = || ApiError {
+            reason: Reason::PolicyViolation,
+            message: self.descriptors.limit_error_message(held),
+        };
+        over_budget.into_iter().map(|name| (name, rejection())).collect()
     }
 }
 

@@ -3,21 +3,21 @@
 //! Each iteration feeds events to the Raft core (`effects`), runs controller writes (`decisions`), and then
 //! fsyncs all new records at once so that they can commit. Nothing is written after a log directory failure.
 
-use super::committed_image::Applied;
-use super::controller_writes::Pending;
-use super::failure_detector::Alarm;
-use super::handle::{INBOX_MAX, Request, Seen};
+use super::committed_image::PublisherHandle;
+use super::controller_writes::PendingCommits;
+use super::failure_detector::LivenessAlert;
+use super::handle::{INBOX_MAX, QuorumView, Request};
 use super::log_replay::ReplayError;
-use super::no_controller_warning::Vacancy;
+use super::no_controller_warning::NoControllerWarning;
 use super::peers::Peers;
-use super::snapshot::Taking;
-use super::snapshot::policy::Shelf;
+use super::snapshot::SnapshotInProgress;
+use super::snapshot::policy::SnapshotPolicy;
 use super::timestamps::Purge;
 use crate::quotas::Mutations;
-use crate::storage::checkpoints::{Checkpoints, Points};
-use crate::storage::dir_failure::Fences;
-use crate::storage::disk_full::Full;
-use crate::support::fd_budget::Descriptors;
+use crate::storage::checkpoints::{Checkpoints, LogOffsets};
+use crate::storage::dir_failure::LogDirFailure;
+use crate::storage::disk_full::DiskFullReporter;
+use crate::support::fd_budget::FdBudget;
 use bytes::Bytes;
 use controller::{Controller, Decision};
 use log::snapshot::{Snapshots, Writer};
@@ -26,7 +26,7 @@ use model::config::BrokerSettings;
 use model::time::Duration;
 use model::{BrokerId, Instant, LeaderEpoch, Offset, PartitionIndex, PartitionKey, Timestamp, TopicId, Uuid};
 use raft::{Failure, Input, Quorum, RequestId, Response, Token};
-use runtime::{DiskError, DiskErrorKind, Event, Fence, Runtime};
+use runtime::{DiskError, DiskErrorKind, Event, OfflineReason, Runtime};
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
 use std::sync::Arc;
@@ -35,24 +35,24 @@ use tokio::sync::{Notify, mpsc, oneshot};
 use tracing::{error, warn};
 
 /// Capacity of the quorum event queue. Further senders wait.
-pub(super) const HEARD_MAX: usize = 256;
+pub(super) const EVENTS_MAX: usize = 256;
 
 /// Maximum time that a stopping leader waits for the other voters to acknowledge its resignation.
-const LAST_WORDS: Duration = Duration::from_millis(500);
+const RESIGN_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// An iteration that takes this long counts as a stall. It is half the broker heartbeat interval.
-const HELD_UP_MIN: Duration = Duration::from_secs(1);
+const STALL_MIN: Duration = Duration::from_secs(1);
 /// Time in which a live majority elects a new active controller.
 const ELECTED_WITHIN: Duration = Duration::from_secs(3);
 /// Maximum time spent on requests before their records are fsynced, even if more are queued.
-const TURN_MAX: Duration = Duration::from_millis(100);
+const FLUSH_INTERVAL_MAX: Duration = Duration::from_millis(100);
 
 /// The metadata log's one partition, as events name it.
 pub(super) const METADATA: PartitionKey =
     PartitionKey { topic: TopicId(Uuid::METADATA_TOPIC), index: PartitionIndex(0) };
 
 /// State of the metadata task.
-pub struct Node<R: Runtime> {
+pub struct KraftDriver<R: Runtime> {
     pub(super) rt: R,
     pub(super) settings: BrokerSettings,
     pub(super) name: PartitionName,
@@ -62,99 +62,99 @@ pub struct Node<R: Runtime> {
     /// The snapshot files.
     pub(super) snapshots: Snapshots<R::Disk>,
     /// The existing snapshots, and when the next is due.
-    pub(super) shelf: Shelf,
+    pub(super) snapshot_policy: SnapshotPolicy,
     /// The snapshot that this node is taking.
-    pub(super) taking: Option<Taking>,
+    pub(super) taking: Option<SnapshotInProgress>,
     /// The snapshot that this node is fetching from the leader.
     pub(super) incoming: Option<Writer<R::Disk>>,
     /// Batches in the log's files that Kafka cannot read, until they are deleted.
     pub(super) purge: Option<Purge>,
     /// Handle to the metadata publisher.
-    pub(super) applied: Applied,
+    pub(super) applied: PublisherHandle,
     pub(super) checkpoints: Checkpoints,
-    pub(super) fences: Fences,
-    pub(super) descriptors: Descriptors,
+    pub(super) dir_failure: LogDirFailure,
+    pub(super) descriptors: FdBudget,
     /// The clients' controller mutation quotas.
     pub(super) mutations: Mutations,
     /// Responses that wait for a commit.
-    pub(super) pending: Pending,
+    pub(super) pending: PendingCommits,
     /// Records that a new active controller must write before any others.
     pub(super) activation: VecDeque<Decision<()>>,
     pub(super) requests: mpsc::Receiver<Request>,
     /// Notified on a stop request, in case the task is waiting for disk space and cannot read its queue.
     pub(super) stopping: Arc<Notify>,
     /// Rate limiter for disk-full log messages.
-    pub(super) full: Full,
+    pub(super) full: DiskFullReporter,
     /// Since when the metadata log has lacked disk space. Read by the broker lifecycle.
     pub(super) stuck: Arc<Snapshot<Option<Instant>>>,
     /// Quorum events. They have priority, so that elections do not wait for controller writes.
-    pub(super) heard: mpsc::Receiver<Heard>,
+    pub(super) events: mpsc::Receiver<QuorumEvent>,
     pub(super) peers: Peers,
     /// Alerts for the broker failure detector.
-    pub(super) alarms: mpsc::Sender<Alarm>,
+    pub(super) alerts: mpsc::Sender<LivenessAlert>,
     /// Notifies the unclean recovery task that partitions have no leader.
     pub(super) leaderless: Arc<Notify>,
     /// Raft requests that await a response. Bound: one delayed fetch for each replica.
-    pub(super) asked: BTreeMap<Token, Asked>,
+    pub(super) raft_requests: BTreeMap<Token, PendingRaftRequest>,
     pub(super) next_token: u64,
-    pub(super) leadership: Arc<Snapshot<Leadership>>,
+    pub(super) leadership: Arc<Snapshot<QuorumLeadership>>,
     /// State of the warning that there is no active controller.
-    pub(super) vacancy: Vacancy,
+    pub(super) no_controller_warning: NoControllerWarning,
 }
 
 /// A Raft request that awaits its response.
-pub(super) struct Asked {
+pub(super) struct PendingRaftRequest {
     pub(super) bytes_max: usize,
-    pub(super) reply: oneshot::Sender<Told>,
+    pub(super) reply: oneshot::Sender<RaftReply>,
 }
 
 /// The quorum's leader, as far as this node knows.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Leadership {
+pub struct QuorumLeadership {
     /// The quorum's epoch.
     pub epoch: LeaderEpoch,
     /// The leader. This node is named only once its controller is active. Another node stays named until it
     /// has a successor, even if it is dead.
     pub leader: Option<BrokerId>,
     /// Since when there has been no contact with an active controller; `None` while there is.
-    pub vacant_since: Option<Instant>,
+    pub no_controller_since: Option<Instant>,
 }
 
-impl Leadership {
+impl QuorumLeadership {
     /// The active controller, while this node is in contact with it.
     pub fn active(self) -> Option<BrokerId> {
-        self.leader.filter(|_| self.vacant_since.is_none())
+        self.leader.filter(|_| self.no_controller_since.is_none())
     }
 
     /// Whether there has been no contact with an active controller for longer than an election takes.
-    pub fn is_vacant(self, now: Instant) -> bool {
-        self.vacant_since.is_some_and(|since| now >= since + ELECTED_WITHIN)
+    pub fn lacks_controller(self, now: Instant) -> bool {
+        self.no_controller_since.is_some_and(|since| now >= since + ELECTED_WITHIN)
     }
 }
 
 /// An event from another member of the quorum.
-pub(super) enum Heard {
+pub(super) enum QuorumEvent {
     /// A replica sent a request.
-    Question(Question),
+    Request(InboundRaftRequest),
     /// A voter responded.
-    Answer(RequestId, Response),
+    Response(RequestId, Response),
     /// A request to a voter failed.
     Failure(RequestId, Failure),
 }
 
 /// A Raft request from another replica.
-pub(super) struct Question {
+pub(super) struct InboundRaftRequest {
     /// The request.
     pub(super) request: raft::Request,
     /// Maximum bytes to fetch. The first batch may exceed it.
     pub(super) bytes_max: usize,
     /// Channel for the response.
-    pub(super) reply: oneshot::Sender<Told>,
+    pub(super) reply: oneshot::Sender<RaftReply>,
 }
 
 /// The response to another replica's Raft request.
 #[derive(Debug)]
-pub struct Told {
+pub struct RaftReply {
     /// The quorum's response, without the log or snapshot data.
     pub response: Response,
     /// Log batches or a snapshot chunk, within the requested size.
@@ -165,13 +165,13 @@ pub struct Told {
 
 /// Why the task cannot continue.
 #[derive(Debug)]
-pub enum NodeError {
+pub enum DriverError {
     /// The disk failed.
     Disk(DiskError),
     /// The node is stopping, and a required write still finds the disk full.
     Full(DiskError),
     /// Another task has failed the log directory.
-    Fenced,
+    DirFailed,
     /// An append failed. After [`AppendError::NoSpace`] the log is unchanged.
     Append(AppendError),
     /// A truncation failed.
@@ -184,7 +184,7 @@ pub enum NodeError {
     NotLeader,
 }
 
-impl<R: Runtime> Node<R> {
+impl<R: Runtime> KraftDriver<R> {
     /// Runs until a stop request or a log directory failure. After a failure, requests get no response.
     pub async fn run(mut self) {
         match self.serve().await {
@@ -195,70 +195,71 @@ impl<R: Runtime> Node<R> {
     }
 
     /// Serves requests. Returns a stop request's reply channel, or `None` when all handles are dropped.
-    async fn serve(&mut self) -> Result<Option<oneshot::Sender<()>>, NodeError> {
+    async fn serve(&mut self) -> Result<Option<oneshot::Sender<()>>, DriverError> {
         // Opening the log has fsynced it.
-        self.take(Input::Synced { end: self.log.durable_end() }).await?;
+        self.process(Input::Synced { end: self.log.durable_end() }).await?;
         // Before a new epoch appends, so that the first commit covers everything before the roll.
         self.purge_timestamp_deltas().await?;
-        self.take(Input::Start).await?;
-        self.settle().await?;
-        self.trim().await?;
+        self.process(Input::Start).await?;
+        self.flush().await?;
+        self.apply_retention().await?;
         self.purge_timestamp_deltas().await?;
         let mut drained = Vec::with_capacity(INBOX_MAX);
-        let mut heard = Vec::with_capacity(HEARD_MAX);
+        let mut event = Vec::with_capacity(EVENTS_MAX);
         let mut woken = self.rt.now();
         loop {
-            let mut held_up = self.has_waited_since(woken);
+            let mut stalled = self.has_waited_since(woken);
             // Only one snapshot is in progress at a time.
-            let snapshot = self.shelf.deadline().filter(|_| self.taking.is_none() && self.incoming.is_none());
+            let snapshot =
+                self.snapshot_policy.deadline().filter(|_| self.taking.is_none() && self.incoming.is_none());
             // Sessions must not expire while the task is not reading heartbeats.
-            let silence = self.controller.next_deadline().filter(|_| !self.pending.is_full());
-            let deadlines = [self.quorum.next_deadline(), silence, snapshot];
+            let session_deadline = self.controller.next_deadline().filter(|_| !self.pending.is_full());
+            let deadlines = [self.quorum.next_deadline(), session_deadline, snapshot];
             let deadline = deadlines.into_iter().flatten().min();
             let sleep = self.rt.sleep_until(deadline.unwrap_or_default());
             tokio::select! { biased;
-                _ = self.heard.recv_many(&mut heard, HEARD_MAX) => {}
-                taken = self.requests.recv_many(&mut drained, INBOX_MAX), if !self.pending.is_full() => {
-                    if taken == 0 {
+                _ = self.events.recv_many(&mut event, EVENTS_MAX) => {}
+                received = self.requests.recv_many(&mut drained, INBOX_MAX), if !self.pending.is_full() => {
+                    if received == 0 {
                         return Ok(None);
                     }
                 }
-                () = taken(&mut self.taking), if self.taking.is_some() => {}
+                () = wait_for_snapshot(&mut self.taking), if self.taking.is_some() => {}
                 () = sleep, if deadline.is_some() => {}
             }
             woken = self.rt.now();
-            held_up |= silence.is_some_and(|due| woken.since(due) >= HELD_UP_MIN);
-            self.unfenced()?;
+            stalled |= session_deadline.is_some_and(|due| woken.since(due) >= STALL_MIN);
+            self.check_dir()?;
             self.drain(&mut drained);
-            for heard in heard.drain(..) {
-                self.hear(heard).await?;
+            for event in event.drain(..) {
+                self.handle_event(event).await?;
             }
             if self.quorum.next_deadline().is_some_and(|deadline| deadline <= self.rt.now()) {
-                self.take(Input::Tick).await?;
+                self.process(Input::Tick).await?;
             }
             let mut begun = woken;
             for request in drained.drain(..) {
                 // Controller writes can be slow. Handle quorum events between them, so that voters do not
                 // wait and keep replicating.
-                while let Ok(heard) = self.heard.try_recv() {
-                    self.hear(heard).await?;
+                while let Ok(event) = self.events.try_recv() {
+                    self.handle_event(event).await?;
                 }
-                if self.rt.now().since(begun) >= TURN_MAX {
-                    self.settle().await?;
+                if self.rt.now().since(begun) >= FLUSH_INTERVAL_MAX {
+                    self.flush().await?;
                     begun = self.rt.now();
                 }
                 match request {
-                    Request::Decide(decide) => self.decide(decide).await?,
-                    Request::Look(look) => {
+                    Request::Write(decide) => self.decide(decide).await?,
+                    Request::Read(query) => {
                         let (quorum, controller) = (&self.quorum, &self.controller);
-                        look(&Seen { quorum, controller, now: self.rt.now(), wall: self.wall() });
+                        query(&QuorumView { quorum, controller, now: self.rt.now(), wall: self.wall() });
                     }
                     Request::Stop(stopped) => {
                         if self.purge.is_some() {
                             // Kafka may be the next to open this directory.
-                            taken(&mut self.taking).await;
-                            self.settle().await?;
-                            self.see_to_snapshots().await?;
+                            wait_for_snapshot(&mut self.taking).await;
+                            self.flush().await?;
+                            self.maintain_snapshots().await?;
                         }
                         self.resign().await?;
                         return Ok(Some(stopped));
@@ -266,20 +267,20 @@ impl<R: Runtime> Node<R> {
                 }
             }
             // Check after handling the queued requests: a stall of this node must not expire broker sessions.
-            if held_up || self.has_waited_since(woken) {
-                self.controller.held_up(self.rt.now());
+            if stalled || self.has_waited_since(woken) {
+                self.controller.extend_sessions(self.rt.now());
             }
             if self.requests.is_empty() && !self.pending.is_full() {
                 self.expire().await?;
             }
-            self.settle().await?;
-            self.see_to_snapshots().await?;
+            self.flush().await?;
+            self.maintain_snapshots().await?;
         }
     }
 
     /// Whether so much time has passed since `then` that the disk or the whole process must have stalled.
     fn has_waited_since(&self, then: Instant) -> bool {
-        self.rt.now().since(then) >= HELD_UP_MIN
+        self.rt.now().since(then) >= STALL_MIN
     }
 
     /// Moves queued requests to `into`, unless too many responses are pending.
@@ -292,71 +293,72 @@ impl<R: Runtime> Node<R> {
         }
     }
 
-    async fn hear(&mut self, heard: Heard) -> Result<(), NodeError> {
-        let input = match heard {
-            Heard::Question(Question { request, bytes_max, reply }) => {
+    async fn handle_event(&mut self, event: QuorumEvent) -> Result<(), DriverError> {
+        let input = match event {
+            QuorumEvent::Request(InboundRaftRequest { request, bytes_max, reply }) => {
                 let token = Token(self.next_token);
                 self.next_token += 1;
-                self.asked.insert(token, Asked { bytes_max, reply });
+                self.raft_requests.insert(token, PendingRaftRequest { bytes_max, reply });
                 Input::Request(token, request)
             }
-            Heard::Answer(id, response) => Input::Response(id, response),
-            Heard::Failure(id, failure) => Input::Failed(id, failure),
+            QuorumEvent::Response(id, response) => Input::Response(id, response),
+            QuorumEvent::Failure(id, failure) => Input::Failed(id, failure),
         };
-        self.take(input).await
+        self.process(input).await
     }
 
     /// Resigns leadership, and waits briefly for the other voters to acknowledge it.
-    async fn resign(&mut self) -> Result<(), NodeError> {
-        self.take(Input::Resign).await?;
-        self.settle().await?;
-        let end = self.rt.now() + LAST_WORDS;
-        while self.quorum.is_telling() {
+    async fn resign(&mut self) -> Result<(), DriverError> {
+        self.process(Input::Resign).await?;
+        self.flush().await?;
+        let end = self.rt.now() + RESIGN_TIMEOUT;
+        while self.quorum.is_announcing_resignation() {
             let sleep = self.rt.sleep_until(end);
-            let heard = tokio::select! { biased;
-                heard = self.heard.recv() => heard,
+            let event = tokio::select! { biased;
+                event = self.events.recv() => event,
                 () = sleep => None,
             };
-            let Some(heard) = heard else { break };
-            self.hear(heard).await?;
+            let Some(event) = event else { break };
+            self.handle_event(event).await?;
         }
         Ok(())
     }
 
     /// Processes an input and its effects, then writes any activation records.
-    pub(super) async fn take(&mut self, input: Input) -> Result<(), NodeError> {
+    pub(super) async fn process(&mut self, input: Input) -> Result<(), DriverError> {
         self.perform(input).await?;
         self.activate().await
     }
 
     /// Fsyncs all appended records, processes the results, and publishes the leadership.
-    async fn settle(&mut self) -> Result<(), NodeError> {
+    async fn flush(&mut self) -> Result<(), DriverError> {
         while let Some(end) = self.sync().await? {
-            self.take(Input::Synced { end }).await?;
+            self.process(Input::Synced { end }).await?;
         }
-        self.tell();
+        self.publish_leadership();
         Ok(())
     }
 
     /// Publishes the quorum's leader within this process, and logs a warning if there has been none for long.
-    fn tell(&mut self) {
+    fn publish_leadership(&mut self) {
         let me = self.settings.node_id;
         let active = self.controller.active().is_some();
         assert!(active || self.pending.is_empty(), "answers wait for commits by another leader");
         let leader = self.quorum.leader().filter(|leader| *leader != me || active);
         let before = *self.leadership.load();
-        let is_heard = leader.is_some() && self.quorum.is_led();
-        let vacant_since = (!is_heard).then(|| before.vacant_since.unwrap_or_else(|| self.rt.now()));
-        let leadership = Leadership { epoch: self.quorum.epoch(), leader, vacant_since };
+        let in_contact = leader.is_some() && self.quorum.has_live_leader();
+        let no_controller_since =
+            (!in_contact).then(|| before.no_controller_since.unwrap_or_else(|| self.rt.now()));
+        let leadership = QuorumLeadership { epoch: self.quorum.epoch(), leader, no_controller_since };
         if before != leadership {
             self.leadership.publish(leadership);
             // If the queue is full, the detector is already awake.
-            let _ = self.alarms.try_send(Alarm::Turned);
+            let _ = self.alerts.try_send(LivenessAlert::LeaderChanged);
         }
         // A single voter needs no majority, so the cause is something else and is logged elsewhere.
         let is_alone = self.settings.quorum_voters.iter().all(|voter| voter.id == me);
         let is_led = is_alone || leadership.active().is_some();
-        if let Some(lasted) = self.vacancy.look(is_led, self.rt.now()) {
+        if let Some(lasted) = self.no_controller_warning.check(is_led, self.rt.now()) {
             warn!(
                 seconds = lasted.as_secs(),
                 "there is no active controller: a majority of the controllers has to run, and to reach each \
@@ -367,57 +369,59 @@ impl<R: Runtime> Node<R> {
 
     /// The metadata log's checkpoint offsets. Recovery reports corruption below the recovery point instead of
     /// truncating it.
-    pub(super) fn points(&self) -> Points {
+    pub(super) fn log_offsets(&self) -> LogOffsets {
         let (recovery_point, log_start) = (self.log.recovery_point(), self.log.start());
-        Points { name: self.name.clone(), recovery_point, log_start }
+        LogOffsets { name: self.name.clone(), recovery_point, log_start }
     }
 
     /// Fails if the log directory has failed.
-    pub(super) fn unfenced(&self) -> Result<(), NodeError> {
-        if self.fences.is_fenced() { Err(NodeError::Fenced) } else { Ok(()) }
+    pub(super) fn check_dir(&self) -> Result<(), DriverError> {
+        if self.dir_failure.has_failed() { Err(DriverError::DirFailed) } else { Ok(()) }
     }
 
     pub(super) fn wall(&self) -> Timestamp {
         Timestamp(self.rt.wall_ms())
     }
 
-    fn fail(&mut self, error: &NodeError) {
+    fn fail(&mut self, error: &DriverError) {
         let why = match error {
             // The task that failed the directory has logged the reason.
-            NodeError::Fenced => return,
-            NodeError::Full(error) => {
+            DriverError::DirFailed => return,
+            DriverError::Full(error) => {
                 warn!(%error, "the disk is full: the metadata log is left as it is");
                 return;
             }
-            NodeError::Disk(_) => Fence::SyncFailed,
-            NodeError::Truncate(TruncateError::Corrupt { .. }) => Fence::Damaged,
-            NodeError::Append(_) | NodeError::Truncate(_) => Fence::WriteFailed,
-            NodeError::Replay(_) | NodeError::Decision(_) | NodeError::NotLeader => Fence::MetadataFailed,
+            DriverError::Disk(_) => OfflineReason::SyncFailed,
+            DriverError::Truncate(TruncateError::Corrupt { .. }) => OfflineReason::Damaged,
+            DriverError::Append(_) | DriverError::Truncate(_) => OfflineReason::WriteFailed,
+            DriverError::Replay(_) | DriverError::Decision(_) | DriverError::NotLeader => {
+                OfflineReason::MetadataFailed
+            }
         };
         error!(%error, "this node can't follow the cluster's metadata any more");
-        self.fence(why);
+        self.fail_dir(why);
     }
 
-    fn fence(&self, why: Fence) {
-        if self.fences.fence(why) {
+    fn fail_dir(&self, why: OfflineReason) {
+        if self.dir_failure.fail(why) {
             self.rt.observe(Event::Fenced(why));
         }
     }
 
     async fn close(mut self, stopped: oneshot::Sender<()>) {
         // Finish the snapshot first: nothing may be written after the clean-shutdown file.
-        taken(&mut self.taking).await;
-        if let Err(error) = self.give_incoming_up().await {
+        wait_for_snapshot(&mut self.taking).await;
+        if let Err(error) = self.discard_incoming().await {
             return self.fail(&error);
         }
         let (log_start, name) = (self.log.start(), self.name.clone());
-        let (rt, fences, checkpoints) = (self.rt, self.fences, self.checkpoints);
-        if fences.is_fenced() {
+        let (rt, dir_failure, checkpoints) = (self.rt, self.dir_failure, self.checkpoints);
+        if dir_failure.has_failed() {
             return;
         }
         match self.log.close().await {
             Ok(recovery_point) => {
-                checkpoints.note_closed(Points { name, recovery_point, log_start }).await;
+                checkpoints.record_closed(LogOffsets { name, recovery_point, log_start }).await;
                 let _ = stopped.send(());
             }
             Err(error) if error.kind == DiskErrorKind::NoSpace => {
@@ -425,8 +429,8 @@ impl<R: Runtime> Node<R> {
             }
             Err(error) => {
                 error!(%error, "the metadata log can't be closed");
-                if fences.fence(Fence::SyncFailed) {
-                    rt.observe(Event::Fenced(Fence::SyncFailed));
+                if dir_failure.fail(OfflineReason::SyncFailed) {
+                    rt.observe(Event::Fenced(OfflineReason::SyncFailed));
                 }
             }
         }
@@ -434,22 +438,22 @@ impl<R: Runtime> Node<R> {
 }
 
 /// Waits until the snapshot in progress, if any, has succeeded or failed.
-async fn taken(taking: &mut Option<Taking>) {
+async fn wait_for_snapshot(taking: &mut Option<SnapshotInProgress>) {
     if let Some(taking) = taking {
         taking.ended().await;
     }
 }
 
-impl fmt::Display for NodeError {
+impl fmt::Display for DriverError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            NodeError::Disk(error) | NodeError::Full(error) => error.fmt(f),
-            NodeError::Fenced => f.write_str("the data directory is fenced"),
-            NodeError::Append(error) => write!(f, "metadata log: {error}"),
-            NodeError::Truncate(error) => write!(f, "metadata log: {error}"),
-            NodeError::Replay(error) => error.fmt(f),
-            NodeError::Decision(error) => write!(f, "a decision that can't be replayed: {error}"),
-            NodeError::NotLeader => f.write_str("decided without leading the metadata quorum"),
+            DriverError::Disk(error) | DriverError::Full(error) => error.fmt(f),
+            DriverError::DirFailed => f.write_str("the data directory is fenced"),
+            DriverError::Append(error) => write!(f, "metadata log: {error}"),
+            DriverError::Truncate(error) => write!(f, "metadata log: {error}"),
+            DriverError::Replay(error) => error.fmt(f),
+            DriverError::Decision(error) => write!(f, "a decision that can't be replayed: {error}"),
+            DriverError::NotLeader => f.write_str("decided without leading the metadata quorum"),
         }
     }
 }

@@ -1,7 +1,6 @@
 //! Maps the controller's errors to Kafka's error codes.
 
-use controller::Reason;
-use controller::Refusal;
+use controller::{ApiError, Reason};
 use protocol::ErrorCode;
 
 /// The error code for a request that the controller rejected.
@@ -40,6 +39,6 @@ pub fn controller(reason: Reason) -> ErrorCode {
 }
 
 /// Whether the controller rejected the request only because it is not the active controller.
-pub fn is_not_controller<T>(outcome: &Result<T, Refusal>) -> bool {
-    outcome.as_ref().is_err_and(|refusal| refusal.reason == Reason::NotController)
+pub fn is_not_controller<T>(outcome: &Result<T, ApiError>) -> bool {
+    outcome.as_ref().is_err_and(|rejection| rejection.reason == Reason::NotController)
 }

@@ -3,17 +3,17 @@
 //! A change is a closure over the controller's state. The task runs it, appends its records, and responds
 //! when they commit. A new API therefore needs no change to the task.
 
-use super::committed_image::Applied;
-use super::driver::{Heard, Leadership, Question, Told};
-use super::failure_detector::Alarm;
-use super::unclean_recovery::Requested;
+use super::committed_image::PublisherHandle;
+use super::driver::{InboundRaftRequest, QuorumEvent, QuorumLeadership, RaftReply};
+use super::failure_detector::LivenessAlert;
+use super::unclean_recovery::ElectionRequest;
 use crate::quotas::{Mutations, Mutator};
-use crate::support::fd_budget::Descriptors;
+use crate::support::fd_budget::FdBudget;
 use controller::{
-    AlterConfigs, AlterOutcome, AlterPartitions, AlterQuotas, BrokerRegistration, Controller,
+    AlterConfigs, AlterOutcome, AlterPartitions, AlterQuotas, ApiError, BrokerRegistration, Controller,
     ControllerRegistration, CreatePartitions, CreateTopics, Decision, DeletedTopic, ElectLeaders,
     ElectionKind, ElectionOutcomes, Heartbeat, HeartbeatReply, LoseReplicas, LossOutcome, PartitionsOutcome,
-    ProducerIdBlock, Reason, ReassignPartitions, ReassignmentOutcomes, Refusal, TopicDraws, TopicOutcome,
+    ProducerIdBlock, Reason, ReassignPartitions, ReassignmentOutcomes, TopicDraws, TopicOutcome,
     TopicToDelete, UpdateFeatures,
 };
 use model::time::Duration;
@@ -28,10 +28,10 @@ use tokio::sync::{Notify, mpsc, oneshot};
 pub const INBOX_MAX: usize = 256;
 
 /// Placeholder for a topic's random values, which the task fills in.
-pub const UNDRAWN: TopicDraws = TopicDraws { id: [0, 0], start: 0 };
+pub const RANDOM_PLACEHOLDER: TopicDraws = TopicDraws { id: [0, 0], start: 0 };
 
 /// The state available to a controller write.
-pub struct Desk<'a> {
+pub struct WriteContext<'a> {
     /// The controller, which rejects writes unless it is active.
     pub controller: &'a mut Controller,
     /// The monotonic clock.
@@ -41,29 +41,29 @@ pub struct Desk<'a> {
     /// This node.
     pub me: BrokerId,
     /// The file descriptor budget for partitions.
-    pub descriptors: Descriptors,
+    pub descriptors: FdBudget,
     /// The clients' controller mutation quotas.
     pub mutations: &'a mut Mutations,
     /// Random bits.
-    pub draw: &'a mut dyn FnMut() -> u64,
+    pub random: &'a mut dyn FnMut() -> u64,
 }
 
 /// Records to append, and the callback for their result.
-pub(super) struct Plan {
+pub(super) struct PlannedWrite {
     /// Has no records if nothing changes.
     pub(super) decision: Decision<()>,
     /// Called when the log is committed up to these records, or with an error.
-    pub(super) done: Done,
+    pub(super) done: CommitCallback,
 }
 
 /// Callback that receives the committed end offset, or the reason why the commit cannot be confirmed.
-pub(super) type Done = Box<dyn FnOnce(Result<Offset, Refusal>) + Send>;
+pub(super) type CommitCallback = Box<dyn FnOnce(Result<Offset, ApiError>) + Send>;
 
 /// A controller write. It returns `None` if it has already responded with an error.
-pub(super) type Decide = Box<dyn FnOnce(&mut Desk<'_>) -> Option<Plan> + Send>;
+pub(super) type WriteOperation = Box<dyn FnOnce(&mut WriteContext<'_>) -> Option<PlannedWrite> + Send>;
 
 /// Read-only view of the quorum and the controller.
-pub struct Seen<'a> {
+pub struct QuorumView<'a> {
     /// The quorum.
     pub quorum: &'a Quorum,
     /// The controller.
@@ -78,14 +78,14 @@ pub struct Seen<'a> {
 const STUCK_AFTER: Duration = Duration::from_secs(1);
 
 /// A read-only query of the quorum and the controller.
-pub(super) type Look = Box<dyn FnOnce(&Seen<'_>) + Send>;
+pub(super) type ReadOperation = Box<dyn FnOnce(&QuorumView<'_>) + Send>;
 
 /// A request to the metadata task.
 pub(super) enum Request {
     /// A write.
-    Decide(Decide),
+    Write(WriteOperation),
     /// A read.
-    Look(Look),
+    Read(ReadOperation),
     /// Resigns, closes the log and ends the task. The reply is sent when the log is closed.
     Stop(oneshot::Sender<()>),
 }
@@ -106,36 +106,36 @@ pub struct Handle {
     /// Stops a task that is waiting for disk space.
     pub(super) stopping: Arc<Notify>,
     pub(super) stuck: Arc<Snapshot<Option<Instant>>>,
-    pub(super) heard: mpsc::Sender<Heard>,
-    pub(super) applied: Applied,
-    pub(super) leadership: Arc<Snapshot<Leadership>>,
-    pub(super) alarms: mpsc::Sender<Alarm>,
-    pub(super) recoveries: mpsc::Sender<Requested>,
+    pub(super) events: mpsc::Sender<QuorumEvent>,
+    pub(super) applied: PublisherHandle,
+    pub(super) leadership: Arc<Snapshot<QuorumLeadership>>,
+    pub(super) alerts: mpsc::Sender<LivenessAlert>,
+    pub(super) recoveries: mpsc::Sender<ElectionRequest>,
     /// Whether this handle rejects all writes.
-    pub(super) refuses: bool,
+    pub(super) rejects_writes: bool,
 }
 
 impl Handle {
     /// The quorum's leader, as far as this node knows.
-    pub fn leadership(&self) -> Leadership {
+    pub fn leadership(&self) -> QuorumLeadership {
         *self.leadership.load()
     }
 
     /// The node to send writes to: the active controller, while this node is in contact with it.
-    pub fn decider(&self) -> Option<BrokerId> {
+    pub fn write_target(&self) -> Option<BrokerId> {
         let known = self.leadership();
         // A node with a full disk does not hear from the leader, which may well still be active.
-        if self.is_held_up() { known.leader } else { known.active() }
+        if self.is_disk_full() { known.leader } else { known.active() }
     }
 
     /// Whether there has been no active controller for longer than an election takes, so that waiting is
     /// pointless.
-    pub fn is_vacant(&self, now: Instant) -> bool {
-        self.decider().is_none() && self.leadership().is_vacant(now)
+    pub fn lacks_controller(&self, now: Instant) -> bool {
+        self.write_target().is_none() && self.leadership().lacks_controller(now)
     }
 
     /// Whether the last quorum write failed because the disk is full.
-    pub fn is_held_up(&self) -> bool {
+    pub fn is_disk_full(&self) -> bool {
         self.stuck.load().is_some()
     }
 
@@ -146,65 +146,65 @@ impl Handle {
     }
 
     /// A handle that rejects every write with the error for an unknown outcome.
-    pub fn refusing(&self) -> Handle {
-        Handle { refuses: true, ..self.clone() }
+    pub fn rejecting(&self) -> Handle {
+        Handle { rejects_writes: true, ..self.clone() }
     }
 
     /// Queues another replica's Raft request for this node's quorum. Returns, once it is queued, a future for
     /// the response, which yields `None` if the task has stopped.
-    pub async fn ask(
+    pub async fn submit_raft_request(
         &self,
         request: raft::Request,
         bytes_max: usize,
-    ) -> impl Future<Output = Option<Told>> + Send + use<> {
-        let (reply, told) = oneshot::channel();
-        let question = Heard::Question(Question { request, bytes_max, reply });
+    ) -> impl Future<Output = Option<RaftReply>> + Send + use<> {
+        let (reply, response) = oneshot::channel();
+        let event = QuorumEvent::Request(InboundRaftRequest { request, bytes_max, reply });
         // If the task has stopped, the reply channel is dropped with the request.
-        let _ = self.heard.send(question).await;
-        async move { told.await.ok() }
+        let _ = self.events.send(event).await;
+        async move { response.await.ok() }
     }
 
     /// Runs the read-only query `query` in the task. `None` if the task has stopped.
-    pub async fn look<T: Send + 'static>(
+    pub async fn read<T: Send + 'static>(
         &self,
-        look: impl FnOnce(&Seen<'_>) -> T + Send + 'static,
+        query: impl FnOnce(&QuorumView<'_>) -> T + Send + 'static,
     ) -> Option<T> {
-        let (reply, seen) = oneshot::channel();
-        let look = Box::new(move |at: &Seen<'_>| drop(reply.send(look(at))));
-        self.requests.send(Request::Look(look)).await.ok()?;
-        seen.await.ok()
+        let (reply, result) = oneshot::channel();
+        let query = Box::new(move |at: &QuorumView<'_>| drop(reply.send(query(at))));
+        self.requests.send(Request::Read(query)).await.ok()?;
+        result.await.ok()
     }
 
     /// Runs a write on the active controller and returns when it is committed. After an error with
     /// [`Reason::NotController`], the write may still commit.
     pub async fn decide<T: Send + 'static>(
         &self,
-        decide: impl FnOnce(&mut Desk<'_>) -> Result<Decision<T>, Refusal> + Send + 'static,
-    ) -> Result<Committed<T>, Refusal> {
-        let (reply, answer) = oneshot::channel();
-        let decide = Box::new(move |desk: &mut Desk<'_>| match decide(desk) {
+        decide: impl FnOnce(&mut WriteContext<'_>) -> Result<Decision<T>, ApiError> + Send + 'static,
+    ) -> Result<Committed<T>, ApiError> {
+        let (reply, response) = oneshot::channel();
+        let decide = Box::new(move |context: &mut WriteContext<'_>| match decide(context) {
             Ok(Decision { records, atomicity, reply: value }) => {
-                let done = move |end: Result<Offset, Refusal>| {
+                let done = move |end: Result<Offset, ApiError>| {
                     // The caller may have stopped waiting.
                     let _ = reply.send(end.map(|end| Committed { value, end }));
                 };
                 let decision = Decision { records, atomicity, reply: () };
-                Some(Plan { decision, done: Box::new(done) })
+                Some(PlannedWrite { decision, done: Box::new(done) })
             }
-            Err(refusal) => {
-                let _ = reply.send(Err(refusal));
+            Err(rejection) => {
+                let _ = reply.send(Err(rejection));
                 None
             }
         });
-        if self.refuses {
+        if self.rejects_writes {
             let message =
                 "The controller has not answered: this may have been done, or be done yet.".to_owned();
-            return Err(Refusal { reason: Reason::NotController, message });
+            return Err(ApiError { reason: Reason::NotController, message });
         }
         let stopped =
-            || Refusal { reason: Reason::NotController, message: "The node is stopping.".to_owned() };
-        self.requests.send(Request::Decide(decide)).await.map_err(|_| stopped())?;
-        answer.await.unwrap_or_else(|_| Err(stopped()))
+            || ApiError { reason: Reason::NotController, message: "The node is stopping.".to_owned() };
+        self.requests.send(Request::Write(decide)).await.map_err(|_| stopped())?;
+        response.await.unwrap_or_else(|_| Err(stopped()))
     }
 
     /// Waits until this broker has applied all records below `end`. Returns false if the publisher has
@@ -228,34 +228,34 @@ impl Handle {
     pub async fn register_broker(
         &self,
         request: BrokerRegistration,
-    ) -> Result<Committed<BrokerEpoch>, Refusal> {
-        self.decide(move |desk| desk.register_broker(&request)).await
+    ) -> Result<Committed<BrokerEpoch>, ApiError> {
+        self.decide(move |context| context.register_broker(&request)).await
     }
 
     /// Handles a broker's heartbeat.
-    pub async fn heartbeat(&self, heartbeat: Heartbeat) -> Result<Committed<HeartbeatReply>, Refusal> {
-        self.decide(move |desk| desk.controller.heartbeat(desk.now, &heartbeat)).await
+    pub async fn heartbeat(&self, heartbeat: Heartbeat) -> Result<Committed<HeartbeatReply>, ApiError> {
+        self.decide(move |context| context.controller.heartbeat(context.now, &heartbeat)).await
     }
 
     /// Reports that a broker's heartbeat connection has closed, so that the failure detector probes it.
-    pub fn cut_off(&self, id: BrokerId) {
+    pub fn heartbeat_connection_closed(&self, id: BrokerId) {
         // If the alert is dropped, the missing heartbeats trigger a probe later.
-        let _ = self.alarms.try_send(Alarm::CutOff(id));
+        let _ = self.alerts.try_send(LivenessAlert::Disconnected(id));
     }
 
     /// Registers a controller.
-    pub async fn register_controller(&self, request: ControllerRegistration) -> Result<(), Refusal> {
-        self.decide(move |desk| desk.controller.register_controller(&request)).await.map(drop)
+    pub async fn register_controller(&self, request: ControllerRegistration) -> Result<(), ApiError> {
+        self.decide(move |context| context.controller.register_controller(&request)).await.map(drop)
     }
 
     /// Handles an AlterPartition request.
-    pub async fn alter_partitions(&self, request: AlterPartitions) -> Result<Vec<AlterOutcome>, Refusal> {
-        Ok(self.decide(move |desk| desk.controller.alter_partitions(&request)).await?.value)
+    pub async fn alter_partitions(&self, request: AlterPartitions) -> Result<Vec<AlterOutcome>, ApiError> {
+        Ok(self.decide(move |context| context.controller.alter_partitions(&request)).await?.value)
     }
 
     /// Marks a broker's replicas as lost.
-    pub async fn lose_replicas(&self, request: LoseReplicas) -> Result<Vec<LossOutcome>, Refusal> {
-        Ok(self.decide(move |desk| desk.controller.lose_replicas(&request)).await?.value)
+    pub async fn lose_replicas(&self, request: LoseReplicas) -> Result<Vec<LossOutcome>, ApiError> {
+        Ok(self.decide(move |context| context.controller.lose_replicas(&request)).await?.value)
     }
 
     /// Allocates a block of producer IDs to a broker.
@@ -263,8 +263,8 @@ impl Handle {
         &self,
         id: BrokerId,
         epoch: BrokerEpoch,
-    ) -> Result<ProducerIdBlock, Refusal> {
-        Ok(self.decide(move |desk| desk.controller.allocate_producer_ids(id, epoch)).await?.value)
+    ) -> Result<ProducerIdBlock, ApiError> {
+        Ok(self.decide(move |context| context.controller.allocate_producer_ids(id, epoch)).await?.value)
     }
 
     /// Creates topics, and returns the outcomes and the throttle time. The partitions that this broker leads
@@ -273,13 +273,13 @@ impl Handle {
         &self,
         mut request: CreateTopics,
         by: Mutator,
-    ) -> Result<(Vec<TopicOutcome>, Duration), Refusal> {
-        let decide = move |desk: &mut Desk<'_>| {
+    ) -> Result<(Vec<TopicOutcome>, Duration), ApiError> {
+        let decide = move |context: &mut WriteContext<'_>| {
             for topic in &mut request.topics {
-                let id = [(desk.draw)(), (desk.draw)()];
-                topic.draws = TopicDraws { id, start: (desk.draw)() };
+                let id = [(context.random)(), (context.random)()];
+                topic.draws = TopicDraws { id, start: (context.random)() };
             }
-            desk.within(&by, |desk, permits| desk.create_topics(request, permits))
+            context.with_quota(&by, |context, permits| context.create_topics(request, permits))
         };
         self.change(decide).await
     }
@@ -290,9 +290,9 @@ impl Handle {
         &self,
         topics: Vec<TopicToDelete>,
         by: Mutator,
-    ) -> Result<(Vec<DeletedTopic>, Duration), Refusal> {
-        let decide = move |desk: &mut Desk<'_>| {
-            desk.within(&by, |desk, permits| desk.controller.delete_topics(&topics, permits))
+    ) -> Result<(Vec<DeletedTopic>, Duration), ApiError> {
+        let decide = move |context: &mut WriteContext<'_>| {
+            context.with_quota(&by, |context, permits| context.controller.delete_topics(&topics, permits))
         };
         self.change(decide).await
     }
@@ -303,61 +303,61 @@ impl Handle {
         &self,
         mut request: CreatePartitions,
         by: Mutator,
-    ) -> Result<(Vec<PartitionsOutcome>, Duration), Refusal> {
-        let decide = move |desk: &mut Desk<'_>| {
+    ) -> Result<(Vec<PartitionsOutcome>, Duration), ApiError> {
+        let decide = move |context: &mut WriteContext<'_>| {
             for topic in &mut request.topics {
-                topic.start = (desk.draw)();
+                topic.start = (context.random)();
             }
-            desk.within(&by, |desk, permits| desk.create_partitions(request, permits))
+            context.with_quota(&by, |context, permits| context.create_partitions(request, permits))
         };
         self.change(decide).await
     }
 
     /// Changes configs. This broker has applied them when this returns.
-    pub async fn alter_configs(&self, request: AlterConfigs) -> Result<Vec<Result<(), Refusal>>, Refusal> {
-        self.change(move |desk| desk.controller.alter_configs(&request)).await
+    pub async fn alter_configs(&self, request: AlterConfigs) -> Result<Vec<Result<(), ApiError>>, ApiError> {
+        self.change(move |context| context.controller.alter_configs(&request)).await
     }
 
     /// Starts or cancels partition reassignments. Does not wait for the new replicas to catch up.
     pub async fn reassign_partitions(
         &self,
         request: ReassignPartitions,
-    ) -> Result<Vec<ReassignmentOutcomes>, Refusal> {
-        self.change(move |desk| desk.controller.reassign_partitions(&request)).await
+    ) -> Result<Vec<ReassignmentOutcomes>, ApiError> {
+        self.change(move |context| context.controller.reassign_partitions(&request)).await
     }
 
     /// Elects leaders. An unclean election first queries the replicas' logs.
-    pub async fn elect_leaders(&self, request: ElectLeaders) -> Result<Vec<ElectionOutcomes>, Refusal> {
+    pub async fn elect_leaders(&self, request: ElectLeaders) -> Result<Vec<ElectionOutcomes>, ApiError> {
         let mut recoveries = Vec::new();
-        if request.kind == ElectionKind::Unclean && !self.refuses {
+        if request.kind == ElectionKind::Unclean && !self.rejects_writes {
             let (reply, compared) = oneshot::channel();
             // On a node that is not a controller there is no receiver, and the write below is rejected.
             let _ = self.recoveries.send((request.clone(), reply)).await;
             recoveries = compared.await.unwrap_or_default();
         }
-        self.change(move |desk| desk.controller.elect_leaders(&request, &recoveries)).await
+        self.change(move |context| context.controller.elect_leaders(&request, &recoveries)).await
     }
 
     /// Sets and removes client quotas.
-    pub async fn alter_quotas(&self, request: AlterQuotas) -> Result<Vec<Result<(), Refusal>>, Refusal> {
-        self.change(move |desk| desk.controller.alter_quotas(&request)).await
+    pub async fn alter_quotas(&self, request: AlterQuotas) -> Result<Vec<Result<(), ApiError>>, ApiError> {
+        self.change(move |context| context.controller.alter_quotas(&request)).await
     }
 
     /// Changes the levels of finalized features.
-    pub async fn update_features(&self, request: UpdateFeatures) -> Result<(), Refusal> {
-        self.change(move |desk| desk.controller.update_features(&request)).await
+    pub async fn update_features(&self, request: UpdateFeatures) -> Result<(), ApiError> {
+        self.change(move |context| context.controller.update_features(&request)).await
     }
 
     /// Unregisters a broker.
-    pub async fn unregister_broker(&self, id: BrokerId) -> Result<(), Refusal> {
-        self.change(move |desk| desk.controller.unregister_broker(id)).await
+    pub async fn unregister_broker(&self, id: BrokerId) -> Result<(), ApiError> {
+        self.change(move |context| context.controller.unregister_broker(id)).await
     }
 
     /// Runs a write on the active controller, and waits until this broker has applied it.
     async fn change<T: Send + 'static>(
         &self,
-        decide: impl FnOnce(&mut Desk<'_>) -> Result<Decision<T>, Refusal> + Send + 'static,
-    ) -> Result<T, Refusal> {
+        decide: impl FnOnce(&mut WriteContext<'_>) -> Result<Decision<T>, ApiError> + Send + 'static,
+    ) -> Result<T, ApiError> {
         let Committed { value, end } = self.decide(decide).await?;
         self.applied(end).await;
         Ok(value)

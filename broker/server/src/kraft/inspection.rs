@@ -9,7 +9,7 @@
 
 use super::startup::election_state;
 use super::timestamps::has_deltas;
-use crate::support::node_client::Link;
+use crate::support::node_client::NodeClient;
 use bytes::Bytes;
 use controller::{ClusterImage, METADATA_TOPIC, NodeEndpoint, ReplayError, features};
 use log::PartitionName;
@@ -32,7 +32,7 @@ const CONTROLLER_TIMEOUT: Duration = Duration::from_secs(1);
 #[derive(Debug, Default)]
 pub struct Inspection {
     /// Why the node must not start: one sentence each, with the remedy.
-    pub refusals: Vec<String>,
+    pub errors: Vec<String>,
     /// The end of the last batch that Kafka cannot read (`timestamps`).
     pub(super) timestamp_deltas_end: Option<Offset>,
 }
@@ -57,7 +57,7 @@ pub async fn inspect<R: Runtime>(rt: &R, settings: &BrokerSettings) -> Inspectio
         }
         _ => {}
     }
-    let mut refusals = findings.refusals();
+    let mut errors = findings.errors();
     // Only a broker's registration depends on these features.
     if settings.roles.broker {
         let mut unsupported = unsupported_features(findings.image.visible().finalized_features());
@@ -65,14 +65,14 @@ pub async fn inspect<R: Runtime>(rt: &R, settings: &BrokerSettings) -> Inspectio
         if joins || !unsupported.is_empty() {
             unsupported = unsupported_by_controllers(rt, settings).await.unwrap_or(unsupported);
         }
-        refusals.extend(feature_refusal(&unsupported));
+        errors.extend(feature_error(&unsupported));
     }
     if settings.roles.controller
         && let Err(error) = election_state(disk, &dir, true).await
     {
-        refusals.push(error.0);
+        errors.push(error.0);
     }
-    Inspection { refusals, timestamp_deltas_end }
+    Inspection { errors, timestamp_deltas_end }
 }
 
 /// The findings in the latest snapshot that is complete, and its end offset.
@@ -160,7 +160,7 @@ impl Findings {
         *self.unsupported.entry(unsupported).or_default() += 1;
     }
 
-    fn refusals(&self) -> Vec<String> {
+    fn errors(&self) -> Vec<String> {
         const THEN: &str = "with Apache Kafka, and let it write a metadata snapshot";
         let formats = self.formats.iter().map(|(name, level)| {
             let supported = features::supported().get(name).map_or(0, |range| range.max);
@@ -198,7 +198,7 @@ async fn unsupported_by_controllers<R: Runtime>(
     for voter in settings.quorum_voters.iter().filter(|voter| voter.id != settings.node_id) {
         let (host, port) = (voter.endpoint.host.clone(), voter.endpoint.port);
         let to = NodeEndpoint { name: String::new(), host, port, security_protocol: 0 };
-        let mut link = Link::new(rt.clone(), to, format!("broker-{}-features", settings.node_id));
+        let mut link = NodeClient::new(rt.clone(), to, format!("broker-{}-features", settings.node_id));
         // A controller that has not loaded its metadata yet reports no features at all.
         if link.ready(link.deadline(CONTROLLER_TIMEOUT)).await.is_err()
             || link.finalized_features().next().is_none()
@@ -214,9 +214,10 @@ async fn unsupported_by_controllers<R: Runtime>(
     reported
 }
 
-fn feature_refusal(unsupported: &[(String, i16)]) -> Option<String> {
+fn feature_error(unsupported: &[(String, i16)]) -> Option<String> {
     let levels: Vec<String> = unsupported.iter().map(|(name, level)| format!("{name}={level}")).collect();
-    let downgradable = unsupported.iter().filter(|(name, _)| features::OF_CLIENTS.contains(&name.as_str()));
+    let downgradable =
+        unsupported.iter().filter(|(name, _)| features::CLIENT_FEATURES.contains(&name.as_str()));
     let options: String = downgradable.map(|(name, _)| format!(" --feature {name}=0")).collect();
     let remedy = match options.is_empty() {
         true => String::new(),

@@ -20,7 +20,7 @@ fn findings(records: &[MetadataRecord]) -> Findings {
 fn every_kind_of_unsupported_record_is_named() {
     let acl = MetadataRecord::AccessControlEntry(AccessControlEntryRecord::default());
     let scram = MetadataRecord::UserScramCredential(UserScramCredentialRecord::default());
-    let refusals = findings(&[feature("metadata.version", 21), acl.clone(), scram, acl]).refusals();
+    let refusals = findings(&[feature("metadata.version", 21), acl.clone(), scram, acl]).errors();
     let expected =
         ["metadata.version is finalized at level 21", "2 record(s) of ACLs", "1 record(s) of SCRAM"];
     assert_eq!(refusals.len(), expected.len(), "{refusals:?}");
@@ -39,9 +39,9 @@ fn features_count_at_their_last_committed_level() {
         feature("streams.version", 1),
         MetadataRecord::AbortTransaction(AbortTransactionRecord::default()),
     ]);
-    assert_eq!(found.refusals(), [""; 0]);
-    let refusal = feature_refusal(&unsupported_features(found.image.finalized_features())).unwrap();
+    assert_eq!(found.errors(), [""; 0]);
+    let refusal = feature_error(&unsupported_features(found.image.finalized_features())).unwrap();
     assert!(refusal.contains("(group.version=1, transaction.version=2)"), "{refusal}");
     assert!(refusal.contains("downgrade --feature group.version=0 --feature transaction.version=0`"));
-    assert_eq!(feature_refusal(&[]), None);
+    assert_eq!(feature_error(&[]), None);
 }

@@ -33,7 +33,7 @@ pub enum ReplayError {
     /// A record has an unknown type or is malformed.
     Record(Offset, RecordError),
     /// A record is inconsistent with the earlier ones.
-    Meaning(controller::ReplayError),
+    Inconsistent(controller::ReplayError),
 }
 
 impl fmt::Display for ReplayError {
@@ -42,7 +42,7 @@ impl fmt::Display for ReplayError {
             ReplayError::Read(error) => write!(f, "metadata log: {error}"),
             ReplayError::Batch(offset, error) => write!(f, "metadata log: batch at {offset}: {error}"),
             ReplayError::Record(offset, error) => write!(f, "metadata log: record {offset}: {error}"),
-            ReplayError::Meaning(error) => write!(f, "metadata log: {error}"),
+            ReplayError::Inconsistent(error) => write!(f, "metadata log: {error}"),
         }
     }
 }
@@ -52,7 +52,7 @@ pub(super) async fn replay<D: Disk>(
     log: &Log<D>,
     from: Offset,
     below: Offset,
-    mut take: impl FnMut(Batch) -> Result<(), controller::ReplayError>,
+    mut apply: impl FnMut(Batch) -> Result<(), controller::ReplayError>,
 ) -> Result<(), ReplayError> {
     let mut next = from;
     while next < below {
@@ -62,7 +62,7 @@ pub(super) async fn replay<D: Disk>(
             let batch = batch.map_err(|error| ReplayError::Batch(next, error))?;
             let batch = decode(next, &batch)?;
             next = batch.end;
-            take(batch).map_err(ReplayError::Meaning)?;
+            apply(batch).map_err(ReplayError::Inconsistent)?;
         }
     }
     Ok(())
@@ -70,13 +70,13 @@ pub(super) async fn replay<D: Disk>(
 
 /// Verifies the checksum of the batch at offset `at` and decodes it.
 fn decode(at: Offset, bytes: &Bytes) -> Result<Batch, ReplayError> {
-    let refused = |error| ReplayError::Batch(at, error);
-    let header = BatchHeader::parse(bytes).map_err(refused)?;
-    check_crc(bytes).map_err(refused)?;
+    let invalid = |error| ReplayError::Batch(at, error);
+    let header = BatchHeader::parse(bytes).map_err(invalid)?;
+    check_crc(bytes).map_err(invalid)?;
     let mut values = Vec::new();
     if !header.is_control() {
         for record in records(bytes) {
-            let record = record.map_err(refused)?;
+            let record = record.map_err(invalid)?;
             let decoded = MetadataRecord::decode(record.value.unwrap_or_default());
             values.push(decoded.map_err(|error| ReplayError::Record(record.offset, error))?);
         }

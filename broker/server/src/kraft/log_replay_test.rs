@@ -24,8 +24,8 @@ fn a_flipped_bit_is_told() {
     let stored = stored();
     // The checksum covers all bytes after it: attributes, counts and records.
     for at in 21..stored.len() {
-        let mut rotten = stored.to_vec();
-        rotten[at] ^= 1;
-        assert!(decode(Offset(5), &Bytes::from(rotten)).is_err(), "byte {at}");
+        let mut corrupt = stored.to_vec();
+        corrupt[at] ^= 1;
+        assert!(decode(Offset(5), &Bytes::from(corrupt)).is_err(), "byte {at}");
     }
 }

@@ -31,8 +31,8 @@ mod timestamps;
 mod unclean_recovery;
 pub mod wire;
 
-pub use driver::Told;
-pub use handle::{Handle, Seen, UNDRAWN};
+pub use driver::RaftReply;
+pub use handle::{Handle, QuorumView, RANDOM_PLACEHOLDER};
 pub use inspection::{Inspection, inspect};
-pub use peers::Replicas;
+pub use peers::QuorumMembers;
 pub use startup::open;

@@ -8,32 +8,32 @@ use model::Instant;
 use model::time::Duration;
 
 /// Time without an active controller before the first warning.
-const SAID_AFTER: Duration = Duration::from_secs(5);
+const WARN_AFTER: Duration = Duration::from_secs(5);
 /// Interval between warnings.
-const SAY_EVERY: Duration = Duration::from_secs(60);
+const WARN_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Rate limiter for the warning.
 #[derive(Debug, Default)]
-pub struct Vacancy {
+pub struct NoControllerWarning {
     /// Since when there has been no active controller; `None` while there is one.
     since: Option<Instant>,
     /// Time of the last warning.
-    said: Option<Instant>,
+    warned_at: Option<Instant>,
 }
 
-impl Vacancy {
+impl NoControllerWarning {
     /// Records whether there is an active controller. Returns the outage's duration if a warning is due.
-    pub fn look(&mut self, is_led: bool, now: Instant) -> Option<Duration> {
+    pub fn check(&mut self, is_led: bool, now: Instant) -> Option<Duration> {
         if is_led {
-            *self = Vacancy::default();
+            *self = NoControllerWarning::default();
             return None;
         }
         let since = *self.since.get_or_insert(now);
-        let due = self.said.map_or(since + SAID_AFTER, |said| said + SAY_EVERY);
+        let due = self.warned_at.map_or(since + WARN_AFTER, |warned_at| warned_at + WARN_INTERVAL);
         if now < due {
             return None;
         }
-        self.said = Some(now);
+        self.warned_at = Some(now);
         Some(now - since)
     }
 }

@@ -5,12 +5,12 @@
 //! BeginQuorumEpoch and EndQuorumEpoch must not wait behind it. A request that finds its queue full fails:
 //! the quorum sends each voter one request at a time, so that voter is hanging.
 
-use super::driver::Heard;
-use super::failure_detector::Alarm;
-use super::failure_detector::probe::{Found, inquire};
+use super::driver::QuorumEvent;
+use super::failure_detector::LivenessAlert;
+use super::failure_detector::probe::{ProbeResult, probe_node};
 use super::wire;
-use super::wire::{Local, Senseless};
-use crate::support::node_client::{Link, LinkError};
+use super::wire::{InvalidResponse, LocalReplica};
+use crate::support::node_client::{NodeClient, NodeClientError};
 use controller::NodeEndpoint;
 use model::time::Duration;
 use model::{BrokerId, Instant};
@@ -22,169 +22,171 @@ use tokio::sync::mpsc;
 use tracing::{debug, warn};
 
 /// Interval between warnings that a voter belongs to another cluster.
-const COMPLAIN_EVERY: Duration = Duration::from_secs(30);
+const WARNING_INTERVAL: Duration = Duration::from_secs(30);
 /// Time past a fetch's maximum wait after which the voter is probed.
 const SUSPECT_AFTER: Duration = Duration::from_millis(100);
 /// Interval between probes of a voter that is alive.
-const LIVES_FOR: Duration = Duration::from_secs(1);
+const PROBE_INTERVAL: Duration = Duration::from_secs(1);
 /// Capacity of one connection's request queue.
-const LINE_MAX: usize = 16;
+const QUEUE_MAX: usize = 16;
 
 /// This replica and the voters' endpoints.
 #[derive(Clone, Debug)]
-pub struct Replicas {
+pub struct QuorumMembers {
     /// This replica.
-    pub local: Local,
+    pub local: LocalReplica,
     /// All voters.
     pub voters: BTreeMap<BrokerId, NodeEndpoint>,
 }
 
 /// The request queues of the other voters.
 pub(super) struct Peers {
-    lines: BTreeMap<BrokerId, Lines>,
+    queues: BTreeMap<BrokerId, PeerQueues>,
 }
 
-struct Lines {
-    fetches: mpsc::Sender<Question>,
-    others: mpsc::Sender<Question>,
+struct PeerQueues {
+    fetches: mpsc::Sender<OutboundRequest>,
+    others: mpsc::Sender<OutboundRequest>,
 }
 
-type Question = (RequestId, Request);
+type OutboundRequest = (RequestId, Request);
 
 impl Peers {
     /// Starts the tasks. Responses and failures go to `events`, and unresponsive voters are reported to
     /// `alerts`.
     pub(super) fn start<R: Runtime>(
         rt: &R,
-        replicas: &Replicas,
-        patience: Duration,
-        heard: &mpsc::Sender<Heard>,
-        alarms: &mpsc::Sender<Alarm>,
+        replicas: &QuorumMembers,
+        timeout: Duration,
+        events: &mpsc::Sender<QuorumEvent>,
+        alerts: &mpsc::Sender<LivenessAlert>,
     ) -> Peers {
         let me = replicas.local.me.id;
         let start = |id: BrokerId, at: &NodeEndpoint, kind: &str| {
-            let (sender, questions) = mpsc::channel(LINE_MAX);
-            let line = Line {
+            let (sender, requests) = mpsc::channel(QUEUE_MAX);
+            let peer = PeerConnection {
                 rt: rt.clone(),
-                link: Link::new(rt.clone(), at.clone(), format!("quorum-{me}-{kind}")),
-                beside: Link::new(rt.clone(), at.clone(), format!("quorum-{me}-{kind}-probe")),
-                alarms: alarms.clone(),
+                link: NodeClient::new(rt.clone(), at.clone(), format!("quorum-{me}-{kind}")),
+                probe_client: NodeClient::new(rt.clone(), at.clone(), format!("quorum-{me}-{kind}-probe")),
+                alerts: alerts.clone(),
                 local: replicas.local.clone(),
                 to: ReplicaKey { id, directory: None },
-                patience,
-                complaint: Complaint::default(),
+                timeout,
+                warning: ClusterIdWarning::default(),
             };
-            rt.spawn_detached("peer", line.run(questions, heard.clone()));
+            rt.spawn_detached("peer", peer.run(requests, events.clone()));
             sender
         };
         let others = replicas.voters.iter().filter(|(id, _)| **id != me);
-        let lines = others.map(|(id, at)| {
-            (*id, Lines { fetches: start(*id, at, "fetch"), others: start(*id, at, "vote") })
+        let queues = others.map(|(id, at)| {
+            (*id, PeerQueues { fetches: start(*id, at, "fetch"), others: start(*id, at, "vote") })
         });
-        Peers { lines: lines.collect() }
+        Peers { queues: queues.collect() }
     }
 
     /// Queues a request to a voter. Unless that fails, the result arrives later as an event.
-    pub(super) fn ask(&self, to: BrokerId, id: RequestId, request: Request) -> Result<(), Failure> {
-        let lines = self.lines.get(&to).expect("the quorum asks other voters only");
-        let line = match request {
-            Request::Fetch(_) | Request::FetchSnapshot(_) => &lines.fetches,
-            Request::Vote(_) | Request::BeginEpoch { .. } | Request::EndEpoch { .. } => &lines.others,
+    pub(super) fn send(&self, to: BrokerId, id: RequestId, request: Request) -> Result<(), Failure> {
+        let queues = self.queues.get(&to).expect("the quorum asks other voters only");
+        let peer = match request {
+            Request::Fetch(_) | Request::FetchSnapshot(_) => &queues.fetches,
+            Request::Vote(_) | Request::BeginEpoch { .. } | Request::EndEpoch { .. } => &queues.others,
         };
-        line.try_send((id, request)).map_err(|_| Failure::Lost)
+        peer.try_send((id, request)).map_err(|_| Failure::Lost)
     }
 }
 
-struct Line<R: Runtime> {
+struct PeerConnection<R: Runtime> {
     rt: R,
-    link: Link<R>,
+    link: NodeClient<R>,
     /// A second client, which probes the voter while a fetch is overdue.
-    beside: Link<R>,
-    alarms: mpsc::Sender<Alarm>,
-    local: Local,
+    probe_client: NodeClient<R>,
+    alerts: mpsc::Sender<LivenessAlert>,
+    local: LocalReplica,
     to: ReplicaKey,
-    patience: Duration,
-    complaint: Complaint,
+    timeout: Duration,
+    warning: ClusterIdWarning,
 }
 
 /// Rate limiter for the warning that a voter belongs to another cluster. That error is permanent, and is the
 /// only clue to why there is no leader.
 #[derive(Debug, Default)]
-struct Complaint {
-    again: Option<Instant>,
+struct ClusterIdWarning {
+    next_at: Option<Instant>,
 }
 
-impl Complaint {
+impl ClusterIdWarning {
     /// Whether to log a warning for this invalid response now.
-    fn is_due(&mut self, now: Instant, senseless: Senseless) -> bool {
-        let due = senseless == Senseless::Refused(ErrorCode::InconsistentClusterId)
-            && self.again.is_none_or(|again| now >= again);
+    fn is_due(&mut self, now: Instant, invalid: InvalidResponse) -> bool {
+        let due = invalid == InvalidResponse::Rejected(ErrorCode::InconsistentClusterId)
+            && self.next_at.is_none_or(|next_at| now >= next_at);
         if due {
-            self.again = Some(now + COMPLAIN_EVERY);
+            self.next_at = Some(now + WARNING_INTERVAL);
         }
         due
     }
 }
 
-impl<R: Runtime> Line<R> {
-    async fn run(mut self, mut questions: mpsc::Receiver<Question>, heard: mpsc::Sender<Heard>) {
-        while let Some((id, request)) = questions.recv().await {
-            let outcome = match self.ask(&request).await {
-                Ok(response) => Heard::Answer(id, response),
-                Err(failure) => Heard::Failure(id, failure),
+impl<R: Runtime> PeerConnection<R> {
+    async fn run(mut self, mut requests: mpsc::Receiver<OutboundRequest>, events: mpsc::Sender<QuorumEvent>) {
+        while let Some((id, request)) = requests.recv().await {
+            let outcome = match self.send(&request).await {
+                Ok(response) => QuorumEvent::Response(id, response),
+                Err(failure) => QuorumEvent::Failure(id, failure),
             };
-            if heard.send(outcome).await.is_err() {
+            if events.send(outcome).await.is_err() {
                 return;
             }
         }
     }
 
-    async fn ask(&mut self, request: &Request) -> Result<Response, Failure> {
-        let Line { rt, link, beside, alarms, local, to, patience, complaint } = self;
-        let deadline = link.deadline(*patience);
-        let answer = match request {
+    async fn send(&mut self, request: &Request) -> Result<Response, Failure> {
+        let PeerConnection { rt, link, probe_client, alerts, local, to, timeout, warning } = self;
+        let deadline = link.deadline(*timeout);
+        let response = match request {
             Request::Vote(vote) => {
                 let make = |version| wire::vote::request(local, *to, version, vote);
-                let (_, answer) = link.call(wire::vote::VERSIONS, deadline, make).await.map_err(end)?;
-                wire::vote::answer(answer)
+                let (_, response) =
+                    link.call(wire::vote::VERSIONS, deadline, make).await.map_err(to_failure)?;
+                wire::vote::read_response(response)
             }
             Request::BeginEpoch { epoch, leader } => {
                 let make = |version| Some(wire::begin_epoch::request(local, *to, version, *epoch, *leader));
-                let (_, answer) =
-                    link.call(wire::begin_epoch::VERSIONS, deadline, make).await.map_err(end)?;
-                wire::begin_epoch::answer(answer)
+                let (_, response) =
+                    link.call(wire::begin_epoch::VERSIONS, deadline, make).await.map_err(to_failure)?;
+                wire::begin_epoch::read_response(response)
             }
             Request::EndEpoch { epoch, leader, successors } => {
                 let make =
                     |version| Some(wire::end_epoch::request(local, version, *epoch, *leader, successors));
-                let (_, answer) = link.call(wire::end_epoch::VERSIONS, deadline, make).await.map_err(end)?;
-                wire::end_epoch::answer(answer)
+                let (_, response) =
+                    link.call(wire::end_epoch::VERSIONS, deadline, make).await.map_err(to_failure)?;
+                wire::end_epoch::read_response(response)
             }
             Request::Fetch(fetch) => {
                 let make = |version| Some(wire::fetch::request(local, version, fetch));
                 let due = rt.now() + fetch.wait + SUSPECT_AFTER;
-                let (version, answer) = tokio::select! { biased;
-                    answered = link.call(wire::fetch::VERSIONS, deadline + fetch.wait, make) => answered.map_err(end)?,
-                    failure = mute(rt, beside, due) => {
+                let (version, response) = tokio::select! { biased;
+                    result = link.call(wire::fetch::VERSIONS, deadline + fetch.wait, make) => result.map_err(to_failure)?,
+                    failure = wait_until_unresponsive(rt, probe_client, due) => {
                         if failure == Failure::Mute {
                             // A full queue means that the detector is behind; it probes the voter by itself.
-                            let _ = alarms.try_send(Alarm::Mute(to.id));
+                            let _ = alerts.try_send(LivenessAlert::Unresponsive(to.id));
                         }
                         return Err(failure);
                     }
                 };
-                wire::fetch::answer(version, fetch, answer)
+                wire::fetch::read_response(version, fetch, response)
             }
             Request::FetchSnapshot(fetch) => {
                 let make = |_| Some(wire::fetch_snapshot::request(local, fetch));
-                let (_, answer) =
-                    link.call(wire::fetch_snapshot::VERSIONS, deadline, make).await.map_err(end)?;
-                wire::fetch_snapshot::answer(answer)
+                let (_, response) =
+                    link.call(wire::fetch_snapshot::VERSIONS, deadline, make).await.map_err(to_failure)?;
+                wire::fetch_snapshot::read_response(response)
             }
         };
-        answer.map_err(|senseless| {
-            debug!(%to, %senseless, "an answer of another voter tells nothing");
-            if complaint.is_due(link.deadline(Duration::ZERO), senseless) {
+        response.map_err(|invalid| {
+            debug!(%to, %invalid, "an answer of another voter tells nothing");
+            if warning.is_due(link.deadline(Duration::ZERO), invalid) {
                 warn!(
                     voter = %to.id,
                     own = %local.cluster.0,
@@ -197,23 +199,27 @@ impl<R: Runtime> Line<R> {
 }
 
 /// Starts probing the voter at `due`, and completes when it refuses connections or is unresponsive.
-async fn mute<R: Runtime>(rt: &R, beside: &mut Link<R>, due: Instant) -> Failure {
+async fn wait_until_unresponsive<R: Runtime>(
+    rt: &R,
+    probe_client: &mut NodeClient<R>,
+    due: Instant,
+) -> Failure {
     rt.sleep_until(due).await;
     loop {
-        match inquire(rt, beside).await {
+        match probe_node(rt, probe_client).await {
             // The voter may only be busy. The fetch's own timeout still applies.
-            Found::Answered | Found::Broken | Found::Late => {}
-            Found::Refused(_) => return Failure::Refused,
-            Found::Mute => return Failure::Mute,
+            ProbeResult::Alive | ProbeResult::Broken | ProbeResult::Late => {}
+            ProbeResult::Refused(_) => return Failure::Refused,
+            ProbeResult::Unresponsive => return Failure::Mute,
         }
-        rt.sleep_until(rt.now() + LIVES_FOR).await;
+        rt.sleep_until(rt.now() + PROBE_INTERVAL).await;
     }
 }
 
-fn end(error: LinkError) -> Failure {
+fn to_failure(error: NodeClientError) -> Failure {
     match error {
-        LinkError::Failed(failure) => failure,
-        LinkError::Unspoken => Failure::Lost,
+        NodeClientError::Failed(failure) => failure,
+        NodeClientError::UnsupportedVersion => Failure::Lost,
     }
 }
 

@@ -3,16 +3,15 @@
 //! An input that results from an effect (`Appended`) therefore always refers to the latest state. The driver
 //! fsyncs every append in `flush`, before anything relies on it.
 
-use super::driver::{Asked, METADATA, Node, NodeError, Told};
-use super::log_replay;
+use super::driver::{DriverError, KraftDriver, METADATA, PendingRaftRequest, RaftReply};
 use super::log_replay::ReplayError;
-use super::timestamps;
-use crate::storage::checkpoints::Points;
+use super::{log_replay, timestamps};
+use crate::storage::checkpoints::LogOffsets;
 use bytes::Bytes;
 use log::{AppendBatch, AppendError};
 use model::time::Duration;
 use model::{DurableEnd, LeaderEpoch, LogEnd, Offset};
-use raft::{Answer, ELECTION_FILE_NAME, Effect, ElectionState, Input, Response, Token};
+use raft::{ELECTION_FILE_NAME, Effect, ElectionState, Input, Response, ResponseBody, Token};
 use records::batch::{BatchError, BatchHeader};
 use records::control::ControlRecord;
 use runtime::{DiskError, DiskErrorKind, Event, Runtime};
@@ -20,11 +19,11 @@ use std::collections::VecDeque;
 use tracing::{info, warn};
 
 /// Retry interval of a write that failed because the disk is full.
-const SPACE_EVERY: Duration = Duration::from_millis(250);
+const DISK_FULL_RETRY_INTERVAL: Duration = Duration::from_millis(250);
 
-impl<R: Runtime> Node<R> {
+impl<R: Runtime> KraftDriver<R> {
     /// Performs the effects of `input`, and of all inputs that result from them.
-    pub(super) async fn perform(&mut self, input: Input) -> Result<(), NodeError> {
+    pub(super) async fn perform(&mut self, input: Input) -> Result<(), DriverError> {
         let mut effects = VecDeque::from(self.step(input));
         // Failures are reported after the earlier effects, because the quorum assumes that those are done.
         let mut failed = VecDeque::new();
@@ -53,29 +52,29 @@ impl<R: Runtime> Node<R> {
                     let record = ControlRecord::LeaderChange(message);
                     let batch = ControlRecord::batch(&[record], base, epoch, self.wall());
                     let batch = batch.expect("a quorum's voters fit a record");
-                    let input = self.append_or_give_up(batch).await?;
+                    let input = self.try_append(batch).await?;
                     effects.extend(self.step(input));
                 }
                 Effect::Append(batches) => {
-                    let input = self.append_or_give_up(timestamps::uniform(batches.bytes)).await?;
+                    let input = self.try_append(timestamps::uniform(batches.bytes)).await?;
                     effects.extend(self.step(input));
                 }
                 Effect::Truncate(to) => self.truncate(to).await?,
                 Effect::Send(to, id, request) => {
-                    if let Err(failure) = self.peers.ask(to, id, request) {
+                    if let Err(failure) = self.peers.send(to, id, request) {
                         failed.push_back((id, failure));
                     }
                 }
                 Effect::Reply(token, response) => self.reply(token, response).await?,
                 Effect::HighWatermark { to } => self.committed(to).await?,
-                Effect::LeaderAccepted { epoch } => self.take_over(epoch),
+                Effect::LeaderAccepted { epoch } => self.become_active(epoch),
                 Effect::Resigned { epoch } => {
                     info!(%epoch, "resigned as controller");
                     self.rt.observe(Event::Resigned { partition: METADATA, epoch });
                     self.controller.resigned();
                     self.activation.clear();
                     self.pending.resigned();
-                    self.shelf.resigned();
+                    self.snapshot_policy.resigned();
                 }
                 Effect::WriteSnapshot(piece) => {
                     if let Some(input) = self.write_piece(piece).await? {
@@ -94,16 +93,16 @@ impl<R: Runtime> Node<R> {
         self.quorum.step(self.rt.now(), self.rt.draw(), input)
     }
 
-    async fn persist(&mut self, state: &ElectionState) -> Result<(), NodeError> {
+    async fn persist(&mut self, state: &ElectionState) -> Result<(), DriverError> {
         let content = Bytes::from(state.encode(self.quorum.config().voters.iter().map(|voter| voter.id)));
         loop {
-            self.unfenced()?;
+            self.check_dir()?;
             match log::replace(self.rt.disk(), self.log.dir(), ELECTION_FILE_NAME, content.clone()).await {
                 Ok(()) => break,
                 Err(error) => self.wait_for_space(error).await?,
             }
         }
-        self.has_space(true);
+        self.record_write_result(true);
         if let Some(voted) = state.voted {
             let (epoch, candidate) = (state.epoch, voted.id);
             self.rt.observe(Event::Voted { partition: METADATA, epoch, candidate });
@@ -112,14 +111,14 @@ impl<R: Runtime> Node<R> {
     }
 
     /// Appends consecutive batches in one write. They must be validated or locally built.
-    pub(super) async fn append_batches(&mut self, batches: Bytes) -> Result<(), NodeError> {
-        self.unfenced()?;
+    pub(super) async fn append_batches(&mut self, batches: Bytes) -> Result<(), DriverError> {
+        self.check_dir()?;
         let whole = |batch: Result<Bytes, BatchError>| {
             let batch = batch.expect("batches that were checked");
             AppendBatch::whole(BatchHeader::parse(&batch).expect("a batch that was checked"), batch)
         };
         let batches: Vec<AppendBatch> = records::batch::split(batches).map(whole).collect();
-        self.log.append(&batches).await.map_err(NodeError::Append)?;
+        self.log.append(&batches).await.map_err(DriverError::Append)?;
         for AppendBatch { header, .. } in &batches {
             self.rt.observe(Event::Appended {
                 partition: METADATA,
@@ -133,15 +132,15 @@ impl<R: Runtime> Node<R> {
     }
 
     /// Appends batches for the quorum and returns the result as its next input. A full disk is not fatal.
-    async fn append_or_give_up(&mut self, batches: Bytes) -> Result<Input, NodeError> {
+    async fn try_append(&mut self, batches: Bytes) -> Result<Input, DriverError> {
         match self.append_batches(batches).await {
             Ok(()) => {
-                self.has_space(true);
+                self.record_write_result(true);
                 Ok(Input::Appended { end: self.log.end() })
             }
-            Err(NodeError::Append(AppendError::NoSpace(error))) => {
-                self.has_space(false);
-                if self.full.met(self.rt.now()) {
+            Err(DriverError::Append(AppendError::NoSpace(error))) => {
+                self.record_write_result(false);
+                if self.full.record(self.rt.now()) {
                     warn!(%error, "the disk is full: the metadata log does not go on here");
                 }
                 Ok(Input::AppendFailed)
@@ -151,62 +150,63 @@ impl<R: Runtime> Node<R> {
     }
 
     /// Truncates the log. The removed records were never committed, so they were never applied.
-    async fn truncate(&mut self, to: Offset) -> Result<(), NodeError> {
+    async fn truncate(&mut self, to: Offset) -> Result<(), DriverError> {
         assert!(to >= self.controller.committed().end(), "committed, and cut off at {to}");
         info!(%to, end = %self.log.end(), "the metadata log is cut where the leader's differs");
         // Lower the recovery point first, so that recovery validates the records written there later.
-        let Points { name, recovery_point, log_start } = self.points();
-        let lowered = Points { name, recovery_point: recovery_point.min(to), log_start };
+        let LogOffsets { name, recovery_point, log_start } = self.log_offsets();
+        let lowered = LogOffsets { name, recovery_point: recovery_point.min(to), log_start };
         loop {
-            self.unfenced()?;
-            match self.checkpoints.note_durably(lowered.clone()).await {
+            self.check_dir()?;
+            match self.checkpoints.record_durably(lowered.clone()).await {
                 Ok(()) => break,
                 Err(error) => self.wait_for_space(error).await?,
             }
         }
-        self.unfenced()?;
-        self.log.truncate(to).await.map_err(NodeError::Truncate)?;
+        self.check_dir()?;
+        self.log.truncate(to).await.map_err(DriverError::Truncate)?;
         self.rt.observe(Event::Truncated { partition: METADATA, end: self.log.end() });
         Ok(())
     }
 
     /// Sleeps before retrying a write that failed because the disk is full. The quorum sends nothing until
     /// the write is done, so the node stalls. Fails on any other disk error, or if the node is stopping.
-    async fn wait_for_space(&mut self, error: DiskError) -> Result<(), NodeError> {
+    async fn wait_for_space(&mut self, error: DiskError) -> Result<(), DriverError> {
         if error.kind != DiskErrorKind::NoSpace {
-            return Err(NodeError::Disk(error));
+            return Err(DriverError::Disk(error));
         }
-        if self.full.met(self.rt.now()) {
+        if self.full.record(self.rt.now()) {
             warn!(%error, "the disk is full: this node waits for space before it goes on with the quorum");
         }
-        self.has_space(false);
-        let again = self.rt.now() + SPACE_EVERY;
+        self.record_write_result(false);
+        let retry_at = self.rt.now() + DISK_FULL_RETRY_INTERVAL;
         tokio::select! { biased;
-            () = self.stopping.notified() => Err(NodeError::Full(error)),
-            () = self.rt.sleep_until(again) => Ok(()),
+            () = self.stopping.notified() => Err(DriverError::Full(error)),
+            () = self.rt.sleep_until(retry_at) => Ok(()),
         }
     }
 
     /// Records whether the last quorum write found disk space.
-    fn has_space(&self, taken: bool) {
+    fn record_write_result(&self, written: bool) {
         let since = *self.stuck.load();
-        if taken && since.is_some() {
+        if written && since.is_some() {
             self.stuck.publish(None);
-        } else if !taken && since.is_none() {
+        } else if !written && since.is_none() {
             self.stuck.publish(Some(self.rt.now()));
         }
     }
 
     /// Responds to another replica, adding the requested log records or snapshot bytes.
-    async fn reply(&mut self, token: Token, mut response: Response) -> Result<(), NodeError> {
-        let Asked { bytes_max, reply } = self.asked.remove(&token).expect("answered once");
+    async fn reply(&mut self, token: Token, mut response: Response) -> Result<(), DriverError> {
+        let PendingRaftRequest { bytes_max, reply } =
+            self.raft_requests.remove(&token).expect("answered once");
         let bytes = match &mut response.body {
-            Ok(Answer::Records(records)) if records.from < self.log.end().0 && !reply.is_closed() => {
+            Ok(ResponseBody::Records(records)) if records.from < self.log.end().0 && !reply.is_closed() => {
                 let slice = self.log.slice(records.from, self.log.end().0, bytes_max, true);
                 let read = slice.read().await;
-                timestamps::uniform(read.map_err(|error| NodeError::Replay(ReplayError::Read(error)))?)
+                timestamps::uniform(read.map_err(|error| DriverError::Replay(ReplayError::Read(error)))?)
             }
-            Ok(Answer::SnapshotPiece(piece)) => match self.piece(piece, bytes_max).await? {
+            Ok(ResponseBody::SnapshotPiece(piece)) => match self.piece(piece, bytes_max).await? {
                 Ok((bytes, size)) => {
                     piece.size = size;
                     bytes
@@ -219,28 +219,28 @@ impl<R: Runtime> Node<R> {
             _ => Bytes::new(),
         };
         // The connection may have closed.
-        let _ = reply.send(Told { response, bytes, log_start: self.log.start() });
+        let _ = reply.send(RaftReply { response, bytes, log_start: self.log.start() });
         Ok(())
     }
 
     /// Fsyncs the appended records. `None` if there were none.
-    pub(super) async fn sync(&mut self) -> Result<Option<DurableEnd>, NodeError> {
-        self.unfenced()?;
+    pub(super) async fn sync(&mut self) -> Result<Option<DurableEnd>, DriverError> {
+        self.check_dir()?;
         let Some(ticket) = self.log.begin_sync() else { return Ok(None) };
-        let done = ticket.run(self.rt.disk()).await.map_err(NodeError::Disk)?;
+        let done = ticket.run(self.rt.disk()).await.map_err(DriverError::Disk)?;
         let end = self.log.finish_sync(done);
         self.rt.observe(Event::Synced { partition: METADATA, end });
-        self.checkpoints.note(self.points());
+        self.checkpoints.record(self.log_offsets());
         Ok(Some(end))
     }
 
     /// Applies a new high watermark to the controller, the pending responses and the metadata publisher.
-    pub(super) async fn committed(&mut self, to: Offset) -> Result<(), NodeError> {
+    pub(super) async fn committed(&mut self, to: Offset) -> Result<(), DriverError> {
         self.rt.observe(Event::HighWatermark { partition: METADATA, to });
         let mut replayed = 0;
         if self.controller.active().is_some() {
             self.controller.committed_to(to);
-            self.tell_of_leaderless();
+            self.notify_leaderless();
         } else {
             let from = self.controller.committed().end().max(self.log.start());
             let controller = &mut self.controller;
@@ -250,26 +250,26 @@ impl<R: Runtime> Node<R> {
                 replayed += batch.bytes;
                 Ok(())
             });
-            followed.await.map_err(NodeError::Replay)?;
+            followed.await.map_err(DriverError::Replay)?;
         }
-        self.shelf.committed(replayed, self.rt.now());
-        self.pending.facts(to).for_each(|fact| self.rt.observe(fact));
+        self.snapshot_policy.committed(replayed, self.rt.now());
+        self.pending.events(to).for_each(|event| self.rt.observe(event));
         self.applied.committed(self.controller.committed().clone());
         self.pending.committed(to);
         Ok(())
     }
 
     /// Wakes the unclean recovery task if any partition has no leader.
-    fn tell_of_leaderless(&self) {
+    fn notify_leaderless(&self) {
         if self.controller.committed().partitions_without_leader().next().is_some() {
             self.leaderless.notify_one();
         }
     }
 
     /// Activates the controller and queues its activation records.
-    fn take_over(&mut self, epoch: LeaderEpoch) {
+    fn become_active(&mut self, epoch: LeaderEpoch) {
         let decision = self.controller.became_leader(self.rt.now(), epoch);
-        self.tell_of_leaderless();
+        self.notify_leaderless();
         if !decision.records.is_empty() {
             self.activation.push_back(decision);
         }

@@ -4,27 +4,25 @@
 //! open the log ─▶ restore a snapshot ─▶ read quorum-state ─▶ start the driver ─▶ start the controller's tasks
 //! ```
 
-use super::committed_image::Applied;
-use super::controller_writes::Pending;
-use super::driver::{HEARD_MAX, Leadership, METADATA, Node};
-use super::failure_detector::Alarm;
-use super::failure_detector::{ALARMS_MAX, Probes};
+use super::committed_image::PublisherHandle;
+use super::controller_writes::PendingCommits;
+use super::driver::{EVENTS_MAX, KraftDriver, METADATA, QuorumLeadership};
+use super::failure_detector::{ALERTS_MAX, FailureDetector, LivenessAlert};
 use super::handle::{Handle, INBOX_MAX};
 use super::inspection::Inspection;
-use super::no_controller_warning::Vacancy;
-use super::peers::{Peers, Replicas};
-use super::snapshot::policy::Shelf;
+use super::no_controller_warning::NoControllerWarning;
+use super::peers::{Peers, QuorumMembers};
+use super::snapshot::policy::SnapshotPolicy;
 use super::snapshot::restore::{Restored, restore};
 use super::timestamps::Purge;
-use super::unclean_recovery::Requested;
-use super::unclean_recovery::{REQUESTED_MAX, Recoveries};
-use super::wire::{Local, Portions};
+use super::unclean_recovery::{ELECTION_REQUESTS_MAX, ElectionRequest, UncleanRecoveryManager};
+use super::wire::{FetchLimits, LocalReplica};
 use crate::quotas::Mutations;
 use crate::storage::checkpoints::Checkpoints;
-use crate::storage::dir_failure::Fences;
-use crate::storage::disk_full::Full;
+use crate::storage::dir_failure::LogDirFailure;
+use crate::storage::disk_full::DiskFullReporter;
 use crate::storage::recovery_report;
-use crate::support::fd_budget::Descriptors;
+use crate::support::fd_budget::FdBudget;
 use controller::{Controller, METADATA_TOPIC, NodeEndpoint};
 use log::{CheckpointError, Log, LogConfig, MetaProperties, PartitionName, Recovery};
 use model::config::{BrokerSettings, Endpoint, QuorumSettings};
@@ -46,18 +44,18 @@ pub struct RecoveredQuorum<R: Runtime> {
     quorum: Quorum,
     controller: Controller,
     snapshots: log::snapshot::Snapshots<R::Disk>,
-    shelf: Shelf,
+    shelf: SnapshotPolicy,
     purge: Option<Purge>,
     /// This replica of the metadata log, and the voters.
-    pub replicas: Replicas,
+    pub replicas: QuorumMembers,
 }
 
 /// The inputs of the tasks that only a controller runs.
 pub struct ControllerTasks {
     handle: Handle,
     leaderless: Arc<Notify>,
-    requested: mpsc::Receiver<Requested>,
-    alarmed: mpsc::Receiver<Alarm>,
+    requested: mpsc::Receiver<ElectionRequest>,
+    alert_receiver: mpsc::Receiver<LivenessAlert>,
 }
 
 /// Opens the metadata log, and restores the latest snapshot and the election state.
@@ -72,12 +70,12 @@ pub async fn open<R: Runtime>(
     let replicas = replicas(settings, meta);
     let me = replicas.local.me;
     let votes = replicas.voters.is_empty() || replicas.voters.contains_key(&me.id);
-    let known = checkpoints.known(name.clone()).await.recovery;
+    let known = checkpoints.checkpointed_state(name.clone()).await.recovery;
     // The quorum does not depend on an observer's log. Anything that recovery truncates is fetched again.
-    let how = Recovery { killed: known.killed && votes, ..known };
-    let opened = Log::open(rt.disk().clone(), name.dir(), log_config(settings), how).await;
+    let recovery = Recovery { killed: known.killed && votes, ..known };
+    let opened = Log::open(rt.disk().clone(), name.dir(), log_config(settings), recovery).await;
     let (mut log, recovered) = opened.map_err(|error| BootError(error.to_string()))?;
-    recovery_report::announce(rt, METADATA, &log, &recovered);
+    recovery_report::report_recovery(rt, METADATA, &log, &recovered);
     let Restored { snapshots, kept, image, view } =
         restore(rt, &mut log, &name, checkpoints, &meta.cluster).await?;
     let state = election_state(rt.disk(), &name.dir(), votes).await?;
@@ -92,7 +90,7 @@ pub async fn open<R: Runtime>(
     if let Some(image) = image {
         controller.load(image);
     }
-    let shelf = Shelf::new(settings.snapshots, kept);
+    let shelf = SnapshotPolicy::new(settings.snapshots, kept);
     let purge = inspection.timestamp_deltas_end.map(Purge::below);
     Ok(RecoveredQuorum { name, log, quorum, controller, snapshots, shelf, purge, replicas })
 }
@@ -103,22 +101,22 @@ impl<R: Runtime> RecoveredQuorum<R> {
         self,
         rt: &R,
         settings: &BrokerSettings,
-        applied: Applied,
+        applied: PublisherHandle,
         checkpoints: &Checkpoints,
-        fences: &Fences,
-        descriptors: Descriptors,
+        dir_failure: &LogDirFailure,
+        descriptors: FdBudget,
     ) -> (Handle, ControllerTasks) {
         let RecoveredQuorum { name, log, quorum, controller, snapshots, shelf, purge, replicas } = self;
         let (requests, inbox) = mpsc::channel(INBOX_MAX);
-        let (heard, hearing) = mpsc::channel(HEARD_MAX);
-        let patience = Duration::from_millis(settings.quorum.request_timeout_ms);
-        let (alarms, alarmed) = mpsc::channel(ALARMS_MAX);
-        let peers = Peers::start(rt, &replicas, patience, &heard, &alarms);
-        let leadership = Arc::new(Snapshot::new(Leadership::default()));
+        let (events, event_receiver) = mpsc::channel(EVENTS_MAX);
+        let timeout = Duration::from_millis(settings.quorum.request_timeout_ms);
+        let (alerts, alert_receiver) = mpsc::channel(ALERTS_MAX);
+        let peers = Peers::start(rt, &replicas, timeout, &events, &alerts);
+        let leadership = Arc::new(Snapshot::new(QuorumLeadership::default()));
         let stopping = Arc::new(Notify::new());
         let stuck = Arc::new(Snapshot::new(None));
         let leaderless = Arc::new(Notify::new());
-        let node = Node {
+        let driver = KraftDriver {
             rt: rt.clone(),
             settings: settings.clone(),
             name,
@@ -126,45 +124,45 @@ impl<R: Runtime> RecoveredQuorum<R> {
             quorum,
             controller,
             snapshots,
-            shelf,
+            snapshot_policy: shelf,
             taking: None,
             incoming: None,
             purge,
             applied: applied.clone(),
             checkpoints: checkpoints.clone(),
-            fences: fences.clone(),
+            dir_failure: dir_failure.clone(),
             descriptors,
             mutations: Mutations::new(Duration::from_secs(settings.mutation_window_seconds)),
-            pending: Pending::default(),
+            pending: PendingCommits::default(),
             activation: VecDeque::new(),
             requests: inbox,
             stopping: stopping.clone(),
-            full: Full::default(),
+            full: DiskFullReporter::default(),
             stuck: stuck.clone(),
-            heard: hearing,
+            events: event_receiver,
             peers,
-            alarms: alarms.clone(),
+            alerts: alerts.clone(),
             leaderless: leaderless.clone(),
-            asked: BTreeMap::new(),
+            raft_requests: BTreeMap::new(),
             next_token: 0,
             leadership: leadership.clone(),
-            vacancy: Vacancy::default(),
+            no_controller_warning: NoControllerWarning::default(),
         };
-        checkpoints.note(node.points());
-        rt.spawn_detached("metadata", node.run());
-        let (recoveries, requested) = mpsc::channel(REQUESTED_MAX);
+        checkpoints.record(driver.log_offsets());
+        rt.spawn_detached("metadata", driver.run());
+        let (recoveries, requested) = mpsc::channel(ELECTION_REQUESTS_MAX);
         let handle = Handle {
             requests,
             stopping,
             stuck,
-            heard,
+            events,
             applied,
             leadership,
-            alarms,
+            alerts,
             recoveries,
-            refuses: false,
+            rejects_writes: false,
         };
-        (handle.clone(), ControllerTasks { handle, leaderless, requested, alarmed })
+        (handle.clone(), ControllerTasks { handle, leaderless, requested, alert_receiver })
     }
 }
 
@@ -174,18 +172,18 @@ impl ControllerTasks {
         if !settings.roles.controller {
             return;
         }
-        let recoveries = Recoveries::new(rt.clone(), settings, self.handle.clone());
+        let recoveries = UncleanRecoveryManager::new(rt.clone(), settings, self.handle.clone());
         rt.spawn_detached("recoveries", recoveries.run(self.leaderless, self.requested));
         // Without a controller listener no other broker can register, so there is none to probe.
         if !settings.controller_listeners.is_empty() {
-            let probes = Probes::new(rt.clone(), settings, self.handle, self.alarmed);
+            let probes = FailureDetector::new(rt.clone(), settings, self.handle, self.alert_receiver);
             rt.spawn_detached("probes", probes.run());
         }
     }
 }
 
 /// Builds this replica's identity and the voter set from the settings.
-fn replicas(settings: &BrokerSettings, meta: &MetaProperties) -> Replicas {
+fn replicas(settings: &BrokerSettings, meta: &MetaProperties) -> QuorumMembers {
     let name = settings.controller_listeners.first().map_or("CONTROLLER", |listener| &listener.name);
     let endpoint = |at: &Endpoint| NodeEndpoint {
         name: name.to_owned(),
@@ -195,16 +193,16 @@ fn replicas(settings: &BrokerSettings, meta: &MetaProperties) -> Replicas {
     };
     let voters: BTreeMap<BrokerId, NodeEndpoint> =
         settings.quorum_voters.iter().map(|voter| (voter.id, endpoint(&voter.endpoint))).collect();
-    let local = Local {
+    let local = LocalReplica {
         cluster: meta.cluster.clone(),
         me: ReplicaKey { id: settings.node_id, directory: meta.directory },
         endpoints: voters.get(&settings.node_id).cloned().into_iter().collect(),
-        portions: Portions {
+        fetch_limits: FetchLimits {
             log: portion(settings.quorum.fetch_bytes_max),
             snapshot: portion(settings.quorum.fetch_snapshot_bytes_max),
         },
     };
-    Replicas { local, voters }
+    QuorumMembers { local, voters }
 }
 
 fn portion(bytes: u32) -> i32 {
@@ -233,7 +231,7 @@ pub(super) async fn election_state<D: Disk>(
     votes: bool,
 ) -> Result<Option<ElectionState>, BootError> {
     let path = dir.join(ELECTION_FILE_NAME);
-    let damage = match log::read_text(disk, &path).await {
+    let corruption = match log::read_text(disk, &path).await {
         Ok(text) => match text.as_deref().map(ElectionState::decode).transpose() {
             Ok(state) => return Ok(state),
             Err(error) => format!("{}: {error}", path.display()),
@@ -242,9 +240,9 @@ pub(super) async fn election_state<D: Disk>(
         Err(error @ CheckpointError::Disk(_)) => return Err(BootError(error.to_string())),
     };
     if votes {
-        return Err(BootError(damage));
+        return Err(BootError(corruption));
     }
-    warn!(damage, "this node does not vote, and does without");
+    warn!(corruption, "this node does not vote, and does without");
     Ok(None)
 }
 

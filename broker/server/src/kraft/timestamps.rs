@@ -9,7 +9,7 @@
 //!   the roll is committed, and deletes the older segments. Each step is crash-safe by itself, and the next
 //!   start repeats whatever is missing, because it scans the files again.
 
-use super::driver::{Node, NodeError};
+use super::driver::{DriverError, KraftDriver};
 use bytes::{Bytes, BytesMut};
 use log::AppendError;
 use model::time::Duration;
@@ -72,9 +72,9 @@ fn rebuilt(batch: &Bytes) -> Option<Bytes> {
     Some(builder.build())
 }
 
-impl<R: Runtime> Node<R> {
+impl<R: Runtime> KraftDriver<R> {
     /// Takes the next step towards deleting the segments that hold batches with timestamp deltas.
-    pub(super) async fn purge_timestamp_deltas(&mut self) -> Result<(), NodeError> {
+    pub(super) async fn purge_timestamp_deltas(&mut self) -> Result<(), DriverError> {
         let Some(Purge { end, not_before }) = self.purge else { return Ok(()) };
         let now = self.rt.now();
         if self.taking.is_some() || self.incoming.is_some() || now < not_before {
@@ -84,19 +84,19 @@ impl<R: Runtime> Node<R> {
         let end = end.min(self.log.end().0);
         let retry = Some(Purge { end, not_before: now + RETRY_AFTER });
         if self.log.active_base() < end {
-            self.unfenced()?;
+            self.check_dir()?;
             match self.log.roll().await {
                 Ok(()) => {}
                 Err(AppendError::NoSpace(_)) => {
                     self.purge = retry;
                     return Ok(());
                 }
-                Err(error) => return Err(NodeError::Append(error)),
+                Err(error) => return Err(DriverError::Append(error)),
             }
         }
         let boundary = self.log.active_base();
-        if let Some(snapshot) = self.shelf.latest().filter(|latest| latest.end >= boundary) {
-            if !self.trim_to(snapshot).await? {
+        if let Some(snapshot) = self.snapshot_policy.latest().filter(|latest| latest.end >= boundary) {
+            if !self.advance_log_start(snapshot).await? {
                 self.purge = retry;
                 return Ok(());
             }

@@ -12,7 +12,7 @@
 //! if it would be without the comparison.
 
 use super::Handle;
-use crate::support::node_client::Link;
+use crate::support::node_client::NodeClient;
 use controller::{Broker, ElectLeaders, Recovery};
 use model::config::BrokerSettings;
 use model::time::Duration;
@@ -29,52 +29,56 @@ use tokio::sync::{Notify, mpsc, oneshot};
 use tracing::{debug, warn};
 
 /// Capacity of the queue of requested elections. Further callers wait.
-pub(super) const REQUESTED_MAX: usize = 16;
+pub(super) const ELECTION_REQUESTS_MAX: usize = 16;
 /// Maximum time that a recoverable partition waits for replicas that are down or do not respond.
-const PATIENCE: Duration = Duration::from_secs(10);
+const RECOVERY_TIMEOUT: Duration = Duration::from_secs(10);
 /// Maximum time that a requested election waits for the replicas.
-const REQUESTED_PATIENCE: Duration = Duration::from_secs(1);
+const REQUESTED_ELECTION_TIMEOUT: Duration = Duration::from_secs(1);
 /// Timeout of one query.
-const ANSWER_MAX: Duration = Duration::from_secs(1);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
 /// Minimum interval between attempts. A replica rejects the query while it opens its log.
-const REST: Duration = Duration::from_millis(50);
+const RETRY_BACKOFF: Duration = Duration::from_millis(50);
 /// Maximum number of partitions in one request.
-const ASKED_MAX: usize = 10_000;
+const REQUEST_PARTITIONS_MAX: usize = 10_000;
 /// Versions of OffsetForLeaderEpoch that have a replica ID.
 const VERSIONS: RangeInclusive<i16> = 3..=4;
 
 /// A requested unclean election, and the channel for the results of its log comparisons.
-pub(super) type Requested = (ElectLeaders, oneshot::Sender<Vec<Recovery>>);
+pub(super) type ElectionRequest = (ElectLeaders, oneshot::Sender<Vec<Recovery>>);
 
 /// A query for one replica's log end.
-struct Question {
+struct LogEndQuery {
     /// Index of the recovery in the slice being compared.
-    place: usize,
+    index: usize,
     topic: Arc<str>,
     partition: OffsetForLeaderPartition,
 }
 
 /// The task's state.
-pub(super) struct Recoveries<R: Runtime> {
+pub(super) struct UncleanRecoveryManager<R: Runtime> {
     rt: R,
     /// The listener at which brokers are queried.
     listener: String,
     client_id: String,
     metadata: Handle,
     /// Deadline of each partition that needs recovery. Bound: the leaderless partitions.
-    patience: BTreeMap<PartitionKey, Instant>,
+    deadlines: BTreeMap<PartitionKey, Instant>,
 }
 
-impl<R: Runtime> Recoveries<R> {
-    pub(super) fn new(rt: R, settings: &BrokerSettings, metadata: Handle) -> Recoveries<R> {
+impl<R: Runtime> UncleanRecoveryManager<R> {
+    pub(super) fn new(rt: R, settings: &BrokerSettings, metadata: Handle) -> UncleanRecoveryManager<R> {
         let listener = settings.inter_broker_listener.clone();
         let client_id = format!("controller-{}-recovery", settings.node_id);
-        Recoveries { rt, listener, client_id, metadata, patience: BTreeMap::new() }
+        UncleanRecoveryManager { rt, listener, client_id, metadata, deadlines: BTreeMap::new() }
     }
 
     /// Runs for the life of the process. `leaderless` is notified of each commit that leaves a partition
     /// without a leader.
-    pub(super) async fn run(mut self, leaderless: Arc<Notify>, mut requested: mpsc::Receiver<Requested>) {
+    pub(super) async fn run(
+        mut self,
+        leaderless: Arc<Notify>,
+        mut requested: mpsc::Receiver<ElectionRequest>,
+    ) {
         let mut next: Option<Instant> = None;
         loop {
             tokio::select! { biased;
@@ -85,37 +89,37 @@ impl<R: Runtime> Recoveries<R> {
                 () = leaderless.notified() => {}
                 () = self.rt.sleep_until(next.unwrap_or_default()), if next.is_some() => {}
             }
-            next = self.round().await;
-            self.rt.sleep_until(self.rt.now() + REST).await;
+            next = self.recover_due().await;
+            self.rt.sleep_until(self.rt.now() + RETRY_BACKOFF).await;
         }
     }
 
     async fn for_request(&self, request: ElectLeaders) -> Vec<Recovery> {
-        let looked = self.metadata.look(move |seen| seen.controller.recoveries_for(&request)).await;
-        let (mut recoveries, until) = (looked.unwrap_or_default(), self.rt.now() + REQUESTED_PATIENCE);
+        let found = self.metadata.read(move |view| view.controller.recoveries_for(&request)).await;
+        let (mut recoveries, until) = (found.unwrap_or_default(), self.rt.now() + REQUESTED_ELECTION_TIMEOUT);
         loop {
             self.compare(&mut recoveries).await;
-            if recoveries.iter().all(is_over) || self.rt.now() >= until {
+            if recoveries.iter().all(is_complete) || self.rt.now() >= until {
                 return recoveries;
             }
-            self.rt.sleep_until(self.rt.now() + REST).await;
+            self.rt.sleep_until(self.rt.now() + RETRY_BACKOFF).await;
         }
     }
 
     /// Elects leaders for the partitions that are ready. Returns when to try again if nothing commits
     /// earlier.
-    async fn round(&mut self) -> Option<Instant> {
-        let mut due = self.metadata.look(|seen| seen.controller.recoveries()).await.unwrap_or_default();
+    async fn recover_due(&mut self) -> Option<Instant> {
+        let mut due = self.metadata.read(|view| view.controller.recoveries()).await.unwrap_or_default();
         let now = self.rt.now();
-        let until = |key| self.patience.get(&key).copied().unwrap_or(now + PATIENCE);
-        self.patience = due.iter().map(|recovery| (recovery.key, until(recovery.key))).collect();
-        let is_late = |recovery: &Recovery| now >= self.patience[&recovery.key];
+        let until = |key| self.deadlines.get(&key).copied().unwrap_or(now + RECOVERY_TIMEOUT);
+        self.deadlines = due.iter().map(|recovery| (recovery.key, until(recovery.key))).collect();
+        let is_late = |recovery: &Recovery| now >= self.deadlines[&recovery.key];
         due.retain(|recovery| !recovery.awaits_others || is_late(recovery));
         if due.is_empty() {
-            return self.patience.values().copied().min();
+            return self.deadlines.values().copied().min();
         }
         self.compare(&mut due).await;
-        due.retain(|recovery| is_over(recovery) || is_late(recovery));
+        due.retain(|recovery| is_complete(recovery) || is_late(recovery));
         if !due.is_empty() {
             self.elect(due).await;
         }
@@ -123,9 +127,9 @@ impl<R: Runtime> Recoveries<R> {
     }
 
     async fn elect(&self, recoveries: Vec<Recovery>) {
-        let is_short = |recovery: &&Recovery| recovery.awaits_others || !is_over(recovery);
+        let is_short = |recovery: &&Recovery| recovery.awaits_others || !is_complete(recovery);
         let short = recoveries.iter().filter(is_short).count();
-        match self.metadata.decide(move |desk| desk.controller.recover(&recoveries)).await {
+        match self.metadata.decide(move |context| context.controller.recover(&recoveries)).await {
             Ok(committed) => {
                 if short > 0 {
                     warn!(
@@ -138,70 +142,74 @@ impl<R: Runtime> Recoveries<R> {
                     warn!(partitions, %first, %leader, "replicas that have most are elected in the place of last leaders");
                 }
             }
-            Err(refusal) => debug!(%refusal, "nobody is elected by what replicas have told"),
+            Err(rejection) => debug!(%rejection, "nobody is elected by what replicas have told"),
         }
     }
 
     /// Queries twice, because the last leader's response determines the next queries. The second pass skips
     /// brokers that did not respond.
     async fn compare(&self, recoveries: &mut [Recovery]) {
-        let heard = self.ask(recoveries, |_| true).await;
-        self.ask(recoveries, |id| heard.contains(id)).await;
+        let responded = self.query_replicas(recoveries, |_| true).await;
+        self.query_replicas(recoveries, |id| responded.contains(id)).await;
     }
 
     /// Sends the open queries concurrently to the brokers that `filter` selects. Returns those that reported
     /// a log end.
-    async fn ask(&self, recoveries: &mut [Recovery], whom: impl Fn(&BrokerId) -> bool) -> BTreeSet<BrokerId> {
-        let (mut asking, mut heard) = (Vec::new(), BTreeSet::new());
-        for (id, (broker, questions)) in by_broker(recoveries).into_iter().filter(|(id, _)| whom(id)) {
+    async fn query_replicas(
+        &self,
+        recoveries: &mut [Recovery],
+        filter: impl Fn(&BrokerId) -> bool,
+    ) -> BTreeSet<BrokerId> {
+        let (mut pending, mut responded) = (Vec::new(), BTreeSet::new());
+        for (id, (broker, queries)) in by_broker(recoveries).into_iter().filter(|(id, _)| filter(id)) {
             let Some(at) = broker.endpoint(&self.listener).or(broker.endpoints.first()) else { continue };
-            let link = Link::new(self.rt.clone(), at.clone(), self.client_id.clone());
-            asking.push((id, self.rt.spawn("recovery", answers(link, questions))));
+            let link = NodeClient::new(self.rt.clone(), at.clone(), self.client_id.clone());
+            pending.push((id, self.rt.spawn("recovery", ends(link, queries))));
         }
-        for (id, asking) in asking {
-            for (place, up_to, end) in asking.await.unwrap_or_default() {
-                recoveries[place].told(id, up_to, end);
-                heard.insert(id);
+        for (id, pending) in pending {
+            for (index, up_to, end) in pending.await.unwrap_or_default() {
+                recoveries[index].record_epoch_end(id, up_to, end);
+                responded.insert(id);
             }
         }
-        heard
+        responded
     }
 }
 
-fn is_over(recovery: &Recovery) -> bool {
-    recovery.questions().next().is_none()
+fn is_complete(recovery: &Recovery) -> bool {
+    recovery.pending_queries().next().is_none()
 }
 
-fn by_broker(recoveries: &[Recovery]) -> BTreeMap<BrokerId, (Arc<Broker>, Vec<Question>)> {
+fn by_broker(recoveries: &[Recovery]) -> BTreeMap<BrokerId, (Arc<Broker>, Vec<LogEndQuery>)> {
     let mut by_broker = BTreeMap::new();
-    for (place, recovery) in recoveries.iter().enumerate() {
-        for (broker, up_to) in recovery.questions() {
+    for (index, recovery) in recoveries.iter().enumerate() {
+        for (broker, up_to) in recovery.pending_queries() {
             let partition = OffsetForLeaderPartition {
                 partition: recovery.key.index.0,
                 current_leader_epoch: recovery.epoch.0,
                 leader_epoch: up_to.0,
             };
-            let (_, questions) = by_broker.entry(broker.id).or_insert_with(|| (broker.clone(), Vec::new()));
-            questions.push(Question { place, topic: recovery.topic.clone(), partition });
+            let (_, queries) = by_broker.entry(broker.id).or_insert_with(|| (broker.clone(), Vec::new()));
+            queries.push(LogEndQuery { index, topic: recovery.topic.clone(), partition });
         }
     }
     by_broker
 }
 
 /// Queries one broker. Returns the recovery index, requested epoch and epoch end of each valid result.
-async fn answers<R: Runtime>(
-    mut link: Link<R>,
-    questions: Vec<Question>,
+async fn ends<R: Runtime>(
+    mut link: NodeClient<R>,
+    queries: Vec<LogEndQuery>,
 ) -> Vec<(usize, LeaderEpoch, EpochEnd)> {
-    let mut answers = Vec::new();
-    for questions in questions.chunks(ASKED_MAX) {
+    let mut ends = Vec::new();
+    for queries in queries.chunks(REQUEST_PARTITIONS_MAX) {
         let topics =
-            questions.chunk_by(|one, next| one.topic == next.topic).map(|of_topic| OffsetForLeaderTopic {
+            queries.chunk_by(|one, next| one.topic == next.topic).map(|of_topic| OffsetForLeaderTopic {
                 topic: of_topic[0].topic.to_string(),
-                partitions: of_topic.iter().map(|question| question.partition.clone()).collect(),
+                partitions: of_topic.iter().map(|query| query.partition.clone()).collect(),
             });
         let request = OffsetForLeaderEpochRequest { replica_id: DEBUGGER, topics: topics.collect() };
-        let response = match link.call(VERSIONS, link.deadline(ANSWER_MAX), |_| Some(request)).await {
+        let response = match link.call(VERSIONS, link.deadline(REQUEST_TIMEOUT), |_| Some(request)).await {
             Ok((_, response)) => response,
             Err(error) => {
                 debug!(broker = %link.to().host, ?error, "it does not say where its logs end");
@@ -209,15 +217,18 @@ async fn answers<R: Runtime>(
             }
         };
         // Tidemark responds in request order.
-        let told =
-            response.topics.iter().flat_map(|topic| topic.partitions.iter().map(move |told| (topic, told)));
-        for (Question { place, topic, partition }, (of, told)) in questions.iter().zip(told) {
-            let is_it = *of.topic == **topic && told.partition == partition.partition;
-            if is_it && told.error_code == ErrorCode::None as i16 && told.end_offset >= 0 {
-                let end = EpochEnd { epoch: LeaderEpoch(told.leader_epoch), end: Offset(told.end_offset) };
-                answers.push((*place, LeaderEpoch(partition.leader_epoch), end));
+        let result = response
+            .topics
+            .iter()
+            .flat_map(|topic| topic.partitions.iter().map(move |result| (topic, result)));
+        for (LogEndQuery { index, topic, partition }, (of, result)) in queries.iter().zip(result) {
+            let is_it = *of.topic == **topic && result.partition == partition.partition;
+            if is_it && result.error_code == ErrorCode::None as i16 && result.end_offset >= 0 {
+                let end =
+                    EpochEnd { epoch: LeaderEpoch(result.leader_epoch), end: Offset(result.end_offset) };
+                ends.push((*index, LeaderEpoch(partition.leader_epoch), end));
             }
         }
     }
-    answers
+    ends
 }

@@ -1,11 +1,11 @@
 //! Metrics for the groups that this broker coordinates, with kafka_exporter's names: members, committed
 //! offsets and lag.
 
-use super::Seen;
-use super::prometheus::{Kind, Text};
-use crate::shard::messages::Measured;
+use super::MetricsInputs;
+use super::prometheus::{MetricType, MetricsWriter};
+use crate::shard::messages::LogStats;
 use controller::ClusterImage;
-use coordinator::Surveyed;
+use coordinator::GroupSummary;
 use model::{Offset, PartitionIndex, PartitionKey};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,37 +14,37 @@ use std::collections::{BTreeMap, BTreeSet};
 const OFFSETS_MAX: usize = 100_000;
 
 /// The partitions that have committed offsets and no log on this broker.
-pub(super) fn elsewhere(
+pub(super) fn remote_partitions(
     image: &ClusterImage,
-    logs: &BTreeMap<PartitionKey, Measured>,
-    groups: &[Surveyed],
+    logs: &BTreeMap<PartitionKey, LogStats>,
+    groups: &[GroupSummary],
 ) -> BTreeSet<PartitionKey> {
     let offsets = groups.iter().flat_map(|group| &group.offsets).take(OFFSETS_MAX);
     let read = offsets.filter_map(|(topic, index, _)| Some(image.topic_named(topic)?.key(*index)));
     read.filter(|partition| !logs.contains_key(partition)).collect()
 }
 
-pub(super) fn write(text: &mut Text, seen: &Seen<'_>) {
-    text.family("kafka_consumergroup_members", Kind::Gauge, "Members of a group.");
-    for group in &seen.groups {
+pub(super) fn write(text: &mut MetricsWriter, inputs: &MetricsInputs<'_>) {
+    text.family("kafka_consumergroup_members", MetricType::Gauge, "Members of a group.");
+    for group in &inputs.groups {
         text.sample("kafka_consumergroup_members", &[("consumergroup", &group.group)], group.members);
     }
-    let all = seen.groups.iter().flat_map(|group| {
+    let all = inputs.groups.iter().flat_map(|group| {
         group
             .offsets
             .iter()
             .map(|(topic, index, offset)| (group.group.as_str(), topic.as_str(), *index, *offset))
     });
-    let told: Vec<_> = all.clone().take(OFFSETS_MAX).collect();
+    let reported: Vec<_> = all.clone().take(OFFSETS_MAX).collect();
     let help = "What a group has committed.";
-    text.family("kafka_consumergroup_current_offset", Kind::Gauge, help);
-    for (group, topic, index, offset) in &told {
+    text.family("kafka_consumergroup_current_offset", MetricType::Gauge, help);
+    for (group, topic, index, offset) in &reported {
         sample(text, "kafka_consumergroup_current_offset", (group, topic, *index), offset.0);
     }
     let help = "Records between what a group has committed and the partition's end.";
-    text.family("kafka_consumergroup_lag", Kind::Gauge, help);
-    for (group, topic, index, offset) in &told {
-        if let Some(end) = end(seen, topic, *index) {
+    text.family("kafka_consumergroup_lag", MetricType::Gauge, help);
+    for (group, topic, index, offset) in &reported {
+        if let Some(end) = end(inputs, topic, *index) {
             sample(
                 text,
                 "kafka_consumergroup_lag",
@@ -53,19 +53,24 @@ pub(super) fn write(text: &mut Text, seen: &Seen<'_>) {
             );
         }
     }
-    let untold = all.count() - told.len();
+    let omitted = all.count() - reported.len();
     let help = "Committed offsets that this page has no room for.";
-    text.single("tidemark_consumergroup_offsets_untold", Kind::Gauge, help, untold);
+    text.single("tidemark_consumergroup_offsets_untold", MetricType::Gauge, help, omitted);
 }
 
 /// The partition's high watermark, if this broker knows it.
-fn end(seen: &Seen<'_>, topic: &str, index: PartitionIndex) -> Option<Offset> {
-    let partition = seen.image.topic_named(topic)?.key(index);
-    let here = seen.logs.get(&partition).map(|log| log.high_watermark);
-    here.or_else(|| seen.ends.get(&partition).copied())
+fn end(inputs: &MetricsInputs<'_>, topic: &str, index: PartitionIndex) -> Option<Offset> {
+    let partition = inputs.image.topic_named(topic)?.key(index);
+    let here = inputs.logs.get(&partition).map(|log| log.high_watermark);
+    here.or_else(|| inputs.remote_high_watermarks.get(&partition).copied())
 }
 
-fn sample(text: &mut Text, name: &str, (group, topic, index): (&str, &str, PartitionIndex), value: i64) {
+fn sample(
+    text: &mut MetricsWriter,
+    name: &str,
+    (group, topic, index): (&str, &str, PartitionIndex),
+    value: i64,
+) {
     let index = index.to_string();
     text.sample(name, &[("consumergroup", group), ("topic", topic), ("partition", &index)], value);
 }

@@ -2,24 +2,24 @@
 
 use super::*;
 use crate::support::test_image::image;
-use crate::support::topic_stats::Traffic;
+use crate::support::topic_stats::TopicStats;
 use model::{LogEnd, Offset, PartitionIndex};
-use runtime::{Answered, Counted, Process};
+use runtime::{CounterSample, LatencyHistogram, Process};
 
-fn log(image: &ClusterImage, topic: &str, index: i32, high_watermark: i64) -> (PartitionKey, Measured) {
+fn log(image: &ClusterImage, topic: &str, index: i32, high_watermark: i64) -> (PartitionKey, LogStats) {
     let partition = image.topic_named(topic).unwrap().key(PartitionIndex(index));
     let (start, end, high_watermark) = (Offset(2), LogEnd(Offset(8)), Offset(high_watermark));
-    let traffic = Arc::new(Traffic::default());
+    let traffic = Arc::new(TopicStats::default());
     traffic.served(high_watermark.0 as usize, false);
-    (partition, Measured { partition, bytes: 700, start, end, high_watermark, traffic })
+    (partition, LogStats { partition, bytes: 700, start, end, high_watermark, traffic })
 }
 
 fn page() -> String {
     let mut within = [0; 17];
     (within[0], within[2], within[16]) = (5, 1, 1);
-    let figures = Figures {
-        counted: vec![Counted { name: "appends", help: "Appends to logs.", total: 4 }],
-        answered: vec![Answered { api: Some(0), within, nanos: 1_500_000_000 }],
+    let metrics_snapshot = RuntimeMetrics {
+        counted: vec![CounterSample { name: "appends", help: "Appends to logs.", total: 4 }],
+        answered: vec![LatencyHistogram { api: Some(0), within, nanos: 1_500_000_000 }],
         process: Some(Process {
             resident_bytes: 1 << 20,
             cpu_seconds: 0.25,
@@ -32,15 +32,24 @@ fn page() -> String {
     let logs = [log(&image, "a", 0, 7), log(&image, "b", 1, 9)].into_iter().collect();
     let offsets = [("a", 0, 3), ("a", 1, 3), ("c", 0, 3), ("gone", 0, 1)];
     let offsets = offsets.map(|(topic, index, at)| (topic.to_owned(), PartitionIndex(index), Offset(at)));
-    let groups = vec![Surveyed { group: "g".to_owned(), members: 2, offsets: offsets.to_vec() }];
+    let groups = vec![GroupSummary { group: "g".to_owned(), members: 2, offsets: offsets.to_vec() }];
     let key = |topic| image.topic_named(topic).unwrap();
-    let elsewhere = [key("a").key(PartitionIndex(1)), key("c").key(PartitionIndex(0))];
-    assert_eq!(groups::elsewhere(&image, &logs, &groups), std::collections::BTreeSet::from(elsewhere));
+    let remote = [key("a").key(PartitionIndex(1)), key("c").key(PartitionIndex(0))];
+    assert_eq!(groups::remote_partitions(&image, &logs, &groups), std::collections::BTreeSet::from(remote));
     // The leader of the other remote partition has not responded.
-    let ends = [(elsewhere[0], Offset(5))].into_iter().collect();
+    let ends = [(remote[0], Offset(5))].into_iter().collect();
     let (me, controller) = (BrokerId(1), Some(BrokerId(2)));
     let given = Overrides::from([("min.insync.replicas".into(), "2".into())]);
-    write(&Seen { me, controller, image, given: &given, logs, groups, ends, figures: &figures })
+    write(&MetricsInputs {
+        me,
+        controller,
+        image,
+        given: &given,
+        logs,
+        groups,
+        remote_high_watermarks: ends,
+        metrics_snapshot: &metrics_snapshot,
+    })
 }
 
 #[test]
@@ -73,7 +82,7 @@ fn a_page_tells_of_node_partitions_and_groups() {
         "kafka_consumergroup_lag{consumergroup=\"g\",topic=\"a\",partition=\"1\"} 2",
         "tidemark_consumergroup_offsets_untold 0",
     ] {
-        assert!(page.lines().any(|told| told == line), "{line} is not in\n{page}");
+        assert!(page.lines().any(|reported| reported == line), "{line} is not in\n{page}");
     }
     // Other brokers report the partitions that they lead. Lag is omitted if the high watermark is unknown.
     assert!(!page.contains("current_offset{topic=\"b\""));

@@ -13,18 +13,18 @@ mod prometheus;
 mod topics;
 
 use crate::context::Context;
-use crate::shard::messages::Measured;
+use crate::shard::messages::LogStats;
 use controller::ClusterImage;
-use coordinator::{Answer, Question, Surveyed};
+use coordinator::{GroupRequest, GroupResponse, GroupSummary};
 use model::config::Overrides;
 use model::{BrokerId, Offset, PartitionKey};
-use prometheus::Text;
-use runtime::Figures;
+use prometheus::MetricsWriter;
+use runtime::RuntimeMetrics;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The data from which the metrics page is rendered.
-struct Seen<'a> {
+struct MetricsInputs<'a> {
     /// This node's ID.
     me: BrokerId,
     /// The active controller, if this node is in contact with one.
@@ -33,40 +33,50 @@ struct Seen<'a> {
     /// The node's static settings, which also supply defaults for topic configs.
     given: &'a Overrides,
     /// The logs on this broker.
-    logs: BTreeMap<PartitionKey, Measured>,
+    logs: BTreeMap<PartitionKey, LogStats>,
     /// The groups that this broker coordinates.
-    groups: Vec<Surveyed>,
+    groups: Vec<GroupSummary>,
     /// The high watermarks of the remote partitions that those groups consume.
-    ends: BTreeMap<PartitionKey, Offset>,
-    figures: &'a Figures,
+    remote_high_watermarks: BTreeMap<PartitionKey, Offset>,
+    metrics_snapshot: &'a RuntimeMetrics,
 }
 
 /// Renders the metrics page.
-pub async fn page(context: &Context, figures: &Figures) -> String {
+pub async fn page(context: &Context, metrics_snapshot: &RuntimeMetrics) -> String {
     let logs = context.shards.measure().await.into_iter().map(|log| (log.partition, log)).collect();
     let mut groups = Vec::new();
-    for asking in context.coordinators.broadcast(&Question::Survey).await {
+    for pending in context.coordinators.broadcast(&GroupRequest::Survey).await {
         // Skip coordinators that have stopped or are still loading.
-        if let Ok(Answer::Surveyed(surveyed)) = asking.response().await {
+        if let Ok(GroupResponse::Surveyed(surveyed)) = pending.response().await {
             groups.extend(surveyed);
         }
     }
     let (me, controller) = (context.settings.node_id, context.metadata.leadership().active());
     let image = context.image();
-    let ends = context.ends.of(groups::elsewhere(&image, &logs, &groups)).await;
+    let remote_high_watermarks =
+        context.remote_offsets.lookup(groups::remote_partitions(&image, &logs, &groups)).await;
     let given = &context.settings.given;
-    let mut memory = Text::default();
+    let mut memory = MetricsWriter::default();
     memory::write(&mut memory, context);
-    write(&Seen { me, controller, image, given, logs, groups, ends, figures }) + &memory.done()
+    write(&MetricsInputs {
+        me,
+        controller,
+        image,
+        given,
+        logs,
+        groups,
+        remote_high_watermarks,
+        metrics_snapshot,
+    }) + &memory.finish()
 }
 
-fn write(seen: &Seen<'_>) -> String {
-    let mut text = Text::default();
-    node::write(&mut text, seen);
-    topics::write(&mut text, seen);
-    partitions::write(&mut text, seen);
-    groups::write(&mut text, seen);
-    text.done()
+fn write(inputs: &MetricsInputs<'_>) -> String {
+    let mut text = MetricsWriter::default();
+    node::write(&mut text, inputs);
+    topics::write(&mut text, inputs);
+    partitions::write(&mut text, inputs);
+    groups::write(&mut text, inputs);
+    text.finish()
 }
 
 #[cfg(test)]

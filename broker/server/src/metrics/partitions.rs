@@ -1,21 +1,21 @@
 //! Metrics for the partitions that this broker leads, with kafka_exporter's names, and for all local logs.
 
-use super::Seen;
-use super::prometheus::{Kind, Text};
-use crate::shard::messages::Measured;
+use super::MetricsInputs;
+use super::prometheus::{MetricType, MetricsWriter};
+use crate::shard::messages::LogStats;
 use controller::{Partition, Topic};
 use model::config::ElectionConfig;
 
 /// A partition that this broker leads.
-struct Led<'a> {
+struct LedPartition<'a> {
     topic: &'a Topic,
     index: String,
     partition: &'a Partition,
-    log: &'a Measured,
+    log: &'a LogStats,
 }
 
 /// A metric family: its name, its help text, and the function that computes a partition's value.
-type Family = (&'static str, &'static str, fn(&Led<'_>) -> i64);
+type Family = (&'static str, &'static str, fn(&LedPartition<'_>) -> i64);
 
 const FAMILIES: &[Family] = &[
     ("kafka_topic_partition_current_offset", "One past the last committed record.", |led| {
@@ -37,49 +37,55 @@ const FAMILIES: &[Family] = &[
     }),
 ];
 
-pub(super) fn write(text: &mut Text, seen: &Seen<'_>) {
-    let led: Vec<Led<'_>> = seen.logs.values().filter_map(|log| led(seen, log)).collect();
+pub(super) fn write(text: &mut MetricsWriter, inputs: &MetricsInputs<'_>) {
+    let led: Vec<LedPartition<'_>> = inputs.logs.values().filter_map(|log| led(inputs, log)).collect();
     let first = led.iter().filter(|led| led.log.partition.index.0 == 0);
-    text.family("kafka_topic_partitions", Kind::Gauge, "Partitions of a topic.");
-    for Led { topic, .. } in first {
+    text.family("kafka_topic_partitions", MetricType::Gauge, "Partitions of a topic.");
+    for LedPartition { topic, .. } in first {
         text.sample("kafka_topic_partitions", &[("topic", &topic.name)], topic.partitions.len());
     }
     for (name, help, value) in FAMILIES {
-        text.family(name, Kind::Gauge, help);
+        text.family(name, MetricType::Gauge, help);
         for led in &led {
             text.sample(name, &[("topic", &led.topic.name), ("partition", &led.index)], value(led));
         }
     }
-    let short = led.iter().filter(|led| is_short(seen, led)).count();
+    let under_min_isr = led.iter().filter(|led| is_under_min_isr(inputs, led)).count();
     let help = "Partitions led here that take no acks=all: fewer are in sync than min.insync.replicas.";
-    text.single("tidemark_partitions_under_min_isr", Kind::Gauge, help, short);
-    write_logs(text, seen, "tidemark_log_size_bytes", "Bytes of a log that is here.", |log| log.bytes);
-    write_logs(text, seen, "tidemark_log_lag", "Committed records that it lacks.", Measured::lag);
+    text.single("tidemark_partitions_under_min_isr", MetricType::Gauge, help, under_min_isr);
+    write_logs(text, inputs, "tidemark_log_size_bytes", "Bytes of a log that is here.", |log| log.bytes);
+    write_logs(text, inputs, "tidemark_log_lag", "Committed records that it lacks.", LogStats::lag);
 }
 
 /// Whether too few replicas are in sync to commit anything.
-fn is_short(seen: &Seen<'_>, led: &Led<'_>) -> bool {
+fn is_under_min_isr(inputs: &MetricsInputs<'_>, led: &LedPartition<'_>) -> bool {
     let (replicas, in_sync) = (led.partition.replicas.len(), led.partition.isr.len());
     if in_sync == replicas {
         // The common case, which needs no lookup of the topic's configs.
         return false;
     }
-    let config = ElectionConfig::resolve(&seen.image.layers(&led.topic.name, seen.me, seen.given));
+    let config = ElectionConfig::resolve(&inputs.image.layers(&led.topic.name, inputs.me, inputs.given));
     in_sync < config.min_insync_replicas as usize
 }
 
-fn write_logs(text: &mut Text, seen: &Seen<'_>, name: &str, help: &str, value: fn(&Measured) -> u64) {
-    text.family(name, Kind::Gauge, help);
-    for log in seen.logs.values() {
-        let Some(topic) = seen.image.topic(log.partition.topic) else { continue };
+fn write_logs(
+    text: &mut MetricsWriter,
+    inputs: &MetricsInputs<'_>,
+    name: &str,
+    help: &str,
+    value: fn(&LogStats) -> u64,
+) {
+    text.family(name, MetricType::Gauge, help);
+    for log in inputs.logs.values() {
+        let Some(topic) = inputs.image.topic(log.partition.topic) else { continue };
         let index = log.partition.index.to_string();
         text.sample(name, &[("topic", &topic.name), ("partition", &index)], value(log));
     }
 }
 
-fn led<'a>(seen: &'a Seen<'_>, log: &'a Measured) -> Option<Led<'a>> {
-    let topic = seen.image.topic(log.partition.topic)?;
+fn led<'a>(inputs: &'a MetricsInputs<'_>, log: &'a LogStats) -> Option<LedPartition<'a>> {
+    let topic = inputs.image.topic(log.partition.topic)?;
     let partition = topic.partition(log.partition.index)?;
     let index = log.partition.index.to_string();
-    (partition.leader == Some(seen.me)).then_some(Led { topic, index, partition, log })
+    (partition.leader == Some(inputs.me)).then_some(LedPartition { topic, index, partition, log })
 }

@@ -6,7 +6,7 @@ use std::fmt::{Display, Write};
 
 /// The type of a metric family.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Kind {
+pub(super) enum MetricType {
     /// Totals.
     Counter,
     /// Values that go up and down.
@@ -17,15 +17,15 @@ pub(super) enum Kind {
 
 /// A page that is being written.
 #[derive(Debug, Default)]
-pub(super) struct Text(String);
+pub(super) struct MetricsWriter(String);
 
-impl Text {
+impl MetricsWriter {
     /// Begins a family: its samples come next.
-    pub(super) fn family(&mut self, name: &str, kind: Kind, help: &str) {
+    pub(super) fn family(&mut self, name: &str, kind: MetricType, help: &str) {
         let kind = match kind {
-            Kind::Counter => "counter",
-            Kind::Gauge => "gauge",
-            Kind::Histogram => "histogram",
+            MetricType::Counter => "counter",
+            MetricType::Gauge => "gauge",
+            MetricType::Histogram => "histogram",
         };
         self.line(format_args!("# HELP {name} {help}"));
         self.line(format_args!("# TYPE {name} {kind}"));
@@ -34,14 +34,14 @@ impl Text {
     /// One sample of the family.
     pub(super) fn sample(&mut self, name: &str, labels: &[(&str, &str)], value: impl Display) {
         self.0.push_str(name);
-        for (n, (label, of)) in labels.iter().enumerate() {
+        for (n, (label, label_value)) in labels.iter().enumerate() {
             self.0.push(if n == 0 { '{' } else { ',' });
             self.0.push_str(label);
             self.0.push_str("=\"");
-            for (at, c) in of.char_indices() {
+            for (at, c) in label_value.char_indices() {
                 match c {
                     // A literal `\u{` is escaped too, so that two different values never share a label.
-                    '\\' if of[at + 1..].starts_with("u{") => self.0.push_str("\\\\u{5c}"),
+                    '\\' if label_value[at + 1..].starts_with("u{") => self.0.push_str("\\\\u{5c}"),
                     '\\' => self.0.push_str("\\\\"),
                     '"' => self.0.push_str("\\\""),
                     '\n' => self.0.push_str("\\n"),
@@ -57,13 +57,13 @@ impl Text {
     }
 
     /// A family of one sample.
-    pub(super) fn single(&mut self, name: &str, kind: Kind, help: &str, value: impl Display) {
+    pub(super) fn single(&mut self, name: &str, kind: MetricType, help: &str, value: impl Display) {
         self.family(name, kind, help);
         self.sample(name, &[], value);
     }
 
     /// Returns the finished page.
-    pub(super) fn done(self) -> String {
+    pub(super) fn finish(self) -> String {
         self.0
     }
 

@@ -4,19 +4,19 @@ use super::*;
 
 #[test]
 fn names_that_clients_choose_stay_within_their_quotes() {
-    let mut text = Text::default();
-    text.family("a", Kind::Gauge, "As.");
+    let mut text = MetricsWriter::default();
+    text.family("a", MetricType::Gauge, "As.");
     text.sample("a", &[("of", "x\"} 1\ny\\"), ("n", "2")], 1.5);
-    text.single("b", Kind::Counter, "Bs.", 3);
+    text.single("b", MetricType::Counter, "Bs.", 3);
     let expected = "# HELP a As.\n# TYPE a gauge\na{of=\"x\\\"} 1\\ny\\\\\",n=\"2\"} 1.5\n# HELP b Bs.\n# TYPE b counter\nb 3\n";
-    assert_eq!(text.done(), expected);
+    assert_eq!(text.finish(), expected);
 }
 
 #[test]
 fn control_characters_in_labels_are_escaped_and_stay_distinct_from_their_escapes() {
-    let mut text = Text::default();
+    let mut text = MetricsWriter::default();
     text.sample("a", &[("group", "\x1b[2J\r")], 1);
     text.sample("a", &[("group", r"\u{1b}")], 2);
     let expected = [r#"a{group="\\u{1b}[2J\\u{d}"} 1"#, r#"a{group="\\u{5c}u{1b}"} 2"#];
-    assert_eq!(text.done().lines().collect::<Vec<_>>(), expected);
+    assert_eq!(text.finish().lines().collect::<Vec<_>>(), expected);
 }

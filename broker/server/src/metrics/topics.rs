@@ -1,12 +1,12 @@
 //! Traffic metrics for the topics with partitions on this broker, like Kafka's `BrokerTopicMetrics`.
 
-use super::Seen;
-use super::prometheus::{Kind, Text};
-use crate::support::topic_stats::Traffic;
+use super::MetricsInputs;
+use super::prometheus::{MetricType, MetricsWriter};
+use crate::support::topic_stats::TopicStats;
 use std::collections::BTreeMap;
 
 /// A metric family: its name, its help text, and the function that reads a topic's counter.
-type Family = (&'static str, &'static str, fn(&Traffic) -> u64);
+type Family = (&'static str, &'static str, fn(&TopicStats) -> u64);
 
 const FAMILIES: &[Family] = &[
     ("tidemark_topic_messages_in_total", "Records appended here as the leader.", |topic| {
@@ -22,15 +22,15 @@ const FAMILIES: &[Family] = &[
     }),
 ];
 
-pub(super) fn write(text: &mut Text, seen: &Seen<'_>) {
-    let counted = seen.logs.values().filter_map(|log| {
-        let topic = seen.image.topic(log.partition.topic)?;
+pub(super) fn write(text: &mut MetricsWriter, inputs: &MetricsInputs<'_>) {
+    let counted = inputs.logs.values().filter_map(|log| {
+        let topic = inputs.image.topic(log.partition.topic)?;
         Some((&*topic.name, &*log.traffic))
     });
     // All partitions of a topic share the same counters.
-    let topics: BTreeMap<&str, &Traffic> = counted.collect();
+    let topics: BTreeMap<&str, &TopicStats> = counted.collect();
     for (name, help, value) in FAMILIES {
-        text.family(name, Kind::Counter, help);
+        text.family(name, MetricType::Counter, help);
         for (topic, traffic) in &topics {
             text.sample(name, &[("topic", topic)], value(traffic));
         }

@@ -7,11 +7,10 @@
 //! controller listeners are exempt from all of them, and a dedicated inter-broker listener is exempt from the
 //! broker-wide ones.
 
-use super::connection;
-use super::connection_quota;
-use super::connections_per_ip::{Guest, Guests};
+use super::connections_per_ip::{ConnectionsPerIp, IpPermit};
+use super::{connection, connection_quota};
 use crate::context::Context;
-use crate::handlers::Side;
+use crate::handlers::ListenerType;
 use model::config::ConnectionLimits;
 use model::time::Duration;
 use runtime::{Event, Listener, Runtime, Task};
@@ -22,47 +21,47 @@ use tokio::sync::{Semaphore, SetOnce};
 use tracing::{debug, warn};
 
 /// How long accepting pauses when the system is out of descriptors or the broker is at `max.connections`.
-const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
+const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 /// Timeout for resolving all hosts in `max.connections.per.ip.overrides`.
-const RESOLVE_MAX: Duration = Duration::from_secs(5);
+const RESOLVE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The accept tasks of one listener type, and the permits of their connections.
-pub struct Doors<R: Runtime> {
+pub struct Acceptors<R: Runtime> {
     accepting: Vec<R::Task<()>>,
     /// One permit for each descriptor budgeted at startup. A listener takes a permit before it accepts.
-    places: Arc<Semaphore>,
-    places_max: u32,
+    permits: Arc<Semaphore>,
+    permits_max: u32,
 }
 
-impl<R: Runtime> Doors<R> {
+impl<R: Runtime> Acceptors<R> {
     /// Starts accepting on `listeners`, with at most `permits_max` connections in total. Setting
     /// `force_close` closes all connections immediately.
     pub fn open(
         rt: &R,
         listeners: impl Iterator<Item = R::Listener>,
-        side: Side,
-        places_max: u32,
+        listener_type: ListenerType,
+        permits_max: u32,
         context: &Arc<Context>,
-        cut: &Arc<SetOnce<()>>,
-    ) -> Doors<R> {
-        let (places, inside) = (Arc::new(Semaphore::new(places_max as usize)), Arc::new(()));
+        force_close: &Arc<SetOnce<()>>,
+    ) -> Acceptors<R> {
+        let (permits, connection_refs) = (Arc::new(Semaphore::new(permits_max as usize)), Arc::new(()));
         let listeners: Vec<R::Listener> = listeners.collect();
-        let doors = listeners.len();
+        let acceptor_count = listeners.len();
         let open = |(number, listener)| {
-            let door = Door {
+            let acceptor = Acceptor {
                 rt: rt.clone(),
-                name: (side, number),
+                name: (listener_type, number),
                 context: context.clone(),
-                cut: cut.clone(),
-                places: places.clone(),
-                inside: inside.clone(),
-                doors,
-                guests: Guests::default(),
-                overrides: Overrides::default(),
+                force_close: force_close.clone(),
+                permits: permits.clone(),
+                connection_refs: connection_refs.clone(),
+                acceptor_count,
+                per_ip: ConnectionsPerIp::default(),
+                overrides: PerIpOverrides::default(),
             };
-            rt.spawn("accept", door.accept(listener))
+            rt.spawn("accept", acceptor.accept(listener))
         };
-        Doors { accepting: listeners.into_iter().enumerate().map(open).collect(), places, places_max }
+        Acceptors { accepting: listeners.into_iter().enumerate().map(open).collect(), permits, permits_max }
     }
 
     /// Stops accepting connections.
@@ -71,54 +70,54 @@ impl<R: Runtime> Doors<R> {
     }
 
     /// Waits until all connections have ended. Call `close` first.
-    pub async fn all_gone(&self) {
-        let _ = self.places.acquire_many(self.places_max).await;
+    pub async fn wait_until_drained(&self) {
+        let _ = self.permits.acquire_many(self.permits_max).await;
     }
 }
 
 /// The task of one listener.
-struct Door<R: Runtime> {
+struct Acceptor<R: Runtime> {
     rt: R,
     /// The listener's type, and its index among the listeners of that type.
-    name: (Side, usize),
+    name: (ListenerType, usize),
     context: Arc<Context>,
-    cut: Arc<SetOnce<()>>,
-    places: Arc<Semaphore>,
+    force_close: Arc<SetOnce<()>>,
+    permits: Arc<Semaphore>,
     /// Counts connections: each connection of this listener type holds one reference, and so does each
     /// acceptor.
-    inside: Arc<()>,
-    doors: usize,
-    guests: Guests,
-    overrides: Overrides,
+    connection_refs: Arc<()>,
+    acceptor_count: usize,
+    per_ip: ConnectionsPerIp,
+    overrides: PerIpOverrides,
 }
 
 /// `max.connections.per.ip.overrides`. As in Kafka, names are resolved when they are set.
 #[derive(Default)]
-struct Overrides {
-    told: Vec<(String, usize)>,
+struct PerIpOverrides {
+    configured: Vec<(String, usize)>,
     by_ip: BTreeMap<IpAddr, usize>,
 }
 
-impl<R: Runtime> Door<R> {
+impl<R: Runtime> Acceptor<R> {
     /// Accepts connections until the task is aborted.
     async fn accept(mut self, mut listener: R::Listener) {
         loop {
-            let place = self.places.clone().acquire_owned().await.expect("nobody closes this semaphore");
+            let permit = self.permits.clone().acquire_owned().await.expect("nobody closes this semaphore");
             let (stream, peer) = match listener.accept().await {
                 Ok(accepted) => accepted,
                 Err(error) => {
                     debug!(%error, "a connection could not be accepted");
-                    self.rt.sleep_until(self.rt.now() + ACCEPT_PAUSE).await;
+                    self.rt.sleep_until(self.rt.now() + ACCEPT_BACKOFF).await;
                     continue;
                 }
             };
-            let Some((guest, throttle)) = self.admit(peer).await else {
+            let Some((ip_permit, throttle)) = self.admit(peer).await else {
                 debug!(%peer, "closed: as many connections as max.connections.per.ip allows");
                 continue;
             };
-            let held = (place, guest, self.inside.clone());
-            let (rt, context, cut, name) =
-                (self.rt.clone(), self.context.clone(), self.cut.clone(), self.name);
+            let held = (permit, ip_permit, self.connection_refs.clone());
+            let (rt, context, force_close, name) =
+                (self.rt.clone(), self.context.clone(), self.force_close.clone(), self.name);
             if !throttle.is_zero() {
                 debug!(%peer, "closed in a while: more connections than connection_creation_rate allows");
                 self.rt.spawn_detached("throttled", async move {
@@ -135,7 +134,7 @@ impl<R: Runtime> Door<R> {
                 tokio::select! { biased;
                     () = connection::serve(rt.clone(), stream, peer, context, name) => {}
                     // Pending responses continue in their own task, which ends with the process.
-                    () = cut.wait() => rt.observe(Event::Disconnected),
+                    () = force_close.wait() => rt.observe(Event::Disconnected),
                 }
                 drop(held);
             });
@@ -144,37 +143,40 @@ impl<R: Runtime> Door<R> {
 
     /// Waits until the broker-wide limits allow one more connection. Returns its per-IP permit and its
     /// throttle time for `connection_creation_rate`, or `None` if its address is at the limit.
-    async fn admit(&mut self, peer: SocketAddr) -> Option<(Guest, Duration)> {
+    async fn admit(&mut self, peer: SocketAddr) -> Option<(IpPermit, Duration)> {
         let ip = peer.ip().to_canonical();
-        if let (Side::Controller, _) = self.name {
-            return Some((self.guests.admit(ip, usize::MAX)?, Duration::ZERO));
+        if let (ListenerType::Controller, _) = self.name {
+            return Some((self.per_ip.admit(ip, usize::MAX)?, Duration::ZERO));
         }
-        if !self.is_of_brokers() {
-            self.wait_for_a_place().await;
+        if !self.is_inter_broker_listener() {
+            self.wait_for_connection_slot().await;
         }
         let limits = self.limits();
-        if limits.overrides != self.overrides.told {
+        if limits.overrides != self.overrides.configured {
             self.overrides = resolve(&self.rt, limits.overrides).await;
         }
-        let guest = self.guests.admit(ip, self.overrides.by_ip.get(&ip).copied().unwrap_or(limits.per_ip))?;
-        Some((guest, connection_quota::connect(&self.context, ip).await))
+        let ip_permit =
+            self.per_ip.admit(ip, self.overrides.by_ip.get(&ip).copied().unwrap_or(limits.per_ip))?;
+        Some((ip_permit, connection_quota::connect(&self.context, ip).await))
     }
 
     /// Whether this is a dedicated inter-broker listener, separate from the clients' listener.
-    fn is_of_brokers(&self) -> bool {
+    fn is_inter_broker_listener(&self) -> bool {
         let (settings, (_, number)) = (&self.context.settings, self.name);
         settings.listeners.len() > 1 && settings.listeners[number].name == settings.inter_broker_listener
     }
 
-    async fn wait_for_a_place(&self) {
+    async fn wait_for_connection_slot(&self) {
         if let Some(per_second) = self.limits().per_second {
             let wait = connection_quota::accept(&self.context, per_second).await;
             self.rt.sleep_until(self.rt.now() + wait).await;
         }
         // At least one connection is always allowed, so that an operator who set the limit to 0 can raise it
         // again.
-        while Arc::strong_count(&self.inside).saturating_sub(self.doors) >= self.limits().max.max(1) {
-            self.rt.sleep_until(self.rt.now() + ACCEPT_PAUSE).await;
+        while Arc::strong_count(&self.connection_refs).saturating_sub(self.acceptor_count)
+            >= self.limits().max.max(1)
+        {
+            self.rt.sleep_until(self.rt.now() + ACCEPT_BACKOFF).await;
         }
     }
 
@@ -184,9 +186,9 @@ impl<R: Runtime> Door<R> {
     }
 }
 
-async fn resolve<R: Runtime>(rt: &R, told: Vec<(String, usize)>) -> Overrides {
-    let (mut by_ip, deadline) = (BTreeMap::new(), rt.now() + RESOLVE_MAX);
-    for (host, count) in &told {
+async fn resolve<R: Runtime>(rt: &R, configured: Vec<(String, usize)>) -> PerIpOverrides {
+    let (mut by_ip, deadline) = (BTreeMap::new(), rt.now() + RESOLVE_TIMEOUT);
+    for (host, count) in &configured {
         let found = tokio::select! { biased;
             found = rt.resolve(host, 0) => found.unwrap_or_default(),
             () = rt.sleep_until(deadline) => Vec::new(),
@@ -196,5 +198,5 @@ async fn resolve<R: Runtime>(rt: &R, told: Vec<(String, usize)>) -> Overrides {
         }
         by_ip.extend(found.iter().map(|addr| (addr.ip().to_canonical(), *count)));
     }
-    Overrides { told, by_ip }
+    PerIpOverrides { configured, by_ip }
 }

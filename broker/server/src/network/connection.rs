@@ -15,15 +15,12 @@ pub use super::frame_reader::{FrameError, FrameReader};
 
 use super::http;
 use super::progress::{Peer, Progress};
-use super::response_queue::{Applied, InFlight, Responder};
+use super::response_queue::{AppliedRequest, InFlight, Responder};
 use crate::context::Context;
 use crate::handlers;
-use crate::handlers::Conversation;
-use crate::handlers::RequestError;
-use crate::handlers::Side;
-use crate::handlers::{Answer, Outcome};
+use crate::handlers::{ConnectionState, EncodedResponse, ListenerType, Outcome, RequestError};
 use crate::support::client_pools::{Class, UNPOOLED_BYTES, pool_time};
-use crate::support::deadline_timer::Timer;
+use crate::support::deadline_timer::DeadlineTimer;
 use bytes::Bytes;
 use model::Instant;
 use model::time::Duration;
@@ -42,14 +39,14 @@ const IN_FLIGHT_MAX: usize = 256;
 
 /// Maximum total frame size of one connection's pending requests. A longer request waits until the earlier
 /// ones are complete.
-const KEPT_KIB_MAX: u32 = 1024;
+const PENDING_KIB_MAX: u32 = 1024;
 
 /// The least that a request counts towards [`PENDING_KIB_MAX`] if its response is prepared in advance: a
 /// connection has at most four of them pending.
-const PREPARED_KIB_MIN: u32 = KEPT_KIB_MAX / 4;
+const PREPARED_KIB_MIN: u32 = PENDING_KIB_MAX / 4;
 
 /// Timeout for reading an HTTP request and building its response.
-const HTTP_WITHIN: Duration = Duration::from_secs(10);
+const HTTP_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The range of the random delay, in milliseconds, for which an evicted connection stays open without any
 /// memory. Clients that reconnect at once and stall again would otherwise keep the broker's threads busy, and
@@ -57,14 +54,14 @@ const HTTP_WITHIN: Duration = Duration::from_secs(10);
 const CLOSE_DELAY_MS: std::ops::Range<u64> = 1_000..5_000;
 
 /// Timeout for sending the remaining responses after the client has stopped sending.
-const LAST_ANSWERS_MAX: Duration = Duration::from_secs(60);
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Maximum time a request waits for the broker to join the cluster, equal to most clients' request timeout.
 /// Without it, the connections of clients that have timed out would stay open until the broker joins.
-const KEPT_OUT_MAX: Duration = Duration::from_secs(30);
+const STARTUP_WAIT_MAX: Duration = Duration::from_secs(30);
 
 /// Minimum interval between log messages about clients that send invalid requests.
-const TELL_EVERY: Duration = Duration::from_secs(60);
+const INVALID_REQUEST_LOG_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The idle timeout when none is configured.
 const FOREVER: Duration = Duration::from_secs(10 * 365 * 24 * 3600);
@@ -76,52 +73,57 @@ pub async fn serve<R: Runtime>(
     stream: R::Stream,
     peer: SocketAddr,
     context: Arc<Context>,
-    (side, listener): (Side, usize),
+    (listener_type, listener): (ListenerType, usize),
 ) {
     rt.observe(Event::Connected);
     let (reader, writer) = stream.into_split();
-    let (queue, answers) = mpsc::channel(IN_FLIGHT_MAX);
+    let (queue, responses) = mpsc::channel(IN_FLIGHT_MAX);
     let reader =
         FrameReader::new(reader, context.settings.request_bytes_max as usize, context.frames.clone());
     let idle_max = context.settings.connections_idle_ms_max.map_or(FOREVER, Duration::from_millis);
-    let mut conversation = Conversation::new(rt.draw(), peer.ip().to_canonical(), side, listener);
+    let mut connection = ConnectionState::new(rt.draw(), peer.ip().to_canonical(), listener_type, listener);
     let client = Peer { addr: peer, holder: Holder::default() };
-    let history = conversation.fetches.history();
+    let history = connection.fetches.history();
     let responder = Responder {
         rt: rt.clone(),
         writer,
         context: context.clone(),
         peer: client.clone(),
-        side,
+        listener_type,
         history,
         idle_max,
     };
-    let mut answering = rt.spawn("answers", responder.run(answers));
-    let end = request(&rt, reader, &context, (side, &client), queue, idle_max, &mut conversation).await;
+    let mut responder_task = rt.spawn("answers", responder.run(responses));
+    let end =
+        read_requests(&rt, reader, &context, (listener_type, &client), queue, idle_max, &mut connection)
+            .await;
     debug!(%peer, %end, "connection ends");
-    if let End::Frame(FrameError::Length(_)) | End::Malformed(_) = &end {
-        tell_of_stranger(&rt, &context, peer, &end);
+    if let CloseReason::Frame(FrameError::Length(_)) | CloseReason::Malformed(_) = &end {
+        log_invalid_request(&rt, &context, peer, &end);
     }
-    if let (Some(broker), End::Frame(_)) = (conversation.heartbeats, &end) {
-        context.metadata.cut_off(broker);
+    if let (Some(broker), CloseReason::Frame(_)) = (connection.heartbeat_sender, &end) {
+        context.metadata.heartbeat_connection_closed(broker);
     }
     match end {
         // The client may still be reading, so send the pending responses.
-        End::Frame(FrameError::Closed | FrameError::Length(_))
-        | End::Malformed(_)
-        | End::Closing
-        | End::Http => {
-            let patience = rt.sleep_until(rt.now() + idle_max.min(LAST_ANSWERS_MAX));
+        CloseReason::Frame(FrameError::Closed | FrameError::Length(_))
+        | CloseReason::Malformed(_)
+        | CloseReason::Closing
+        | CloseReason::Http => {
+            let timeout = rt.sleep_until(rt.now() + idle_max.min(DRAIN_TIMEOUT));
             tokio::select! { biased;
-                _ = &mut answering => {}
-                () = patience => answering.abort(),
+                _ = &mut responder_task => {}
+                () = timeout => responder_task.abort(),
             }
         }
-        End::Frame(FrameError::Broken(_)) | End::Stalled | End::Idle | End::Early => answering.abort(),
-        End::Unwritable => {
-            drop(conversation);
+        CloseReason::Frame(FrameError::Broken(_))
+        | CloseReason::Stalled
+        | CloseReason::Idle
+        | CloseReason::NotReady => responder_task.abort(),
+        CloseReason::Unwritable => {
+            drop(connection);
             // The responder has closed the queue, so it has ended.
-            if let Ok(Some(_socket)) = answering.await {
+            if let Ok(Some(_socket)) = responder_task.await {
                 let ms = CLOSE_DELAY_MS.start + rt.draw() % (CLOSE_DELAY_MS.end - CLOSE_DELAY_MS.start);
                 tokio::select! { biased;
                     () = context.closing() => {}
@@ -135,18 +137,18 @@ pub async fn serve<R: Runtime>(
 
 /// Logs, with a rate limit, that a client sent an invalid request. The usual cause is TLS, and the client
 /// sees only a closed connection.
-fn tell_of_stranger<R: Runtime>(rt: &R, context: &Context, peer: SocketAddr, end: &End) {
-    let Ok(turn) = context.strangers.clone().try_acquire_owned() else { return };
+fn log_invalid_request<R: Runtime>(rt: &R, context: &Context, peer: SocketAddr, end: &CloseReason) {
+    let Ok(permit) = context.invalid_request_log_permit.clone().try_acquire_owned() else { return };
     info!(%peer, %end, "a client is cut off whose requests can't be taken");
-    let (waiting, next) = (rt.clone(), rt.now() + TELL_EVERY);
+    let (waiting, next) = (rt.clone(), rt.now() + INVALID_REQUEST_LOG_INTERVAL);
     rt.spawn_detached("stranger", async move {
         waiting.sleep_until(next).await;
-        drop(turn);
+        drop(permit);
     });
 }
 
 /// Why a connection stopped reading requests.
-enum End {
+enum CloseReason {
     /// The next frame could not be read.
     Frame(FrameError),
     /// A frame is not a valid request.
@@ -156,7 +158,7 @@ enum End {
     /// No request arrived within `connections.max.idle.ms`.
     Idle,
     /// The broker has not joined the cluster yet.
-    Early,
+    NotReady,
     /// The broker is shutting down.
     Closing,
     /// The client sent an HTTP request, and its response is queued.
@@ -165,174 +167,182 @@ enum End {
     Unwritable,
 }
 
-impl std::fmt::Display for End {
+impl std::fmt::Display for CloseReason {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
-            End::Frame(error) => write!(f, "{error}"),
-            End::Malformed(why) => write!(f, "malformed request: {why}"),
-            End::Stalled => f.write_str("the HTTP request timed out"),
-            End::Idle => f.write_str("idle for too long"),
-            End::Early => f.write_str("the broker has no place in the cluster yet"),
-            End::Closing => f.write_str("the broker stops"),
-            End::Http => f.write_str("it was HTTP"),
-            End::Unwritable => f.write_str("the client stalled or does not take responses"),
+            CloseReason::Frame(error) => write!(f, "{error}"),
+            CloseReason::Malformed(why) => write!(f, "malformed request: {why}"),
+            CloseReason::Stalled => f.write_str("the HTTP request timed out"),
+            CloseReason::Idle => f.write_str("idle for too long"),
+            CloseReason::NotReady => f.write_str("the broker has no place in the cluster yet"),
+            CloseReason::Closing => f.write_str("the broker stops"),
+            CloseReason::Http => f.write_str("it was HTTP"),
+            CloseReason::Unwritable => f.write_str("the client stalled or does not take responses"),
         }
     }
 }
 
 /// Reads and applies requests until the connection must end.
-async fn request<R: Runtime>(
+async fn read_requests<R: Runtime>(
     rt: &R,
     mut reader: FrameReader<<R::Stream as Stream>::Reader>,
     context: &Arc<Context>,
-    (side, peer): (Side, &Peer),
+    (listener_type, peer): (ListenerType, &Peer),
     queue: mpsc::Sender<InFlight>,
     idle_max: Duration,
-    conversation: &mut Conversation,
-) -> End {
-    let waiting = Arc::new(Semaphore::new(KEPT_KIB_MAX as usize));
+    connection: &mut ConnectionState,
+) -> CloseReason {
+    let waiting = Arc::new(Semaphore::new(PENDING_KIB_MAX as usize));
     // Every request waits on these two, and they rarely fire. Reusing them is cheaper than creating them for
     // each request.
     let mut closing = pin!(context.closing());
-    let mut idle = Timer::new(rt);
+    let mut idle = DeadlineTimer::new(rt);
     let mut class = Class::New;
     loop {
-        if let Some(until) = conversation.muted_until.take() {
+        if let Some(until) = connection.muted_until.take() {
             tokio::select! { biased;
-                () = &mut closing => return End::Closing,
-                () = queue.closed() => return End::Unwritable,
+                () = &mut closing => return CloseReason::Closing,
+                () = queue.closed() => return CloseReason::Unwritable,
                 () = rt.sleep_until(until) => {}
             }
         }
         let idle_until = rt.now() + idle_max;
         let (frame, mut lease) = tokio::select! { biased;
-            () = &mut closing => return End::Closing,
+            () = &mut closing => return CloseReason::Closing,
             frame = next_frame(rt, &mut reader, context, peer, &mut class) => match frame {
                 Ok(frame) => frame,
-                Err(End::Frame(FrameError::Length(error))) if http::is_request(&error) => {
-                    return Box::pin(talk_http(rt, reader, context, queue)).await;
+                Err(CloseReason::Frame(FrameError::Length(error))) if http::is_request(&error) => {
+                    return Box::pin(serve_http(rt, reader, context, queue)).await;
                 }
                 Err(end) => return end,
             },
-            () = queue.closed() => return End::Unwritable,
-            () = rest(&mut idle, idle_until, context, conversation) => return End::Idle,
+            () = queue.closed() => return CloseReason::Unwritable,
+            () = idle_timeout(&mut idle, idle_until, context, connection) => return CloseReason::Idle,
         };
-        if side == Side::Broker && !context.is_open() {
+        if listener_type == ListenerType::Broker && !context.is_open() {
             lease.iter_mut().for_each(|lease| lease.stall(&peer.holder, pool_time(rt.now())));
-            if let Some(end) = kept_out(rt, context, &queue).await {
+            if let Some(end) = wait_until_open(rt, context, &queue).await {
                 return end;
             }
         }
         let arrived = rt.now();
         let parsed = match handlers::parse(frame) {
             Ok(parsed) => parsed,
-            Err(why) => return End::Malformed(why),
+            Err(why) => return CloseReason::Malformed(why),
         };
         let least = if parsed.prepares_response() { PREPARED_KIB_MIN } else { 0 };
-        let mut pending_bytes = parsed.kept();
-        let kib = kept_kib(pending_bytes).max(least);
+        let mut pending_bytes = parsed.retained_bytes();
+        let kib = pending_kib(pending_bytes).max(least);
         // Try the semaphore first: polling the other branches registers in wait lists that all connections
         // share.
-        let mut kept = tokio::select! { biased;
-            kept = waiting.clone().acquire_many_owned(kib) => kept.expect("the semaphore is never closed"),
-            () = context.closing() => return End::Closing,
-            () = queue.closed() => return End::Unwritable,
+        let mut permit = tokio::select! { biased;
+            permit = waiting.clone().acquire_many_owned(kib) => permit.expect("the semaphore is never closed"),
+            () = context.closing() => return CloseReason::Closing,
+            () = queue.closed() => return CloseReason::Unwritable,
             never = behind_responses(rt, context, peer, class, lease.as_mut()) => match never {},
         };
         lease.iter_mut().for_each(Lease::resume);
         // Reserve before decoding, which may need many times the frame's length. The reservation is held
         // until the request has been applied; by then its bytes are in a log or freed.
-        conversation.memory = tokio::select! { biased;
-            memory = context.request_memory.take(parsed.kind(side), parsed.memory()) => memory,
-            () = context.closing() => return End::Closing,
+        connection.memory = tokio::select! { biased;
+            memory = context.request_memory.take(parsed.kind(listener_type), parsed.memory()) => memory,
+            () = context.closing() => return CloseReason::Closing,
         };
         drop(lease);
         let (api, version) = (parsed.api, parsed.version);
-        conversation.heartbeats = handlers::heartbeat_of(side, &parsed).or(conversation.heartbeats);
-        let applied = handlers::apply(context, conversation, parsed, arrived).await;
-        drop(std::mem::take(&mut conversation.memory));
+        connection.heartbeat_sender =
+            handlers::heartbeat_of(listener_type, &parsed).or(connection.heartbeat_sender);
+        let applied = handlers::apply(context, connection, parsed, arrived).await;
+        drop(std::mem::take(&mut connection.memory));
         let outcome = match applied {
             Ok(outcome) => outcome,
-            Err(why) => return End::Malformed(why),
+            Err(why) => return CloseReason::Malformed(why),
         };
-        if let Outcome::Ready(Ok(answer)) = &outcome {
-            pending_bytes = answer.parts.iter().map(Bytes::len).sum();
+        if let Outcome::Ready(Ok(response)) = &outcome {
+            pending_bytes = response.parts.iter().map(Bytes::len).sum();
         }
         // The client decides how long a request stays pending, by its timeouts or by not reading. So the pool may evict it.
-        let all_kept = (KEPT_KIB_MAX as usize - waiting.available_permits()) * 1024;
-        let is_pooled = pending_bytes > 0 && all_kept.max(pending_bytes) > UNPOOLED_BYTES;
-        let is_node = side == Side::Controller || conversation.is_follower;
+        let total_pending = (PENDING_KIB_MAX as usize - waiting.available_permits()) * 1024;
+        let is_pooled = pending_bytes > 0 && total_pending.max(pending_bytes) > UNPOOLED_BYTES;
+        let is_node = listener_type == ListenerType::Controller || connection.is_follower;
         let pool = &context.pools.of_fetch(is_node).pending;
         let pending =
             is_pooled.then(|| pool.charge_stalled(pending_bytes, &peer.holder, pool_time(rt.now())));
         // A response that is longer than its request takes the difference, so that the connection is not read meanwhile.
-        let more = kept_kib(pending_bytes).saturating_sub(kib);
+        let more = pending_kib(pending_bytes).saturating_sub(kib);
         if more > 0 {
             // If the responder ends, it drops the queue and with it all other permits.
-            kept.merge(
+            permit.merge(
                 waiting.clone().acquire_many_owned(more).await.expect("the semaphore is never closed"),
             );
         }
         // While the queue is full the responder is writing, and its wait for the client has a timeout.
-        let in_flight = Box::new(Applied { api, version, arrived, outcome, kept: Some(kept), pending });
+        let in_flight =
+            Box::new(AppliedRequest { api, version, arrived, outcome, permit: Some(permit), pending });
         if queue.send(in_flight).await.is_err() {
-            return End::Unwritable;
+            return CloseReason::Unwritable;
         }
     }
 }
 
 /// What `bytes` count towards [`PENDING_KIB_MAX`].
-fn kept_kib(bytes: usize) -> u32 {
-    u32::try_from(bytes.div_ceil(1024)).unwrap_or(u32::MAX).min(KEPT_KIB_MAX)
+fn pending_kib(bytes: usize) -> u32 {
+    u32::try_from(bytes.div_ceil(1024)).unwrap_or(u32::MAX).min(PENDING_KIB_MAX)
 }
 
 /// Completes when a connection has been idle for too long. Meanwhile its fetch session may be evicted.
-async fn rest<R: Runtime>(
-    timer: &mut Timer<'_, R>,
+async fn idle_timeout<R: Runtime>(
+    timer: &mut DeadlineTimer<'_, R>,
     idle_until: Instant,
     context: &Context,
-    conversation: &mut Conversation,
+    connection: &mut ConnectionState,
 ) {
-    while let Some(stale_at) = conversation.fetches.stale_at().filter(|at| *at < idle_until) {
+    while let Some(stale_at) = connection.fetches.stale_at().filter(|at| *at < idle_until) {
         timer.until(stale_at).await;
-        conversation.fetches.evict(context);
+        connection.fetches.evict(context);
     }
     timer.until(idle_until).await;
 }
 
 /// Waits until the broker has joined the cluster. Returns the reason if the connection ends first.
-async fn kept_out<R: Runtime>(rt: &R, context: &Context, queue: &mpsc::Sender<InFlight>) -> Option<End> {
-    let patience = rt.sleep_until(rt.now() + KEPT_OUT_MAX);
+async fn wait_until_open<R: Runtime>(
+    rt: &R,
+    context: &Context,
+    queue: &mpsc::Sender<InFlight>,
+) -> Option<CloseReason> {
+    let timeout = rt.sleep_until(rt.now() + STARTUP_WAIT_MAX);
     tokio::select! { biased;
         () = context.opened() => None,
-        () = context.closing() => Some(End::Closing),
-        () = queue.closed() => Some(End::Unwritable),
-        () = patience => Some(End::Early),
+        () = context.closing() => Some(CloseReason::Closing),
+        () = queue.closed() => Some(CloseReason::Unwritable),
+        () = timeout => Some(CloseReason::NotReady),
     }
 }
 
 /// Serves an HTTP request.
-async fn talk_http<R: Runtime>(
+async fn serve_http<R: Runtime>(
     rt: &R,
     mut reader: FrameReader<<R::Stream as Stream>::Reader>,
     context: &Context,
     queue: mpsc::Sender<InFlight>,
-) -> End {
+) -> CloseReason {
     let arrived = rt.now();
     let parts = tokio::select! { biased;
-        () = context.closing() => return End::Closing,
-        parts = http::answer(&mut reader, context, || rt.figures()) => match parts {
+        () = context.closing() => return CloseReason::Closing,
+        parts = http::handle(&mut reader, context, || rt.figures()) => match parts {
             Ok(parts) => parts,
-            Err(error) => return End::Frame(error),
+            Err(error) => return CloseReason::Frame(error),
         },
-        () = rt.sleep_until(arrived + HTTP_WITHIN) => return End::Stalled,
+        () = rt.sleep_until(arrived + HTTP_TIMEOUT) => return CloseReason::Stalled,
     };
-    let answer = Answer { parts, events: Vec::new(), not_controller: false, holds: None, bill: None };
-    let outcome = Outcome::Ready(Ok(answer));
-    let applied = Applied { api: http::NO_API, version: 0, arrived, outcome, kept: None, pending: None };
+    let response =
+        EncodedResponse { parts, events: Vec::new(), not_controller: false, lease: None, charge: None };
+    let outcome = Outcome::Ready(Ok(response));
+    let applied =
+        AppliedRequest { api: http::NO_API, version: 0, arrived, outcome, permit: None, pending: None };
     match queue.send(Box::new(applied)).await {
-        Ok(()) => End::Http,
-        Err(_) => End::Unwritable,
+        Ok(()) => CloseReason::Http,
+        Err(_) => CloseReason::Unwritable,
     }
 }
 
@@ -358,8 +368,8 @@ async fn next_frame<R: Runtime, S: AsyncRead + Unpin>(
     context: &Context,
     peer: &Peer,
     class: &mut Class,
-) -> Result<(Bytes, Option<Lease>), End> {
-    let length = reader.length().await.map_err(End::Frame)?;
+) -> Result<(Bytes, Option<Lease>), CloseReason> {
+    let length = reader.length().await.map_err(CloseReason::Frame)?;
     if let Some(frame) = reader.whole(length) {
         *class = Class::Known.min(*class);
         return Ok((frame, None));
@@ -373,7 +383,7 @@ async fn next_frame<R: Runtime, S: AsyncRead + Unpin>(
             progress.restart();
         }
         tokio::select! { biased;
-            read = reader.read(length) => progress.moved(read.map_err(End::Frame)?, lease.as_mut()),
+            read = reader.read(length) => progress.moved(read.map_err(CloseReason::Frame)?, lease.as_mut()),
             never = progress.watch(lease.as_mut()) => match never {},
         }
         if let Some(frame) = reader.finish(length) {

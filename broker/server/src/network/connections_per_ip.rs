@@ -6,30 +6,30 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 /// The map size at which addresses without connections are first removed.
-const SWEEP_FROM: usize = 1024;
+const SWEEP_THRESHOLD: usize = 1024;
 
 /// One connection's permit for its address, released on drop.
 #[derive(Debug)]
-pub struct Guest(#[expect(dead_code, reason = "it is counted by being there")] Arc<()>);
+pub struct IpPermit(#[expect(dead_code, reason = "it is counted by being there")] Arc<()>);
 
 /// The connection count of each address. Bound: twice the number of connected addresses, or
 /// [`SWEEP_THRESHOLD`] if that is larger.
 #[derive(Debug, Default)]
-pub struct Guests {
+pub struct ConnectionsPerIp {
     by_ip: BTreeMap<IpAddr, Arc<()>>,
     sweep_at: usize,
 }
 
-impl Guests {
+impl ConnectionsPerIp {
     /// Admits one more connection, unless its address already has `max`.
-    pub fn admit(&mut self, ip: IpAddr, max: usize) -> Option<Guest> {
-        if self.by_ip.len() >= self.sweep_at.max(SWEEP_FROM) {
-            self.by_ip.retain(|_, there| Arc::strong_count(there) > 1);
+    pub fn admit(&mut self, ip: IpAddr, max: usize) -> Option<IpPermit> {
+        if self.by_ip.len() >= self.sweep_at.max(SWEEP_THRESHOLD) {
+            self.by_ip.retain(|_, refs| Arc::strong_count(refs) > 1);
             self.sweep_at = 2 * self.by_ip.len();
         }
-        let there = self.by_ip.entry(ip).or_default();
+        let refs = self.by_ip.entry(ip).or_default();
         // The map holds one of the references.
-        (Arc::strong_count(there) - 1 < max).then(|| Guest(there.clone()))
+        (Arc::strong_count(refs) - 1 < max).then(|| IpPermit(refs.clone()))
     }
 }
 

@@ -10,17 +10,15 @@
 //! Without reuse, 64 MB of live buffers took 90 to 136 MB with two threads, and up to 400 MB with eight.
 
 use crate::support::client_pools::{Class, ORDINARY_BYTES_MAX, UNPOOLED_BYTES};
-use crate::support::frame_pool::FrameMemory;
-use crate::support::frame_pool::rounded;
+use crate::support::frame_pool::{FrameMemory, rounded};
 use bytes::{BufMut, Bytes, BytesMut};
 use model::Instant;
 use model::time::Duration;
 use protocol::{Frame, FrameLengthError};
-use std::fmt;
-use std::io;
 use std::mem::MaybeUninit;
 use std::pin::Pin;
 use std::task::Poll;
+use std::{fmt, io};
 use sync::Lease;
 use tokio::io::{AsyncRead, AsyncReadExt, ReadBuf};
 
@@ -90,10 +88,10 @@ impl<S: AsyncRead + Unpin> FrameReader<S> {
     async fn read_ahead(&mut self) -> io::Result<usize> {
         std::future::poll_fn(|cx| {
             let mut scratch = [MaybeUninit::<u8>::uninit(); READ_AHEAD_BYTES];
-            let mut came = ReadBuf::uninit(&mut scratch);
-            std::task::ready!(Pin::new(&mut self.stream).poll_read(cx, &mut came))?;
-            self.ahead.extend_from_slice(came.filled());
-            Poll::Ready(Ok(came.filled().len()))
+            let mut received = ReadBuf::uninit(&mut scratch);
+            std::task::ready!(Pin::new(&mut self.stream).poll_read(cx, &mut received))?;
+            self.ahead.extend_from_slice(received.filled());
+            Poll::Ready(Ok(received.filled().len()))
         })
         .await
     }

@@ -61,10 +61,10 @@ async fn next<S: AsyncRead + Unpin>(reader: &mut FrameReader<S>) -> Result<Bytes
 }
 
 /// A length prefix of `length`, followed by `bytes` bytes of the frame.
-fn claimed(length: usize, bytes: usize) -> Vec<u8> {
-    let mut said = (length as i32).to_be_bytes().to_vec();
-    said.resize(4 + bytes, 0);
-    said
+fn partial_frame(length: usize, bytes: usize) -> Vec<u8> {
+    let mut stream = (length as i32).to_be_bytes().to_vec();
+    stream.resize(4 + bytes, 0);
+    stream
 }
 
 #[test]
@@ -74,7 +74,7 @@ fn a_length_prefix_leases_memory_only_for_an_ordinary_frame_of_a_proven_connecti
     for (length, class, in_advance) in
         [(LARGE, Class::Proven, true), (LARGE, Class::Known, false), (100_000_000, Class::Proven, false)]
     {
-        let mut reader = FrameReader::new(Stalled(claimed(length, 0)), length, memory());
+        let mut reader = FrameReader::new(Stalled(partial_frame(length, 0)), length, memory());
         assert_eq!(read_on(&mut reader, class).is_some(), in_advance);
         assert_eq!(reader.frame.capacity(), if in_advance { ORDINARY_BYTES_MAX } else { UNPOOLED_BYTES });
     }
@@ -83,8 +83,8 @@ fn a_length_prefix_leases_memory_only_for_an_ordinary_frame_of_a_proven_connecti
 #[test]
 fn a_large_frame_has_the_buffer_of_one_that_nobody_needs_any_more() {
     const LARGE: usize = 900_000;
-    let said = (0..3).flat_map(|_| claimed(LARGE, LARGE)).collect();
-    let mut reader = FrameReader::new(Stalled(said), LARGE, memory());
+    let stream = (0..3).flat_map(|_| partial_frame(LARGE, LARGE)).collect();
+    let mut reader = FrameReader::new(Stalled(stream), LARGE, memory());
     let mut frame = || {
         let frame = block_on(next(&mut reader)).unwrap();
         assert!(frame.len() == LARGE && frame.iter().all(|byte| *byte == 0));
@@ -102,7 +102,7 @@ fn a_large_frame_has_the_buffer_of_one_that_nobody_needs_any_more() {
 fn a_frame_allocates_no_more_than_it_leases_and_a_huge_one_grows_with_what_arrives() {
     for length in [700_000, 5_000_000] {
         for bytes in [0, 10_000, 100_000, 699_999, length - 1] {
-            let mut reader = FrameReader::new(Stalled(claimed(length, bytes)), length, memory());
+            let mut reader = FrameReader::new(Stalled(partial_frame(length, bytes)), length, memory());
             let leased = read_on(&mut reader, Class::New).map_or(UNPOOLED_BYTES, |lease| lease.bytes());
             let capacity = reader.frame.capacity();
             assert_eq!(reader.frame.len(), bytes);
@@ -146,7 +146,8 @@ fn read_on(reader: &mut FrameReader<Stalled>, class: Class) -> Option<Lease> {
 #[test]
 fn partial_frames_beyond_the_pool_are_not_read_and_delay_neither_short_nor_huge_frames() {
     let memory = memory();
-    let reader = |length, bytes| FrameReader::new(Stalled(claimed(length, bytes)), length, memory.clone());
+    let reader =
+        |length, bytes| FrameReader::new(Stalled(partial_frame(length, bytes)), length, memory.clone());
     let mut readers: Vec<_> = (0..40).map(|_| reader(1 << 20, 900_000)).collect();
     let leases: Vec<_> = readers.iter_mut().filter_map(|reader| read_on(reader, Class::New)).collect();
     assert_eq!(leases.len(), 2);

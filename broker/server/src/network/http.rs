@@ -13,7 +13,7 @@ use crate::context::Context;
 use crate::metrics;
 use bytes::Bytes;
 use protocol::FrameLengthError;
-use runtime::Figures;
+use runtime::RuntimeMetrics;
 use tokio::io::AsyncRead;
 
 /// The API key that represents HTTP in events and metrics.
@@ -35,18 +35,18 @@ pub(crate) fn is_request(length: &FrameLengthError) -> bool {
 }
 
 /// Reads the request and returns the response.
-pub(crate) async fn answer<S: AsyncRead + Unpin>(
+pub(crate) async fn handle<S: AsyncRead + Unpin>(
     reader: &mut FrameReader<S>,
     context: &Context,
-    figures: impl FnOnce() -> Figures,
+    metrics_snapshot: impl FnOnce() -> RuntimeMetrics,
 ) -> Result<Vec<Bytes>, FrameError> {
     let Some(head) = reader.until(b"\r\n\r\n", HEAD_MAX).await? else {
         return Ok(response("431 Request Header Fields Too Large", "", "too long\n".to_owned()));
     };
     let mut parts = match route(&head) {
-        Ok(Route::Metrics) => response("200 OK", "", metrics::page(context, &figures()).await),
+        Ok(Route::Metrics) => response("200 OK", "", metrics::page(context, &metrics_snapshot()).await),
         Ok(Route::Health) => response("200 OK", "", "alive\n".to_owned()),
-        Ok(Route::Ready) => match Standing::of(context).lacks() {
+        Ok(Route::Ready) => match Readiness::of(context).not_ready_reason() {
             None => response("200 OK", "", "ready\n".to_owned()),
             Some(why) => response("503 Service Unavailable", "", format!("{why}\n")),
         },
@@ -89,7 +89,7 @@ fn route(head: &[u8]) -> Result<Route, Vec<Bytes>> {
 
 /// The conditions that determine whether a node is ready.
 #[derive(Clone, Copy, Debug)]
-struct Standing {
+struct Readiness {
     /// Whether the node has the broker role.
     is_broker: bool,
     /// Whether the node knows an active controller.
@@ -100,10 +100,10 @@ struct Standing {
     is_active: bool,
 }
 
-impl Standing {
-    fn of(context: &Context) -> Standing {
+impl Readiness {
+    fn of(context: &Context) -> Readiness {
         let me = context.settings.node_id;
-        Standing {
+        Readiness {
             is_broker: context.settings.roles.broker,
             has_controller: context.metadata.leadership().active().is_some(),
             is_open: context.is_open(),
@@ -113,15 +113,15 @@ impl Standing {
 
     /// Why the node is not ready. A serving broker stays ready without a controller: its partitions can still
     /// be written and read, and routing clients away from it would cause an outage.
-    fn lacks(self) -> Option<&'static str> {
+    fn not_ready_reason(self) -> Option<&'static str> {
         match self {
-            Standing { is_broker: true, is_open: true, is_active: true, .. }
-            | Standing { is_broker: false, has_controller: true, .. } => None,
-            Standing { has_controller: false, .. } => Some(
+            Readiness { is_broker: true, is_open: true, is_active: true, .. }
+            | Readiness { is_broker: false, has_controller: true, .. } => None,
+            Readiness { has_controller: false, .. } => Some(
                 "no active controller: a majority of the controllers has to run, and to reach each other",
             ),
-            Standing { is_open: false, .. } => Some("starting: it registers, or recovers its logs"),
-            Standing { .. } => Some("fenced: the controller does not count on this broker"),
+            Readiness { is_open: false, .. } => Some("starting: it registers, or recovers its logs"),
+            Readiness { .. } => Some("fenced: the controller does not count on this broker"),
         }
     }
 }

@@ -5,11 +5,11 @@ use protocol::{Frame, REQUEST_BYTES_MAX_DEFAULT};
 
 #[test]
 fn http_is_no_length_of_a_frame() {
-    let refused = |prefix: &[u8; 4]| Frame::length(*prefix, REQUEST_BYTES_MAX_DEFAULT).unwrap_err();
-    assert!(is_request(&refused(b"GET ")));
-    assert!([b"HEAD", b"POST", b"PUT ", b"DELE"].iter().all(|prefix| is_request(&refused(prefix))));
-    assert!(!is_request(&refused(b"AMQP")));
-    assert!(!is_request(&refused(&[0xff; 4])));
+    let length_error = |prefix: &[u8; 4]| Frame::length(*prefix, REQUEST_BYTES_MAX_DEFAULT).unwrap_err();
+    assert!(is_request(&length_error(b"GET ")));
+    assert!([b"HEAD", b"POST", b"PUT ", b"DELE"].iter().all(|prefix| is_request(&length_error(prefix))));
+    assert!(!is_request(&length_error(b"AMQP")));
+    assert!(!is_request(&length_error(&[0xff; 4])));
 }
 
 #[test]
@@ -29,19 +29,19 @@ fn an_answer_says_how_long_it_is() {
 
 #[test]
 fn a_node_that_is_not_ready_says_why() {
-    let lacks = |is_broker, has_controller, is_open, is_active| {
-        let lacks = Standing { is_broker, has_controller, is_open, is_active }.lacks();
-        lacks.map(|why| why.split(':').next().unwrap())
+    let reason = |is_broker, has_controller, is_open, is_active| {
+        let reason = Readiness { is_broker, has_controller, is_open, is_active }.not_ready_reason();
+        reason.map(|why| why.split(':').next().unwrap())
     };
-    assert_eq!(lacks(true, false, false, false), Some("no active controller"));
+    assert_eq!(reason(true, false, false, false), Some("no active controller"));
     // The image still shows the broker's state from before the restart.
-    assert_eq!(lacks(true, false, false, true), Some("no active controller"));
-    assert_eq!(lacks(true, true, false, true), Some("starting"));
-    assert_eq!(lacks(true, true, true, false), Some("fenced"));
-    assert_eq!(lacks(true, true, true, true), None);
-    assert_eq!(lacks(true, false, true, true), None, "a broker goes on without a controller");
-    assert_eq!(lacks(false, false, false, false), Some("no active controller"));
-    assert_eq!(lacks(false, true, false, false), None);
+    assert_eq!(reason(true, false, false, true), Some("no active controller"));
+    assert_eq!(reason(true, true, false, true), Some("starting"));
+    assert_eq!(reason(true, true, true, false), Some("fenced"));
+    assert_eq!(reason(true, true, true, true), None);
+    assert_eq!(reason(true, false, true, true), None, "a broker goes on without a controller");
+    assert_eq!(reason(false, false, false, false), Some("no active controller"));
+    assert_eq!(reason(false, true, false, false), None);
 }
 
 #[test]

@@ -19,8 +19,8 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 /// Checks that the listeners in `settings` can be served and advertised.
 pub fn check(settings: &BrokerSettings) -> Result<(), String> {
-    let chosen = settings.given.contains_key("listeners") || !settings.advertised_listeners.is_empty();
-    if !chosen && let Some(listener) = hidden(settings) {
+    let is_explicit = settings.given.contains_key("listeners") || !settings.advertised_listeners.is_empty();
+    if !is_explicit && let Some(listener) = unreachable_loopback_listener(settings) {
         return Err(format!(
             "listeners is not set, and other machines can't connect to {listener}: name an address that they reach"
         ));
@@ -53,16 +53,16 @@ pub fn check(settings: &BrokerSettings) -> Result<(), String> {
 
 /// Returns the advertised inter-broker listener if it is a loopback address although a controller is remote.
 /// Brokers on other machines would then connect to themselves.
-pub fn hidden(settings: &BrokerSettings) -> Option<&Listener> {
+pub fn unreachable_loopback_listener(settings: &BrokerSettings) -> Option<&Listener> {
     let mut others = settings.quorum_voters.iter().filter(|voter| voter.id != settings.node_id);
     if others.all(|voter| voter.endpoint.is_loopback()) {
         return None;
     }
-    let told = match settings.advertised_listeners.is_empty() {
+    let listeners = match settings.advertised_listeners.is_empty() {
         true => &settings.listeners,
         false => &settings.advertised_listeners,
     };
-    let inner = told.iter().find(|listener| listener.name == settings.inter_broker_listener)?;
+    let inner = listeners.iter().find(|listener| listener.name == settings.inter_broker_listener)?;
     inner.endpoint.is_loopback().then_some(inner)
 }
 
@@ -86,11 +86,11 @@ pub async fn to_bind<R: Runtime>(rt: &R, endpoint: &Endpoint) -> Result<Vec<Sock
 
 /// The endpoints to advertise, given the `bound` address of each listener in order. They come from
 /// `advertised.listeners`, or else are the bound addresses. Port 0 is replaced with the bound port.
-pub fn told(settings: &BrokerSettings, bound: &[SocketAddr]) -> Vec<NodeEndpoint> {
+pub fn advertised_endpoints(settings: &BrokerSettings, bound: &[SocketAddr]) -> Vec<NodeEndpoint> {
     let endpoint = |(listener, bound): (&Listener, &SocketAddr)| {
-        let said = advertised(settings).find(|said| said.name == listener.name);
-        let (host, port) = match said {
-            Some(said) => (said.endpoint.host.clone(), said.endpoint.port),
+        let configured = advertised(settings).find(|configured| configured.name == listener.name);
+        let (host, port) = match configured {
+            Some(configured) => (configured.endpoint.host.clone(), configured.endpoint.port),
             None if settings.advertised_listeners.is_empty() => (bound.ip().to_string(), bound.port()),
             // This listener is not advertised, so only clients that know its address use it.
             None => return None,

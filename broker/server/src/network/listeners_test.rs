@@ -7,17 +7,17 @@ fn settings(pairs: &[(&str, &str)]) -> BrokerSettings {
     BrokerSettings::from_pairs(pairs).expect("settings that parse").0
 }
 
-fn told_at(settings: &BrokerSettings, bound: &str) -> Vec<String> {
+fn advertised_for(settings: &BrokerSettings, bound: &str) -> Vec<String> {
     let bound: Vec<SocketAddr> = bound.split(' ').map(|bound| bound.parse().expect("an address")).collect();
     let text = |at: NodeEndpoint| format!("{}://{}:{}", at.name, at.host, at.port);
-    told(settings, &bound).into_iter().map(text).collect()
+    advertised_endpoints(settings, &bound).into_iter().map(text).collect()
 }
 
 #[test]
 fn what_is_bound_is_told_when_nothing_else_is_advertised() {
     let settings = settings(&[("listeners", "PLAINTEXT://localhost:0")]);
     assert_eq!(check(&settings), Ok(()));
-    assert_eq!(told_at(&settings, "127.0.0.1:4000"), ["PLAINTEXT://127.0.0.1:4000"]);
+    assert_eq!(advertised_for(&settings, "127.0.0.1:4000"), ["PLAINTEXT://127.0.0.1:4000"]);
 }
 
 #[test]
@@ -27,7 +27,7 @@ fn what_is_advertised_is_told_without_the_controllers() {
         ("advertised.listeners", "PLAINTEXT://tide.example:0,CONTROLLER://localhost:9093"),
     ]);
     assert_eq!(check(&settings), Ok(()));
-    assert_eq!(told_at(&settings, "0.0.0.0:9092"), ["PLAINTEXT://tide.example:9092"]);
+    assert_eq!(advertised_for(&settings, "0.0.0.0:9092"), ["PLAINTEXT://tide.example:9092"]);
 }
 
 #[test]
@@ -69,8 +69,8 @@ fn each_listener_is_told_by_its_name() {
     ];
     let several = settings(&pairs);
     assert_eq!(check(&several), Ok(()));
-    let told = told_at(&several, "0.0.0.0:9092 0.0.0.0:4000 127.0.0.1:9094");
-    assert_eq!(told, ["INSIDE://broker:9092", "OUTSIDE://localhost:4000"]);
+    let endpoints = advertised_for(&several, "0.0.0.0:9092 0.0.0.0:4000 127.0.0.1:9094");
+    assert_eq!(endpoints, ["INSIDE://broker:9092", "OUTSIDE://localhost:4000"]);
     let within = settings(&[&pairs[..3], &[("advertised.listeners", "OUTSIDE://localhost:0")]].concat());
     assert!(check(&within).expect_err("where other brokers come").contains("INSIDE"));
 }
@@ -84,11 +84,15 @@ fn a_broker_is_not_on_loopback_by_default_when_a_controller_is_elsewhere() {
     let elsewhere = "1@127.0.0.1:9093,2@10.0.0.2:9093";
     assert!(check(&broker(elsewhere, &[])).expect_err("nobody chose it").starts_with("listeners is not set"));
     let chosen = broker(elsewhere, &[("listeners", "PLAINTEXT://localhost:9092")]);
-    assert_eq!((check(&chosen), hidden(&chosen).is_some()), (Ok(()), true), "it is told, and may be meant");
+    assert_eq!(
+        (check(&chosen), unreachable_loopback_listener(&chosen).is_some()),
+        (Ok(()), true),
+        "it is told, and may be meant"
+    );
     let there = [("advertised.listeners", "PLAINTEXT://10.0.0.4:9092")];
     let all_here = "1@127.0.0.1:9093,2@localhost:9094";
     for found in [broker(elsewhere, &there), broker(all_here, &[]), settings(&[])] {
-        assert_eq!((check(&found), hidden(&found)), (Ok(()), None));
+        assert_eq!((check(&found), unreachable_loopback_listener(&found)), (Ok(()), None));
     }
 }
 
@@ -99,5 +103,5 @@ fn a_node_that_is_a_cluster_by_itself_may_be_on_loopback() {
         ("listeners", "PLAINTEXT://0.0.0.0:9092,CONTROLLER://0.0.0.0:9093"),
         ("advertised.listeners", "PLAINTEXT://localhost:9092"),
     ]);
-    assert_eq!((check(&alone), hidden(&alone)), (Ok(()), None));
+    assert_eq!((check(&alone), unreachable_loopback_listener(&alone)), (Ok(()), None));
 }

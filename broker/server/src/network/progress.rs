@@ -8,7 +8,7 @@
 //! count its own delays against the client.
 
 use crate::support::client_pools::{Class, pool_time};
-use crate::support::deadline_timer::Timer;
+use crate::support::deadline_timer::DeadlineTimer;
 use crate::support::incidents::Incidents;
 use model::Instant;
 use model::time::Duration;
@@ -44,7 +44,7 @@ pub struct Peer {
 /// Watches one transfer.
 pub struct Progress<'a, R> {
     rt: &'a R,
-    timer: Timer<'a, R>,
+    timer: DeadlineTimer<'a, R>,
     peer: &'a Peer,
     incidents: &'a Incidents,
     /// What the client fails to do if it stalls, for the log.
@@ -72,7 +72,7 @@ impl<'a, R: Runtime> Progress<'a, R> {
         let since = rt.now();
         Progress {
             rt,
-            timer: Timer::new(rt),
+            timer: DeadlineTimer::new(rt),
             peer,
             incidents,
             problem,

@@ -6,9 +6,7 @@
 use super::progress::{Peer, Progress};
 use super::vectored_write::Unwritten;
 use crate::context::Context;
-use crate::handlers::Side;
-use crate::handlers::measured;
-use crate::handlers::{Answer, Outcome};
+use crate::handlers::{EncodedResponse, ListenerType, Outcome, measured};
 use crate::support::client_pools::{ReadHistory, UNPOOLED_BYTES};
 use bytes::Bytes;
 use model::Instant;
@@ -24,16 +22,16 @@ use tracing::warn;
 const DETACH_AFTER: Duration = Duration::from_millis(500);
 
 /// A request that has taken effect. Boxed, because the queue allocates dozens of slots even while it is empty.
-pub(crate) type InFlight = Box<Applied>;
+pub(crate) type InFlight = Box<AppliedRequest>;
 
 /// An applied request that awaits its response.
-pub(crate) struct Applied {
+pub(crate) struct AppliedRequest {
     pub api: i16,
     pub version: i16,
     pub arrived: Instant,
     pub outcome: Outcome,
     /// Its part of the connection's limit on pending requests.
-    pub kept: Option<OwnedSemaphorePermit>,
+    pub permit: Option<OwnedSemaphorePermit>,
     /// Its part of the pool of pending requests, if it needs one.
     pub pending: Option<Lease>,
 }
@@ -45,7 +43,7 @@ pub(crate) struct Responder<R: Runtime> {
     pub context: Arc<Context>,
     pub peer: Peer,
     /// Responses of a controller listener share the followers' pool: clients must not close the quorum's connections.
-    pub side: Side,
+    pub listener_type: ListenerType,
     /// Published for the connection's fetches.
     pub history: Arc<Snapshot<ReadHistory>>,
     /// How long one response may take: `connections.max.idle.ms`.
@@ -74,19 +72,19 @@ impl<R: Runtime> Responder<R> {
     async fn respond(&mut self, mut queue: mpsc::Receiver<InFlight>) {
         let rt = self.rt.clone();
         while let Some(applied) = queue.recv().await.map(|in_flight| *in_flight) {
-            let Applied { api, version, arrived, outcome, kept, pending } = applied;
-            let answer = match outcome {
-                Outcome::Ready(answered) => Some(answered),
-                Outcome::Later(answered) => Some(answered.await),
-                Outcome::Silent(done) => {
+            let AppliedRequest { api, version, arrived, outcome, permit, pending } = applied;
+            let response = match outcome {
+                Outcome::Ready(response_result) => Some(response_result),
+                Outcome::Delayed(response_result) => Some(response_result.await),
+                Outcome::NoResponse(done) => {
                     done.await;
                     None
                 }
             };
-            drop((kept, pending));
-            if let Some(answered) = answer {
-                let Answer { parts, events, holds, mut bill, .. } = match answered {
-                    Ok(answer) => answer,
+            drop((permit, pending));
+            if let Some(response_result) = response {
+                let EncodedResponse { parts, events, lease, mut charge, .. } = match response_result {
+                    Ok(response) => response,
                     Err(why) => {
                         warn!(api, version, %why, "a request can't be answered");
                         return;
@@ -95,39 +93,45 @@ impl<R: Runtime> Responder<R> {
                 for event in events {
                     rt.observe(event);
                 }
-                let taken = bill.as_mut().map(|bill| &mut bill.taken);
-                if !measured(pin!(self.write(parts, holds)), taken, || rt.now()).await {
+                let thread_time = charge.as_mut().map(|charge| &mut charge.thread_time);
+                if !measured(pin!(self.write(parts, lease)), thread_time, || rt.now()).await {
                     return;
                 }
-                if let Some(bill) = bill {
+                if let Some(charge) = charge {
                     // Boxed: few connections have a request quota, and the future would enlarge every
                     // connection's task.
-                    Box::pin(bill.pay()).await;
+                    Box::pin(charge.record()).await;
                 }
             }
             let nanos = u64::try_from(rt.now().since(arrived).as_nanos()).unwrap_or(u64::MAX);
-            rt.observe(Event::Answered(runtime::Answer { api, version, nanos }));
+            rt.observe(Event::Answered(runtime::CompletedRequest { api, version, nanos }));
         }
     }
 
     /// Writes one response, and returns whether the socket has taken all of it. A fetch brings its `lease`; any other long
     /// response is charged here.
     async fn write(&mut self, parts: Vec<Bytes>, mut lease: Option<Lease>) -> bool {
-        let Responder { rt, writer, context, peer, side, history, idle_max } = self;
+        let Responder { rt, writer, context, peer, listener_type, history, idle_max } = self;
         let mut rest = Unwritten::new(parts);
         let bytes = rest.bytes();
         match &mut lease {
             Some(lease) => lease.resize(bytes),
             None if bytes > UNPOOLED_BYTES => {
-                lease = Some(context.pools.of_fetch(*side == Side::Controller).responses.charge(bytes))
+                lease = Some(
+                    context
+                        .pools
+                        .of_fetch(*listener_type == ListenerType::Controller)
+                        .responses
+                        .charge(bytes),
+                )
             }
             None => {}
         }
         let (before, began) = (*history.load(), rt.now());
         let problem = "the client does not read its response";
         let mut progress = Progress::new(&*rt, peer, &context.incidents, before.class, problem);
-        let give_up_at = began + *idle_max;
-        let mut deadline = give_up_at.min(began + DETACH_AFTER);
+        let timeout_at = began + *idle_max;
+        let mut deadline = timeout_at.min(began + DETACH_AFTER);
         while rest.bytes() > 0 {
             tokio::select! { biased;
                 written = rest.write(writer) => match written {
@@ -136,12 +140,12 @@ impl<R: Runtime> Responder<R> {
                 },
                 never = progress.watch(lease.as_mut()) => match never {},
                 () = async { rt.sleep_until(deadline).await } => {
-                    if deadline == give_up_at {
+                    if deadline == timeout_at {
                         return false;
                     }
                     rest.detach();
                     lease.iter_mut().for_each(|lease| lease.resize(rest.bytes()));
-                    deadline = give_up_at;
+                    deadline = timeout_at;
                 }
             }
         }

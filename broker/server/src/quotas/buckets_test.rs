@@ -4,8 +4,8 @@ use super::*;
 use crate::quotas::THROTTLE_MAX;
 use proptest::prelude::*;
 
-fn payer(client: &str) -> Payer {
-    Payer { limited: Limited::Produced, user: None, client: Some(client.into()) }
+fn key(client: &str) -> BucketKey {
+    BucketKey { quota_type: QuotaType::Produce, user: None, client: Some(client.into()) }
 }
 
 fn at(ms: u64) -> Instant {
@@ -15,63 +15,63 @@ fn at(ms: u64) -> Instant {
 #[test]
 fn whoever_has_saved_up_may_move_a_windows_worth_at_once() {
     let mut buckets = Buckets::new(Duration::from_secs(10), THROTTLE_MAX);
-    assert_eq!(buckets.charge(payer("a"), 100.0, 1000, at(0)), Duration::ZERO);
-    assert_eq!(buckets.charge(payer("a"), 100.0, 50, at(0)), Duration::from_millis(500));
-    assert_eq!(buckets.charge(payer("b"), 100.0, 1000, at(0)), Duration::ZERO, "others have their own");
-    assert_eq!(buckets.charge(payer("a"), 100.0, 0, at(400)), Duration::from_millis(100));
-    assert_eq!(buckets.charge(payer("a"), 100.0, 10, at(600)), Duration::ZERO);
+    assert_eq!(buckets.charge(key("a"), 100.0, 1000, at(0)), Duration::ZERO);
+    assert_eq!(buckets.charge(key("a"), 100.0, 50, at(0)), Duration::from_millis(500));
+    assert_eq!(buckets.charge(key("b"), 100.0, 1000, at(0)), Duration::ZERO, "others have their own");
+    assert_eq!(buckets.charge(key("a"), 100.0, 0, at(400)), Duration::from_millis(100));
+    assert_eq!(buckets.charge(key("a"), 100.0, 10, at(600)), Duration::ZERO);
 }
 
 #[test]
 fn a_quota_of_nothing_holds_up_as_long_as_anything_does() {
     let mut buckets = Buckets::new(Duration::from_secs(10), THROTTLE_MAX);
-    assert_eq!(buckets.charge(payer("a"), 0.0, 0, at(0)), Duration::ZERO);
-    assert_eq!(buckets.charge(payer("a"), 0.0, 1, at(0)), THROTTLE_MAX);
-    assert_eq!(buckets.charge(payer("a"), -0.0, 1, at(0)), THROTTLE_MAX);
+    assert_eq!(buckets.charge(key("a"), 0.0, 0, at(0)), Duration::ZERO);
+    assert_eq!(buckets.charge(key("a"), 0.0, 1, at(0)), THROTTLE_MAX);
+    assert_eq!(buckets.charge(key("a"), -0.0, 1, at(0)), THROTTLE_MAX);
 }
 
 #[test]
 fn a_storm_is_paid_for_within_the_longest_wait() {
     let mut buckets = Buckets::new(Duration::from_secs(10), THROTTLE_MAX);
     for _ in 0..1000 {
-        assert!(buckets.charge(payer("a"), 1000.0, 1 << 30, at(0)) <= THROTTLE_MAX);
+        assert!(buckets.charge(key("a"), 1000.0, 1 << 30, at(0)) <= THROTTLE_MAX);
     }
-    assert_eq!(buckets.charge(payer("a"), 1000.0, 0, at(60_000)), Duration::ZERO);
+    assert_eq!(buckets.charge(key("a"), 1000.0, 0, at(60_000)), Duration::ZERO);
 }
 
 #[test]
 fn no_time_counts_twice_where_askers_overtake_each_other() {
     let mut buckets = Buckets::new(Duration::from_secs(10), THROTTLE_MAX);
-    buckets.charge(payer("a"), 1000.0, 20_000, at(0));
+    buckets.charge(key("a"), 1000.0, 20_000, at(0));
     for ms in [100, 50, 100, 50] {
-        buckets.charge(payer("a"), 1000.0, 0, at(ms));
+        buckets.charge(key("a"), 1000.0, 0, at(ms));
     }
-    assert_eq!(buckets.charge(payer("a"), 1000.0, 0, at(100)), Duration::from_millis(9900));
+    assert_eq!(buckets.charge(key("a"), 1000.0, 0, at(100)), Duration::from_millis(9900));
 }
 
 /// Connections are admitted in this way: each one only while the bucket is not overdrawn.
 #[test]
 fn whoever_is_let_in_while_nothing_is_owed_comes_at_its_rate() {
-    let (mut buckets, mut inside) = (Buckets::new(Duration::from_secs(10), THROTTLE_MAX), 0);
-    let owed = loop {
-        let owed = buckets.charge(payer("a"), 5.0, 0, at(0));
-        if !owed.is_zero() {
-            break owed;
+    let (mut buckets, mut admitted) = (Buckets::new(Duration::from_secs(10), THROTTLE_MAX), 0);
+    let throttle_time = loop {
+        let throttle_time = buckets.charge(key("a"), 5.0, 0, at(0));
+        if !throttle_time.is_zero() {
+            break throttle_time;
         }
-        buckets.charge(payer("a"), 5.0, 1, at(0));
-        inside += 1;
+        buckets.charge(key("a"), 5.0, 1, at(0));
+        admitted += 1;
     };
-    assert_eq!((inside, owed), (51, Duration::from_millis(200)));
-    assert_eq!(buckets.charge(payer("a"), 5.0, 0, at(200)), Duration::ZERO);
+    assert_eq!((admitted, throttle_time), (51, Duration::from_millis(200)));
+    assert_eq!(buckets.charge(key("a"), 5.0, 0, at(200)), Duration::ZERO);
 }
 
 #[test]
 fn accounts_that_are_full_again_are_closed() {
     let mut buckets = Buckets::new(Duration::from_secs(1), THROTTLE_MAX);
-    for n in 0..10 * SWEEP_FROM {
-        buckets.charge(payer(&n.to_string()), 1000.0, 100, at(n as u64));
+    for n in 0..10 * SWEEP_THRESHOLD {
+        buckets.charge(key(&n.to_string()), 1000.0, 100, at(n as u64));
     }
-    assert!(buckets.by_payer.len() <= 2 * SWEEP_FROM, "{}", buckets.by_payer.len());
+    assert!(buckets.by_key.len() <= 2 * SWEEP_THRESHOLD, "{}", buckets.by_key.len());
 }
 
 proptest! {
@@ -83,7 +83,7 @@ proptest! {
         let (mut now, mut moved) = (at(0), 0);
         for bytes in &sizes {
             moved += bytes;
-            now = now + buckets.charge(payer("a"), rate, *bytes, now);
+            now = now + buckets.charge(key("a"), rate, *bytes, now);
         }
         let allowed = rate * (now.since(at(0)) + window).as_secs_f64();
         prop_assert!(moved as f64 <= allowed + 1.0, "{moved} of {allowed}");

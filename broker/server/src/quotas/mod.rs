@@ -19,7 +19,7 @@ mod replication;
 pub use mutations::{Mutations, Mutator};
 pub use replication::Throttle;
 
-use buckets::{Buckets, Payer};
+use buckets::{BucketKey, Buckets};
 use model::Instant;
 use model::time::Duration;
 use runtime::Runtime;
@@ -33,32 +33,34 @@ pub const THROTTLE_MAX: Duration = Duration::from_secs(60);
 
 /// The resource that a quota limits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Limited {
+pub enum QuotaType {
     /// Bytes of Produce requests.
-    Produced,
+    Produce,
     /// Bytes of fetch responses to consumers.
-    Fetched,
+    Fetch,
     /// Bytes sent to out-of-sync followers.
-    Led,
+    LeaderReplication,
     /// Bytes that this broker's out-of-sync replicas fetch.
-    Followed,
+    FollowerReplication,
     /// Nanoseconds of thread time spent on requests.
-    Worked,
+    Request,
     /// New connections, from one address or in total.
-    Connected,
+    ConnectionCreation,
     /// Partitions created and deleted.
-    Changed,
+    ControllerMutation,
 }
 
-impl Limited {
+impl QuotaType {
     /// The name of the client quota for this resource. `None` if a broker config or an IP quota limits it.
     pub fn quota(self) -> Option<&'static str> {
         match self {
-            Limited::Produced => Some("producer_byte_rate"),
-            Limited::Fetched => Some("consumer_byte_rate"),
-            Limited::Worked => Some("request_percentage"),
-            Limited::Changed => Some("controller_mutation_rate"),
-            Limited::Led | Limited::Followed | Limited::Connected => None,
+            QuotaType::Produce => Some("producer_byte_rate"),
+            QuotaType::Fetch => Some("consumer_byte_rate"),
+            QuotaType::Request => Some("request_percentage"),
+            QuotaType::ControllerMutation => Some("controller_mutation_rate"),
+            QuotaType::LeaderReplication | QuotaType::FollowerReplication | QuotaType::ConnectionCreation => {
+                None
+            }
         }
     }
 }
@@ -81,7 +83,7 @@ pub struct Quotas {
 }
 
 struct Charge {
-    payer: Payer,
+    key: BucketKey,
     per_second: f64,
     amount: usize,
     now: Instant,
@@ -92,29 +94,29 @@ impl Quotas {
     /// Starts the task.
     pub fn start<R: Runtime>(rt: &R, windows: Windows) -> Quotas {
         let (charges, inbox) = mpsc::channel(WAITING_MAX);
-        rt.spawn_detached("quotas", keep(inbox, windows));
+        rt.spawn_detached("quotas", run(inbox, windows));
         Quotas { charges, windows }
     }
 
     /// Charges `amount`, and returns the throttle time.
-    pub async fn charge(&self, payer: Payer, per_second: f64, amount: usize, now: Instant) -> Duration {
+    pub async fn charge(&self, key: BucketKey, per_second: f64, amount: usize, now: Instant) -> Duration {
         let (reply, throttle) = oneshot::channel();
         // During shutdown, no client is throttled.
-        let _ = self.charges.send(Charge { payer, per_second, amount, now, reply }).await;
+        let _ = self.charges.send(Charge { key, per_second, amount, now, reply }).await;
         throttle.await.unwrap_or_default()
     }
 }
 
-async fn keep(mut inbox: mpsc::Receiver<Charge>, windows: Windows) {
+async fn run(mut inbox: mpsc::Receiver<Charge>, windows: Windows) {
     let mut clients = Buckets::new(windows.clients, THROTTLE_MAX);
     let mut replicas = Buckets::new(windows.replicas, THROTTLE_MAX);
-    while let Some(Charge { payer, per_second, amount, now, reply }) = inbox.recv().await {
-        let buckets = match payer.limited {
-            Limited::Led | Limited::Followed => &mut replicas,
+    while let Some(Charge { key, per_second, amount, now, reply }) = inbox.recv().await {
+        let buckets = match key.quota_type {
+            QuotaType::LeaderReplication | QuotaType::FollowerReplication => &mut replicas,
             _ => &mut clients,
         };
         // The caller may have stopped waiting.
-        let _ = reply.send(buckets.charge(payer, per_second, amount, now));
+        let _ = reply.send(buckets.charge(key, per_second, amount, now));
     }
 }
 

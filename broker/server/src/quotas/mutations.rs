@@ -9,8 +9,8 @@
 //! The active controller owns the buckets, because its decisions depend on them. They are not persisted: a
 //! new controller starts with full buckets, as in Apache Kafka.
 
-use super::Limited;
-use super::buckets::{Buckets, Payer};
+use super::QuotaType;
+use super::buckets::{BucketKey, Buckets};
 use crate::support::principal::Principal;
 use controller::{Allowance, ClusterImage, Permits};
 use model::Instant;
@@ -18,7 +18,7 @@ use model::time::Duration;
 
 /// The maximum throttle time. A topic may have up to 10,000 partitions, and a quota may be as low as one per
 /// hour.
-const OWED_MAX: Duration = Duration::from_secs(24 * 3600);
+const MUTATION_THROTTLE_MAX: Duration = Duration::from_secs(24 * 3600);
 
 /// The client that creates or deletes topics, or adds partitions.
 #[derive(Clone, Debug)]
@@ -37,31 +37,37 @@ pub struct Mutations(Buckets);
 impl Mutations {
     /// Starts with full buckets. Unused quota accumulates for at most `window`.
     pub fn new(window: Duration) -> Mutations {
-        Mutations(Buckets::new(window, OWED_MAX))
+        Mutations(Buckets::new(window, MUTATION_THROTTLE_MAX))
     }
 
     /// The mutations that a client may make now.
-    pub fn permits(&mut self, image: &ClusterImage, by: &Mutator, now: Instant) -> Permits {
-        match account(image, by) {
-            Some((payer, per_second)) if by.is_strict => Permits::of(self.0.left(payer, per_second, now)),
+    pub fn permits(&mut self, image: &ClusterImage, mutator: &Mutator, now: Instant) -> Permits {
+        match account(image, mutator) {
+            Some((key, per_second)) if mutator.is_strict => Permits::of(self.0.tokens(key, per_second, now)),
             _ => Permits::unlimited(),
         }
     }
 
     /// Charges a client for `count` partitions, and returns its throttle time.
-    pub fn charge(&mut self, image: &ClusterImage, by: &Mutator, count: usize, now: Instant) -> Duration {
-        let account = account(image, by);
-        account.map_or(Duration::ZERO, |(payer, per_second)| self.0.charge(payer, per_second, count, now))
+    pub fn charge(
+        &mut self,
+        image: &ClusterImage,
+        mutator: &Mutator,
+        count: usize,
+        now: Instant,
+    ) -> Duration {
+        let account = account(image, mutator);
+        account.map_or(Duration::ZERO, |(key, per_second)| self.0.charge(key, per_second, count, now))
     }
 }
 
 /// The client's bucket key and rate, if it has a mutation quota.
-fn account(image: &ClusterImage, by: &Mutator) -> Option<(Payer, f64)> {
-    let client = by.client.as_deref().unwrap_or_default();
-    let quota = Limited::Changed.quota()?;
+fn account(image: &ClusterImage, mutator: &Mutator) -> Option<(BucketKey, f64)> {
+    let client = mutator.client.as_deref().unwrap_or_default();
+    let quota = QuotaType::ControllerMutation.quota()?;
     let Allowance { shared_by: (user, client), per_second } =
-        image.allowance(by.principal.name(), client, quota)?;
-    Some((Payer { limited: Limited::Changed, user, client }, per_second))
+        image.allowance(mutator.principal.name(), client, quota)?;
+    Some((BucketKey { quota_type: QuotaType::ControllerMutation, user, client }, per_second))
 }
 
 #[cfg(test)]

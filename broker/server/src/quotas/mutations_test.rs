@@ -14,7 +14,7 @@ fn image() -> ClusterImage {
     image
 }
 
-fn by(client: &str, is_strict: bool) -> Mutator {
+fn mutator(client: &str, is_strict: bool) -> Mutator {
     Mutator { principal: Principal::Anonymous, client: Some(client.to_owned()), is_strict }
 }
 
@@ -24,7 +24,7 @@ fn at(seconds: u64) -> Instant {
 
 #[test]
 fn what_was_overdrawn_is_waited_for_and_then_there_is_as_much_again() {
-    let (image, strict) = (image(), by("limited", true));
+    let (image, strict) = (image(), mutator("limited", true));
     let mut mutations = Mutations::new(Duration::from_secs(10));
     assert_eq!(mutations.permits(&image, &strict, at(0)), Permits::of(20.0));
     assert_eq!(mutations.charge(&image, &strict, 30, at(0)), Duration::from_secs(5));
@@ -35,16 +35,16 @@ fn what_was_overdrawn_is_waited_for_and_then_there_is_as_much_again() {
 
 #[test]
 fn whoever_knows_no_refusal_shares_the_account_and_is_never_refused() {
-    let (image, permissive) = (image(), by("limited", false));
+    let (image, permissive) = (image(), mutator("limited", false));
     let mut mutations = Mutations::new(Duration::from_secs(10));
     assert_eq!(mutations.charge(&image, &permissive, 10_000, at(0)), Duration::from_secs(4990));
     assert_eq!(mutations.permits(&image, &permissive, at(0)), Permits::unlimited());
-    assert_eq!(mutations.permits(&image, &by("limited", true), at(0)), Permits::of(-9980.0));
+    assert_eq!(mutations.permits(&image, &mutator("limited", true), at(0)), Permits::of(-9980.0));
 }
 
 #[test]
 fn others_change_what_they_like() {
-    let (image, other) = (image(), by("other", true));
+    let (image, other) = (image(), mutator("other", true));
     let mut mutations = Mutations::new(Duration::from_secs(10));
     assert_eq!(mutations.charge(&image, &other, 10_000, at(0)), Duration::ZERO);
     assert_eq!(mutations.permits(&image, &other, at(0)), Permits::unlimited());

@@ -9,8 +9,8 @@
 //! wait for replicas that are in sync or about to be, so those are not throttled. Their bytes are not charged
 //! either. Kafka does charge them, so there a throttle below the produce rate stops all catching up.
 
-use super::{Limited, Quotas};
-use crate::quotas::buckets::Payer;
+use super::{QuotaType, Quotas};
+use crate::quotas::buckets::BucketKey;
 use controller::ClusterImage;
 use model::config::ThrottledReplicas;
 use model::time::Duration;
@@ -20,7 +20,7 @@ use std::sync::Arc;
 
 /// This broker's leader or follower throttle, according to one metadata image.
 pub struct Throttle {
-    limited: Limited,
+    quota_type: QuotaType,
     per_second: f64,
     image: Arc<ClusterImage>,
     me: BrokerId,
@@ -29,17 +29,17 @@ pub struct Throttle {
 }
 
 impl Throttle {
-    /// Creates the throttle of the leader (`Limited::Led`) or follower (`Limited::Followed`) side.
-    pub fn new(limited: Limited, per_second: u64, image: Arc<ClusterImage>, me: BrokerId) -> Throttle {
-        Throttle { limited, per_second: per_second as f64, image, me, replicas: BTreeMap::new() }
+    /// Creates the throttle of the leader (`QuotaType::LeaderReplication`) or follower (`QuotaType::FollowerReplication`) side.
+    pub fn new(quota_type: QuotaType, per_second: u64, image: Arc<ClusterImage>, me: BrokerId) -> Throttle {
+        Throttle { quota_type, per_second: per_second as f64, image, me, replicas: BTreeMap::new() }
     }
 
     /// Whether the throttle applies to `follower`'s replica of a partition.
-    pub fn concerns(&mut self, key: PartitionKey, follower: BrokerId) -> bool {
+    pub fn applies_to(&mut self, key: PartitionKey, follower: BrokerId) -> bool {
         let Some(topic) = self.image.topic(key.topic) else { return false };
         let list = || {
-            let name = match self.limited {
-                Limited::Followed => "follower.replication.throttled.replicas",
+            let name = match self.quota_type {
+                QuotaType::FollowerReplication => "follower.replication.throttled.replicas",
                 _ => "leader.replication.throttled.replicas",
             };
             let own = self.image.overrides_of(topic);
@@ -52,7 +52,7 @@ impl Throttle {
 
     /// Charges `bytes`, and returns the throttle time.
     pub async fn charge(&self, quotas: &Quotas, bytes: usize, now: Instant) -> Duration {
-        let payer = Payer { limited: self.limited, user: None, client: None };
-        quotas.charge(payer, self.per_second, bytes, now).await
+        let key = BucketKey { quota_type: self.quota_type, user: None, client: None };
+        quotas.charge(key, self.per_second, bytes, now).await
     }
 }

@@ -10,11 +10,11 @@
 //! If this node is the active controller, the call needs no connection. If there is no active controller or
 //! no response, the result is unknown, and the leader proposes again if it still leads.
 
-use crate::cluster::controller_channel::{Controller, Way};
+use crate::cluster::controller_channel::{ControllerChannel, ControllerTarget};
 use crate::shard::handle::Shards;
 use crate::shard::messages::Message;
-use crate::shard::outbox::Proposed;
-use crate::shard::replica::messages::Altered;
+use crate::shard::outbox::ProposalReceiver;
+use crate::shard::replica::messages::IsrChangeResult;
 use controller::{AlterOutcome, AlterPartition, AlterPartitions, LeaderRecovery, Reason};
 use model::time::Duration;
 use model::{BrokerEpoch, BrokerId, LeaderEpoch, PartitionEpoch, PartitionKey};
@@ -22,7 +22,7 @@ use protocol::ErrorCode;
 use protocol::messages::alter_partition::{
     AlterPartitionRequest, AlterPartitionResponse, BrokerState, RequestedPartitionData, RequestedTopicData,
 };
-use replica::{Proposal, Verdict};
+use replica::{Proposal, ProposalResult};
 use runtime::Runtime;
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -33,19 +33,19 @@ use tracing::debug;
 /// Versions of AlterPartition. Version 3 is the first with the members' broker epochs.
 const VERSIONS: RangeInclusive<i16> = 3..=3;
 /// Timeout of an AlterPartition request.
-const ANSWER_MAX: Duration = Duration::from_secs(5);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// Delay before a failed request is reported to the shards, which then retry.
-const PAUSE: Duration = Duration::from_millis(50);
+const RETRY_BACKOFF: Duration = Duration::from_millis(50);
 /// Maximum number of partitions in one request.
-const AT_ONCE_MAX: usize = 10_000;
+const REQUEST_PARTITIONS_MAX: usize = 10_000;
 
 /// The task's state.
-struct Alterations<R: Runtime> {
+struct AlterPartitionManager<R: Runtime> {
     rt: R,
     me: BrokerId,
     epoch: Arc<Snapshot<BrokerEpoch>>,
     shards: Shards,
-    way: Way<R>,
+    channel: ControllerChannel<R>,
 }
 
 /// Starts the task, which runs until all senders are dropped.
@@ -53,55 +53,56 @@ pub fn start<R: Runtime>(
     rt: &R,
     me: BrokerId,
     epoch: Arc<Snapshot<BrokerEpoch>>,
-    way: Way<R>,
+    channel: ControllerChannel<R>,
     shards: Shards,
-    proposed: Proposed,
+    proposed: ProposalReceiver,
 ) {
-    let alterations = Alterations { rt: rt.clone(), me, epoch, shards, way };
-    rt.spawn_detached("alterations", alterations.run(proposed));
+    let manager = AlterPartitionManager { rt: rt.clone(), me, epoch, shards, channel };
+    rt.spawn_detached("alterations", manager.run(proposed));
 }
 
-type Wanted = BTreeMap<PartitionKey, Proposal>;
-type Verdicts = Vec<(PartitionKey, Verdict)>;
+type PendingProposals = BTreeMap<PartitionKey, Proposal>;
+type ProposalResults = Vec<(PartitionKey, ProposalResult)>;
 
-impl<R: Runtime> Alterations<R> {
-    async fn run(mut self, mut proposed: Proposed) {
+impl<R: Runtime> AlterPartitionManager<R> {
+    async fn run(mut self, mut proposed: ProposalReceiver) {
         let mut taken = Vec::new();
-        while proposed.proposals.recv_many(&mut taken, AT_ONCE_MAX).await > 0 {
+        while proposed.proposals.recv_many(&mut taken, REQUEST_PARTITIONS_MAX).await > 0 {
             // A partition's later proposal supersedes its earlier one.
-            let wanted: Wanted = taken.drain(..).collect();
-            let verdicts = match self.ask(&wanted).await {
-                Some(verdicts) => verdicts,
+            let pending: PendingProposals = taken.drain(..).collect();
+            let results = match self.send(&pending).await {
+                Some(results) => results,
                 None => {
-                    self.way.missed();
-                    self.rt.sleep_until(self.rt.now() + PAUSE).await;
+                    self.channel.request_failed();
+                    self.rt.sleep_until(self.rt.now() + RETRY_BACKOFF).await;
                     Vec::new()
                 }
             };
-            let mut verdicts: BTreeMap<_, _> = verdicts.into_iter().collect();
-            for (partition, proposal) in wanted {
-                let verdict = verdicts.remove(&partition).unwrap_or(Verdict::Unheard);
-                let altered = Altered { partition, of: proposal.partition_epoch, verdict };
-                self.shards.send(self.shards.of(partition), Message::Altered(altered)).await;
+            let mut results: BTreeMap<_, _> = results.into_iter().collect();
+            for (partition, proposal) in pending {
+                let result = results.remove(&partition).unwrap_or(ProposalResult::Unheard);
+                let altered =
+                    IsrChangeResult { partition, partition_epoch: proposal.partition_epoch, result };
+                self.shards.send(self.shards.shard_of(partition), Message::IsrChangeResult(altered)).await;
             }
         }
     }
 
     /// Sends the proposals and returns their results; `None` if no active controller responded.
-    async fn ask(&mut self, wanted: &Wanted) -> Option<Verdicts> {
-        let request = self.request(wanted);
-        let link = match self.way.controller()? {
-            Controller::Here(metadata) => {
-                let answered = metadata.alter_partitions(request).await;
-                let judge = |outcome| judge(outcome, wanted);
-                return answered.ok().map(|outcomes| outcomes.into_iter().map(judge).collect());
+    async fn send(&mut self, pending: &PendingProposals) -> Option<ProposalResults> {
+        let request = self.request(pending);
+        let link = match self.channel.controller()? {
+            ControllerTarget::Local(metadata) => {
+                let response = metadata.alter_partitions(request).await;
+                let to_result = |outcome| to_result(outcome, pending);
+                return response.ok().map(|outcomes| outcomes.into_iter().map(to_result).collect());
             }
-            Controller::There(link) => link,
+            ControllerTarget::Remote(link) => link,
         };
         let request = message(request);
-        let deadline = link.deadline(ANSWER_MAX);
+        let deadline = link.deadline(REQUEST_TIMEOUT);
         match link.call(VERSIONS, deadline, |_| Some(request)).await {
-            Ok((_, response)) => verdicts(&response, wanted),
+            Ok((_, response)) => results(&response, pending),
             Err(error) => {
                 debug!(?error, "the controller does not say what became of in-sync replicas");
                 None
@@ -109,7 +110,7 @@ impl<R: Runtime> Alterations<R> {
         }
     }
 
-    fn request(&self, wanted: &Wanted) -> AlterPartitions {
+    fn request(&self, pending: &PendingProposals) -> AlterPartitions {
         let me = self.me;
         let epoch = *self.epoch.load();
         let partition = |(key, proposal): (&PartitionKey, &Proposal)| AlterPartition {
@@ -119,43 +120,45 @@ impl<R: Runtime> Alterations<R> {
             isr: proposal
                 .isr
                 .iter()
-                .map(|(id, heard)| (*id, if *id == me { Some(epoch) } else { *heard }))
+                .map(|(id, broker_epoch)| (*id, if *id == me { Some(epoch) } else { *broker_epoch }))
                 .collect(),
             recovery: LeaderRecovery::Recovered,
         };
-        AlterPartitions { leader: me, epoch, partitions: wanted.iter().map(partition).collect() }
+        AlterPartitions { leader: me, epoch, partitions: pending.iter().map(partition).collect() }
     }
 }
 
-fn judge((key, outcome): AlterOutcome, wanted: &Wanted) -> (PartitionKey, Verdict) {
-    let verdict = match outcome {
-        Ok(altered) => written(key, altered.leader_epoch, altered.partition_epoch, wanted),
-        Err(refused) => match refused.reason {
-            Reason::IneligibleReplica => Verdict::Refused,
-            Reason::NotController => Verdict::Unheard,
-            _ => Verdict::Outdated,
+fn to_result((key, outcome): AlterOutcome, pending: &PendingProposals) -> (PartitionKey, ProposalResult) {
+    let result = match outcome {
+        Ok(altered) => committed_result(key, altered.leader_epoch, altered.partition_epoch, pending),
+        Err(rejection) => match rejection.reason {
+            Reason::IneligibleReplica => ProposalResult::Refused,
+            Reason::NotController => ProposalResult::Unheard,
+            _ => ProposalResult::Outdated,
         },
     };
-    (key, verdict)
+    (key, result)
 }
 
 /// Result of a committed change. If the change completed a reassignment, the leader epoch has changed too,
 /// and the leader must learn the new replicas from the metadata log.
-fn written(
+fn committed_result(
     key: PartitionKey,
     leader_epoch: LeaderEpoch,
     partition_epoch: PartitionEpoch,
-    wanted: &Wanted,
-) -> Verdict {
-    match wanted.get(&key) {
-        Some(proposal) if proposal.leader_epoch == leader_epoch => Verdict::Written { partition_epoch },
-        _ => Verdict::Outdated,
+    pending: &PendingProposals,
+) -> ProposalResult {
+    match pending.get(&key) {
+        Some(proposal) if proposal.leader_epoch == leader_epoch => {
+            ProposalResult::Written { partition_epoch }
+        }
+        _ => ProposalResult::Outdated,
     }
 }
 
-fn message(wanted: AlterPartitions) -> AlterPartitionRequest {
+fn message(pending: AlterPartitions) -> AlterPartitionRequest {
     let mut topics: Vec<RequestedTopicData> = Vec::new();
-    for partition in wanted.partitions {
+    for partition in pending.partitions {
         let AlterPartition { key, leader_epoch, partition_epoch, isr, .. } = partition;
         if topics.last().is_none_or(|last| last.topic_id != key.topic.0) {
             topics.push(RequestedTopicData { topic_id: key.topic.0, partitions: Vec::new() });
@@ -173,29 +176,29 @@ fn message(wanted: AlterPartitions) -> AlterPartitionRequest {
         };
         topics.last_mut().expect("just pushed").partitions.push(partition);
     }
-    AlterPartitionRequest { broker_id: wanted.leader.0, broker_epoch: wanted.epoch.0, topics }
+    AlterPartitionRequest { broker_id: pending.leader.0, broker_epoch: pending.epoch.0, topics }
 }
 
-fn verdicts(response: &AlterPartitionResponse, wanted: &Wanted) -> Option<Verdicts> {
+fn results(response: &AlterPartitionResponse, pending: &PendingProposals) -> Option<ProposalResults> {
     if response.error_code != ErrorCode::None as i16 {
         return None;
     }
-    let mut verdicts = Vec::new();
+    let mut results = Vec::new();
     for topic in &response.topics {
         for partition in &topic.partitions {
             let index = model::PartitionIndex(partition.partition_index);
             let key = PartitionKey { topic: model::TopicId(topic.topic_id), index };
-            let verdict = match ErrorCode::from_code(partition.error_code) {
+            let result = match ErrorCode::from_code(partition.error_code) {
                 ErrorCode::None => {
                     let leader_epoch = LeaderEpoch(partition.leader_epoch);
-                    written(key, leader_epoch, PartitionEpoch(partition.partition_epoch), wanted)
+                    committed_result(key, leader_epoch, PartitionEpoch(partition.partition_epoch), pending)
                 }
-                ErrorCode::IneligibleReplica | ErrorCode::OperationNotAttempted => Verdict::Refused,
-                ErrorCode::NotController => Verdict::Unheard,
-                _ => Verdict::Outdated,
+                ErrorCode::IneligibleReplica | ErrorCode::OperationNotAttempted => ProposalResult::Refused,
+                ErrorCode::NotController => ProposalResult::Unheard,
+                _ => ProposalResult::Outdated,
             };
-            verdicts.push((key, verdict));
+            results.push((key, result));
         }
     }
-    Some(verdicts)
+    Some(results)
 }

@@ -37,13 +37,11 @@
 //! and the process exits.
 
 use super::fetcher::Cluster;
-use crate::cluster::controller_channel::{Controller, Way};
-use crate::shard::corruption::Damages;
-use crate::shard::corruption::Found;
-use crate::shard::corruption::State;
+use crate::cluster::controller_channel::{ControllerChannel, ControllerTarget};
+use crate::shard::corruption::{CorruptLogState, CorruptionReceiver, CorruptionReport};
 use crate::shard::handle::Shards;
 use crate::shard::messages::Message;
-use crate::storage::dir_failure::Fences;
+use crate::storage::dir_failure::LogDirFailure;
 use crate::storage::dir_rename;
 use controller::{LoseReplicas, Partition, Topic};
 use log::PartitionName;
@@ -54,34 +52,34 @@ use protocol::messages::assign_replicas_to_dirs::{
     AssignReplicasToDirsRequest, AssignReplicasToDirsResponse, RequestedDirectoryData,
     RequestedPartitionData, RequestedTopicData,
 };
-use runtime::{Event, Fence, Runtime};
+use runtime::{Event, OfflineReason, Runtime};
 use std::collections::BTreeMap;
 use std::sync::Weak;
 use tokio::sync::{mpsc, oneshot};
 use tracing::{debug, error, info, warn};
 
 /// Timeout of an AssignReplicasToDirs request.
-const ANSWER_MAX: Duration = Duration::from_secs(5);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// Minimum time between requests for one log, so that the first has taken effect.
-const REST: Duration = Duration::from_secs(10);
+const REQUEST_INTERVAL: Duration = Duration::from_secs(10);
 /// Retry interval for a log that cannot be opened.
-const AGAIN: Duration = Duration::from_secs(1);
+const RETRY_BACKOFF: Duration = Duration::from_secs(1);
 /// Time to retry for a log that cannot be opened before the process exits. A complete replica may still be
 /// starting.
-const PATIENCE: Duration = Duration::from_secs(30);
+const REPAIR_TIMEOUT: Duration = Duration::from_secs(30);
 /// Delay before the first request for an unreadable log. The read error may be transient, or affect other
 /// logs too.
-const SETTLE: Duration = Duration::from_secs(3);
+const UNREADABLE_DELAY: Duration = Duration::from_secs(3);
 /// Maximum number of unreadable or quarantined logs before the disk counts as failing.
 const UNREADABLE_MAX: usize = 8;
 
 /// Repair state of one corrupt log.
-struct Case {
-    state: State,
+struct Repair {
+    state: CorruptLogState,
     /// Whether a request to the controller is needed.
     is_new: bool,
     /// The request is repeated while this is alive.
-    lasts: Weak<()>,
+    alive: Weak<()>,
     /// Start of the current series of attempts.
     since: Instant,
     /// Time of the next attempt.
@@ -89,14 +87,14 @@ struct Case {
 }
 
 /// The task's state.
-struct Mender<R: Runtime> {
+struct ReplicaRepairer<R: Runtime> {
     rt: R,
     cluster: Cluster,
     shards: Shards,
-    fences: Fences,
-    way: Way<R>,
+    dir_failure: LogDirFailure,
+    channel: ControllerChannel<R>,
     /// Bound: the local partitions.
-    cases: BTreeMap<PartitionKey, Case>,
+    repairs: BTreeMap<PartitionKey, Repair>,
 }
 
 /// Starts the repair task, which runs until all senders are dropped or the log directory fails.
@@ -104,80 +102,85 @@ pub fn start<R: Runtime>(
     rt: &R,
     cluster: Cluster,
     shards: Shards,
-    fences: Fences,
-    way: Way<R>,
-    damages: Damages,
+    dir_failure: LogDirFailure,
+    channel: ControllerChannel<R>,
+    receiver: CorruptionReceiver,
 ) {
-    let mender = Mender { rt: rt.clone(), cluster, shards, fences, way, cases: BTreeMap::new() };
-    rt.spawn_detached("damage", mender.run(damages.found));
+    let repairer =
+        ReplicaRepairer { rt: rt.clone(), cluster, shards, dir_failure, channel, repairs: BTreeMap::new() };
+    rt.spawn_detached("damage", repairer.run(receiver.report));
 }
 
-impl<R: Runtime> Mender<R> {
-    async fn run(mut self, mut found: mpsc::Receiver<Found>) {
-        while !self.fences.is_fenced() {
-            let next = self.cases.values().map(|case| case.next).min();
+impl<R: Runtime> ReplicaRepairer<R> {
+    async fn run(mut self, mut report: mpsc::Receiver<CorruptionReport>) {
+        while !self.dir_failure.has_failed() {
+            let next = self.repairs.values().map(|repair| repair.next).min();
             tokio::select! { biased;
-                found = found.recv() => match found {
-                    Some(found) => self.found(found),
+                report = report.recv() => match report {
+                    Some(report) => self.report(report),
                     None => return,
                 },
                 () = self.rt.sleep_until(next.unwrap_or_default()), if next.is_some() => {}
             }
             let now = self.rt.now();
-            let due = self.cases.iter().filter(|(_, case)| case.next <= now).map(|(key, _)| *key);
+            let due = self.repairs.iter().filter(|(_, repair)| repair.next <= now).map(|(key, _)| *key);
             for key in due.collect::<Vec<_>>() {
-                if !self.fences.is_fenced() {
-                    self.see_to(key).await;
+                if !self.dir_failure.has_failed() {
+                    self.try_repair(key).await;
                 }
             }
         }
     }
 
-    fn found(&mut self, Found { partition, state, lasts }: Found) {
+    fn report(&mut self, CorruptionReport { partition, state, alive }: CorruptionReport) {
         let now = self.rt.now();
-        let next = if state == State::Unreadable { now + SETTLE } else { now };
-        let new = Case { state, is_new: true, lasts: Weak::new(), since: now, next };
-        let case = self.cases.entry(partition).or_insert(new);
-        if let Some(lasts) = lasts {
-            case.lasts = lasts;
+        let next = if state == CorruptLogState::Unreadable { now + UNREADABLE_DELAY } else { now };
+        let new = Repair { state, is_new: true, alive: Weak::new(), since: now, next };
+        let repair = self.repairs.entry(partition).or_insert(new);
+        if let Some(alive) = alive {
+            repair.alive = alive;
         }
-        if state != State::Open {
+        if state != CorruptLogState::Open {
             // Readers may still report a log as open after it has been closed, so `Open` never overrides.
-            (case.state, case.is_new) = (state, true);
+            (repair.state, repair.is_new) = (state, true);
         }
     }
 
-    async fn see_to(&mut self, key: PartitionKey) {
-        let Case { state, is_new, since, .. } = self.cases[&key];
-        let lasts = self.cases[&key].lasts.clone();
-        let is_new = is_new || lasts.strong_count() > 0;
-        let is_open = state == State::Open;
+    async fn try_repair(&mut self, key: PartitionKey) {
+        let Repair { state, is_new, since, .. } = self.repairs[&key];
+        let alive = self.repairs[&key].alive.clone();
+        let is_new = is_new || alive.strong_count() > 0;
+        let is_open = state == CorruptLogState::Open;
         // The topic may have been deleted, or the log opened, in the meantime.
-        if !is_new || !self.is_damaged(key, is_open).await {
-            self.cases.remove(&key);
+        if !is_new || !self.is_corrupt(key, is_open).await {
+            self.repairs.remove(&key);
             return;
         }
-        if state == State::Unreadable && self.is_disk_failing().await {
+        if state == CorruptLogState::Unreadable && self.is_disk_failing().await {
             error!(partition = %key, "too many logs can't be read: the disk is failing");
-            return self.fence(Fence::Unreadable);
+            return self.fail_dir(OfflineReason::Unreadable);
         }
-        let lost = self.lose(key, is_open).await;
+        let lost = self.give_up_replica(key, is_open).await;
         let now = self.rt.now();
-        if !lost && !is_open && now >= since + PATIENCE {
+        if !lost && !is_open && now >= since + REPAIR_TIMEOUT {
             error!(partition = %key, "nobody else has all of a log that can't be opened");
-            self.fence(if state == State::Unreadable { Fence::Unreadable } else { Fence::Damaged });
+            self.fail_dir(if state == CorruptLogState::Unreadable {
+                OfflineReason::Unreadable
+            } else {
+                OfflineReason::Damaged
+            });
         }
         // For a log that cannot be opened, retry until it opens or is replaced.
-        let again = !lost && !is_open;
-        let (since, next) = if again { (since, now + AGAIN) } else { (now, now + REST) };
-        self.cases.insert(key, Case { state, is_new: again, lasts, since, next });
+        let retry = !lost && !is_open;
+        let (since, next) = if retry { (since, now + RETRY_BACKOFF) } else { (now, now + REQUEST_INTERVAL) };
+        self.repairs.insert(key, Repair { state, is_new: retry, alive, since, next });
     }
 
     /// Whether there are more unreadable logs than isolated bad sectors explain.
     async fn is_disk_failing(&mut self) -> bool {
-        let is_unreadable = |case: &&Case| case.is_new && case.state == State::Unreadable;
-        let unreadable = self.cases.values().filter(is_unreadable).count();
-        match dir_rename::kept(self.rt.disk()).await {
+        let is_unreadable = |repair: &&Repair| repair.is_new && repair.state == CorruptLogState::Unreadable;
+        let unreadable = self.repairs.values().filter(is_unreadable).count();
+        match dir_rename::quarantined_count(self.rt.disk()).await {
             Ok(kept) => unreadable + kept > UNREADABLE_MAX,
             Err(error) => {
                 error!(%error, "the data directory can't be read");
@@ -187,22 +190,22 @@ impl<R: Runtime> Mender<R> {
     }
 
     /// Fails the log directory, which ends the process.
-    fn fence(&self, why: Fence) {
-        if self.fences.fence(why) {
+    fn fail_dir(&self, why: OfflineReason) {
+        if self.dir_failure.fail(why) {
             self.rt.observe(Event::Fenced(why));
         }
     }
 
     /// Reports the corruption to the shard. Returns whether the corrupt log is still there.
-    async fn is_damaged(&mut self, partition: PartitionKey, is_open: bool) -> bool {
-        let (reply, answer) = oneshot::channel();
-        let message = Message::Damaged { partition, is_new: is_open, reply };
-        self.shards.send(self.shards.of(partition), message).await && answer.await.unwrap_or(false)
+    async fn is_corrupt(&mut self, partition: PartitionKey, is_open: bool) -> bool {
+        let (reply, result) = oneshot::channel();
+        let message = Message::CheckCorrupt { partition, is_new: is_open, reply };
+        self.shards.send(self.shards.shard_of(partition), message).await && result.await.unwrap_or(false)
     }
 
     /// Requests that the controller mark the replica as lost, if the partition can do without it. Returns
     /// whether it did.
-    async fn lose(&mut self, key: PartitionKey, is_open: bool) -> bool {
+    async fn give_up_replica(&mut self, key: PartitionKey, is_open: bool) -> bool {
         let image = self.cluster.image.load();
         let Some(topic) = image.topic(key.topic) else { return false };
         let Some(partition) = topic.partition(key.index) else { return false };
@@ -211,7 +214,7 @@ impl<R: Runtime> Mender<R> {
             return false;
         }
         let name = PartitionName::new(&*topic.name, key.index);
-        match dir_rename::may_keep(self.rt.disk(), &name).await {
+        match dir_rename::can_quarantine(self.rt.disk(), &name).await {
             Ok(true) => {}
             Ok(false) => {
                 warn!(dir = %name, "a log is damaged: there is no space to keep it, or another one is kept");
@@ -222,7 +225,7 @@ impl<R: Runtime> Mender<R> {
                 return false;
             }
         }
-        let lost = self.ask(key).await;
+        let lost = self.send_lost(key).await;
         if lost {
             info!(dir = %name, "a log is damaged: others have all of it, and it is copied anew");
         }
@@ -238,27 +241,27 @@ impl<R: Runtime> Mender<R> {
         others >= (config.min_insync_replicas as usize).min(partition.replicas.len())
     }
 
-    async fn ask(&mut self, key: PartitionKey) -> bool {
+    async fn send_lost(&mut self, key: PartitionKey) -> bool {
         let (broker, epoch) = (self.cluster.settings.node_id, *self.cluster.epoch.load());
-        let link = match self.way.controller() {
+        let link = match self.channel.controller() {
             None => return false,
-            Some(Controller::Here(metadata)) => {
+            Some(ControllerTarget::Local(metadata)) => {
                 let lost = metadata.lose_replicas(LoseReplicas { broker, epoch, partitions: [key].into() });
                 return lost.await.is_ok_and(|outcomes| outcomes.iter().all(|(_, outcome)| outcome.is_ok()));
             }
-            Some(Controller::There(link)) => link,
+            Some(ControllerTarget::Remote(link)) => link,
         };
         let partitions = vec![RequestedPartitionData { partition_index: key.index.0 }];
         let topics = vec![RequestedTopicData { topic_id: key.topic.0, partitions }];
         let directories = vec![RequestedDirectoryData { id: DirectoryId::LOST.0, topics }];
         let request = AssignReplicasToDirsRequest { broker_id: broker.0, broker_epoch: epoch.0, directories };
-        let deadline = link.deadline(ANSWER_MAX);
-        let answer = link.call(0..=0, deadline, |_| Some(request)).await;
-        match answer {
+        let deadline = link.deadline(REQUEST_TIMEOUT);
+        let result = link.call(0..=0, deadline, |_| Some(request)).await;
+        match result {
             Ok((_, response)) => is_lost(&response),
             Err(error) => {
                 debug!(?error, "the controller does not say what becomes of a damaged log");
-                self.way.missed();
+                self.channel.request_failed();
                 false
             }
         }

@@ -2,17 +2,16 @@
 
 use super::*;
 use crate::shard::corruption::is_unreadable;
-use log::{Flaw, ReadError};
+use log::{InvalidBatch, ReadError};
 use model::{Offset, Uuid};
 use protocol::messages::assign_replicas_to_dirs::{
     AnsweredDirectoryData, AnsweredPartitionData, AnsweredTopicData,
 };
 use records::batch::BatchError;
-use runtime::DiskError;
-use runtime::DiskErrorKind;
+use runtime::{DiskError, DiskErrorKind};
 use std::path::PathBuf;
 
-fn corrupt(flaw: Flaw) -> ReadError {
+fn corrupt(flaw: InvalidBatch) -> ReadError {
     ReadError::Corrupt { path: PathBuf::new(), position: 0, flaw }
 }
 
@@ -22,14 +21,14 @@ fn failed(kind: DiskErrorKind) -> ReadError {
 
 #[test]
 fn what_all_replicas_have_alike_is_no_damage() {
-    let torn = Flaw::Batch(BatchError::CrcMismatch { stored: 1, computed: 2 });
-    let misplaced = Flaw::Offset { found: Offset(1), expected: Offset(2) };
-    let overwritten = Flaw::Batch(BatchError::UnsupportedMagic(77));
+    let torn = InvalidBatch::Batch(BatchError::CrcMismatch { stored: 1, computed: 2 });
+    let misplaced = InvalidBatch::Offset { found: Offset(1), expected: Offset(2) };
+    let overwritten = InvalidBatch::Batch(BatchError::UnsupportedMagic(77));
     let unreadable = failed(DiskErrorKind::Unreadable);
-    for damage in [corrupt(torn), corrupt(misplaced), corrupt(overwritten), unreadable] {
-        assert!(is_unreadable(&damage), "{damage}");
+    for corruption in [corrupt(torn), corrupt(misplaced), corrupt(overwritten), unreadable] {
+        assert!(is_unreadable(&corruption), "{corruption}");
     }
-    let old = corrupt(Flaw::Batch(BatchError::UnsupportedMagic(1)));
+    let old = corrupt(InvalidBatch::Batch(BatchError::UnsupportedMagic(1)));
     for other in [old, failed(DiskErrorKind::NoSpace), ReadError::Gone, ReadError::Replaced] {
         assert!(!is_unreadable(&other), "{other}");
     }
@@ -37,15 +36,15 @@ fn what_all_replicas_have_alike_is_no_damage() {
 
 #[test]
 fn a_replica_is_lost_when_the_controller_says_so_of_it() {
-    let answer = |error_code, of_partition: Option<i16>| {
+    let response = |error_code, of_partition: Option<i16>| {
         let partition = |error_code| AnsweredPartitionData { partition_index: 0, error_code };
         let partitions = of_partition.map(partition).into_iter().collect();
         let topics = vec![AnsweredTopicData { topic_id: Uuid([9; 16]), partitions }];
         let directories = vec![AnsweredDirectoryData { id: DirectoryId::LOST.0, topics }];
         AssignReplicasToDirsResponse { throttle_time_ms: 0, error_code, directories }
     };
-    assert!(is_lost(&answer(0, Some(0))));
-    assert!(!is_lost(&answer(0, Some(ErrorCode::EligibleLeadersNotAvailable as i16))));
-    assert!(!is_lost(&answer(ErrorCode::NotController as i16, Some(0))));
-    assert!(!is_lost(&answer(0, None)));
+    assert!(is_lost(&response(0, Some(0))));
+    assert!(!is_lost(&response(0, Some(ErrorCode::EligibleLeadersNotAvailable as i16))));
+    assert!(!is_lost(&response(ErrorCode::NotController as i16, Some(0))));
+    assert!(!is_lost(&response(0, None)));
 }

@@ -17,42 +17,42 @@ use sync::Snapshot;
 
 /// Time that the controller may take to fence a dead broker after contact is lost. If the broker is only
 /// unreachable from here, clients are delayed by at most this, once.
-const JUDGED_WITHIN: Duration = Duration::from_millis(300);
+const FENCING_DELAY_MAX: Duration = Duration::from_millis(300);
 /// How much earlier than the followers a client may notice a leader's death. A dying process closes its
 /// connections one by one and may be preempted in between.
 pub const HEAD_START: Duration = Duration::from_millis(10);
 /// Time after contact is lost for which a fenced broker stays in Metadata responses.
-const SHOWN_FOR: Duration = Duration::from_secs(2);
+const LISTED_FOR: Duration = Duration::from_secs(2);
 
 /// When contact with a leader was lost; `None` while it is reachable.
-pub type Lost = Arc<Snapshot<Option<Instant>>>;
+pub type ContactLostAt = Arc<Snapshot<Option<Instant>>>;
 
 /// Contact state of all leaders that this broker fetches from. Cheap to clone.
 #[derive(Clone, Debug, Default)]
-pub struct Doubts {
+pub struct SuspectLeaders {
     /// Bound: the brokers that this broker has ever followed.
-    lines: Arc<Snapshot<BTreeMap<BrokerId, Lost>>>,
+    leaders: Arc<Snapshot<BTreeMap<BrokerId, ContactLostAt>>>,
 }
 
-impl Doubts {
+impl SuspectLeaders {
     /// Registers a leader and returns the entry for its fetcher to update. Only the fetcher manager calls
     /// this.
-    pub fn of(&self, leader: BrokerId) -> Lost {
-        let lost = Lost::default();
-        let mut lines = BTreeMap::clone(&self.lines.load());
-        lines.insert(leader, lost.clone());
-        self.lines.publish(lines);
+    pub fn register(&self, leader: BrokerId) -> ContactLostAt {
+        let lost = ContactLostAt::default();
+        let mut leaders = BTreeMap::clone(&self.leaders.load());
+        leaders.insert(leader, lost.clone());
+        self.leaders.publish(leaders);
         lost
     }
 
     /// Leaders that may be dead but not fenced yet.
-    pub fn unjudged(&self, now: Instant) -> Vec<BrokerId> {
-        self.lost_within(now, JUDGED_WITHIN)
+    pub fn suspected(&self, now: Instant) -> Vec<BrokerId> {
+        self.lost_within(now, FENCING_DELAY_MAX)
     }
 
     /// Leaders whose address clients may still need, though they are fenced.
-    pub fn shown(&self, now: Instant) -> Vec<BrokerId> {
-        self.lost_within(now, SHOWN_FOR)
+    pub fn still_listed(&self, now: Instant) -> Vec<BrokerId> {
+        self.lost_within(now, LISTED_FOR)
     }
 
     /// Leaders that have been unreachable for `at_least`.
@@ -65,8 +65,8 @@ impl Doubts {
     }
 
     fn lost(&self, counts: impl Fn(Instant) -> bool) -> Vec<BrokerId> {
-        let lines = self.lines.load();
-        let lost = lines.iter().filter(|(_, lost)| lost.load().is_some_and(&counts));
+        let leaders = self.leaders.load();
+        let lost = leaders.iter().filter(|(_, lost)| lost.load().is_some_and(&counts));
         lost.map(|(id, _)| *id).collect()
     }
 }

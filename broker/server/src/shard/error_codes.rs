@@ -1,11 +1,10 @@
 //! Maps errors of the lower layers to Kafka error codes.
 
-use crate::shard::messages::Refused;
-use log::ReadError;
-use log::producers;
+use crate::shard::messages::AppendRejection;
+use log::{ReadError, producers};
 use model::{Offset, PartitionKey};
 use protocol::ErrorCode;
-use records::batch::{BatchError, ProduceRefusal, RecordProblem, Rejection};
+use records::batch::{BatchError, ProduceValidationError, RecordProblem, Rejection};
 use records::compression::CompressionError;
 use tracing::{error, warn};
 
@@ -28,18 +27,18 @@ pub fn read(partition: PartitionKey, error: &ReadError) -> ErrorCode {
 }
 
 /// The error code for a produce request to a partition with too few in-sync replicas.
-pub fn admission(why: replica::Refusal) -> ErrorCode {
+pub fn admission(why: replica::AdmitError) -> ErrorCode {
     match why {
-        replica::Refusal::NotEnoughReplicas { .. } => ErrorCode::NotEnoughReplicas,
+        replica::AdmitError::NotEnoughReplicas { .. } => ErrorCode::NotEnoughReplicas,
     }
 }
 
 /// The error code for a fetch from a follower that the leader does not recognize. One of the two has stale
 /// metadata.
-pub fn stranger(why: replica::Stranger) -> ErrorCode {
+pub fn unknown_follower(why: replica::FollowerFetchError) -> ErrorCode {
     match why {
-        replica::Stranger::NotAReplica => ErrorCode::UnknownLeaderEpoch,
-        replica::Stranger::Replaced => ErrorCode::NotLeaderOrFollower,
+        replica::FollowerFetchError::NotAReplica => ErrorCode::UnknownLeaderEpoch,
+        replica::FollowerFetchError::Replaced => ErrorCode::NotLeaderOrFollower,
     }
 }
 
@@ -48,9 +47,9 @@ pub fn stranger(why: replica::Stranger) -> ErrorCode {
 /// Invalid framing and a wrong checksum are CORRUPT_MESSAGE, which producers retry. A batch that arrived
 /// intact and breaks a rule is INVALID_RECORD, which they do not retry. That includes a truncated batch,
 /// which counts as no batch, and malformed records under a valid checksum, which the producer wrote that way.
-pub fn produce(why: ProduceRefusal) -> Refused {
+pub fn produce(why: ProduceValidationError) -> AppendRejection {
     let code = match why {
-        ProduceRefusal::Corrupt(
+        ProduceValidationError::Corrupt(
             BatchError::Truncated { .. }
             | BatchError::NegativeLastOffsetDelta(_)
             | BatchError::OffsetOverflow
@@ -59,50 +58,52 @@ pub fn produce(why: ProduceRefusal) -> Refused {
             | BatchError::BytesAfterRecords { .. },
         ) => ErrorCode::InvalidRecord,
         // The Java producer splits such a batch and sends the halves.
-        ProduceRefusal::Corrupt(BatchError::Compression(CompressionError::TooLarge { .. }))
-        | ProduceRefusal::TooLarge { .. } => ErrorCode::MessageTooLarge,
-        ProduceRefusal::Corrupt(_) => ErrorCode::CorruptMessage,
+        ProduceValidationError::Corrupt(BatchError::Compression(CompressionError::TooLarge { .. }))
+        | ProduceValidationError::TooLarge { .. } => ErrorCode::MessageTooLarge,
+        ProduceValidationError::Corrupt(_) => ErrorCode::CorruptMessage,
         // The formats before 2 exist, but not in the versions of Produce served here.
-        ProduceRefusal::Magic(0 | 1) => ErrorCode::InvalidRecord,
-        ProduceRefusal::Magic(_) => ErrorCode::CorruptMessage,
-        ProduceRefusal::ZstdTooEarly | ProduceRefusal::UnknownCompression(_) => {
+        ProduceValidationError::Magic(0 | 1) => ErrorCode::InvalidRecord,
+        ProduceValidationError::Magic(_) => ErrorCode::CorruptMessage,
+        ProduceValidationError::ZstdTooEarly | ProduceValidationError::UnknownCompression(_) => {
             ErrorCode::UnsupportedCompressionType
         }
-        ProduceRefusal::Timestamp { .. } | ProduceRefusal::LogAppendTime => ErrorCode::InvalidTimestamp,
-        ProduceRefusal::NoBatch
-        | ProduceRefusal::MoreThanOneBatch
-        | ProduceRefusal::BaseOffset(_)
-        | ProduceRefusal::NoRecords
-        | ProduceRefusal::CountMismatch { .. }
-        | ProduceRefusal::TooManyRecords { .. }
-        | ProduceRefusal::ControlBatch
-        | ProduceRefusal::DeleteHorizon
-        | ProduceRefusal::Sequence { .. }
-        | ProduceRefusal::TransactionWithoutProducer
-        | ProduceRefusal::NoKey { .. } => ErrorCode::InvalidRecord,
+        ProduceValidationError::Timestamp { .. } | ProduceValidationError::LogAppendTime => {
+            ErrorCode::InvalidTimestamp
+        }
+        ProduceValidationError::NoBatch
+        | ProduceValidationError::MoreThanOneBatch
+        | ProduceValidationError::BaseOffset(_)
+        | ProduceValidationError::NoRecords
+        | ProduceValidationError::CountMismatch { .. }
+        | ProduceValidationError::TooManyRecords { .. }
+        | ProduceValidationError::ControlBatch
+        | ProduceValidationError::DeleteHorizon
+        | ProduceValidationError::Sequence { .. }
+        | ProduceValidationError::TransactionWithoutProducer
+        | ProduceValidationError::NoKey { .. } => ErrorCode::InvalidRecord,
     };
     let faults = if record(why).is_some() { vec![why] } else { Vec::new() };
-    Refused { code, why: Some(why), faults, ..code.into() }
+    AppendRejection { code, reason: Some(why), faults, ..code.into() }
 }
 
 /// A batch that failed validation, with the records that are at fault.
-pub fn rejected(Rejection { why, faults }: Rejection) -> Refused {
-    if faults.is_empty() { produce(why) } else { Refused { faults, ..produce(why) } }
+pub fn rejected(Rejection { why, faults }: Rejection) -> AppendRejection {
+    if faults.is_empty() { produce(why) } else { AppendRejection { faults, ..produce(why) } }
 }
 
 /// Adds the log start offset to the errors for which Kafka reports it: those of the log's validation and producer state.
-pub fn with_log_start(refused: Refused, log_start: Offset) -> Refused {
+pub fn with_log_start(error: AppendRejection, log_start: Offset) -> AppendRejection {
     use ErrorCode::*;
-    let is_reported = match refused.why {
+    let is_reported = match error.reason {
         // Kafka rejects these before it accesses the partition.
         Some(
-            ProduceRefusal::NoBatch
-            | ProduceRefusal::MoreThanOneBatch
-            | ProduceRefusal::Magic(_)
-            | ProduceRefusal::Corrupt(BatchError::Truncated { .. }),
+            ProduceValidationError::NoBatch
+            | ProduceValidationError::MoreThanOneBatch
+            | ProduceValidationError::Magic(_)
+            | ProduceValidationError::Corrupt(BatchError::Truncated { .. }),
         ) => false,
         _ => matches!(
-            refused.code,
+            error.code,
             InvalidRecord
                 | InvalidTimestamp
                 | OutOfOrderSequenceNumber
@@ -111,26 +112,28 @@ pub fn with_log_start(refused: Refused, log_start: Offset) -> Refused {
                 | NotEnoughReplicas
         ),
     };
-    Refused { log_start: is_reported.then_some(log_start), ..refused }
+    AppendRejection { log_start: is_reported.then_some(log_start), ..error }
 }
 
 /// The error for a batch that conflicts with its producer's state.
-pub fn producer(why: producers::Refusal) -> Refused {
+pub fn producer(why: producers::ProducerStateError) -> AppendRejection {
     let code = match why {
-        producers::Refusal::StaleEpoch { .. } => ErrorCode::InvalidProducerEpoch,
-        producers::Refusal::OutOfOrder { .. } => ErrorCode::OutOfOrderSequenceNumber,
-        producers::Refusal::NoTransaction | producers::Refusal::InTransaction => ErrorCode::InvalidTxnState,
+        producers::ProducerStateError::StaleEpoch { .. } => ErrorCode::InvalidProducerEpoch,
+        producers::ProducerStateError::OutOfOrder { .. } => ErrorCode::OutOfOrderSequenceNumber,
+        producers::ProducerStateError::NoTransaction | producers::ProducerStateError::InTransaction => {
+            ErrorCode::InvalidTxnState
+        }
     };
     code.into()
 }
 
 /// The index of the invalid record, if a single record caused the error. The producer can then retry the
 /// other records (KIP-467).
-pub fn record(why: ProduceRefusal) -> Option<i32> {
+pub fn record(why: ProduceValidationError) -> Option<i32> {
     match why {
-        ProduceRefusal::NoKey { index }
-        | ProduceRefusal::Timestamp { index: Some(index), .. }
-        | ProduceRefusal::Corrupt(BatchError::Record { index, problem: RecordProblem::Offset }) => {
+        ProduceValidationError::NoKey { index }
+        | ProduceValidationError::Timestamp { index: Some(index), .. }
+        | ProduceValidationError::Corrupt(BatchError::Record { index, problem: RecordProblem::Offset }) => {
             i32::try_from(index).ok()
         }
         _ => None,

@@ -1,11 +1,9 @@
 //! The handle through which other tasks send messages to the shards.
 
-use crate::shard::messages::Measured;
-use crate::shard::messages::Message;
+use crate::shard::messages::{LogStats, Message};
 use model::PartitionKey;
 use std::sync::Arc;
-use tokio::sync::mpsc;
-use tokio::sync::oneshot;
+use tokio::sync::{mpsc, oneshot};
 
 /// The senders of all shards.
 #[derive(Clone)]
@@ -26,19 +24,19 @@ impl Shards {
     }
 
     /// The shard that owns `partition`. A topic's partitions are assigned to shards round-robin.
-    pub fn of(&self, partition: PartitionKey) -> usize {
+    pub fn shard_of(&self, partition: PartitionKey) -> usize {
         let topic = u128::from_be_bytes(partition.topic.0.0) as u64;
         (topic.wrapping_add(partition.index.0 as u64) % self.inboxes.len() as u64) as usize
     }
 
     /// Returns the size, start offset and end offset of every open log.
-    pub async fn measure(&self) -> Vec<Measured> {
+    pub async fn measure(&self) -> Vec<LogStats> {
         let mut measured = Vec::new();
         for shard in 0..self.count() {
-            let (reply, answer) = oneshot::channel();
+            let (reply, response) = oneshot::channel();
             self.send(shard, Message::Measure(reply)).await;
             // A stopped shard reports nothing.
-            measured.extend(answer.await.unwrap_or_default());
+            measured.extend(response.await.unwrap_or_default());
         }
         measured
     }

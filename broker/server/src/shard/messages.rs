@@ -3,21 +3,15 @@
 //! Messages carry `model` values, decoded batches and reply channels, but no RPC types. A message for several
 //! partitions gets one reply, with each result under the `slot` that the sender chose.
 
-pub use super::produce::messages::{Placed, Produce, ProducePart, Produced, Refused};
+pub use super::produce::messages::{AppendRejection, AppendedBatch, Produce, ProducePart, Produced};
 
-use super::cleanup::log_cleaner::Rate;
+use super::cleanup::log_cleaner::IoRateLimit;
 use super::produce::describe_producers::DescribeProducers;
-use crate::shard::cleanup::messages::CleaningWork;
-use crate::shard::cleanup::messages::DeleteRecords;
-use crate::shard::cleanup::messages::DirtyLog;
-use crate::shard::fetch::messages::Fetch;
-use crate::shard::fetch::messages::Park;
+use crate::shard::cleanup::messages::{CleaningWork, DeleteRecords, DirtyLog};
+use crate::shard::fetch::messages::{DelayFetch, Fetch};
 use crate::shard::fetch::offset_messages::ListOffsets;
-use crate::shard::replica::messages::Altered;
-use crate::shard::replica::messages::Copied;
-use crate::shard::replica::messages::Hold;
-use crate::shard::replica::messages::Leave;
-use crate::support::topic_stats::Traffic;
+use crate::shard::replica::messages::{AssignReplica, IsrChangeResult, RemoveReplica, ReplicatedData};
+use crate::support::topic_stats::TopicStats;
 use model::config::{CleanerSettings, TopicConfig};
 use model::{BrokerEpoch, BrokerId, LogEnd, Offset, PartitionKey};
 use std::collections::BTreeMap;
@@ -32,9 +26,9 @@ pub enum Message {
     /// Read records.
     Fetch(Fetch),
     /// Delay a fetch that found too little data.
-    Park(Park),
+    DelayFetch(DelayFetch),
     /// Apply data that a replica fetcher got from a leader.
-    Copied(Copied),
+    ReplicatedData(ReplicatedData),
     /// Look up offsets.
     ListOffsets(ListOffsets),
     /// Advance log start offsets.
@@ -42,7 +36,7 @@ pub enum Message {
     /// List the active producers.
     DescribeProducers(DescribeProducers),
     /// Report the size and offsets of the open logs.
-    Measure(oneshot::Sender<Vec<Measured>>),
+    Measure(oneshot::Sender<Vec<LogStats>>),
     /// List the logs that may need compaction.
     Dirty(oneshot::Sender<Vec<DirtyLog>>),
     /// Begin the compaction of a log, if that is possible now.
@@ -54,16 +48,16 @@ pub enum Message {
         /// The cleaner's settings.
         settings: Box<CleanerSettings>,
         /// The current I/O rate limit.
-        rate: Rate,
+        rate: IoRateLimit,
         /// Channel for the job, which the sender runs.
         reply: oneshot::Sender<Option<CleaningWork>>,
     },
     /// Add a replica or change its role.
-    Hold(Box<Hold>),
+    AssignReplica(Box<AssignReplica>),
     /// Remove a replica.
-    Leave(Leave),
+    RemoveReplica(RemoveReplica),
     /// Check whether a log is known to be corrupt.
-    Damaged {
+    CheckCorrupt {
         /// The partition.
         partition: PartitionKey,
         /// Whether to record newly found corruption in an open log.
@@ -72,20 +66,20 @@ pub enum Message {
         reply: oneshot::Sender<bool>,
     },
     /// Apply the controller's response to an ISR change.
-    Altered(Altered),
+    IsrChangeResult(IsrChangeResult),
     /// Update the brokers that are eligible for an ISR.
     Brokers(Arc<BTreeMap<BrokerId, BrokerEpoch>>),
     /// Apply a new topic config.
     Configure(PartitionKey, Box<TopicConfig>),
     /// Set `producer.id.expiration.ms`.
-    ForgetAfter(u64),
+    SetProducerExpiration(u64),
     /// Fsync and close all logs. The reply is whether the clean-shutdown file may be written.
     Stop(oneshot::Sender<bool>),
 }
 
 /// Size and offsets of one log.
 #[derive(Clone, Debug)]
-pub struct Measured {
+pub struct LogStats {
     /// The partition.
     pub partition: PartitionKey,
     /// Bytes of its batches.
@@ -97,10 +91,10 @@ pub struct Measured {
     /// This replica's high watermark.
     pub high_watermark: Offset,
     /// Its topic's counters.
-    pub traffic: Arc<Traffic>,
+    pub traffic: Arc<TopicStats>,
 }
 
-impl Measured {
+impl LogStats {
     /// Number of offsets by which the log end is below the high watermark.
     pub fn lag(&self) -> u64 {
         (self.high_watermark.0 - self.end.0.0).max(0).unsigned_abs()

@@ -33,37 +33,36 @@ pub(crate) mod replica;
 
 pub use partition::produce_rules;
 
-use crate::storage::checkpoints::{Checkpoints, Points};
-use crate::storage::dir_failure::Fences;
-use crate::storage::disk_full::Full;
-use crate::storage::disk_space::Space;
-use crate::storage::disk_stall::Stall;
-use crate::support::deadline_timer::Timer;
-use cleanup::compaction::Cleaning;
-use cleanup::delete_records::Deleting;
-use cleanup::log_start::Trims;
-use cleanup::retention::Looks;
-use corruption::Damage;
+use crate::storage::checkpoints::{Checkpoints, LogOffsets};
+use crate::storage::dir_failure::LogDirFailure;
+use crate::storage::disk_full::DiskFullReporter;
+use crate::storage::disk_space::DiskSpaceMonitor;
+use crate::storage::disk_stall::DiskStall;
+use crate::support::deadline_timer::DeadlineTimer;
+use cleanup::compaction::CompactionState;
+use cleanup::delete_records::DelayedDeleteRecords;
+use cleanup::log_start::LogStartAdvancer;
+use cleanup::retention::RetentionChecker;
+use corruption::CorruptionReporter;
 use fetch::messages::Wake;
 use fetch::tail_cache::TailCache;
-use flush::group_commit::{Outcome, Syncs};
-use flush::high_watermarks::Noting;
-use flush::recovery_points::Untold;
-use flush::scheduled::Flushes;
+use flush::group_commit::{GroupCommit, SyncOutcome};
+use flush::high_watermarks::HighWatermarkSchedule;
+use flush::recovery_points::PendingRecoveryPoints;
+use flush::scheduled::FlushSchedule;
 use messages::{Message, Produce};
 use model::config::{BrokerSettings, ReplicationSettings};
 use model::time::Duration;
 use model::{BrokerEpoch, BrokerId, Instant, PartitionKey};
-use outbox::Proposals;
-use outbox::Wants;
+use outbox::{AssignmentSender, ProposalSender};
 use partition::Partition;
-use produce::delayed_produce::Acking;
-use produce::producer_expiry::Forgetting;
+use produce::delayed_produce::DelayedProduce;
+use produce::producer_expiry::ProducerExpiry;
 use protocol::ErrorCode;
-use purgatory::Waiters;
-use replica::open_queue::Openings;
-use replica::roles::Leaving;
-use runtime::{Disk, Event, Fence, Runtime};
+use purgatory::Purgatory;
+use replica::open_queue::OpenQueue;
+use replica::roles::PendingRemovals;
+use runtime::{Disk, Event, OfflineReason, Runtime};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tokio::sync::mpsc;
@@ -74,7 +73,7 @@ pub const INBOX_MAX: usize = 1024;
 /// Messages that a shard takes from its inbox at once.
 const DRAIN_MAX: usize = 256;
 /// Capacity of a shard's purgatory. A further request completes at once, as if it had timed out.
-const PARKED_MAX: usize = 100_000;
+const DELAYED_MAX: usize = 100_000;
 /// Minimum purgatory size at which abandoned fetches are purged.
 const SWEEP_MIN: usize = 1024;
 /// Interval between checks for followers that lag or have stalled while joining the ISR.
@@ -91,53 +90,53 @@ pub struct Shard<R: Runtime> {
     /// a kilobyte.
     partitions: BTreeMap<PartitionKey, Box<Partition<R::Disk>>>,
     tail: TailCache,
-    waiters: Waiters<Parked>,
+    purgatory: Purgatory<DelayedRequest>,
     /// Purgatory size at which abandoned fetches are next purged.
     sweep_at: usize,
-    syncs: Syncs<R>,
-    flushes: Flushes,
-    trims: Trims<R>,
-    looks: Looks<R>,
-    cleaning: Cleaning<R::Disk>,
+    group_commit: GroupCommit<R>,
+    flushes: FlushSchedule,
+    log_starts: LogStartAdvancer<R>,
+    retention: RetentionChecker<R>,
+    cleaning: CompactionState<R::Disk>,
     /// The latest deadline of a delayed DeleteRecords request; `None` if there is none.
     deleting_until: Option<Instant>,
-    openings: Openings<R>,
-    leaving: Leaving,
+    openings: OpenQueue<R>,
+    leaving: PendingRemovals,
     /// Logs known to be corrupt, including those that could not be opened.
-    damaged: BTreeSet<PartitionKey>,
+    corrupt: BTreeSet<PartitionKey>,
     checkpoints: Checkpoints,
-    fences: Fences,
-    others: Others,
+    dir_failure: LogDirFailure,
+    others: ShardHandles,
     /// Time of the next check for lagging followers.
     next_tick: Instant,
     /// The partitions to check then; all others are idle. Bound: the shard's partitions.
-    restless: BTreeSet<PartitionKey>,
-    forgetting: Forgetting,
-    noting: Noting,
-    untold: Untold,
-    full: Full,
+    needs_tick: BTreeSet<PartitionKey>,
+    producer_expiry: ProducerExpiry,
+    high_watermark_schedule: HighWatermarkSchedule,
+    recovery_points: PendingRecoveryPoints,
+    full: DiskFullReporter,
 }
 
 /// Handles to the tasks that a shard reports to.
 #[derive(Clone)]
-pub struct Others {
+pub struct ShardHandles {
     /// Assignments for the replica fetchers.
-    pub wants: Wants,
+    pub assignments: AssignmentSender,
     /// ISR changes for the controller.
-    pub proposals: Proposals,
+    pub proposals: ProposalSender,
     /// Reports of a full disk.
-    pub space: Space,
+    pub space: DiskSpaceMonitor,
     /// Reports of a stalled disk.
-    pub stall: Stall,
+    pub stall: DiskStall,
     /// Reports of corrupt logs.
-    pub damage: Damage,
+    pub corruption: CorruptionReporter,
 }
 
 /// A request in the shard's purgatory.
-enum Parked {
-    Produce(Acking),
+enum DelayedRequest {
+    Produce(DelayedProduce),
     Fetch(mpsc::Sender<Wake>),
-    Delete(Deleting),
+    Delete(DelayedDeleteRecords),
 }
 
 impl<R: Runtime> Shard<R> {
@@ -147,19 +146,19 @@ impl<R: Runtime> Shard<R> {
         settings: &BrokerSettings,
         tail: TailCache,
         checkpoints: Checkpoints,
-        fences: Fences,
-        others: Others,
+        dir_failure: LogDirFailure,
+        others: ShardHandles,
     ) -> Shard<R> {
         let next_tick = rt.now() + TICK_EVERY;
-        let forgetting = Forgetting::new(rt.now(), settings.producers);
+        let producer_expiry = ProducerExpiry::new(rt.now(), settings.producers);
         let every = Duration::from_millis(settings.replication.high_watermark_every_ms);
-        let noting = Noting::new(rt.now(), every);
-        let untold = Untold::new(rt.now(), settings.recovery_point_bytes);
+        let high_watermark_schedule = HighWatermarkSchedule::new(rt.now(), every);
+        let recovery_points = PendingRecoveryPoints::new(rt.now(), settings.recovery_point_bytes);
         let every = Duration::from_millis(settings.retention_check_ms);
-        let looks = Looks::new(rt.now(), every, checkpoints.calendar());
+        let retention = RetentionChecker::new(rt.now(), every, checkpoints.retention_clock());
         // An fsync is overdue when it takes longer than an in-sync follower may lag.
         let late_after = Duration::from_millis(settings.replication.lag_ms_max);
-        let syncs = Syncs::new(&rt, others.stall.clone(), late_after);
+        let group_commit = GroupCommit::new(&rt, others.stall.clone(), late_after);
         Shard {
             rt,
             me: settings.node_id,
@@ -167,26 +166,26 @@ impl<R: Runtime> Shard<R> {
             brokers: Arc::default(),
             partitions: BTreeMap::new(),
             tail,
-            waiters: Waiters::new(PARKED_MAX),
+            purgatory: Purgatory::new(DELAYED_MAX),
             sweep_at: SWEEP_MIN,
-            syncs,
-            flushes: Flushes::default(),
-            trims: Trims::new(),
-            looks,
-            cleaning: Cleaning::new(),
+            group_commit,
+            flushes: FlushSchedule::default(),
+            log_starts: LogStartAdvancer::new(),
+            retention,
+            cleaning: CompactionState::new(),
             deleting_until: None,
-            openings: Openings::new(),
-            leaving: Leaving::new(),
-            damaged: BTreeSet::new(),
+            openings: OpenQueue::new(),
+            leaving: PendingRemovals::new(),
+            corrupt: BTreeSet::new(),
             checkpoints,
-            fences,
-            full: Full::noted_in(others.space.clone()),
+            dir_failure,
+            full: DiskFullReporter::with_monitor(others.space.clone()),
             others,
             next_tick,
-            restless: BTreeSet::new(),
-            forgetting,
-            noting,
-            untold,
+            needs_tick: BTreeSet::new(),
+            producer_expiry,
+            high_watermark_schedule,
+            recovery_points,
         }
     }
 
@@ -194,15 +193,15 @@ impl<R: Runtime> Shard<R> {
     pub async fn run(mut self, mut inbox: mpsc::Receiver<Message>) {
         let mut drained = Vec::with_capacity(DRAIN_MAX);
         let rt = self.rt.clone();
-        let mut timer = Timer::new(&rt);
+        let mut timer = DeadlineTimer::new(&rt);
         loop {
             let deadline = self.due();
             tokio::select! { biased;
-                outcome = self.syncs.done(), if self.syncs.under_way() => self.synced(outcome),
-                outcome = self.trims.done(), if self.trims.under_way() => self.trimmed(outcome),
-                outcome = self.openings.done(), if self.openings.under_way() => self.opened(outcome),
-                found = self.looks.done(), if self.looks.under_way() => self.looked(found),
-                asked = self.cleaning.asks(), if self.cleaning.under_way() => self.asked(asked),
+                outcome = self.group_commit.done(), if self.group_commit.is_running() => self.synced(outcome),
+                outcome = self.log_starts.done(), if self.log_starts.is_running() => self.log_start_job_done(outcome),
+                outcome = self.openings.done(), if self.openings.in_progress() => self.opened(outcome),
+                found = self.retention.done(), if self.retention.is_running() => self.apply_retention_results(found),
+                request = self.cleaning.next_request(), if self.cleaning.is_running() => self.handle_compaction_request(request),
                 taken = inbox.recv_many(&mut drained, DRAIN_MAX) => {
                     if taken == 0 {
                         return;
@@ -228,64 +227,69 @@ impl<R: Runtime> Shard<R> {
                                 let _ = stopped.send(self.stop().await);
                                 return;
                             }
-                            Message::Copied(copied) => self.copied(copied).await,
+                            Message::ReplicatedData(replicated) => self.apply_replicated(replicated).await,
                             other => self.serve(other),
                         }
                     }
                 }
             }
             self.produce(run).await;
-            self.close_over().await;
+            self.roll_expired().await;
             // The following steps take negligible time, so one clock reading serves them all.
             let now = rt.now();
-            self.start_looks(now);
-            self.start_trims(now);
+            self.start_retention_checks(now);
+            self.start_log_start_job(now);
             self.start_sync(now);
             self.start_openings(now);
-            self.let_go();
+            self.complete_removals();
             self.expire(now);
             self.tick(now);
-            self.forget(now);
-            self.note_high_watermarks_if_due(now);
-            self.tell_recovery_points(now);
+            self.expire_producers(now);
+            self.checkpoint_high_watermarks_if_due(now);
+            self.report_recovery_points(now);
         }
     }
 
     /// The earliest deadline of the shard's timed work.
     fn due(&self) -> Instant {
-        let waiting = [self.waiters.next_deadline(), self.openings.next_try(), self.tick_due()];
-        let kept = [self.tail.due(), self.untold.due()];
-        let trims =
-            self.trims.due().into_iter().chain(self.flushes.due()).filter(|_| !self.fences.is_fenced());
-        let always = self.forgetting.due().min(self.noting.due()).min(self.looks.due());
-        waiting.into_iter().chain(kept).flatten().chain(trims).fold(always, Instant::min)
+        let waiting = [self.purgatory.next_deadline(), self.openings.next_try(), self.tick_due()];
+        let kept = [self.tail.due(), self.recovery_points.due()];
+        let log_starts = self
+            .log_starts
+            .due()
+            .into_iter()
+            .chain(self.flushes.due())
+            .filter(|_| !self.dir_failure.has_failed());
+        let always =
+            self.producer_expiry.due().min(self.high_watermark_schedule.due()).min(self.retention.due());
+        waiting.into_iter().chain(kept).flatten().chain(log_starts).fold(always, Instant::min)
     }
 
     fn serve(&mut self, message: Message) {
         match message {
             Message::Fetch(fetch) => self.fetch(fetch),
-            Message::Park(park) => self.park(park),
+            Message::DelayFetch(fetch_delay) => self.delay_fetch(fetch_delay),
             Message::ListOffsets(list) => self.list_offsets(list),
             Message::DeleteRecords(delete) => self.delete_records(delete),
             Message::DescribeProducers(describe) => self.describe_producers(describe),
             Message::Measure(reply) => {
                 // The caller may have stopped waiting.
-                let _ = reply.send(self.partitions.values().map(|partition| partition.measured()).collect());
+                let _ = reply.send(self.partitions.values().map(|partition| partition.stats()).collect());
             }
             Message::Dirty(reply) => drop(reply.send(self.dirty())),
             Message::Clean { partition, up_to, settings, rate, reply } => {
                 let _ = reply.send(self.clean(partition, up_to, *settings, rate));
             }
-            Message::Hold(hold) => self.hold(*hold),
-            Message::Leave(leave) => self.leave(leave),
-            Message::Damaged { partition, is_new, reply } => {
-                let _ = reply.send(self.is_damaged(partition, is_new));
+            Message::AssignReplica(assignment) => self.assign_replica(*assignment),
+            Message::RemoveReplica(removal) => self.remove_replica(removal),
+            Message::CheckCorrupt { partition, is_new, reply } => {
+                let _ = reply.send(self.is_corrupt(partition, is_new));
             }
-            Message::Altered(altered) => self.altered(&altered),
-            Message::Brokers(brokers) => self.know(brokers),
+            Message::IsrChangeResult(altered) => self.handle_alter_partition_result(&altered),
+            Message::Brokers(brokers) => self.set_eligible_brokers(brokers),
             Message::Configure(partition, config) => self.configure(partition, *config),
-            Message::ForgetAfter(ms) => self.forgetting.after(ms),
-            Message::Produce(_) | Message::Copied(_) | Message::Stop(_) => {
+            Message::SetProducerExpiration(ms) => self.producer_expiry.set_expiration(ms),
+            Message::Produce(_) | Message::ReplicatedData(_) | Message::Stop(_) => {
                 unreachable!("the loop serves these itself")
             }
         }
@@ -293,8 +297,8 @@ impl<R: Runtime> Shard<R> {
 
     /// Starts opening the logs that are due.
     fn start_openings(&mut self, now: Instant) {
-        if self.fences.is_fenced() {
-            self.openings.give_up(ErrorCode::KafkaStorageError);
+        if self.dir_failure.has_failed() {
+            self.openings.fail_queued(ErrorCode::KafkaStorageError);
         } else {
             self.openings.start(&self.rt, &self.checkpoints, now);
         }
@@ -302,13 +306,13 @@ impl<R: Runtime> Shard<R> {
 
     /// Starts a group commit, if there is anything to fsync and none is running.
     fn start_sync(&mut self, now: Instant) {
-        if !self.fences.is_fenced() {
+        if !self.dir_failure.has_failed() {
             self.flush(now);
-            self.syncs.start(&mut self.partitions);
+            self.group_commit.start(&mut self.partitions);
         }
     }
 
-    fn synced(&mut self, outcome: Outcome) {
+    fn synced(&mut self, outcome: SyncOutcome) {
         let done = match outcome {
             Ok(done) => done,
             Err(error) => {
@@ -316,7 +320,7 @@ impl<R: Runtime> Shard<R> {
                 for partition in self.partitions.values_mut() {
                     partition.log.fail_sync(&error);
                 }
-                self.fence(Fence::SyncFailed);
+                self.fail_dir(OfflineReason::SyncFailed);
                 return;
             }
         };
@@ -324,21 +328,21 @@ impl<R: Runtime> Shard<R> {
             // The partition may have been removed meanwhile.
             let Some(partition) = self.partitions.get_mut(&key) else { continue };
             let before = partition.position();
-            self.untold.add(key, done.bytes());
+            self.recovery_points.add(key, done.bytes());
             let (end, step) = partition.synced(done, self.rt.now());
             self.rt.observe(Event::Synced { partition: key, end });
             // In page-cache mode the fetcher already has the position. Sending it again late would move the
             // fetcher back.
             if partition.position() != before {
-                self.want(key);
+                self.update_fetcher(key);
             }
-            self.moved(key, step);
+            self.offsets_changed(key, step);
         }
     }
 
     /// Fails the log directory and all delayed requests.
-    fn fence(&mut self, why: Fence) {
-        if !self.fences.fence(why) {
+    fn fail_dir(&mut self, why: OfflineReason) {
+        if !self.dir_failure.fail(why) {
             return;
         }
         self.rt.observe(Event::Fenced(why));
@@ -352,36 +356,39 @@ impl<R: Runtime> Shard<R> {
     /// if any log was never opened and recovered.
     async fn stop(&mut self) -> bool {
         // Number of logs that the next start must recover.
-        let mut restless = self.openings.give_up(ErrorCode::NotLeaderOrFollower);
-        while self.openings.under_way() {
+        let mut unclean = self.openings.fail_queued(ErrorCode::NotLeaderOrFollower);
+        while self.openings.in_progress() {
             let outcome = self.openings.done().await;
             self.opened(outcome);
-            restless += self.openings.give_up(ErrorCode::NotLeaderOrFollower);
+            unclean += self.openings.fail_queued(ErrorCode::NotLeaderOrFollower);
         }
         // Fsync all appends first, so that their requests get responses.
         self.start_sync(self.rt.now());
-        while self.syncs.under_way() {
-            let outcome = self.syncs.done().await;
+        while self.group_commit.is_running() {
+            let outcome = self.group_commit.done().await;
             self.synced(outcome);
             self.start_sync(self.rt.now());
         }
-        while self.trims.under_way() {
-            let outcome = self.trims.done().await;
-            self.trimmed(outcome);
+        while self.log_starts.is_running() {
+            let outcome = self.log_starts.done().await;
+            self.log_start_job_done(outcome);
         }
         self.stop_cleaning().await;
-        self.let_go();
-        self.note_high_watermarks();
-        restless += self.damaged.iter().filter(|key| !self.partitions.contains_key(*key)).count();
-        restless += self.close_logs().await;
-        restless == 0 && !self.fences.is_fenced()
+        self.complete_removals();
+        self.checkpoint_high_watermarks();
+        unclean += self.corrupt.iter().filter(|key| !self.partitions.contains_key(*key)).count();
+        unclean += self.close_logs().await;
+        unclean == 0 && !self.dir_failure.has_failed()
     }
 }
 
-fn points<D: Disk>(partition: &Partition<D>) -> Points {
-    Points {
+fn log_offsets<D: Disk>(partition: &Partition<D>) -> LogOffsets {
+    LogOffsets {
         name: partition.name.clone(),
         recovery_point: partition.log.recovery_point(),
-        log_start: partition.moving_to.or(partition.start_before_loss()).unwrap_or(partition.log.start()),
+        log_start: partition
+            .pending_log_start
+            .or(partition.start_before_loss())
+            .unwrap_or(partition.log.start()),
     }
 }

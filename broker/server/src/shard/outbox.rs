@@ -3,54 +3,54 @@
 //! They are unbounded, so a shard never waits for those tasks. A shard sends at most one message for each
 //! change of a partition.
 
-use super::replica::messages::Want;
+use super::replica::messages::FetchAssignment;
 use model::PartitionKey;
 use replica::Proposal;
 use tokio::sync::mpsc;
 
 /// Sender through which shards assign partitions to fetchers. Cheap to clone.
 #[derive(Clone, Debug)]
-pub struct Wants {
+pub struct AssignmentSender {
     /// Bound: see [`super::fetcher`].
-    wants: mpsc::UnboundedSender<Want>,
+    assignments: mpsc::UnboundedSender<FetchAssignment>,
 }
 
 /// Receiver of assignments, held until the manager starts.
-pub struct Wanting {
-    pub wants: mpsc::UnboundedReceiver<Want>,
+pub struct AssignmentReceiver {
+    pub assignments: mpsc::UnboundedReceiver<FetchAssignment>,
 }
 
-impl Wants {
+impl AssignmentSender {
     /// Creates the channel.
-    pub fn new() -> (Wants, Wanting) {
+    pub fn new() -> (AssignmentSender, AssignmentReceiver) {
         let (sender, receiver) = mpsc::unbounded_channel();
-        (Wants { wants: sender }, Wanting { wants: receiver })
+        (AssignmentSender { assignments: sender }, AssignmentReceiver { assignments: receiver })
     }
 
     /// Starts, moves or stops the fetching of a partition.
-    pub fn want(&self, want: Want) {
+    pub fn assign(&self, assignment: FetchAssignment) {
         // The receiver is closed only when the broker stops.
-        let _ = self.wants.send(want);
+        let _ = self.assignments.send(assignment);
     }
 }
 
 /// Sender through which shards submit proposals. Cheap to clone. Bound: one pending proposal for each
 /// partition.
 #[derive(Clone, Debug)]
-pub struct Proposals {
+pub struct ProposalSender {
     proposals: mpsc::UnboundedSender<(PartitionKey, Proposal)>,
 }
 
 /// Receiver of proposals, held until the task starts.
-pub struct Proposed {
+pub struct ProposalReceiver {
     pub proposals: mpsc::UnboundedReceiver<(PartitionKey, Proposal)>,
 }
 
-impl Proposals {
+impl ProposalSender {
     /// Creates the channel.
-    pub fn new() -> (Proposals, Proposed) {
+    pub fn new() -> (ProposalSender, ProposalReceiver) {
         let (sender, receiver) = mpsc::unbounded_channel();
-        (Proposals { proposals: sender }, Proposed { proposals: receiver })
+        (ProposalSender { proposals: sender }, ProposalReceiver { proposals: receiver })
     }
 
     /// Queues a proposal for the controller.

@@ -1,25 +1,25 @@
 //! One partition as its shard owns it: the log, the replication state, and the validation and offset
 //! assignment of produced batches.
 
-use super::corruption::Damage;
+use super::corruption::CorruptionReporter;
 use super::error_codes;
 use super::fetch::tail_cache::{Entry, TailCache};
-use super::messages::{Placed, ProducePart, Refused};
-use super::produce::sequence_gate::{Early, History};
-use super::replica::messages::{Position, Role};
-use super::replica::missing_prefix::LostStart;
-use super::replica::open_log::{Opened, log_config};
-use super::replica::open_queue::Wanted;
-use crate::support::topic_stats::Traffic;
+use super::messages::{AppendRejection, AppendedBatch, ProducePart};
+use super::produce::sequence_gate::{History, SequenceGate};
+use super::replica::messages::{FetchPosition, Role};
+use super::replica::missing_prefix::MissingPrefix;
+use super::replica::open_log::{OpenedLog, log_config};
+use super::replica::open_queue::PendingReplica;
+use crate::support::topic_stats::TopicStats;
 use bytes::{Bytes, BytesMut};
-use log::producers::{Draft, Verdict};
+use log::producers::{Admission, Draft};
 use log::{AppendBatch, AppendError, Log, PartitionName, SyncDone};
 use model::config::{TimestampType, TopicConfig};
 use model::time::Duration;
 use model::{BrokerId, DurableEnd, Instant, LeaderEpoch, Offset, PartitionEpoch, PartitionKey, Timestamp};
 use protocol::ErrorCode;
 use records::batch::{BatchHeader, HEADER_LEN, ProduceRules, Produced, validate};
-use replica::{Acks, Advance, Ends, Follower, Leader, Rules, Step};
+use replica::{Acks, Advance, Ends, Follower, Leader, LeaderConfig, Step};
 use runtime::{Disk, Event};
 use std::sync::Arc;
 
@@ -32,7 +32,7 @@ const SEGMENT_BYTES_MIN: u32 = 1024 * 1024;
 
 /// A partition of which this broker has a replica.
 pub struct Partition<D: Disk> {
-    pub(super) host: Host,
+    pub(super) host: BrokerEnv,
     /// Its identity.
     pub key: PartitionKey,
     /// Its name, which is also its directory's name.
@@ -40,23 +40,23 @@ pub struct Partition<D: Disk> {
     /// Its log.
     pub log: Log<D>,
     /// The replication state for this broker's role.
-    tenure: Tenure,
+    state: RoleState,
     /// Batches rejected by this leader that the producers will retry.
-    early: Early,
+    sequence_gate: SequenceGate,
     /// Whether the log may have lost a producer's state: before it was opened, or by expiry since.
     pub(super) forgot_producers: bool,
     /// The partition epoch of the last ISR event. Every ISR change has a new epoch.
-    in_sync_told: Option<PartitionEpoch>,
+    isr_observed: Option<PartitionEpoch>,
     /// The last checkpointed high watermark.
-    pub(super) watermark_noted: Option<Offset>,
+    pub(super) checkpointed_watermark: Option<Offset>,
     /// A pending log start offset, which is checkpointed or about to be.
-    pub(super) moving_to: Option<Offset>,
+    pub(super) pending_log_start: Option<Offset>,
     /// Set while the log may have lost its prefix.
-    lost_start: Option<LostStart>,
+    missing_prefix: Option<MissingPrefix>,
     /// Its topic's configuration.
     pub config: TopicConfig,
     /// Its topic's counters.
-    pub traffic: Arc<Traffic>,
+    pub traffic: Arc<TopicStats>,
     /// Token that is dropped when the log is closed or truncated. After that, other records may have the same
     /// directory name or offsets.
     pub(super) open: Arc<()>,
@@ -64,26 +64,26 @@ pub struct Partition<D: Disk> {
 
 /// Settings and handles common to all partitions of a broker.
 #[derive(Clone, Debug)]
-pub struct Host {
+pub struct BrokerEnv {
     /// The broker.
     pub me: BrokerId,
     /// `replica.lag.time.max.ms`.
     pub lag_max: Duration,
     /// Reports of corrupt logs.
-    pub damage: Damage,
+    pub corruption: CorruptionReporter,
 }
 
 /// The replication state for a partition's current role.
-enum Tenure {
+enum RoleState {
     /// The ISR and high watermark, in the epoch that is stamped on every batch.
     Leader(Leader),
     Follower(Follower),
 }
 
 /// The result of an append.
-pub struct Appended {
+pub struct AppendOutcome {
     /// One result for each part, in order.
-    pub results: Vec<Result<Placed, Refused>>,
+    pub results: Vec<Result<AppendedBatch, AppendRejection>>,
     /// The batches that were written, if any.
     pub new: Option<New>,
     /// The effects on the high watermark and the ISR.
@@ -102,80 +102,80 @@ pub struct New {
 }
 
 /// The result of validating one batch.
-enum Placing {
+enum Placement {
     /// A new batch, with its final header, its bytes and its response.
-    New { header: BatchHeader, entry: Entry, placed: Placed },
+    New { header: BatchHeader, entry: Entry, placed: AppendedBatch },
     /// A duplicate of a batch that is in the log or in this write, with its response.
-    Known(Placed),
+    Duplicate(AppendedBatch),
 }
 
 impl<D: Disk> Partition<D> {
     /// Creates a partition for a newly opened log, starting from the checkpointed high watermark.
     pub fn new(
-        host: Host,
+        host: BrokerEnv,
         key: PartitionKey,
-        wanted: &Wanted,
-        opened: Opened<D>,
+        pending: &PendingReplica,
+        opened: OpenedLog<D>,
         now: Instant,
     ) -> Partition<D> {
-        let Wanted { topic, role, config, traffic, .. } = wanted;
-        let Opened { mut log, high_watermark, lost_start, .. } = opened;
+        let PendingReplica { topic, role, config, traffic, .. } = pending;
+        let OpenedLog { mut log, high_watermark, lost_start: missing_prefix, .. } = opened;
         // The config may have changed while the log was being opened.
         log.set_config(log_config(config));
         let ends = ends(&log);
-        let nobody = Follower::new(role.epoch(), None, config.durability(), ends, high_watermark);
-        let tenure = Tenure::Follower(nobody);
-        let (early, open) = (Early::default(), Arc::new(()));
+        let follower = Follower::new(role.epoch(), None, config.durability(), ends, high_watermark);
+        let state = RoleState::Follower(follower);
+        let (sequence_gate, open) = (SequenceGate::default(), Arc::new(()));
         let mut partition = Partition {
             host,
             key,
             name: PartitionName::new(&**topic, key.index),
             forgot_producers: log.end().0 > Offset::ZERO,
             log,
-            tenure,
-            early,
-            in_sync_told: None,
-            watermark_noted: None,
-            moving_to: None,
-            lost_start,
+            state,
+            sequence_gate,
+            isr_observed: None,
+            checkpointed_watermark: None,
+            pending_log_start: None,
+            missing_prefix,
             config: config.clone(),
             traffic: traffic.clone(),
             open,
         };
-        let _initial = partition.play(role.clone(), now);
+        let _initial = partition.set_role(role.clone(), now);
         partition
     }
 
     /// Applies a role. A leader may continue in a later epoch or with a new ISR. The high watermark carries
     /// over.
-    pub fn play(&mut self, role: Role, now: Instant) -> Step {
+    pub fn set_role(&mut self, role: Role, now: Instant) -> Step {
         let (before, committed) = (self.epoch(), self.high_watermark());
         assert!(role.epoch() >= before, "{}: {role:?} comes after epoch {before}", self.key);
         let ends = ends(&self.log);
-        match (role, &mut self.tenure) {
-            (Role::Leader(leadership), Tenure::Leader(leader)) if leadership.epoch == before => {
-                leader.isr_told(leadership.isr, leadership.partition_epoch, now)
+        match (role, &mut self.state) {
+            (Role::Leader(leadership), RoleState::Leader(leader)) if leadership.epoch == before => {
+                leader.isr_changed(leadership.isr, leadership.partition_epoch, now)
             }
-            (Role::Leader(leadership), Tenure::Leader(leader)) => {
+            (Role::Leader(leadership), RoleState::Leader(leader)) => {
                 self.log.begin_epoch(leadership.epoch);
-                leader.lead_on(leadership, now)
+                leader.bump_epoch(leadership, now)
             }
-            (Role::Leader(leadership), Tenure::Follower(_)) => {
+            (Role::Leader(leadership), RoleState::Follower(_)) => {
                 self.log.begin_epoch(leadership.epoch);
-                self.lost_start.iter_mut().for_each(LostStart::believe);
-                self.early = Early::new(leadership.epoch, self.log.end().0, now);
-                let rules = Rules { durability: self.config.durability(), lag_max: self.host.lag_max };
+                self.missing_prefix.iter_mut().for_each(MissingPrefix::accept);
+                self.sequence_gate = SequenceGate::new(leadership.epoch, self.log.end().0, now);
+                let rules = LeaderConfig { durability: self.config.durability(), lag_max: self.host.lag_max };
                 let leader = Leader::new(self.host.me, leadership, rules, ends, committed, now);
                 let to = leader.high_watermark();
-                self.tenure = Tenure::Leader(leader);
+                self.state = RoleState::Leader(leader);
                 // Consumers that fetched from this replica as a follower wait for the high watermark too.
                 let advance = (to > committed).then_some(Advance { from: committed, to });
                 Step { advance, propose: None }
             }
             (Role::Follower { epoch, leader }, _) => {
                 let durability = self.config.durability();
-                self.tenure = Tenure::Follower(Follower::new(epoch, leader, durability, ends, committed));
-                self.early = Early::default();
+                self.state = RoleState::Follower(Follower::new(epoch, leader, durability, ends, committed));
+                self.sequence_gate = SequenceGate::default();
                 Step::default()
             }
         }
@@ -184,47 +184,47 @@ impl<D: Disk> Partition<D> {
     /// Compares the log start with the leader's `start`, and reports corruption if this log has lost records
     /// that the leader has.
     pub(super) fn compare_start(&mut self, start: Offset) {
-        match &mut self.lost_start {
+        match &mut self.missing_prefix {
             Some(lost) if lost.is_confirmed(self.log.start(), start) => {
-                lost.tell(&self.host.damage, self.key)
+                lost.report(&self.host.corruption, self.key)
             }
-            _ => self.lost_start = None,
+            _ => self.missing_prefix = None,
         }
     }
 
     /// The log start offset to keep in the checkpoint, if the log may have lost its prefix.
     pub(super) fn start_before_loss(&self) -> Option<Offset> {
-        self.lost_start.as_ref()?.to_note(self.log.start())
+        self.missing_prefix.as_ref()?.start_to_checkpoint(self.log.start())
     }
 
     /// The leader epoch of the current role.
     pub fn epoch(&self) -> LeaderEpoch {
-        match &self.tenure {
-            Tenure::Leader(leader) => leader.epoch(),
-            Tenure::Follower(follower) => follower.epoch(),
+        match &self.state {
+            RoleState::Leader(leader) => leader.epoch(),
+            RoleState::Follower(follower) => follower.epoch(),
         }
     }
 
     /// This replica's high watermark.
     pub fn high_watermark(&self) -> Offset {
-        match &self.tenure {
-            Tenure::Leader(leader) => leader.high_watermark(),
-            Tenure::Follower(follower) => follower.high_watermark(),
+        match &self.state {
+            RoleState::Leader(leader) => leader.high_watermark(),
+            RoleState::Follower(follower) => follower.high_watermark(),
         }
     }
 
     /// The leader state, or NOT_LEADER_OR_FOLLOWER.
     pub fn leader(&self) -> Result<&Leader, ErrorCode> {
-        match &self.tenure {
-            Tenure::Leader(leader) => Ok(leader),
-            Tenure::Follower(_) => Err(ErrorCode::NotLeaderOrFollower),
+        match &self.state {
+            RoleState::Leader(leader) => Ok(leader),
+            RoleState::Follower(_) => Err(ErrorCode::NotLeaderOrFollower),
         }
     }
 
     /// The leader and the fetch position. `None` for a leader, or while the follower must not fetch.
-    pub fn position(&self) -> Option<(BrokerId, Position)> {
-        let Tenure::Follower(follower) = &self.tenure else { return None };
-        let position = Position {
+    pub fn position(&self) -> Option<(BrokerId, FetchPosition)> {
+        let RoleState::Follower(follower) = &self.state else { return None };
+        let position = FetchPosition {
             epoch: follower.epoch(),
             from: follower.position()?,
             last: self.log.latest_epoch().unwrap_or(LeaderEpoch::UNKNOWN),
@@ -234,36 +234,36 @@ impl<D: Disk> Partition<D> {
     }
 
     /// Whether this broker leads the partition and time alone may change its ISR or high watermark.
-    pub fn is_restless(&self) -> bool {
-        matches!(&self.tenure, Tenure::Leader(leader) if !leader.is_at_rest())
+    pub fn needs_tick(&self) -> bool {
+        matches!(&self.state, RoleState::Leader(leader) if !leader.is_idle())
     }
 
     /// The follower state, if it follows `leader` in `epoch`.
     pub fn follower(&self, leader: BrokerId, epoch: LeaderEpoch) -> Option<&Follower> {
-        match &self.tenure {
-            Tenure::Follower(follower) => {
+        match &self.state {
+            RoleState::Follower(follower) => {
                 Some(follower).filter(|of| of.leader() == Some(leader) && of.epoch() == epoch)
             }
-            Tenure::Leader(_) => None,
+            RoleState::Leader(_) => None,
         }
     }
 
     /// The mutable follower state, if this replica is a follower.
-    pub fn following(&mut self) -> Option<&mut Follower> {
-        match &mut self.tenure {
-            Tenure::Follower(follower) => Some(follower),
-            Tenure::Leader(_) => None,
+    pub fn follower_mut(&mut self) -> Option<&mut Follower> {
+        match &mut self.state {
+            RoleState::Follower(follower) => Some(follower),
+            RoleState::Leader(_) => None,
         }
     }
 
     /// The ISR event, if this broker leads and the partition epoch has changed since the last call.
-    pub fn in_sync_news(&mut self) -> Option<Event> {
-        let Tenure::Leader(leader) = &self.tenure else {
-            self.in_sync_told = None;
+    pub fn isr_event(&mut self) -> Option<Event> {
+        let RoleState::Leader(leader) = &self.state else {
+            self.isr_observed = None;
             return None;
         };
         let partition_epoch = leader.partition_epoch();
-        if self.in_sync_told.replace(partition_epoch) == Some(partition_epoch) {
+        if self.isr_observed.replace(partition_epoch) == Some(partition_epoch) {
             return None;
         }
         let members = leader.isr().members().collect();
@@ -276,30 +276,30 @@ impl<D: Disk> Partition<D> {
     }
 
     /// Invalidates all reads in progress, before the log is truncated.
-    pub fn renew(&mut self) {
+    pub fn invalidate_reads(&mut self) {
         self.open = Arc::new(());
     }
 
     /// Passes the log start offset to the replication state. Returns whether it has changed.
     pub fn start_moved(&mut self) -> bool {
         let start = self.log.start();
-        let before = match &mut self.tenure {
-            Tenure::Leader(leader) => leader.ends().start,
-            Tenure::Follower(follower) => follower.ends().start,
+        let before = match &mut self.state {
+            RoleState::Leader(leader) => leader.ends().start,
+            RoleState::Follower(follower) => follower.ends().start,
         };
-        match &mut self.tenure {
+        match &mut self.state {
             _ if before == start => return false,
-            Tenure::Leader(leader) => leader.start_moved(start),
-            Tenure::Follower(follower) => follower.start_moved(start),
+            RoleState::Leader(leader) => leader.start_moved(start),
+            RoleState::Follower(follower) => follower.start_moved(start),
         }
         true
     }
 
     /// The mutable leader state, or NOT_LEADER_OR_FOLLOWER.
     pub fn leader_mut(&mut self) -> Result<&mut Leader, ErrorCode> {
-        match &mut self.tenure {
-            Tenure::Leader(leader) => Ok(leader),
-            Tenure::Follower(_) => Err(ErrorCode::NotLeaderOrFollower),
+        match &mut self.state {
+            RoleState::Leader(leader) => Ok(leader),
+            RoleState::Follower(_) => Err(ErrorCode::NotLeaderOrFollower),
         }
     }
 
@@ -309,11 +309,11 @@ impl<D: Disk> Partition<D> {
         let durability = config.durability();
         let min = config.min_insync_replicas as usize;
         self.config = config;
-        match &mut self.tenure {
-            Tenure::Leader(leader) => {
+        match &mut self.state {
+            RoleState::Leader(leader) => {
                 leader.durability_changed(durability, now).then(leader.min_changed(min, now))
             }
-            Tenure::Follower(follower) => {
+            RoleState::Follower(follower) => {
                 follower.durability_changed(durability);
                 Step::default()
             }
@@ -321,12 +321,12 @@ impl<D: Disk> Partition<D> {
     }
 
     /// Checks `min.insync.replicas` for a batch with `acks`. Leadership is checked later.
-    pub fn admit(&mut self, batch: &[u8], acks: Acks, now: Instant) -> Result<(), Refused> {
-        let Tenure::Leader(leader) = &self.tenure else { return Ok(()) };
+    pub fn admit(&mut self, batch: &[u8], acks: Acks, now: Instant) -> Result<(), AppendRejection> {
+        let RoleState::Leader(leader) = &self.state else { return Ok(()) };
         leader.admit(acks).map_err(|refusal| {
             let code = error_codes::admission(refusal);
             if let Ok(header) = BatchHeader::parse(batch) {
-                self.early.refused(&header, code, now);
+                self.sequence_gate.rejected(&header, code, now);
             }
             error_codes::with_log_start(code.into(), self.log.start())
         })
@@ -339,10 +339,10 @@ impl<D: Disk> Partition<D> {
         parts: Vec<ProducePart>,
         (now, wall): (Instant, Timestamp),
         tail: &mut TailCache,
-    ) -> Result<Appended, AppendError> {
+    ) -> Result<AppendOutcome, AppendError> {
         if let Err(code) = self.leader() {
             let results = parts.iter().map(|_| Err(code.into())).collect();
-            return Ok(Appended { results, new: None, step: Step::default() });
+            return Ok(AppendOutcome { results, new: None, step: Step::default() });
         }
         let base = self.log.end().0;
         let segment = self.log.active_base();
@@ -352,33 +352,33 @@ impl<D: Disk> Partition<D> {
         // Each part is validated against the producer state that the earlier parts leave, before anything is
         // written.
         let mut producers = self.log.producers().draft();
-        let mut early = std::mem::take(&mut self.early);
+        let mut sequence_gate = std::mem::take(&mut self.sequence_gate);
         for part in parts {
-            match self.place(part, next, (now, wall), &mut producers, &mut early) {
-                Ok(Placing::New { header, entry, placed }) => {
+            match self.place(part, next, (now, wall), &mut producers, &mut sequence_gate) {
+                Ok(Placement::New { header, entry, placed }) => {
                     next = placed.end;
                     let [head, rest] = entry.pieces.clone();
                     appends.push(AppendBatch { header, head, rest });
                     entries.push(entry);
                     results.push(Ok(placed));
                 }
-                Ok(Placing::Known(placed)) => results.push(Ok(placed)),
-                Err(refused) => results.push(Err(error_codes::with_log_start(refused, self.log.start()))),
+                Ok(Placement::Duplicate(placed)) => results.push(Ok(placed)),
+                Err(rejection) => results.push(Err(error_codes::with_log_start(rejection, self.log.start()))),
             }
         }
-        self.early = early;
+        self.sequence_gate = sequence_gate;
         let Some(last) = appends.last() else {
-            return Ok(Appended { results, new: None, step: Step::default() });
+            return Ok(AppendOutcome { results, new: None, step: Step::default() });
         };
         let crc = last.header.crc;
         if let Err(error) = self.log.append_at(&appends, wall).await {
             for batch in &appends {
-                self.early.refused(&batch.header, ErrorCode::KafkaStorageError, now);
+                self.sequence_gate.rejected(&batch.header, ErrorCode::KafkaStorageError, now);
             }
             return Err(error);
         }
         for batch in &appends {
-            self.early.appended(&batch.header);
+            self.sequence_gate.appended(&batch.header);
         }
         assert_eq!(self.log.end().0, next, "the log of {} ends elsewhere than its last batch", self.key);
         self.traffic.appended(&appends);
@@ -386,9 +386,9 @@ impl<D: Disk> Partition<D> {
             tail.push(self.key, entry, now);
         }
         let new = New { base, crc, rolled: self.log.active_base() != segment };
-        let Tenure::Leader(leader) = &mut self.tenure else { unreachable!("looked at above") };
+        let RoleState::Leader(leader) = &mut self.state else { unreachable!("looked at above") };
         let step = leader.local_appended(self.log.end(), now);
-        Ok(Appended { results, new: Some(new), step })
+        Ok(AppendOutcome { results, new: Some(new), step })
     }
 
     /// Whether the log knows every producer that has written to the partition.
@@ -401,16 +401,16 @@ impl<D: Disk> Partition<D> {
     }
 
     /// Offset below which `acks=1` requests may be acknowledged.
-    pub fn local_line(&self) -> Offset {
+    pub fn local_end(&self) -> Offset {
         self.leader().map_or(Offset::ZERO, |leader| leader.acknowledged_below(Acks::Leader))
     }
 
     /// Records a completed fsync. Returns the durable end and the effects.
     pub fn synced(&mut self, done: SyncDone, now: Instant) -> (DurableEnd, Step) {
         let end = self.log.finish_sync(done);
-        let step = match &mut self.tenure {
-            Tenure::Leader(leader) => leader.local_synced(end, now),
-            Tenure::Follower(follower) => {
+        let step = match &mut self.state {
+            RoleState::Leader(leader) => leader.local_synced(end, now),
+            RoleState::Follower(follower) => {
                 follower.synced(end);
                 Step::default()
             }
@@ -426,8 +426,8 @@ impl<D: Disk> Partition<D> {
         base: Offset,
         (now, wall): (Instant, Timestamp),
         producers: &mut Draft<'_>,
-        early: &mut Early,
-    ) -> Result<Placing, Refused> {
+        sequence_gate: &mut SequenceGate,
+    ) -> Result<Placement, AppendRejection> {
         let ProducePart { batch, keeps_alive, validated, faults_max, led_in, .. } = part;
         if led_in.is_some_and(|epoch| epoch != self.epoch()) {
             return Err(ErrorCode::NotLeaderOrFollower.into());
@@ -438,12 +438,13 @@ impl<D: Disk> Partition<D> {
         }
         let Produced { mut header, batch } = match validated {
             Some(Ok(header)) => Produced { header, batch },
-            Some(Err(refused)) => {
+            Some(Err(rejection)) => {
                 // The producer retries this batch, so its later ones have to wait.
-                if let (ErrorCode::RequestTimedOut, Ok(header)) = (refused.code, BatchHeader::parse(&batch)) {
-                    early.refused(&header, refused.code, now);
+                if let (ErrorCode::RequestTimedOut, Ok(header)) = (rejection.code, BatchHeader::parse(&batch))
+                {
+                    sequence_gate.rejected(&header, rejection.code, now);
                 }
-                return Err(refused);
+                return Err(rejection);
             }
             None => validate(&batch, &rules, faults_max).map_err(error_codes::rejected)?,
         };
@@ -460,23 +461,23 @@ impl<D: Disk> Partition<D> {
             header.stamp_log_append_time(wall, &batch[HEADER_LEN..]);
             log_append_time = wall;
         }
-        header.place(base, self.epoch());
+        header.assign_offset(base, self.epoch());
         let log_start = self.log.start();
-        early.judge(&header, producers.get(header.producer_id), self.producer_history(), now)?;
+        sequence_gate.check(&header, producers.get(header.producer_id), self.producer_history(), now)?;
         let known = match producers.admit(&header).map_err(error_codes::producer)? {
-            Verdict::Append => None,
-            Verdict::Duplicate(kept) => Some(Placed {
+            Admission::Append => None,
+            Admission::Duplicate(kept) => Some(AppendedBatch {
                 base: Some(kept.first_offset()),
                 end: kept.last_offset.plus(1),
                 log_append_time: kept.timestamp,
                 log_start,
             }),
-            Verdict::Written { below } => {
-                Some(Placed { base: None, end: below, log_append_time: Timestamp::NONE, log_start })
+            Admission::Written { below } => {
+                Some(AppendedBatch { base: None, end: below, log_append_time: Timestamp::NONE, log_start })
             }
         };
         if let Some(placed) = known {
-            return Ok(Placing::Known(placed));
+            return Ok(Placement::Duplicate(placed));
         }
         let (pieces, keeps_alive) = if batch.len() < COPY_BELOW || batch.len() < keeps_alive / 2 {
             let mut copy = BytesMut::with_capacity(batch.len());
@@ -488,8 +489,8 @@ impl<D: Disk> Partition<D> {
             ([head, body], keeps_alive)
         };
         let end = header.next_offset();
-        let placed = Placed { base: Some(base), end, log_append_time, log_start };
-        Ok(Placing::New { header, entry: Entry { base, end, pieces, keeps_alive }, placed })
+        let placed = AppendedBatch { base: Some(base), end, log_append_time, log_start };
+        Ok(Placement::New { header, entry: Entry { base, end, pieces, keeps_alive }, placed })
     }
 }
 

@@ -18,7 +18,7 @@ use std::ops::RangeInclusive;
 
 /// The offset of a partition that an operation waits for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Line {
+pub enum WatchedOffset {
     /// The leader's durable end or log end, depending on the partition's durability mode.
     Local,
     /// The high watermark.
@@ -35,9 +35,9 @@ pub struct Wait {
     /// The partition.
     pub partition: PartitionKey,
     /// The offset to watch.
-    pub line: Line,
+    pub watched: WatchedOffset,
     /// The lowest value that satisfies the condition.
-    pub at: Offset,
+    pub threshold: Offset,
 }
 
 /// When a delayed operation completes.
@@ -55,36 +55,36 @@ pub struct Token(u64);
 
 /// The delayed operations of one shard.
 #[derive(Debug)]
-pub struct Waiters<T> {
+pub struct Purgatory<T> {
     /// All delayed operations. Invariant: each one's `waits` are in `watchers`, and its deadline is in
     /// `deadlines`.
-    parked: BTreeMap<Token, Parked<T>>,
+    delayed: BTreeMap<Token, DelayedOperation<T>>,
     /// All waits, ordered by partition, watched offset and threshold. One set serves all partitions, because
     /// a follower's fetch watches thousands, and few have more than one waiter.
-    lines: BTreeSet<(Wait, Token)>,
+    watchers: BTreeSet<(Wait, Token)>,
     deadlines: BTreeSet<(Instant, Token)>,
     next: u64,
-    parked_max: usize,
+    delayed_max: usize,
 }
 
 #[derive(Debug)]
-struct Parked<T> {
-    what: T,
+struct DelayedOperation<T> {
+    operation: T,
     until: Until,
     /// The unsatisfied waits. Never empty.
     waits: Vec<Wait>,
     deadline: Instant,
 }
 
-impl<T> Waiters<T> {
+impl<T> Purgatory<T> {
     /// Creates a purgatory for at most `delayed_max` operations.
-    pub fn new(parked_max: usize) -> Waiters<T> {
-        Waiters {
-            parked: BTreeMap::new(),
-            lines: BTreeSet::new(),
+    pub fn new(delayed_max: usize) -> Purgatory<T> {
+        Purgatory {
+            delayed: BTreeMap::new(),
+            watchers: BTreeSet::new(),
             deadlines: BTreeSet::new(),
             next: 0,
-            parked_max,
+            delayed_max,
         }
     }
 
@@ -92,36 +92,43 @@ impl<T> Waiters<T> {
     /// expired.
     ///
     /// `waits` must not be empty, and none of them may be satisfied yet.
-    pub fn park(
+    pub fn delay(
         &mut self,
-        what: T,
+        operation: T,
         until: Until,
         mut waits: Vec<Wait>,
         deadline: Instant,
     ) -> Result<Token, T> {
         assert!(!waits.is_empty(), "parked without anything to wait for");
-        if self.parked.len() >= self.parked_max {
-            return Err(what);
+        if self.delayed.len() >= self.delayed_max {
+            return Err(operation);
         }
         waits.sort_unstable();
         waits.dedup();
         let token = Token(self.next);
         self.next += 1;
-        self.lines.extend(waits.iter().map(|wait| (*wait, token)));
+        self.watchers.extend(waits.iter().map(|wait| (*wait, token)));
         self.deadlines.insert((deadline, token));
-        self.parked.insert(token, Parked { what, until, waits, deadline });
+        self.delayed.insert(token, DelayedOperation { operation, until, waits, deadline });
         Ok(token)
     }
 
     /// Reports that the `watched` offset of `partition` is now `to`. Appends the completed operations to
     /// `completed`, in threshold order.
-    pub fn passed(&mut self, partition: PartitionKey, line: Line, to: Offset, freed: &mut Vec<T>) {
-        let satisfied: Vec<_> = self.lines.extract_if(waits_up_to(partition, line, to), |_| true).collect();
-        for (over, token) in satisfied {
-            let Some(parked) = self.parked.get_mut(&token) else { continue };
-            parked.waits.retain(|wait| *wait != over);
-            if parked.until == Until::Any || parked.waits.is_empty() {
-                freed.extend(self.remove(token).map(|parked| parked.what));
+    pub fn advance(
+        &mut self,
+        partition: PartitionKey,
+        watched: WatchedOffset,
+        to: Offset,
+        completed: &mut Vec<T>,
+    ) {
+        let satisfied: Vec<_> =
+            self.watchers.extract_if(waits_up_to(partition, watched, to), |_| true).collect();
+        for (reached, token) in satisfied {
+            let Some(delayed) = self.delayed.get_mut(&token) else { continue };
+            delayed.waits.retain(|wait| *wait != reached);
+            if delayed.until == Until::Any || delayed.waits.is_empty() {
+                completed.extend(self.remove(token).map(|delayed| delayed.operation));
             }
         }
     }
@@ -133,8 +140,8 @@ impl<T> Waiters<T> {
             if deadline > now {
                 break;
             }
-            let parked = self.remove(token).expect("a deadline without its waiter");
-            expired.push((parked.what, parked.waits));
+            let delayed = self.remove(token).expect("a deadline without its waiter");
+            expired.push((delayed.operation, delayed.waits));
         }
         expired
     }
@@ -142,35 +149,42 @@ impl<T> Waiters<T> {
     /// Cancels all waits for these offsets of `partition`, because it is being removed or they no longer
     /// advance. Calls `lost` on each affected operation. Returns those operations, except `Until::All` ones
     /// that have other waits left.
-    pub fn evict(&mut self, partition: PartitionKey, lines: &[Line], mut lost: impl FnMut(&mut T)) -> Vec<T> {
+    pub fn evict(
+        &mut self,
+        partition: PartitionKey,
+        offsets: &[WatchedOffset],
+        mut lost: impl FnMut(&mut T),
+    ) -> Vec<T> {
         let mut tokens = BTreeSet::new();
-        for line in lines.iter().copied() {
-            let waiting = self.lines.extract_if(waits_up_to(partition, line, Offset(i64::MAX)), |_| true);
+        for watched in offsets.iter().copied() {
+            let waiting =
+                self.watchers.extract_if(waits_up_to(partition, watched, Offset(i64::MAX)), |_| true);
             tokens.extend(waiting.map(|(_, token)| token));
         }
-        let mut freed = Vec::new();
+        let mut completed = Vec::new();
         for token in tokens {
-            let parked = self.parked.get_mut(&token).expect("a line without its waiter");
-            parked.waits.retain(|wait| wait.partition != partition || !lines.contains(&wait.line));
-            lost(&mut parked.what);
-            if parked.until == Until::Any || parked.waits.is_empty() {
-                freed.extend(self.remove(token).map(|parked| parked.what));
+            let delayed = self.delayed.get_mut(&token).expect("a line without its waiter");
+            delayed.waits.retain(|wait| wait.partition != partition || !offsets.contains(&wait.watched));
+            lost(&mut delayed.operation);
+            if delayed.until == Until::Any || delayed.waits.is_empty() {
+                completed.extend(self.remove(token).map(|delayed| delayed.operation));
             }
         }
-        freed
+        completed
     }
 
     /// Drops the operations for which `keep` returns false.
     pub fn retain(&mut self, mut keep: impl FnMut(&T) -> bool) {
-        let gone: Vec<Token> = self.parked.iter().filter(|(_, p)| !keep(&p.what)).map(|(t, _)| *t).collect();
-        for token in gone {
+        let dropped: Vec<Token> =
+            self.delayed.iter().filter(|(_, p)| !keep(&p.operation)).map(|(t, _)| *t).collect();
+        for token in dropped {
             self.remove(token);
         }
     }
 
     /// The distinct partitions with a wait on the `watched` offset.
-    pub fn waited_for(&self, line: Line) -> impl Iterator<Item = PartitionKey> + '_ {
-        let waits = self.lines.iter().map(|(wait, _)| *wait).filter(move |wait| wait.line == line);
+    pub fn waited_for(&self, watched: WatchedOffset) -> impl Iterator<Item = PartitionKey> + '_ {
+        let waits = self.watchers.iter().map(|(wait, _)| *wait).filter(move |wait| wait.watched == watched);
         let mut last = None;
         waits.map(|wait| wait.partition).filter(move |partition| last.replace(*partition) != Some(*partition))
     }
@@ -181,24 +195,24 @@ impl<T> Waiters<T> {
     }
 
     /// Number of delayed operations.
-    pub fn parked(&self) -> usize {
-        self.parked.len()
+    pub fn delayed(&self) -> usize {
+        self.delayed.len()
     }
 
-    fn remove(&mut self, token: Token) -> Option<Parked<T>> {
-        let parked = self.parked.remove(&token)?;
-        let had_deadline = self.deadlines.remove(&(parked.deadline, token));
+    fn remove(&mut self, token: Token) -> Option<DelayedOperation<T>> {
+        let delayed = self.delayed.remove(&token)?;
+        let had_deadline = self.deadlines.remove(&(delayed.deadline, token));
         assert!(had_deadline, "a waiter without its deadline");
-        for wait in &parked.waits {
-            self.lines.remove(&(*wait, token));
+        for wait in &delayed.waits {
+            self.watchers.remove(&(*wait, token));
         }
-        Some(parked)
+        Some(delayed)
     }
 }
 
 /// The key range of the waits with a threshold up to `to`.
-fn waits_up_to(partition: PartitionKey, line: Line, to: Offset) -> RangeInclusive<(Wait, Token)> {
-    let wait = |at| Wait { partition, line, at };
+fn waits_up_to(partition: PartitionKey, watched: WatchedOffset, to: Offset) -> RangeInclusive<(Wait, Token)> {
+    let wait = |threshold| Wait { partition, watched, threshold };
     (wait(Offset(i64::MIN)), Token(0))..=(wait(to), Token(u64::MAX))
 }
 

@@ -11,11 +11,11 @@
 //! clean-shutdown file covers every log, so it is written once, after all logs are closed. Nothing is written
 //! after a log directory failure. A write error causes such a failure, unless the disk is full.
 
-use super::dir_failure::Fences;
+use super::dir_failure::LogDirFailure;
 use log::{Directory, OffsetCheckpoint, PartitionName, Recovery};
 use model::time::Duration;
-use model::{BrokerEpoch, Calendar, Offset, Timestamp, Uuid};
-use runtime::{Disk, DiskError, DiskErrorKind, Event, Fence, Runtime};
+use model::{BrokerEpoch, Offset, RetentionClock, Timestamp, Uuid};
+use runtime::{Disk, DiskError, DiskErrorKind, Event, OfflineReason, Runtime};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -25,7 +25,7 @@ use tracing::{info, warn};
 /// Capacity of the task's inbox.
 const INBOX_MAX: usize = 4096;
 /// How often changed recovery points are written: Kafka's `log.flush.offset.checkpoint.interval.ms`.
-const WRITE_EVERY: Duration = Duration::from_secs(60);
+const WRITE_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Delay of a requested early write, so that one write serves all shards that request it.
 const WRITE_SOON: Duration = Duration::from_millis(50);
@@ -33,17 +33,17 @@ const WRITE_SOON: Duration = Duration::from_millis(50);
 /// A handle to the task. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct Checkpoints {
-    notes: mpsc::Sender<Note>,
+    sender: mpsc::Sender<CheckpointMessage>,
     /// The retention clock as of the task's start.
-    calendar: Calendar,
+    retention_clock: RetentionClock,
     /// Set after a log directory failure, once the task has tried to mark the replicas as possibly
     /// incomplete.
-    distrusted: Arc<SetOnce<()>>,
+    marked_unclean: Arc<SetOnce<()>>,
 }
 
 /// A log's recovery point and log start offset.
 #[derive(Clone, Debug)]
-pub struct Points {
+pub struct LogOffsets {
     /// The partition.
     pub name: PartitionName,
     /// Everything below is in stable storage.
@@ -53,23 +53,23 @@ pub struct Points {
 }
 
 #[derive(Debug)]
-enum Note {
-    Points(Points),
-    Hasten,
+enum CheckpointMessage {
+    LogOffsets(LogOffsets),
+    WriteSoon,
     HighWatermarks(Vec<(PartitionName, Offset)>),
     Cleaned(PartitionName, Offset),
-    Closed(Points),
-    Durably { points: Points, cut_to: Option<Offset>, reply: oneshot::Sender<Result<(), DiskError>> },
-    Starts { of: Vec<(PartitionName, Offset)>, reply: oneshot::Sender<Result<(), DiskError>> },
+    Closed(LogOffsets),
+    Durably { points: LogOffsets, truncate_to: Option<Offset>, reply: oneshot::Sender<Result<(), DiskError>> },
+    Starts { offsets: Vec<(PartitionName, Offset)>, reply: oneshot::Sender<Result<(), DiskError>> },
     Registering { boot: String, incarnation: Uuid, found: Option<BrokerEpoch>, reply: oneshot::Sender<()> },
-    Known { name: PartitionName, reply: oneshot::Sender<Known> },
-    Forget { names: Vec<PartitionName>, reply: oneshot::Sender<Result<(), DiskError>> },
+    CheckpointedState { name: PartitionName, reply: oneshot::Sender<CheckpointedState> },
+    Remove { names: Vec<PartitionName>, reply: oneshot::Sender<Result<(), DiskError>> },
     Close { epoch: BrokerEpoch, reply: oneshot::Sender<bool> },
 }
 
 /// Checkpointed state of a log that is not open.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Known {
+pub struct CheckpointedState {
     /// How to recover the log.
     pub recovery: Recovery,
     /// The checkpointed high watermark. It may be beyond the log end.
@@ -78,7 +78,7 @@ pub struct Known {
 
 /// Contents of the checkpoint files, with one entry for each known log.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-struct Table {
+struct CheckpointTable {
     recovery_points: OffsetCheckpoint,
     log_starts: OffsetCheckpoint,
     /// Cleaner offsets of the logs that have been compacted.
@@ -87,31 +87,31 @@ struct Table {
     cleaned_changed: bool,
     high_watermarks: OffsetCheckpoint,
     /// Whether the file has a high watermark that a truncation has lowered.
-    high_watermark_cut: bool,
+    high_watermark_lowered: bool,
 }
 
-impl Table {
-    fn note(&mut self, points: Points) {
+impl CheckpointTable {
+    fn record(&mut self, points: LogOffsets) {
         self.recovery_points.insert(points.name.clone(), points.recovery_point);
         self.log_starts.insert(points.name, points.log_start);
     }
 
-    fn forget(&mut self, name: &PartitionName) {
+    fn remove(&mut self, name: &PartitionName) {
         self.recovery_points.remove(name);
         self.log_starts.remove(name);
-        self.forget_cleaned(name);
+        self.remove_cleaned(name);
         self.high_watermarks.remove(name);
     }
 
-    fn forget_cleaned(&mut self, name: &PartitionName) {
+    fn remove_cleaned(&mut self, name: &PartitionName) {
         self.cleaned_changed |= self.cleaned.remove(name).is_some();
     }
 
     /// Lowers a log's high watermark to the truncation offset `to`.
-    fn cut(&mut self, name: &PartitionName, to: Offset) {
+    fn truncate(&mut self, name: &PartitionName, to: Offset) {
         if let Some(committed) = self.high_watermarks.get_mut(name).filter(|committed| **committed > to) {
             *committed = to;
-            self.high_watermark_cut = true;
+            self.high_watermark_lowered = true;
         }
     }
 }
@@ -121,262 +121,265 @@ impl Checkpoints {
     pub fn start<R: Runtime>(
         rt: &R,
         directory: Directory<R::Disk>,
-        fences: Fences,
+        dir_failure: LogDirFailure,
         high_watermarks_every: Duration,
     ) -> Checkpoints {
-        for damage in directory.damage() {
-            warn!(%damage, "a checkpoint is taken for an empty one: recovery takes longer");
+        for corruption in directory.corrupt_checkpoints() {
+            warn!(%corruption, "a checkpoint is taken for an empty one: recovery takes longer");
         }
-        let calendar = Calendar::resume(directory.last_time(), rt.now(), Timestamp(rt.wall_ms()));
-        if calendar.is_in_doubt() {
+        let retention_clock =
+            RetentionClock::resume(directory.last_time(), rt.now(), Timestamp(rt.wall_ms()));
+        if retention_clock.has_unconfirmed_jump() {
             info!("what has grown too old since the last run stays for a while: the clock may be wrong");
         }
-        let (notes, inbox) = mpsc::channel(INBOX_MAX);
-        let (every, distrusted) = (high_watermarks_every, Arc::new(SetOnce::new()));
-        let task = run(rt.clone(), directory, fences, every, inbox, distrusted.clone(), calendar);
+        let (sender, inbox) = mpsc::channel(INBOX_MAX);
+        let (every, marked_unclean) = (high_watermarks_every, Arc::new(SetOnce::new()));
+        let task =
+            run(rt.clone(), directory, dir_failure, every, inbox, marked_unclean.clone(), retention_clock);
         rt.spawn_detached("checkpoints", task);
-        Checkpoints { notes, calendar, distrusted }
+        Checkpoints { sender, retention_clock, marked_unclean }
     }
 
     /// The retention clock as of the task's start.
-    pub fn calendar(&self) -> Calendar {
-        self.calendar
+    pub fn retention_clock(&self) -> RetentionClock {
+        self.retention_clock
     }
 
     /// Checkpointed state of the log of `name`, which must not be open. It comes from the files read at
     /// startup, or from the log's last close.
-    pub async fn known(&self, name: PartitionName) -> Known {
-        let (reply, answer) = oneshot::channel();
-        if self.notes.send(Note::Known { name, reply }).await.is_err() {
-            return Known::default();
+    pub async fn checkpointed_state(&self, name: PartitionName) -> CheckpointedState {
+        let (reply, response) = oneshot::channel();
+        if self.sender.send(CheckpointMessage::CheckpointedState { name, reply }).await.is_err() {
+            return CheckpointedState::default();
         }
-        answer.await.unwrap_or_default()
+        response.await.unwrap_or_default()
     }
 
     /// Durably removes all entries of the logs `names`, which must not be open.
-    pub async fn forget(&self, names: Vec<PartitionName>) -> Result<(), DiskError> {
-        let (reply, answer) = oneshot::channel();
-        if self.notes.send(Note::Forget { names, reply }).await.is_err() {
+    pub async fn remove(&self, names: Vec<PartitionName>) -> Result<(), DiskError> {
+        let (reply, response) = oneshot::channel();
+        if self.sender.send(CheckpointMessage::Remove { names, reply }).await.is_err() {
             return Ok(());
         }
         // No reply means that the broker is stopping and opens no more logs.
-        answer.await.unwrap_or(Ok(()))
+        response.await.unwrap_or(Ok(()))
     }
 
     /// Durably records that the broker is about to register as `incarnation` in this kernel boot. `found` is
     /// the broker epoch under which the replicas were left intact. A controller-only node calls this after
     /// opening its log, so that the next start can tell a process kill from a power loss.
-    pub async fn note_registering(&self, boot: String, incarnation: Uuid, found: Option<BrokerEpoch>) {
-        let (reply, answer) = oneshot::channel();
-        let _ = self.notes.send(Note::Registering { boot, incarnation, found, reply }).await;
-        let _ = answer.await;
+    pub async fn record_registration(&self, boot: String, incarnation: Uuid, found: Option<BrokerEpoch>) {
+        let (reply, response) = oneshot::channel();
+        let _ = self.sender.send(CheckpointMessage::Registering { boot, incarnation, found, reply }).await;
+        let _ = response.await;
     }
 
     /// After a log directory failure, waits until the replicas are marked as possibly incomplete for the next
     /// start.
-    pub async fn distrusted(&self) {
-        self.distrusted.wait().await;
+    pub async fn marked_unclean(&self) {
+        self.marked_unclean.wait().await;
     }
 
     /// Records high watermarks, unless the inbox is full.
-    pub fn note_high_watermarks(&self, of: Vec<(PartitionName, Offset)>) {
+    pub fn record_high_watermarks(&self, offsets: Vec<(PartitionName, Offset)>) {
         // A dropped update is replaced when the high watermark next advances.
-        let _ = self.notes.try_send(Note::HighWatermarks(of));
+        let _ = self.sender.try_send(CheckpointMessage::HighWatermarks(offsets));
     }
 
     /// Records a log's offsets. Returns false if the inbox is full. Without them the next recovery takes
     /// longer and may mistake corruption for a torn write.
-    pub fn note(&self, points: Points) -> bool {
-        self.notes.try_send(Note::Points(points)).is_ok()
+    pub fn record(&self, points: LogOffsets) -> bool {
+        self.sender.try_send(CheckpointMessage::LogOffsets(points)).is_ok()
     }
 
     /// Requests an early write of the recorded offsets, unless the inbox is full.
-    pub fn hasten(&self) {
+    pub fn write_soon(&self) {
         // If the request is dropped, the shard repeats it after fsyncing the same amount again.
-        let _ = self.notes.try_send(Note::Hasten);
+        let _ = self.sender.try_send(CheckpointMessage::WriteSoon);
     }
 
     /// Records the offset up to which a log is compacted, unless the inbox is full.
-    pub fn note_cleaned(&self, name: PartitionName, to: Offset) {
+    pub fn record_cleaned(&self, name: PartitionName, to: Offset) {
         // If the update is dropped, that range is compacted again.
-        let _ = self.notes.try_send(Note::Cleaned(name, to));
+        let _ = self.sender.try_send(CheckpointMessage::Cleaned(name, to));
     }
 
     /// Prepares a truncation to `to`: durably records the log's offsets, removes its cleaner offset and
     /// lowers its high watermark. After an error, which includes a failed log directory, the caller must not
     /// truncate.
-    pub async fn note_cut(&self, points: Points, to: Offset) -> Result<(), DiskError> {
+    pub async fn record_truncation(&self, points: LogOffsets, to: Offset) -> Result<(), DiskError> {
         self.durably(points, Some(to)).await
     }
 
     /// Durably records a log's offsets and removes its cleaner offset. For a log without a checkpointed high
     /// watermark.
-    pub async fn note_durably(&self, points: Points) -> Result<(), DiskError> {
+    pub async fn record_durably(&self, points: LogOffsets) -> Result<(), DiskError> {
         self.durably(points, None).await
     }
 
-    async fn durably(&self, points: Points, cut_to: Option<Offset>) -> Result<(), DiskError> {
-        let (reply, answer) = oneshot::channel();
-        if self.notes.send(Note::Durably { points, cut_to, reply }).await.is_err() {
+    async fn durably(&self, points: LogOffsets, truncate_to: Option<Offset>) -> Result<(), DiskError> {
+        let (reply, response) = oneshot::channel();
+        if self.sender.send(CheckpointMessage::Durably { points, truncate_to, reply }).await.is_err() {
             return Ok(());
         }
         // No reply means that the broker is stopping and writes nothing more.
-        answer.await.unwrap_or(Ok(()))
+        response.await.unwrap_or(Ok(()))
     }
 
     /// Durably records new log start offsets.
-    pub async fn note_starts(&self, of: Vec<(PartitionName, Offset)>) -> Result<(), DiskError> {
-        let (reply, answer) = oneshot::channel();
-        if self.notes.send(Note::Starts { of, reply }).await.is_err() {
+    pub async fn record_log_starts(&self, offsets: Vec<(PartitionName, Offset)>) -> Result<(), DiskError> {
+        let (reply, response) = oneshot::channel();
+        if self.sender.send(CheckpointMessage::Starts { offsets, reply }).await.is_err() {
             return Ok(());
         }
         // No reply means that the broker is stopping and writes nothing more.
-        answer.await.unwrap_or(Ok(()))
+        response.await.unwrap_or(Ok(()))
     }
 
     /// Records a closed log's offsets, waiting for space in the inbox.
-    pub async fn note_closed(&self, points: Points) {
-        let _ = self.notes.send(Note::Closed(points)).await;
+    pub async fn record_closed(&self, points: LogOffsets) {
+        let _ = self.sender.send(CheckpointMessage::Closed(points)).await;
     }
 
     /// Writes all checkpoints, then the clean-shutdown file. Every log must have been closed without an
     /// error. Returns whether all writes succeeded; otherwise the next start runs recovery.
     pub async fn close(&self, epoch: BrokerEpoch) -> bool {
-        let (reply, answer) = oneshot::channel();
-        if self.notes.send(Note::Close { epoch, reply }).await.is_err() {
+        let (reply, response) = oneshot::channel();
+        if self.sender.send(CheckpointMessage::Close { epoch, reply }).await.is_err() {
             return false;
         }
-        answer.await.unwrap_or(false)
+        response.await.unwrap_or(false)
     }
 }
 
 async fn run<R: Runtime>(
     rt: R,
     mut directory: Directory<R::Disk>,
-    fences: Fences,
+    dir_failure: LogDirFailure,
     high_watermarks_every: Duration,
-    mut inbox: mpsc::Receiver<Note>,
-    distrusted: Arc<SetOnce<()>>,
-    mut calendar: Calendar,
+    mut inbox: mpsc::Receiver<CheckpointMessage>,
+    marked_unclean: Arc<SetOnce<()>>,
+    mut retention_clock: RetentionClock,
 ) {
-    let mut table = Table {
+    let mut table = CheckpointTable {
         recovery_points: directory.recovery_points().clone(),
         log_starts: directory.log_starts().clone(),
         cleaned: directory.cleaned().clone(),
         cleaned_changed: false,
         high_watermarks: directory.high_watermarks().clone(),
-        high_watermark_cut: false,
+        high_watermark_lowered: false,
     };
     // Recovery state of closed logs that may be reopened. At most one entry for each log.
     let mut closed_at: BTreeMap<PartitionName, Recovery> = BTreeMap::new();
     let mut changed = false;
-    let mut next_write = rt.now() + WRITE_EVERY;
+    let mut next_write = rt.now() + WRITE_INTERVAL;
     // When to write the high watermarks; `None` while they are unchanged.
     let mut high_watermarks_at = None;
     loop {
-        let note = tokio::select! { biased;
-            why = fences.fenced(), if !distrusted.initialized() => {
+        let message = tokio::select! { biased;
+            why = dir_failure.wait(), if !marked_unclean.initialized() => {
                 // After an I/O error the page cache may have lost written data, so the next start must not
                 // trust it. Other failures leave the same state as a kill. The next start must know that, or
                 // it would truncate at any corruption.
-                if matches!(why, Fence::SyncFailed | Fence::WriteFailed | Fence::Unreadable)
-                    && let Err(error) = directory.forget_boot().await
+                if matches!(why, OfflineReason::SyncFailed | OfflineReason::WriteFailed | OfflineReason::Unreadable)
+                    && let Err(error) = directory.remove_boot_file().await
                 {
                     warn!(%error, "the next start may take replicas for whole that are not");
                 }
-                let _ = distrusted.set(());
+                let _ = marked_unclean.set(());
                 continue;
             }
-            note = inbox.recv() => note,
+            message = inbox.recv() => message,
             () = rt.sleep_until(next_write), if changed => {
                 changed = false;
-                next_write = rt.now() + WRITE_EVERY;
-                if fences.is_fenced() {
+                next_write = rt.now() + WRITE_INTERVAL;
+                if dir_failure.has_failed() {
                     continue;
                 }
-                let today = calendar.read(rt.now(), Timestamp(rt.wall_ms()));
-                if let Err(error) = write_at(&directory, &mut table, today).await {
+                let wall_time = retention_clock.read(rt.now(), Timestamp(rt.wall_ms()));
+                if let Err(error) = write_at(&directory, &mut table, wall_time).await {
                     warn!(%error, "recovery points not written: the next recovery takes longer");
-                    judge(&rt, &fences, &error);
+                    handle_write_error(&rt, &dir_failure, &error);
                 }
                 continue;
             }
             () = rt.sleep_until(high_watermarks_at.unwrap_or_default()), if high_watermarks_at.is_some() => {
                 high_watermarks_at = None;
-                if !fences.is_fenced()
+                if !dir_failure.has_failed()
                     && let Err(error) = directory.write_high_watermarks(&table.high_watermarks).await
                 {
                     warn!(%error, "high watermarks not written: after a restart less is known to be committed");
-                    judge(&rt, &fences, &error);
+                    handle_write_error(&rt, &dir_failure, &error);
                 }
                 continue;
             }
         };
-        match note {
+        match message {
             None => return,
-            Some(Note::Closed(points)) => {
-                let Points { name, recovery_point, log_start } = points.clone();
+            Some(CheckpointMessage::Closed(points)) => {
+                let LogOffsets { name, recovery_point, log_start } = points.clone();
                 let clean_to = table.cleaned.get(&name).copied().unwrap_or(Offset::ZERO);
                 let at = Recovery { clean: true, recovery_point, log_start, clean_to, ..Recovery::default() };
                 closed_at.insert(name, at);
                 // Include it in the periodic write, so that the next start has less to recover.
                 changed = true;
-                table.note(points);
+                table.record(points);
             }
-            Some(Note::Points(noted)) => {
-                recovered(&rt, &fences, &mut directory, &noted.name).await;
+            Some(CheckpointMessage::LogOffsets(points)) => {
+                recovered(&rt, &dir_failure, &mut directory, &points.name).await;
                 if !changed {
-                    next_write = rt.now() + WRITE_EVERY;
+                    next_write = rt.now() + WRITE_INTERVAL;
                 }
                 changed = true;
-                table.note(noted);
+                table.record(points);
             }
-            Some(Note::Hasten) => next_write = next_write.min(rt.now() + WRITE_SOON),
-            Some(Note::Registering { boot, incarnation, found, reply }) => {
-                if !fences.is_fenced()
+            Some(CheckpointMessage::WriteSoon) => next_write = next_write.min(rt.now() + WRITE_SOON),
+            Some(CheckpointMessage::Registering { boot, incarnation, found, reply }) => {
+                if !dir_failure.has_failed()
                     && let Err(error) = directory.write_boot(&boot, incarnation, found).await
                 {
                     warn!(%error, "should this process be killed, the next one can't vouch for its replicas");
-                    judge(&rt, &fences, &error);
+                    handle_write_error(&rt, &dir_failure, &error);
                 }
                 let _ = reply.send(());
             }
-            Some(Note::HighWatermarks(of)) => {
-                table.high_watermarks.extend(of);
+            Some(CheckpointMessage::HighWatermarks(offsets)) => {
+                table.high_watermarks.extend(offsets);
                 high_watermarks_at.get_or_insert(rt.now() + high_watermarks_every);
             }
-            Some(Note::Cleaned(name, to)) => {
+            Some(CheckpointMessage::Cleaned(name, to)) => {
                 table.cleaned.insert(name, to);
                 (table.cleaned_changed, changed) = (true, true);
             }
-            Some(Note::Durably { points, cut_to, reply }) => {
-                table.forget_cleaned(&points.name);
-                if let Some(to) = cut_to {
-                    table.cut(&points.name, to);
+            Some(CheckpointMessage::Durably { points, truncate_to, reply }) => {
+                table.remove_cleaned(&points.name);
+                if let Some(to) = truncate_to {
+                    table.truncate(&points.name, to);
                 }
-                table.note(points);
-                let fenced = fences.is_fenced();
-                let written = if fenced { Err(refused()) } else { write(&directory, &mut table).await };
-                let _ = reply.send(written);
-            }
-            Some(Note::Starts { of, reply }) => {
-                table.log_starts.extend(of);
-                let fenced = fences.is_fenced();
+                table.record(points);
+                let failed = dir_failure.has_failed();
                 let written =
-                    if fenced { Ok(()) } else { directory.write_log_starts(&table.log_starts).await };
+                    if failed { Err(dir_failed_error()) } else { write(&directory, &mut table).await };
                 let _ = reply.send(written);
             }
-            Some(Note::Known { name, reply }) => {
+            Some(CheckpointMessage::Starts { offsets, reply }) => {
+                table.log_starts.extend(offsets);
+                let failed = dir_failure.has_failed();
+                let written =
+                    if failed { Ok(()) } else { directory.write_log_starts(&table.log_starts).await };
+                let _ = reply.send(written);
+            }
+            Some(CheckpointMessage::CheckpointedState { name, reply }) => {
                 let closed = closed_at.get(&name).copied();
                 let recovery = closed.unwrap_or_else(|| directory.recovery(&name));
                 let high_watermark = table.high_watermarks.get(&name).copied().unwrap_or(Offset::ZERO);
-                let _ = reply.send(Known { recovery, high_watermark });
+                let _ = reply.send(CheckpointedState { recovery, high_watermark });
             }
-            Some(Note::Forget { names, reply }) => {
+            Some(CheckpointMessage::Remove { names, reply }) => {
                 for name in &names {
-                    table.forget(name);
-                    directory.forget(name);
-                    recovered(&rt, &fences, &mut directory, name).await;
+                    table.remove(name);
+                    directory.discard_checkpoints(name);
+                    recovered(&rt, &dir_failure, &mut directory, name).await;
                     closed_at.remove(name);
                     // Any remains of this log were not closed cleanly, despite the clean-shutdown file.
                     if directory.clean_shutdown().is_some() {
@@ -385,12 +388,12 @@ async fn run<R: Runtime>(
                 }
                 let _ = reply.send(write_all(&directory, &mut table).await);
             }
-            Some(Note::Close { epoch, reply }) => {
-                let closed = if fences.is_fenced() {
+            Some(CheckpointMessage::Close { epoch, reply }) => {
+                let closed = if dir_failure.has_failed() {
                     Ok(false)
                 } else {
-                    let today = calendar.read(rt.now(), Timestamp(rt.wall_ms()));
-                    close(directory, &mut table, &closed_at, epoch, today).await
+                    let wall_time = retention_clock.read(rt.now(), Timestamp(rt.wall_ms()));
+                    close(directory, &mut table, &closed_at, epoch, wall_time).await
                 };
                 let closed = closed.unwrap_or_else(|error| {
                     warn!(%error, "the clean-shutdown file is not written");
@@ -407,41 +410,41 @@ async fn run<R: Runtime>(
 /// space for that file, the next start treats corruption as torn writes, as after a power loss.
 async fn recovered<R: Runtime>(
     rt: &R,
-    fences: &Fences,
+    dir_failure: &LogDirFailure,
     directory: &mut Directory<R::Disk>,
     name: &PartitionName,
 ) {
-    if !fences.is_fenced()
+    if !dir_failure.has_failed()
         && let Err(error) = directory.recovered(name).await
     {
-        judge(rt, fences, &error);
+        handle_write_error(rt, dir_failure, &error);
     }
 }
 
 /// Handles an error of a background write. A full disk is tolerated; any other error fails the log directory.
-fn judge<R: Runtime>(rt: &R, fences: &Fences, error: &DiskError) {
-    if error.kind != DiskErrorKind::NoSpace && fences.fence(Fence::WriteFailed) {
-        rt.observe(Event::Fenced(Fence::WriteFailed));
+fn handle_write_error<R: Runtime>(rt: &R, dir_failure: &LogDirFailure, error: &DiskError) {
+    if error.kind != DiskErrorKind::NoSpace && dir_failure.fail(OfflineReason::WriteFailed) {
+        rt.observe(Event::Fenced(OfflineReason::WriteFailed));
     }
 }
 
 /// The error for a durable update after a log directory failure. It stops the caller from changing a log,
 /// which would then disagree with the checkpoints.
-fn refused() -> DiskError {
+fn dir_failed_error() -> DiskError {
     let detail = "the data directory is fenced".to_owned();
     DiskError { kind: DiskErrorKind::Io, op: "write", path: PathBuf::new(), detail }
 }
 
-async fn write<D: Disk>(directory: &Directory<D>, table: &mut Table) -> Result<(), DiskError> {
+async fn write<D: Disk>(directory: &Directory<D>, table: &mut CheckpointTable) -> Result<(), DiskError> {
     directory.write_recovery_points(&table.recovery_points).await?;
     directory.write_log_starts(&table.log_starts).await?;
     if table.cleaned_changed {
         directory.write_cleaned(&table.cleaned).await?;
         table.cleaned_changed = false;
     }
-    if table.high_watermark_cut {
+    if table.high_watermark_lowered {
         directory.write_high_watermarks(&table.high_watermarks).await?;
-        table.high_watermark_cut = false;
+        table.high_watermark_lowered = false;
     }
     Ok(())
 }
@@ -449,28 +452,28 @@ async fn write<D: Disk>(directory: &Directory<D>, table: &mut Table) -> Result<(
 /// Writes the checkpoints and the current time.
 async fn write_at<D: Disk>(
     directory: &Directory<D>,
-    table: &mut Table,
-    today: Timestamp,
+    table: &mut CheckpointTable,
+    wall_time: Timestamp,
 ) -> Result<(), DiskError> {
     write(directory, table).await?;
-    directory.write_time(today).await
+    directory.write_time(wall_time).await
 }
 
 /// Also writes the high watermarks, so that a removed log's entry cannot apply to the next log of that name.
-async fn write_all<D: Disk>(directory: &Directory<D>, table: &mut Table) -> Result<(), DiskError> {
+async fn write_all<D: Disk>(directory: &Directory<D>, table: &mut CheckpointTable) -> Result<(), DiskError> {
     write(directory, table).await?;
     directory.write_high_watermarks(&table.high_watermarks).await
 }
 
 async fn close<D: Disk>(
     directory: Directory<D>,
-    table: &mut Table,
+    table: &mut CheckpointTable,
     closed_at: &BTreeMap<PartitionName, Recovery>,
     epoch: BrokerEpoch,
-    today: Timestamp,
+    wall_time: Timestamp,
 ) -> Result<bool, DiskError> {
     write_all(&directory, table).await?;
-    directory.write_time(today).await?;
+    directory.write_time(wall_time).await?;
     if epoch.0 < 0 && directory.clean_shutdown().is_none() {
         // A controller-only node opens only the metadata log. Logs that a broker left here may still need
         // recovery.

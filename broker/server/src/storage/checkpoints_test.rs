@@ -6,38 +6,38 @@ use model::PartitionIndex;
 #[test]
 fn logs_that_were_not_opened_keep_their_points() {
     let name = |topic: &str| PartitionName::new(topic, PartitionIndex(0));
-    let mut table = Table::default();
+    let mut table = CheckpointTable::default();
     for topic in ["opened", "unopened"] {
         table.recovery_points.insert(name(topic), Offset(7));
         table.log_starts.insert(name(topic), Offset(2));
     }
     // A truncation may lower the recovery point, so the latest update wins.
-    table.note(Points { name: name("opened"), recovery_point: Offset(5), log_start: Offset(3) });
+    table.record(LogOffsets { name: name("opened"), recovery_point: Offset(5), log_start: Offset(3) });
     let offsets = |map: &OffsetCheckpoint| map.values().map(|offset| offset.0).collect::<Vec<_>>();
     assert_eq!(offsets(&table.recovery_points), [5, 7]);
     assert_eq!(offsets(&table.log_starts), [3, 2]);
-    table.forget(&name("unopened"));
+    table.remove(&name("unopened"));
     assert_eq!((offsets(&table.recovery_points), offsets(&table.log_starts)), (vec![5], vec![3]));
 }
 
 #[test]
 fn what_is_forgotten_was_not_committed_either() {
     let name = PartitionName::new("t", PartitionIndex(0));
-    let mut table = Table::default();
+    let mut table = CheckpointTable::default();
     table.high_watermarks.insert(name.clone(), Offset(7));
-    table.forget(&name);
+    table.remove(&name);
     assert!(table.high_watermarks.is_empty());
 }
 
 #[test]
 fn what_is_cut_off_was_not_committed_whatever_was_written_down() {
     let name = PartitionName::new("t", PartitionIndex(0));
-    let mut table = Table::default();
-    table.cut(&name, Offset(5));
-    assert_eq!(table, Table::default(), "nothing is known of it");
+    let mut table = CheckpointTable::default();
+    table.truncate(&name, Offset(5));
+    assert_eq!(table, CheckpointTable::default(), "nothing is known of it");
     table.high_watermarks.insert(name.clone(), Offset(7));
-    table.cut(&name, Offset(7));
-    assert!(!table.high_watermark_cut, "the file is right");
-    table.cut(&name, Offset(5));
-    assert_eq!((table.high_watermarks[&name], table.high_watermark_cut), (Offset(5), true));
+    table.truncate(&name, Offset(7));
+    assert!(!table.high_watermark_lowered, "the file is right");
+    table.truncate(&name, Offset(5));
+    assert_eq!((table.high_watermarks[&name], table.high_watermark_lowered), (Offset(5), true));
 }

@@ -3,30 +3,30 @@
 //! The directory names are the only state, so a restarted broker continues where the last one stopped.
 //! Deletions need no fsync: files that reappear after a power loss are deleted again.
 
-use super::dir_failure::Fences;
+use super::dir_failure::LogDirFailure;
 use super::dir_rename;
 use log::is_deleted_dir;
 use model::time::Duration;
-use runtime::{Disk, DiskError, DiskErrorKind, Event, Fence, Runtime};
+use runtime::{Disk, DiskError, DiskErrorKind, Event, OfflineReason, Runtime};
 use std::path::Path;
 use tokio::sync::mpsc;
 use tracing::{debug, error, warn};
 
 /// Delay before a failed deletion is retried.
-const REST: Duration = Duration::from_secs(60);
+const RETRY_BACKOFF: Duration = Duration::from_secs(60);
 
 /// A handle to the task. Cheap to clone.
 #[derive(Clone)]
-pub struct Removals {
+pub struct DirDeleter {
     wake: mpsc::Sender<()>,
 }
 
-impl Removals {
+impl DirDeleter {
     /// Starts the task, which first deletes what an earlier process left.
-    pub fn start<R: Runtime>(rt: &R, fences: Fences) -> Removals {
+    pub fn start<R: Runtime>(rt: &R, dir_failure: LogDirFailure) -> DirDeleter {
         let (wake, woken) = mpsc::channel(1);
-        rt.spawn_detached("removals", run(rt.clone(), fences, woken));
-        Removals { wake }
+        rt.spawn_detached("removals", run(rt.clone(), dir_failure, woken));
+        DirDeleter { wake }
     }
 
     /// Notifies the task that there are more directories to delete.
@@ -36,32 +36,32 @@ impl Removals {
     }
 }
 
-async fn run<R: Runtime>(rt: R, fences: Fences, mut woken: mpsc::Receiver<()>) {
-    while !fences.is_fenced() {
-        let rest = match remove_all(rt.disk(), &fences).await {
+async fn run<R: Runtime>(rt: R, dir_failure: LogDirFailure, mut woken: mpsc::Receiver<()>) {
+    while !dir_failure.has_failed() {
+        let retry_at = match remove_all(rt.disk(), &dir_failure).await {
             Ok(()) => None,
-            Err(Failed::Sync(error)) => {
+            Err(DeletionError::Sync(error)) => {
                 error!(%error, "the names of directories can't be made durable");
-                if fences.fence(Fence::SyncFailed) {
-                    rt.observe(Event::Fenced(Fence::SyncFailed));
+                if dir_failure.fail(OfflineReason::SyncFailed) {
+                    rt.observe(Event::Fenced(OfflineReason::SyncFailed));
                 }
                 return;
             }
-            Err(Failed::Remove(error)) => {
+            Err(DeletionError::Remove(error)) => {
                 warn!(%error, "what is deleted can't be removed now: it is tried again");
-                Some(rt.now() + REST)
+                Some(rt.now() + RETRY_BACKOFF)
             }
         };
         tokio::select! { biased;
             woken = woken.recv() => if woken.is_none() { return },
-            () = rt.sleep_until(rest.unwrap_or_default()), if rest.is_some() => {}
+            () = rt.sleep_until(retry_at.unwrap_or_default()), if retry_at.is_some() => {}
         }
     }
 }
 
 /// Why a deletion failed.
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum Failed {
+enum DeletionError {
     /// An fsync failed, which fails the log directory.
     Sync(DiskError),
     /// Listing or removing failed; a retry may succeed.
@@ -69,34 +69,34 @@ enum Failed {
 }
 
 /// Deletes all directories marked for deletion. Returns the first error after trying all of them.
-async fn remove_all<D: Disk>(disk: &D, fences: &Fences) -> Result<(), Failed> {
-    let dirs = dir_rename::dirs(disk).await.map_err(Failed::Remove)?;
+async fn remove_all<D: Disk>(disk: &D, dir_failure: &LogDirFailure) -> Result<(), DeletionError> {
+    let dirs = dir_rename::dirs(disk).await.map_err(DeletionError::Remove)?;
     let dirs: Vec<String> = dirs.into_iter().filter(|dir| is_deleted_dir(dir)).collect();
     if !dirs.is_empty() {
         // A killed process may have left a rename that is not durable. Fsync it first, or a power loss could
         // restore a partly deleted log under its old name.
-        disk.sync_dir(Path::new("")).await.map_err(Failed::Sync)?;
+        disk.sync_dir(Path::new("")).await.map_err(DeletionError::Sync)?;
     }
     let mut failed = Ok(());
     for dir in dirs {
-        if fences.is_fenced() {
+        if dir_failure.has_failed() {
             return Ok(());
         }
         debug!(dir, "removing a directory");
         let removed = remove(disk, Path::new(&dir)).await;
-        failed = failed.and(removed.map_err(Failed::Remove));
+        failed = failed.and(removed.map_err(DeletionError::Remove));
     }
     failed
 }
 
 async fn remove<D: Disk>(disk: &D, dir: &Path) -> Result<(), DiskError> {
     for entry in disk.list(dir).await? {
-        gone(disk.remove_file(&dir.join(entry.name)).await)?;
+        ignore_not_found(disk.remove_file(&dir.join(entry.name)).await)?;
     }
-    gone(disk.remove_dir(dir).await)
+    ignore_not_found(disk.remove_dir(dir).await)
 }
 
-fn gone(removed: Result<(), DiskError>) -> Result<(), DiskError> {
+fn ignore_not_found(removed: Result<(), DiskError>) -> Result<(), DiskError> {
     match removed {
         Err(error) if error.kind == DiskErrorKind::NotFound => Ok(()),
         removed => removed,

@@ -3,42 +3,42 @@
 //! There is one directory, so there is one flag. The task that hits the error sets it, every writer checks
 //! it, and the broker then exits. It is never cleared within a process.
 
-use runtime::Fence;
+use runtime::OfflineReason;
 use std::sync::Arc;
 use tokio::sync::SetOnce;
 
 /// The failure flag of the log directory. Cheap to clone; all clones share it.
 #[derive(Clone, Debug)]
-pub struct Fences {
+pub struct LogDirFailure {
     /// Wakes waiters in arrival order. A `watch` channel's order varies between processes, which would make
     /// simulations nondeterministic.
-    up: Arc<SetOnce<Fence>>,
+    reason: Arc<SetOnce<OfflineReason>>,
 }
 
-impl Fences {
+impl LogDirFailure {
     /// Creates the flag for a healthy directory.
-    pub fn new() -> Fences {
-        Fences { up: Arc::new(SetOnce::new()) }
+    pub fn new() -> LogDirFailure {
+        LogDirFailure { reason: Arc::new(SetOnce::new()) }
     }
 
     /// Marks the directory as failed. Returns true for the first failure, whose reason is the one kept.
-    pub fn fence(&self, why: Fence) -> bool {
-        self.up.set(why).is_ok()
+    pub fn fail(&self, why: OfflineReason) -> bool {
+        self.reason.set(why).is_ok()
     }
 
     /// Whether the directory has failed.
-    pub fn is_fenced(&self) -> bool {
-        self.up.initialized()
+    pub fn has_failed(&self) -> bool {
+        self.reason.initialized()
     }
 
     /// Waits until the directory fails, and returns the reason.
-    pub async fn fenced(&self) -> Fence {
-        *self.up.wait().await
+    pub async fn wait(&self) -> OfflineReason {
+        *self.reason.wait().await
     }
 }
 
-impl Default for Fences {
-    fn default() -> Fences {
-        Fences::new()
+impl Default for LogDirFailure {
+    fn default() -> LogDirFailure {
+        LogDirFailure::new()
     }
 }

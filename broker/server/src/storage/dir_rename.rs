@@ -5,7 +5,7 @@
 //! of that name. Every operation can be interrupted and repeated.
 
 use super::checkpoints::Checkpoints;
-use log::{Aside, CheckpointError, PartitionName, kept_of, partition_metadata};
+use log::{CheckpointError, PartitionName, RenameReason, partition_metadata, stray_dir_partition};
 use model::{TopicId, Uuid};
 use runtime::{Disk, DiskError, DiskErrorKind, Entry, EntryKind};
 use std::collections::BTreeSet;
@@ -14,9 +14,9 @@ use tracing::{info, warn};
 
 /// The topic that a partition directory belongs to.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Owner {
+pub enum DirOwner {
     /// The directory or its `partition.metadata` does not exist, so nothing was ever written to the log.
-    Nobody,
+    Unassigned,
     /// The topic with this ID.
     Topic(TopicId),
     /// `partition.metadata` is unreadable or malformed.
@@ -24,25 +24,25 @@ pub enum Owner {
 }
 
 /// Reads which topic the directory of `name` belongs to.
-pub async fn owner<D: Disk>(disk: &D, name: &PartitionName) -> Result<Owner, DiskError> {
+pub async fn owner<D: Disk>(disk: &D, name: &PartitionName) -> Result<DirOwner, DiskError> {
     match partition_metadata::read(disk, &name.dir()).await {
-        Ok(Some(topic)) => Ok(Owner::Topic(topic)),
-        Ok(None) => Ok(Owner::Nobody),
+        Ok(Some(topic)) => Ok(DirOwner::Topic(topic)),
+        Ok(None) => Ok(DirOwner::Unassigned),
         Err(CheckpointError::Disk(error)) if error.kind != DiskErrorKind::Unreadable => Err(error),
-        Err(why) => {
-            warn!(%why, "nobody can tell whose a directory is");
-            Ok(Owner::Unknown(why))
+        Err(reason) => {
+            warn!(%reason, "nobody can tell whose a directory is");
+            Ok(DirOwner::Unknown(reason))
         }
     }
 }
 
 /// Renames the directories of the partitions `names` that exist. Their logs must be closed. The renames are
 /// durable when this returns.
-pub async fn set_aside<D: Disk>(
+pub async fn rename_dirs<D: Disk>(
     disk: &D,
     checkpoints: &Checkpoints,
     names: Vec<PartitionName>,
-    why: Aside,
+    reason: RenameReason,
 ) -> Result<(), DiskError> {
     if names.is_empty() {
         return Ok(());
@@ -53,17 +53,23 @@ pub async fn set_aside<D: Disk>(
     if names.is_empty() {
         return Ok(());
     }
-    checkpoints.forget(names.clone()).await?;
+    checkpoints.remove(names.clone()).await?;
     for name in names {
-        let aside = free_name(&dirs, &name, why);
-        match why {
-            Aside::Deleted => info!(dir = %name, aside, "a partition's directory is to be removed"),
-            Aside::Stray => warn!(dir = %name, aside, "a directory of no known topic is set aside"),
-            Aside::Damaged => warn!(dir = %name, aside, "a damaged log is set aside, to be copied anew"),
+        let renamed_to = free_name(&dirs, &name, reason);
+        match reason {
+            RenameReason::Deleted => {
+                info!(dir = %name, renamed_to, "a partition's directory is to be removed")
+            }
+            RenameReason::Stray => {
+                warn!(dir = %name, renamed_to, "a directory of no known topic is set aside")
+            }
+            RenameReason::Damaged => {
+                warn!(dir = %name, renamed_to, "a damaged log is set aside, to be copied anew")
+            }
         }
-        match disk.rename(&name.dir(), Path::new(&aside)).await {
+        match disk.rename(&name.dir(), Path::new(&renamed_to)).await {
             Err(error) if error.kind != DiskErrorKind::NotFound => return Err(error),
-            _ => drop(dirs.insert(aside)),
+            _ => drop(dirs.insert(renamed_to)),
         }
     }
     disk.sync_dir(Path::new("")).await
@@ -71,8 +77,8 @@ pub async fn set_aside<D: Disk>(
 
 /// Whether the log of `name` may be quarantined: the disk has space for a second copy, and the partition has
 /// no quarantined log yet. Otherwise a disk that corrupts every copy would fill up with them.
-pub async fn may_keep<D: Disk>(disk: &D, name: &PartitionName) -> Result<bool, DiskError> {
-    if dirs(disk).await?.contains(&aside_name(name, 1, Aside::Damaged)) {
+pub async fn can_quarantine<D: Disk>(disk: &D, name: &PartitionName) -> Result<bool, DiskError> {
+    if dirs(disk).await?.contains(&numbered_name(name, 1, RenameReason::Damaged)) {
         return Ok(false);
     }
     let len = |entry: &Entry| match entry.kind {
@@ -84,9 +90,10 @@ pub async fn may_keep<D: Disk>(disk: &D, name: &PartitionName) -> Result<bool, D
 }
 
 /// Number of quarantined logs whose partition has a new directory.
-pub async fn kept<D: Disk>(disk: &D) -> Result<usize, DiskError> {
+pub async fn quarantined_count<D: Disk>(disk: &D) -> Result<usize, DiskError> {
     let dirs = dirs(disk).await?;
-    let is_copied = |dir: &&String| kept_of(dir).is_some_and(|partition| dirs.contains(partition));
+    let is_copied =
+        |dir: &&String| stray_dir_partition(dir).is_some_and(|partition| dirs.contains(partition));
     Ok(dirs.iter().filter(is_copied).count())
 }
 
@@ -97,11 +104,11 @@ pub async fn dirs<D: Disk>(disk: &D) -> Result<BTreeSet<String>, DiskError> {
 }
 
 /// An unused directory name. An earlier renamed directory of the same partition may still exist.
-fn free_name(taken: &BTreeSet<String>, name: &PartitionName, why: Aside) -> String {
-    let mut candidates = (1..).map(|number| aside_name(name, number, why));
-    candidates.find(|aside| !taken.contains(aside)).expect("more numbers than directories")
+fn free_name(taken: &BTreeSet<String>, name: &PartitionName, reason: RenameReason) -> String {
+    let mut candidates = (1..).map(|number| numbered_name(name, number, reason));
+    candidates.find(|renamed_to| !taken.contains(renamed_to)).expect("more numbers than directories")
 }
 
-fn aside_name(name: &PartitionName, number: u128, why: Aside) -> String {
-    name.aside_dir(Uuid(number.to_be_bytes()), why).to_string_lossy().into_owned()
+fn numbered_name(name: &PartitionName, number: u128, reason: RenameReason) -> String {
+    name.renamed_dir(Uuid(number.to_be_bytes()), reason).to_string_lossy().into_owned()
 }

@@ -1,37 +1,37 @@
 //! Reporting of disk-full errors. Every error is recorded, but logging is rate-limited, because every write
 //! fails and log lines need space too.
 
-use super::disk_space::Space;
+use super::disk_space::DiskSpaceMonitor;
 use model::time::{Duration, Instant};
 
 /// Minimum interval between disk-full log messages.
-const TELL_EVERY: Duration = Duration::from_secs(10);
+const REPORT_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Rate limiter for disk-full log messages.
 #[derive(Default)]
-pub struct Full {
-    told: Option<Instant>,
+pub struct DiskFullReporter {
+    last_logged: Option<Instant>,
     /// The monitor that is notified of every error. `None` for the metadata log, which tracks a full disk
     /// itself (`Handle::is_stuck`).
-    space: Option<Space>,
+    space: Option<DiskSpaceMonitor>,
 }
 
-impl Full {
+impl DiskFullReporter {
     /// Creates a reporter that notifies `space`.
-    pub fn noted_in(space: Space) -> Full {
-        Full { told: None, space: Some(space) }
+    pub fn with_monitor(space: DiskSpaceMonitor) -> DiskFullReporter {
+        DiskFullReporter { last_logged: None, space: Some(space) }
     }
 
     /// Records a disk-full error. Returns whether the caller should log it.
-    pub fn met(&mut self, now: Instant) -> bool {
+    pub fn record(&mut self, now: Instant) -> bool {
         if let Some(space) = &self.space {
-            space.refused();
+            space.write_failed();
         }
-        let tell = self.told.is_none_or(|told| now.since(told) >= TELL_EVERY);
-        if tell {
-            self.told = Some(now);
+        let should_log = self.last_logged.is_none_or(|last_logged| now.since(last_logged) >= REPORT_INTERVAL);
+        if should_log {
+            self.last_logged = Some(now);
         }
-        tell
+        should_log
     }
 }
 

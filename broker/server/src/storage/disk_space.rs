@@ -25,35 +25,39 @@ use tracing::{info, warn};
 /// Time for which the disk must stay full before the broker resigns.
 const SHORT_AFTER: Duration = Duration::from_secs(1);
 /// Interval between checks of a disk that is or may be full.
-const LOOK_EVERY: Duration = Duration::from_millis(250);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// Free bytes needed to recover: a few batches more than one request can hold.
 const ENOUGH_BYTES: u64 = 16 * 1024 * 1024;
 /// Time without a failed write needed to recover. Followers retry once a second.
-const CALM: Duration = Duration::from_millis(1250);
+const QUIET_PERIOD: Duration = Duration::from_millis(1250);
 
 /// Handle to the disk space monitor. Cheap to clone.
 #[derive(Clone)]
-pub struct Space {
-    refused: mpsc::Sender<()>,
+pub struct DiskSpaceMonitor {
+    write_failed: mpsc::Sender<()>,
     short: Arc<Snapshot<bool>>,
-    turned: Arc<Notify>,
+    changed: Arc<Notify>,
 }
 
-impl Space {
+impl DiskSpaceMonitor {
     /// Starts the task, which polls the disk of `rt` after a write fails for lack of space.
-    pub fn start<R: Runtime>(rt: &R) -> Space {
+    pub fn start<R: Runtime>(rt: &R) -> DiskSpaceMonitor {
         // One pending notification is enough.
-        let (refused, refusals) = mpsc::channel(1);
-        let space = Space { refused, short: Arc::new(Snapshot::new(false)), turned: Arc::new(Notify::new()) };
-        let (short, turned) = (space.short.clone(), space.turned.clone());
-        rt.spawn_detached("space", watch(rt.clone(), refusals, short, turned));
+        let (write_failed, failures) = mpsc::channel(1);
+        let space = DiskSpaceMonitor {
+            write_failed,
+            short: Arc::new(Snapshot::new(false)),
+            changed: Arc::new(Notify::new()),
+        };
+        let (short, changed) = (space.short.clone(), space.changed.clone());
+        rt.spawn_detached("space", watch(rt.clone(), failures, short, changed));
         space
     }
 
     /// Reports a write that failed for lack of space.
-    pub fn refused(&self) {
+    pub fn write_failed(&self) {
         // A full channel already holds a notification; a closed one means that the process is ending.
-        let _ = self.refused.try_send(());
+        let _ = self.write_failed.try_send(());
     }
 
     /// Whether the disk has been full long enough for the broker to resign.
@@ -62,41 +66,41 @@ impl Space {
     }
 
     /// Waits until [`DiskSpaceMonitor::is_short`] changes. Supports one waiter at a time.
-    pub async fn turned(&self) {
-        self.turned.notified().await;
+    pub async fn changed(&self) {
+        self.changed.notified().await;
     }
 }
 
 async fn watch<R: Runtime>(
     rt: R,
-    mut refusals: mpsc::Receiver<()>,
+    mut failures: mpsc::Receiver<()>,
     short: Arc<Snapshot<bool>>,
-    turned: Arc<Notify>,
+    changed: Arc<Notify>,
 ) {
-    while refusals.recv().await.is_some() {
+    while failures.recv().await.is_some() {
         let since = rt.now();
         let mut latest = since;
         loop {
-            rt.sleep_until(rt.now() + LOOK_EVERY).await;
-            if refusals.try_recv().is_ok() {
+            rt.sleep_until(rt.now() + POLL_INTERVAL).await;
+            if failures.try_recv().is_ok() {
                 latest = rt.now();
             }
             // If the free space is unknown, only failed writes count.
             let free = rt.disk().free().await.unwrap_or(u64::MAX);
-            if free >= ENOUGH_BYTES && rt.now() >= latest + CALM {
+            if free >= ENOUGH_BYTES && rt.now() >= latest + QUIET_PERIOD {
                 break;
             }
             let still = free < ENOUGH_BYTES || latest > since;
             if still && !*short.load() && rt.now() >= since + SHORT_AFTER {
                 warn!("the disk has been full for a second: others are to lead until it has space");
                 short.publish(true);
-                turned.notify_one();
+                changed.notify_one();
             }
         }
         if *short.load() {
             info!("the disk has space again");
             short.publish(false);
-            turned.notify_one();
+            changed.notify_one();
         }
     }
 }
@@ -104,7 +108,7 @@ async fn watch<R: Runtime>(
 /// Whether a broker with a full disk should ask to be fenced, according to its image. It should if it shares
 /// an ISR with others or is already fenced, and no replicated partition depends on it alone. Partitions with
 /// one replica are ignored, because no other broker can lead them.
-pub fn gives_way(image: &ClusterImage, me: BrokerId) -> bool {
+pub fn should_resign(image: &ClusterImage, me: BrokerId) -> bool {
     let Some(broker) = image.broker(me) else { return false };
     let mut shared = false;
     for key in image.partitions_in_sync_on(me) {

@@ -5,10 +5,10 @@ use model::{ClusterId, Offset, Uuid};
 use records::metadata::{MetadataRecord, PartitionRecord, RegisterBrokerRecord, TopicRecord};
 
 /// One partition: replicas, ISR, ELR and leader.
-type Of = (&'static [i32], &'static [i32], &'static [i32], i32);
+type PartitionSpec = (&'static [i32], &'static [i32], &'static [i32], i32);
 
 /// An image of brokers 1 to 3, of which some are fenced, with these partitions.
-fn image(fenced: &[i32], partitions: &[Of]) -> ClusterImage {
+fn image(fenced: &[i32], partitions: &[PartitionSpec]) -> ClusterImage {
     let mut image = ClusterImage::new(ClusterId("here".into()));
     let mut add = |record: MetadataRecord| {
         let end = image.end();
@@ -39,17 +39,17 @@ fn image(fenced: &[i32], partitions: &[Of]) -> ClusterImage {
 }
 
 #[track_caller]
-fn check(expected: bool, fenced: &[i32], partitions: &[Of]) {
+fn check(expected: bool, fenced: &[i32], partitions: &[PartitionSpec]) {
     let image = image(fenced, partitions);
-    assert_eq!(gives_way(&image, BrokerId(1)), expected, "{fenced:?}, {partitions:?}");
+    assert_eq!(should_resign(&image, BrokerId(1)), expected, "{fenced:?}, {partitions:?}");
     assert!(image.end() > Offset(0));
 }
 
-const SHARED: Of = (&[1, 2, 3], &[1, 2], &[], 1);
-const FOLLOWED: Of = (&[2, 1], &[2, 1], &[], 2);
-const OTHERS: Of = (&[2, 1], &[2], &[], 2);
-const MINE: Of = (&[1], &[1], &[], 1);
-const LAST: Of = (&[1, 2], &[1], &[], 1);
+const SHARED: PartitionSpec = (&[1, 2, 3], &[1, 2], &[], 1);
+const FOLLOWED: PartitionSpec = (&[2, 1], &[2, 1], &[], 2);
+const OTHERS: PartitionSpec = (&[2, 1], &[2], &[], 2);
+const MINE: PartitionSpec = (&[1], &[1], &[], 1);
+const LAST: PartitionSpec = (&[1, 2], &[1], &[], 1);
 
 #[test]
 fn whoever_shares_what_it_holds_gives_way() {
@@ -83,5 +83,5 @@ fn whoever_is_fenced_stays_it_while_others_lead() {
 
 #[test]
 fn a_broker_that_is_not_registered_gives_no_way() {
-    assert!(!gives_way(&image(&[], &[SHARED]), BrokerId(9)));
+    assert!(!should_resign(&image(&[], &[SHARED]), BrokerId(9)));
 }

@@ -12,23 +12,23 @@ use std::sync::Arc;
 use sync::Snapshot;
 
 /// Interval at which an overdue group commit reports the stall.
-pub const TELL_EVERY: Duration = Duration::from_millis(500);
+pub const REPORT_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Time of the last report of an overdue fsync. Cheap to clone; all clones share it.
 #[derive(Clone, Debug, Default)]
-pub struct Stall {
-    told: Arc<Snapshot<Option<Instant>>>,
+pub struct DiskStall {
+    last_report: Arc<Snapshot<Option<Instant>>>,
 }
 
-impl Stall {
+impl DiskStall {
     /// Reports an overdue fsync.
-    pub fn tell(&self, now: Instant) {
-        self.told.publish(Some(now));
+    pub fn report(&self, now: Instant) {
+        self.last_report.publish(Some(now));
     }
 
     /// Whether an fsync is still overdue.
-    pub fn lasts(&self, now: Instant) -> bool {
-        self.told.load().is_some_and(|told| now < told + 2 * TELL_EVERY)
+    pub fn is_stalled(&self, now: Instant) -> bool {
+        self.last_report.load().is_some_and(|last_report| now < last_report + 2 * REPORT_INTERVAL)
     }
 }
 

@@ -46,7 +46,7 @@ pub async fn format<R: Runtime>(
     settings: &BrokerSettings,
     formatting: Formatting,
 ) -> Result<Formatted, StartError> {
-    if is_one_of_several(settings) && settings.cluster_id.is_none() {
+    if has_other_nodes(settings) && settings.cluster_id.is_none() {
         let why = "this node is one of several: the cluster's id has to be given, the same to all of them";
         return Err(StartError::Settings(why.to_owned()));
     }
@@ -66,7 +66,7 @@ pub async fn format<R: Runtime>(
         check(&meta, settings)?;
         return Ok(Formatted::Before(meta));
     }
-    refuse_foreign(rt.disk()).await?;
+    reject_foreign_data(rt.disk()).await?;
     let votes = settings.quorum_voters.len() > 1
         && settings.quorum_voters.iter().any(|voter| voter.id == settings.node_id);
     let written = match votes && !formatting.replacement {
@@ -113,8 +113,8 @@ pub(crate) async fn check_identity<D: Disk>(disk: &D, settings: &BrokerSettings)
 
 /// Checks that a start may format the directory.
 async fn check_unformatted<D: Disk>(disk: &D, settings: &BrokerSettings) -> Result<(), StartError> {
-    refuse_foreign(disk).await?;
-    if is_one_of_several(settings) && settings.cluster_id.is_none() {
+    reject_foreign_data(disk).await?;
+    if has_other_nodes(settings) && settings.cluster_id.is_none() {
         // Otherwise each node would create its own cluster.
         let why = "it is not formatted, and this node is one of several: run `tidemark format`, or set \
                    tidemark.cluster.id to the same on all of them";
@@ -124,7 +124,7 @@ async fn check_unformatted<D: Disk>(disk: &D, settings: &BrokerSettings) -> Resu
 }
 
 /// Whether the cluster has other nodes, which must agree on the cluster ID before any of them starts.
-fn is_one_of_several(settings: &BrokerSettings) -> bool {
+fn has_other_nodes(settings: &BrokerSettings) -> bool {
     settings.quorum_voters.len() > 1 || !settings.roles.controller
 }
 
@@ -150,7 +150,7 @@ fn check(meta: &MetaProperties, settings: &BrokerSettings) -> Result<(), StartEr
 
 /// Rejects an unformatted directory that holds partitions. They may be another node's, and would be adopted
 /// under a new identity or left unused.
-async fn refuse_foreign<D: Disk>(disk: &D) -> Result<(), StartError> {
+async fn reject_foreign_data<D: Disk>(disk: &D) -> Result<(), StartError> {
     let failed = |error: runtime::DiskError| StartError::Directory(error.into());
     let entries = disk.list(Path::new("")).await.map_err(failed)?;
     let dirs = entries.iter().filter(|entry| entry.kind == EntryKind::Dir);
@@ -181,14 +181,14 @@ fn meta_properties<R: Runtime>(rt: &R, settings: &BrokerSettings) -> MetaPropert
     MetaProperties {
         cluster: settings.cluster_id.clone().unwrap_or_else(|| random_cluster_id(|| rt.draw())),
         node: settings.node_id,
-        directory: Some(DirectoryId(Uuid::from_draws(rt.draw(), rt.draw()))),
+        directory: Some(DirectoryId(Uuid::from_random_bits(rt.draw(), rt.draw()))),
     }
 }
 
 /// Generates a cluster ID that does not start with `-`, so that command lines do not parse it as an option.
-pub fn random_cluster_id(mut draw: impl FnMut() -> u64) -> ClusterId {
+pub fn random_cluster_id(mut random: impl FnMut() -> u64) -> ClusterId {
     loop {
-        let id = Uuid::from_draws(draw(), draw()).to_string();
+        let id = Uuid::from_random_bits(random(), random()).to_string();
         if !id.starts_with('-') {
             return ClusterId(id.into());
         }

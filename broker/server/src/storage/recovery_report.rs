@@ -1,15 +1,18 @@
 //! Logs, and reports as events, what the recovery of a log changed.
 
 use super::open_transactions;
-use log::Log;
-use log::Recovered;
+use log::{Log, Recovered};
 use model::PartitionKey;
-use runtime::Event;
-use runtime::Runtime;
+use runtime::{Event, Runtime};
 use tracing::info;
 
 /// Reports the result of a log's recovery.
-pub fn announce<R: Runtime>(rt: &R, partition: PartitionKey, log: &Log<R::Disk>, recovered: &Recovered) {
+pub fn report_recovery<R: Runtime>(
+    rt: &R,
+    partition: PartitionKey,
+    log: &Log<R::Disk>,
+    recovered: &Recovered,
+) {
     let (start, end) = (log.start(), log.end());
     if recovered.truncated_bytes > 0 {
         info!(dir = %log.dir().display(), bytes = recovered.truncated_bytes, %end, "recovery cut off a torn tail");

@@ -11,7 +11,7 @@ use std::future::Future;
 use std::pin::Pin;
 
 /// A timer that is registered again only when it fires or the deadline moves earlier.
-pub struct Timer<'a, R> {
+pub struct DeadlineTimer<'a, R> {
     rt: &'a R,
     /// The registered timer and its expiry time, which is never after the latest deadline.
     set: Option<(Instant, Sleep<'a>)>,
@@ -19,24 +19,24 @@ pub struct Timer<'a, R> {
 
 type Sleep<'a> = Pin<Box<dyn Future<Output = ()> + Send + 'a>>;
 
-impl<'a, R: Runtime> Timer<'a, R> {
+impl<'a, R: Runtime> DeadlineTimer<'a, R> {
     /// Creates a timer with no deadline.
-    pub fn new(rt: &'a R) -> Timer<'a, R> {
-        Timer { rt, set: None }
+    pub fn new(rt: &'a R) -> DeadlineTimer<'a, R> {
+        DeadlineTimer { rt, set: None }
     }
 
     /// Completes at `deadline`. Safe to drop, and to call again with another deadline.
     pub async fn until(&mut self, deadline: Instant) {
         loop {
-            if self.set.as_ref().is_none_or(|(rings, _)| *rings > deadline) {
+            if self.set.as_ref().is_none_or(|(fires_at, _)| *fires_at > deadline) {
                 let sleep: Sleep<'a> = Box::pin(self.rt.sleep_until(deadline));
                 self.set = Some((deadline, sleep));
             }
-            let (rings, sleep) = self.set.as_mut().expect("just set");
+            let (fires_at, sleep) = self.set.as_mut().expect("just set");
             sleep.await;
-            let is_over = *rings == deadline;
+            let has_expired = *fires_at == deadline;
             self.set = None;
-            if is_over {
+            if has_expired {
                 return;
             }
         }

@@ -16,11 +16,11 @@ const RESERVE: u64 = 256;
 const CONTROLLERS_MIN: u32 = 64;
 
 /// Below this limit, descriptors run out before the machine's other resources do.
-const LIMIT_AMPLE: u64 = 16_384;
+const LOW_LIMIT_THRESHOLD: u64 = 16_384;
 
 /// The limits that follow from the process's file descriptor limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Descriptors {
+pub struct FdBudget {
     /// The process's limit on open files.
     limit: u64,
     /// Maximum concurrent client connections.
@@ -31,40 +31,40 @@ pub struct Descriptors {
     pub partitions_max: u64,
 }
 
-impl Descriptors {
+impl FdBudget {
     /// Divides `limit`. Connections get the requested number, up to half of what the reserve leaves, and
     /// partitions get the rest. The reserve is at most half of `limit`. `has_quorum` is true if the node has
     /// a controller listener for other nodes.
-    pub fn of(limit: u64, connections_wanted: u32, has_quorum: bool) -> Descriptors {
+    pub fn new(limit: u64, connections_wanted: u32, has_quorum: bool) -> FdBudget {
         let shared = limit - RESERVE.min(limit / 2);
         let half = u32::try_from(shared / 2).unwrap_or(u32::MAX).max(1);
         let connections_max = connections_wanted.min(half);
         let controllers_max = if has_quorum { (connections_max / 4).max(CONTROLLERS_MIN) } else { 0 };
         let partitions_max = shared.saturating_sub(u64::from(connections_max) + u64::from(controllers_max));
-        Descriptors { limit, connections_max, controllers_max, partitions_max }
+        FdBudget { limit, connections_max, controllers_max, partitions_max }
     }
 
     /// Returns the topics that do not fit in addition to the `held` partitions. Each requested topic is a
     /// name and a partition count; earlier topics take precedence.
-    pub fn beyond<'a>(
+    pub fn topics_over_limit<'a>(
         &self,
         held: usize,
-        wanted: impl IntoIterator<Item = (&'a str, i32)>,
+        requested: impl IntoIterator<Item = (&'a str, i32)>,
     ) -> BTreeSet<String> {
         let mut left = self.partitions_max.saturating_sub(held as u64);
-        let mut beyond = BTreeSet::new();
-        for (name, partitions) in wanted {
+        let mut over_limit = BTreeSet::new();
+        for (name, partitions) in requested {
             match left.checked_sub(u64::try_from(partitions).unwrap_or(0)) {
                 Some(rest) => left = rest,
-                None => drop(beyond.insert(name.to_owned())),
+                None => drop(over_limit.insert(name.to_owned())),
             }
         }
-        beyond
+        over_limit
     }
 
     /// The warning to log at startup, if the limit is low enough to matter.
     pub fn warning(&self, connections_wanted: u32) -> Option<String> {
-        let Descriptors { limit, connections_max, partitions_max, .. } = self;
+        let FdBudget { limit, connections_max, partitions_max, .. } = self;
         // Kafka's default means no limit, so reducing it needs no warning.
         if *connections_max < connections_wanted && connections_wanted < i32::MAX as u32 {
             return Some(format!(
@@ -72,7 +72,7 @@ impl Descriptors {
                  {connections_max} are accepted"
             ));
         }
-        (*limit < LIMIT_AMPLE).then(|| {
+        (*limit < LOW_LIMIT_THRESHOLD).then(|| {
             format!(
                 "the process may have {limit} files open, which leaves room for {connections_max} \
                  connections and {partitions_max} partitions: raise the limit (ulimit -n, LimitNOFILE=) if \
@@ -82,8 +82,8 @@ impl Descriptors {
     }
 
     /// The error message for a topic that does not fit.
-    pub fn refusal(&self, held: usize) -> String {
-        let Descriptors { limit, partitions_max, .. } = self;
+    pub fn limit_error_message(&self, held: usize) -> String {
+        let FdBudget { limit, partitions_max, .. } = self;
         format!(
             "The broker may have {limit} files open, which leaves room for {partitions_max} partitions, and has {held}: \
              raise the limit (ulimit -n, LimitNOFILE=) or lower max.connections."

@@ -5,40 +5,44 @@ use super::*;
 #[test]
 fn nobody_takes_the_reserve() {
     for limit in [16, 64, 256, 1024, 65_536, 1 << 20, u64::MAX] {
-        for wanted in [1, 100, i32::MAX as u32] {
-            let shared = Descriptors::of(limit, wanted, limit >= 1024);
-            let Descriptors { connections_max, controllers_max, partitions_max, .. } = shared;
+        for requested in [1, 100, i32::MAX as u32] {
+            let shared = FdBudget::new(limit, requested, limit >= 1024);
+            let FdBudget { connections_max, controllers_max, partitions_max, .. } = shared;
             let taken = u64::from(connections_max) + u64::from(controllers_max) + partitions_max;
             assert!(taken + RESERVE.min(limit / 2) <= limit, "{taken} of {limit}");
-            assert!(connections_max >= 1 && connections_max <= wanted);
+            assert!(connections_max >= 1 && connections_max <= requested);
         }
     }
 }
 
 #[test]
 fn what_connections_do_not_want_partitions_get() {
-    let shared = |wanted| Descriptors::of(1024, wanted, false);
+    let shared = |requested| FdBudget::new(1024, requested, false);
     assert_eq!((shared(u32::MAX).connections_max, shared(u32::MAX).partitions_max), (384, 384));
     assert_eq!((shared(100).connections_max, shared(100).partitions_max), (100, 668));
-    assert_eq!(Descriptors::of(1024, 100, true).partitions_max, 604, "other nodes have theirs");
+    assert_eq!(FdBudget::new(1024, 100, true).partitions_max, 604, "other nodes have theirs");
 }
 
 #[test]
 fn topics_beyond_the_room_are_named_and_smaller_ones_still_fit() {
-    let descriptors = Descriptors::of(1024, 100, false);
-    let wanted = [("a", 300), ("b", 300), ("c", 60)];
-    assert_eq!(descriptors.beyond(8, wanted), BTreeSet::new());
-    assert_eq!(descriptors.beyond(300, wanted), BTreeSet::from(["b".to_string()]));
-    assert_eq!(descriptors.beyond(700, wanted).len(), 3, "the limit was lowered");
-    assert!(descriptors.refusal(700).contains("1024 files open, which leaves room for 668 partitions"));
+    let descriptors = FdBudget::new(1024, 100, false);
+    let requested = [("a", 300), ("b", 300), ("c", 60)];
+    assert_eq!(descriptors.topics_over_limit(8, requested), BTreeSet::new());
+    assert_eq!(descriptors.topics_over_limit(300, requested), BTreeSet::from(["b".to_string()]));
+    assert_eq!(descriptors.topics_over_limit(700, requested).len(), 3, "the limit was lowered");
+    assert!(
+        descriptors
+            .limit_error_message(700)
+            .contains("1024 files open, which leaves room for 668 partitions")
+    );
 }
 
 #[test]
 fn a_limit_that_may_be_felt_is_told_at_the_start() {
-    let warning = |limit, wanted| Descriptors::of(limit, wanted, false).warning(wanted);
+    let warning = |limit, requested| FdBudget::new(limit, requested, false).warning(requested);
     let no_limit = i32::MAX as u32;
-    let told = warning(1024, no_limit).expect("few files");
-    assert!(told.contains("384 connections and 384 partitions"), "{told}");
+    let message = warning(1024, no_limit).expect("few files");
+    assert!(message.contains("384 connections and 384 partitions"), "{message}");
     assert!(warning(65_536, 60_000).expect("fewer than asked for").starts_with("max.connections is 60000"));
     assert_eq!((warning(65_536, no_limit), warning(65_536, 100)), (None, None));
 }

@@ -14,40 +14,40 @@ use std::net::SocketAddr;
 use std::ops::RangeInclusive;
 
 /// Version of the initial ApiVersions request. Every broker since Kafka 2.4 supports it.
-const ASK_VERSIONS: i16 = 3;
+const API_VERSIONS_VERSION: i16 = 3;
 
 /// A client for one node. At most one `call` is in progress.
-pub struct Link<R: Runtime> {
+pub struct NodeClient<R: Runtime> {
     rt: R,
     to: NodeEndpoint,
     client_id: String,
-    open: Option<Open<R>>,
+    open: Option<OpenConnection<R>>,
 }
 
-struct Open<R: Runtime> {
+struct OpenConnection<R: Runtime> {
     connection: Connection<R>,
-    spoken: ApiVersionsResponse,
+    api_versions: ApiVersionsResponse,
 }
 
 /// Why a call failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum LinkError {
+pub enum NodeClientError {
     /// There was no response.
     Failed(Failure),
     /// The node supports no suitable version of the API.
-    Unspoken,
+    UnsupportedVersion,
 }
 
-impl From<Failure> for LinkError {
-    fn from(failure: Failure) -> LinkError {
-        LinkError::Failed(failure)
+impl From<Failure> for NodeClientError {
+    fn from(failure: Failure) -> NodeClientError {
+        NodeClientError::Failed(failure)
     }
 }
 
-impl<R: Runtime> Link<R> {
+impl<R: Runtime> NodeClient<R> {
     /// Creates a client for `to` without connecting.
-    pub fn new(rt: R, to: NodeEndpoint, client_id: String) -> Link<R> {
-        Link { rt, to, client_id, open: None }
+    pub fn new(rt: R, to: NodeEndpoint, client_id: String) -> NodeClient<R> {
+        NodeClient { rt, to, client_id, open: None }
     }
 
     /// Sends a request and waits for the response until `deadline`. `make` gets the highest version in
@@ -58,7 +58,7 @@ impl<R: Runtime> Link<R> {
         versions: RangeInclusive<i16>,
         deadline: Instant,
         make: impl FnOnce(i16) -> Option<Q>,
-    ) -> Result<(i16, Q::Response), LinkError> {
+    ) -> Result<(i16, Q::Response), NodeClientError> {
         let mut open = match self.open.take() {
             Some(open) => open,
             None => self.connect(deadline).await?,
@@ -66,12 +66,12 @@ impl<R: Runtime> Link<R> {
         let request = open.version(Q::KEY, versions).and_then(|version| Some((version, make(version)?)));
         let Some((version, request)) = request else {
             self.open = Some(open);
-            return Err(LinkError::Unspoken);
+            return Err(NodeClientError::UnsupportedVersion);
         };
-        let answer =
+        let response =
             open.connection.call(version, &request, deadline).await.map_err(|error| failure(&error))?;
         self.open = Some(open);
-        Ok((version, answer))
+        Ok((version, response))
     }
 
     /// Connects if necessary. If this fails, no request has reached the node.
@@ -87,22 +87,22 @@ impl<R: Runtime> Link<R> {
         &mut self,
         versions: RangeInclusive<i16>,
         make: impl FnOnce(i16) -> Option<Q>,
-    ) -> Result<(i16, Pending<R, Q>), LinkError> {
-        let open = self.open.as_mut().ok_or(LinkError::Failed(Failure::Lost))?;
-        let version = open.version(Q::KEY, versions).ok_or(LinkError::Unspoken)?;
-        let request = make(version).ok_or(LinkError::Unspoken)?;
+    ) -> Result<(i16, Pending<R, Q>), NodeClientError> {
+        let open = self.open.as_mut().ok_or(NodeClientError::Failed(Failure::Lost))?;
+        let version = open.version(Q::KEY, versions).ok_or(NodeClientError::UnsupportedVersion)?;
+        let request = make(version).ok_or(NodeClientError::UnsupportedVersion)?;
         let sent = open.connection.send(version, &request).await;
         Ok((version, sent.map_err(|error| failure(&error))?))
     }
 
     /// Whether the link is connected to a Tidemark node. Any other node is treated as Apache Kafka.
     pub fn is_to_tidemark(&self) -> bool {
-        self.open.as_ref().is_some_and(|open| is_tidemark(&open.spoken))
+        self.open.as_ref().is_some_and(|open| is_tidemark(&open.api_versions))
     }
 
     /// The finalized features and their levels, as the node reported them when the link connected.
     pub fn finalized_features(&self) -> impl Iterator<Item = (&str, i16)> {
-        let finalized = self.open.iter().flat_map(|open| &open.spoken.finalized_features);
+        let finalized = self.open.iter().flat_map(|open| &open.api_versions.finalized_features);
         finalized.map(|feature| (feature.name.as_str(), feature.max_version_level))
     }
 
@@ -112,11 +112,11 @@ impl<R: Runtime> Link<R> {
     }
 
     /// Checks that the node responds to ApiVersions on a new connection.
-    pub async fn answers(&mut self, deadline: Instant) -> Result<(), Failure> {
+    pub async fn ping(&mut self, deadline: Instant) -> Result<(), Failure> {
         self.connect(deadline).await.map(drop)
     }
 
-    async fn connect(&mut self, deadline: Instant) -> Result<Open<R>, Failure> {
+    async fn connect(&mut self, deadline: Instant) -> Result<OpenConnection<R>, Failure> {
         let resolved = tokio::select! { biased;
             resolved = self.rt.resolve(&self.to.host, self.to.port) => resolved,
             () = self.rt.sleep_until(deadline) => return Err(Failure::TimedOut),
@@ -125,7 +125,7 @@ impl<R: Runtime> Link<R> {
         let mut failed = None;
         // A node need not listen at every address of its name.
         for (tried, addr) in addrs.iter().enumerate() {
-            let share = client::share(self.rt.now(), deadline, addrs.len() - tried);
+            let share = client::attempt_deadline(self.rt.now(), deadline, addrs.len() - tried);
             match self.connect_to(*addr, share).await {
                 Ok(open) => return Ok(open),
                 // Report `Refused` only if every address refuses.
@@ -136,7 +136,11 @@ impl<R: Runtime> Link<R> {
         Err(failed.unwrap_or(Failure::Lost))
     }
 
-    async fn connect_to(&mut self, addr: SocketAddr, deadline: Instant) -> Result<Open<R>, Failure> {
+    async fn connect_to(
+        &mut self,
+        addr: SocketAddr,
+        deadline: Instant,
+    ) -> Result<OpenConnection<R>, Failure> {
         let opened = Connection::open(&self.rt, addr, &self.client_id, deadline).await;
         let mut connection = opened.map_err(|error| match error {
             ConnectError::Failed(io::ErrorKind::ConnectionRefused) => Failure::Refused,
@@ -148,25 +152,26 @@ impl<R: Runtime> Link<R> {
             client_software_version: env!("CARGO_PKG_VERSION").to_owned(),
             ..ApiVersionsRequest::default()
         };
-        let answer = connection.call(ASK_VERSIONS, &request, deadline).await;
-        let answer = answer.map_err(|error| failure(&error))?;
-        if answer.error_code != ErrorCode::None as i16 {
+        let response = connection.call(API_VERSIONS_VERSION, &request, deadline).await;
+        let response = response.map_err(|error| failure(&error))?;
+        if response.error_code != ErrorCode::None as i16 {
             return Err(Failure::Lost);
         }
-        Ok(Open { connection, spoken: answer })
+        Ok(OpenConnection { connection, api_versions: response })
     }
 
     /// The deadline for a call that starts now.
-    pub fn deadline(&self, patience: Duration) -> Instant {
-        self.rt.now() + patience
+    pub fn deadline(&self, timeout: Duration) -> Instant {
+        self.rt.now() + timeout
     }
 }
 
-impl<R: Runtime> Open<R> {
+impl<R: Runtime> OpenConnection<R> {
     fn version(&self, api: ApiKey, ours: RangeInclusive<i16>) -> Option<i16> {
-        let spoken = self.spoken.api_keys.iter().find(|spoken| spoken.api_key == api as i16)?;
-        let version = spoken.max_version.min(*ours.end());
-        (version >= spoken.min_version.max(*ours.start())).then_some(version)
+        let api_versions =
+            self.api_versions.api_keys.iter().find(|api_versions| api_versions.api_key == api as i16)?;
+        let version = api_versions.max_version.min(*ours.end());
+        (version >= api_versions.min_version.max(*ours.start())).then_some(version)
     }
 }
 

@@ -12,11 +12,11 @@ pub const REQUEST_BYTES_MAX: u64 = 128 * 1024 * 1024;
 
 /// The kind of a request. Each kind has its own pool, so it never waits for another kind.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Kind {
+pub enum RequestKind {
     /// Requests that keep the metadata quorum running: Raft requests and broker heartbeats.
     Quorum,
     /// Requests that may wait for the quorum to commit.
-    Changes,
+    MetadataChange,
     /// All other requests.
     Data,
 }
@@ -54,11 +54,11 @@ impl RequestMemory {
 
     /// Waits until a request of `bytes` may be processed. A request that is larger than its pool is processed
     /// alone.
-    pub async fn take(&self, kind: Kind, bytes: usize) -> Reservation {
+    pub async fn take(&self, kind: RequestKind, bytes: usize) -> Reservation {
         let pool = match kind {
-            Kind::Quorum => &self.quorum,
-            Kind::Changes => &self.changes,
-            Kind::Data => &self.data,
+            RequestKind::Quorum => &self.quorum,
+            RequestKind::MetadataChange => &self.changes,
+            RequestKind::Data => &self.data,
         };
         let permit = pool.kib.clone().acquire_many_owned(pool.share(bytes)).await;
         Reservation { permit: Some(permit.expect("the semaphore is never closed")), bytes, is_slow: false }

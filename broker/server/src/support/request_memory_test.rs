@@ -17,14 +17,14 @@ fn now(taken: impl Future<Output = Reservation>) -> Option<Reservation> {
 #[test]
 fn a_change_that_waits_for_the_quorum_keeps_nobody_else_from_being_worked_on() {
     let memory = RequestMemory::new(REQUEST_BYTES_MAX);
-    let change = now(memory.take(Kind::Changes, 1000 * MIB));
+    let change = now(memory.take(RequestKind::MetadataChange, 1000 * MIB));
     assert!(change.is_some(), "larger than all there is, it is worked on alone");
-    assert!(now(memory.take(Kind::Changes, 1)).is_none());
-    for kind in [Kind::Quorum, Kind::Data] {
+    assert!(now(memory.take(RequestKind::MetadataChange, 1)).is_none());
+    for kind in [RequestKind::Quorum, RequestKind::Data] {
         assert!(now(memory.take(kind, MIB)).is_some(), "{kind:?}");
     }
     drop(change);
-    assert!(now(memory.take(Kind::Changes, 1)).is_some());
+    assert!(now(memory.take(RequestKind::MetadataChange, 1)).is_some());
 }
 
 #[test]
@@ -32,9 +32,10 @@ fn slow_requests_free_their_memory_for_others_until_their_own_pool_is_full() {
     let memory = RequestMemory::new(8 * MIB as u64);
     let mut held = Vec::new();
     for fits in [true, true, false] {
-        let mut reservation = now(memory.take(Kind::Data, 6 * MIB)).expect("the earlier ones have moved");
+        let mut reservation =
+            now(memory.take(RequestKind::Data, 6 * MIB)).expect("the earlier ones have moved");
         assert_eq!(memory.move_to_slow(&mut reservation), fits);
         held.push(reservation);
     }
-    assert!(now(memory.take(Kind::Data, MIB)).is_none(), "the last one has not moved");
+    assert!(now(memory.take(RequestKind::Data, MIB)).is_none(), "the last one has not moved");
 }

@@ -11,7 +11,7 @@ use sync::Counter;
 
 /// One topic's counters. Bytes are those of record batches as stored.
 #[derive(Debug, Default)]
-pub struct Traffic {
+pub struct TopicStats {
     /// Records appended as the leader.
     pub messages_in: Counter,
     /// Bytes appended as the leader.
@@ -24,7 +24,7 @@ pub struct Traffic {
     pub replication_bytes_out: Counter,
 }
 
-impl Traffic {
+impl TopicStats {
     /// Counts batches appended as the leader.
     pub fn appended(&self, batches: &[AppendBatch]) {
         let messages = |batch: &AppendBatch| batch.header.next_offset().0 - batch.header.base_offset.0;
@@ -33,7 +33,7 @@ impl Traffic {
     }
 
     /// Counts batches appended as a follower.
-    pub fn copied(&self, batches: &[AppendBatch]) {
+    pub fn replicated(&self, batches: &[AppendBatch]) {
         self.replication_bytes_in.add(bytes(batches));
     }
 
@@ -47,14 +47,14 @@ impl Traffic {
 /// The counters of each topic. They exist while any partition of the topic refers to them, so they never
 /// reset while the topic is on this broker.
 #[derive(Debug, Default)]
-pub struct Topics(BTreeMap<TopicId, Weak<Traffic>>);
+pub struct TopicStatsRegistry(BTreeMap<TopicId, Weak<TopicStats>>);
 
-impl Topics {
+impl TopicStatsRegistry {
     /// Returns the topic's counters, creating them if necessary.
-    pub fn of(&mut self, topic: TopicId) -> Arc<Traffic> {
+    pub fn get_or_create(&mut self, topic: TopicId) -> Arc<TopicStats> {
         let known = self.0.entry(topic).or_default();
         known.upgrade().unwrap_or_else(|| {
-            let new: Arc<Traffic> = Arc::default();
+            let new: Arc<TopicStats> = Arc::default();
             *known = Arc::downgrade(&new);
             new
         })

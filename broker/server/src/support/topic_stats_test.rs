@@ -11,19 +11,19 @@ fn batch(base: i64, records: usize) -> AppendBatch {
     }
     let produced = batch.build();
     let mut header = BatchHeader::parse(&produced).expect("a batch");
-    header.place(Offset(base), LeaderEpoch(0));
+    header.assign_offset(Offset(base), LeaderEpoch(0));
     AppendBatch::placed(header, &produced)
 }
 
 #[test]
 fn what_comes_and_goes_is_counted_by_who_sends_or_gets_it() {
-    let traffic = Traffic::default();
+    let traffic = TopicStats::default();
     let batches = [batch(7, 2), batch(9, 3)];
     let len = batches.iter().map(|batch| (batch.head.len() + batch.rest.len()) as u64).sum::<u64>();
     traffic.appended(&batches);
     assert_eq!((traffic.messages_in.get(), traffic.bytes_in.get()), (5, len));
-    traffic.copied(&batches);
-    traffic.copied(&batches);
+    traffic.replicated(&batches);
+    traffic.replicated(&batches);
     assert_eq!((traffic.bytes_in.get(), traffic.replication_bytes_in.get()), (len, 2 * len));
     traffic.served(3, false);
     traffic.served(4, true);
@@ -33,15 +33,18 @@ fn what_comes_and_goes_is_counted_by_who_sends_or_gets_it() {
 #[test]
 fn counts_of_a_topic_live_as_long_as_somebody_has_a_partition_of_it() {
     let (topic, other) = (TopicId(Uuid([1; 16])), TopicId(Uuid([2; 16])));
-    let mut topics = Topics::default();
-    let first = topics.of(topic);
+    let mut topics = TopicStatsRegistry::default();
+    let first = topics.get_or_create(topic);
     first.served(3, false);
-    let second = topics.of(topic);
+    let second = topics.get_or_create(topic);
     drop(first);
     topics.sweep();
-    assert_eq!((topics.of(topic).bytes_out.get(), topics.of(other).bytes_out.get()), (3, 0));
+    assert_eq!(
+        (topics.get_or_create(topic).bytes_out.get(), topics.get_or_create(other).bytes_out.get()),
+        (3, 0)
+    );
     drop(second);
     topics.sweep();
     assert!(topics.0.is_empty());
-    assert_eq!(topics.of(topic).bytes_out.get(), 0);
+    assert_eq!(topics.get_or_create(topic).bytes_out.get(), 0);
 }

@@ -13,8 +13,8 @@
 //! A record may be missing if it is below the highest allowed log start offset or, in a compacted topic, if a
 //! later record has the same key. The `tombstones` checker covers deleted keys.
 
-use crate::checkers::context::{Context, Place};
-use crate::checkers::support::reading::Reading;
+use crate::checkers::context::{Context, TopicPartition};
+use crate::checkers::support::read_back::ReadBack;
 use crate::checkers::{Checker, Outcome, Report, Seen};
 use crate::history::{COMPACTED, Call, Note, Reply, Value};
 use std::collections::{BTreeMap, BTreeSet};
@@ -24,15 +24,15 @@ use std::collections::{BTreeMap, BTreeSet};
 pub struct AckedDurable {
     /// Per partition and value: the acknowledged offset, if any, and the era in which the record was sent.
     /// Keyed by value so that a lost record is still detected when its offset is reused.
-    acked: BTreeMap<Place, BTreeMap<Value, (Option<i64>, u32)>>,
+    acked: BTreeMap<TopicPartition, BTreeMap<Value, (Option<i64>, u32)>>,
     /// Partition counts of topics whose creation or partition increase was acknowledged.
     created: BTreeMap<String, i32>,
     /// Topics whose deletion was acknowledged.
     deleted: BTreeSet<String>,
     /// Topics with a creation or deletion whose outcome is unknown.
-    unsettled: BTreeSet<String>,
+    unknown_outcome: BTreeSet<String>,
     /// The records read so far in the current read-back.
-    reading: Option<Reading>,
+    reading: Option<ReadBack>,
 }
 
 impl Checker for AckedDurable {
@@ -47,14 +47,14 @@ impl Checker for AckedDurable {
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         match seen {
             Seen::Invoked(operation) => {
-                if let Some(topic) = changed(&operation.call) {
+                if let Some(topic) = changed_topic(&operation.call) {
                     self.created.remove(topic);
                     self.deleted.remove(topic);
                 }
             }
             Seen::Done(operation, Outcome::Info(_)) => {
-                if let Some(topic) = changed(&operation.call) {
-                    self.unsettled.insert(topic.to_string());
+                if let Some(topic) = changed_topic(&operation.call) {
+                    self.unknown_outcome.insert(topic.to_string());
                 }
             }
             Seen::Done(operation, Outcome::Ok(reply)) => match (&operation.call, reply) {
@@ -72,12 +72,13 @@ impl Checker for AckedDurable {
                     }
                 }
                 (Call::Fetch { topic, partition, .. }, Reply::Fetched { records, .. }) => {
-                    if let Some(reading) = self.reading.as_mut().filter(|r| r.is_by(&operation.client)) {
+                    if let Some(reading) = self.reading.as_mut().filter(|r| r.has_reader(&operation.client)) {
                         let found = reading.found.entry((topic.clone(), *partition)).or_default();
                         found.extend(records.iter().copied());
                     }
                 }
-                (call, Reply::Done) if changed(call).is_some_and(|topic| self.unsettled.contains(topic)) => {}
+                (call, Reply::Done)
+                    if changed_topic(call).is_some_and(|topic| self.unknown_outcome.contains(topic)) => {}
                 (
                     Call::CreateTopic { topic, partitions, .. } | Call::GrowTopic { topic, partitions },
                     Reply::Done,
@@ -88,18 +89,18 @@ impl Checker for AckedDurable {
                     self.deleted.insert(topic.clone());
                 }
                 (Call::Metadata, Reply::Topics { topics })
-                    if self.reading.as_ref().is_some_and(|r| r.is_by(&operation.client)) =>
+                    if self.reading.as_ref().is_some_and(|r| r.has_reader(&operation.client)) =>
                 {
-                    self.judge_topics(topics, report);
+                    self.check_topics(topics, report);
                 }
                 _ => {}
             },
             Seen::Note(Note::ReadAll { round }) => {
-                self.reading = Some(Reading::new(*round));
+                self.reading = Some(ReadBack::new(*round));
             }
             Seen::Note(Note::ReadDone { .. }) => {
                 if let Some(reading) = self.reading.take() {
-                    self.judge(&reading, context, report);
+                    self.check_records(&reading, context, report);
                 }
             }
             _ => {}
@@ -108,7 +109,7 @@ impl Checker for AckedDurable {
 }
 
 /// The topic that a call creates, changes or deletes.
-fn changed(call: &Call) -> Option<&str> {
+fn changed_topic(call: &Call) -> Option<&str> {
     match call {
         Call::CreateTopic { topic, .. } | Call::GrowTopic { topic, .. } | Call::DeleteTopic { topic } => {
             Some(topic)
@@ -118,7 +119,7 @@ fn changed(call: &Call) -> Option<&str> {
 }
 
 impl AckedDurable {
-    fn judge_topics(&self, topics: &[(String, i32)], report: &mut Report) {
+    fn check_topics(&self, topics: &[(String, i32)], report: &mut Report) {
         for (name, _) in topics.iter().filter(|(name, _)| self.deleted.contains(name)) {
             report.violation(format!("the topic {name} was deleted; it is listed"));
         }
@@ -132,34 +133,35 @@ impl AckedDurable {
         }
     }
 
-    fn judge(&self, reading: &Reading, context: &Context, report: &mut Report) {
-        let nothing = BTreeMap::new();
+    fn check_records(&self, reading: &ReadBack, context: &Context, report: &mut Report) {
+        let empty = BTreeMap::new();
         for (place, acked) in &self.acked {
             let (topic, partition) = place;
-            let found = reading.found.get(place).unwrap_or(&nothing);
-            let begins = context.may_begin_at(place).0;
-            let may_be_gone = |offset: Option<i64>| offset.map_or(begins > 0, |offset| offset < begins);
-            let present = context.era(topic);
-            let is_there = |value: &Value, offset: Option<i64>| match offset {
+            let found = reading.found.get(place).unwrap_or(&empty);
+            let max_log_start = context.may_begin_at(place).0;
+            let may_be_deleted =
+                |offset: Option<i64>| offset.map_or(max_log_start > 0, |offset| offset < max_log_start);
+            let current_era = context.era(topic);
+            let is_present = |value: &Value, offset: Option<i64>| match offset {
                 Some(offset) => found.get(&offset) == Some(value),
                 // A duplicate acknowledged without an offset may be at any offset.
                 None => found.values().any(|other| other == value),
             };
             // The last offset of each key; compaction may have removed earlier records.
-            let mut lasts: BTreeMap<String, i64> = BTreeMap::new();
+            let mut last_offsets: BTreeMap<String, i64> = BTreeMap::new();
             if topic.starts_with(COMPACTED) {
-                lasts.extend(found.iter().map(|(offset, value)| (value.key(), *offset)));
+                last_offsets.extend(found.iter().map(|(offset, value)| (value.key(), *offset)));
             }
             let is_superseded = |value: &Value, offset: Option<i64>| {
-                let last = || lasts.get(&value.key());
+                let last = || last_offsets.get(&value.key());
                 topic.starts_with(COMPACTED)
                     && (value.tombstone().is_some()
                         || last().is_some_and(|last| offset.is_none_or(|offset| offset < *last)))
             };
             let lost: Vec<_> = acked
                 .iter()
-                .filter(|(_, (offset, era))| *era == present && !may_be_gone(*offset))
-                .filter(|(value, (offset, _))| !is_there(value, *offset) && !is_superseded(value, *offset))
+                .filter(|(_, (offset, era))| *era == current_era && !may_be_deleted(*offset))
+                .filter(|(value, (offset, _))| !is_present(value, *offset) && !is_superseded(value, *offset))
                 .collect();
             let Some((value, (offset, _))) = lost.first() else { continue };
             let instead = match offset.and_then(|offset| found.get(&offset)) {

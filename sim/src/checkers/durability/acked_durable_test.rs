@@ -1,30 +1,38 @@
 //! Tests that `acked_durable` reports lost records only when their durability was guaranteed.
 
-use crate::checkers::support::history_builder::Forge;
+use crate::checkers::support::history_builder::HistoryBuilder;
 
 #[test]
 fn a_record_lost_to_a_power_cut_is_missed() {
-    Forge::topic(true).acked(1, &[1, 2], 0).power_lost().read_all(1, &[(0, 1)]).fires(&["acked_durable"]);
+    HistoryBuilder::topic(true)
+        .acked(1, &[1, 2], 0)
+        .power_lost()
+        .read_all(1, &[(0, 1)])
+        .fires(&["acked_durable"]);
 }
 
 #[test]
 fn a_record_that_another_took_the_place_of_is_missed() {
-    Forge::topic(true).acked(1, &[1], 0).acked(1, &[2], 1).read_all(1, &[(0, 1)]).fires(&["acked_durable"]);
+    HistoryBuilder::topic(true)
+        .acked(1, &[1], 0)
+        .acked(1, &[2], 1)
+        .read_all(1, &[(0, 1)])
+        .fires(&["acked_durable"]);
 }
 
 #[test]
 fn everything_there_is_fine() {
-    Forge::topic(true).acked(1, &[1, 2], 0).power_lost().read_all(1, &[(0, 1), (1, 2)]).fires(&[]);
+    HistoryBuilder::topic(true).acked(1, &[1, 2], 0).power_lost().read_all(1, &[(0, 1), (1, 2)]).fires(&[]);
 }
 
 #[test]
 fn page_cache_may_lose_to_a_power_cut_what_was_acknowledged_before() {
-    Forge::topic(false).acked(1, &[1, 2], 0).power_lost().read_all(1, &[(0, 1)]).fires(&[]);
+    HistoryBuilder::topic(false).acked(1, &[1, 2], 0).power_lost().read_all(1, &[(0, 1)]).fires(&[]);
 }
 
 #[test]
 fn page_cache_may_not_lose_what_was_acknowledged_since() {
-    Forge::topic(false)
+    HistoryBuilder::topic(false)
         .power_lost()
         .acked(1, &[1, 2], 0)
         .note(crate::history::Note::Killed { broker: 1 })
@@ -35,7 +43,7 @@ fn page_cache_may_not_lose_what_was_acknowledged_since() {
 #[test]
 fn a_partition_that_was_not_read_at_all_has_lost_everything() {
     use crate::history::Note;
-    Forge::topic(true)
+    HistoryBuilder::topic(true)
         .acked(1, &[1], 0)
         .note(Note::ReadAll { round: 1 })
         .note(Note::ReadDone { round: 1 })
@@ -48,7 +56,7 @@ fn a_topic_that_is_gone_is_missed() {
     let listed = |topics: &[(&str, i32)]| {
         let topics = topics.iter().map(|(name, partitions)| (name.to_string(), *partitions)).collect();
         let step = Step::Ok { reply: Reply::Topics { topics } };
-        Forge::topic(true).note(Note::ReadAll { round: 1 }).done("reader-1", Call::Metadata, step)
+        HistoryBuilder::topic(true).note(Note::ReadAll { round: 1 }).done("reader-1", Call::Metadata, step)
     };
     listed(&[("t", 2)]).fires(&[]);
     listed(&[]).fires(&["acked_durable"]);
@@ -60,7 +68,7 @@ fn a_topic_that_was_deleted_is_not_expected_and_not_to_be_listed() {
     use crate::history::{Call, Note, Reply, Step};
     let after = |step: Step, topics: &[(&str, i32)]| {
         let topics = topics.iter().map(|(name, partitions)| (name.to_string(), *partitions)).collect();
-        Forge::topic(true)
+        HistoryBuilder::topic(true)
             .done("creator", Call::DeleteTopic { topic: "t".into() }, step)
             .note(Note::ReadAll { round: 1 })
             .done("reader-1", Call::Metadata, Step::Ok { reply: Reply::Topics { topics } })
@@ -75,7 +83,7 @@ fn a_topic_that_was_deleted_is_not_expected_and_not_to_be_listed() {
 
 #[test]
 fn a_lost_record_is_missed_though_its_offset_was_acknowledged_again() {
-    Forge::topic(true)
+    HistoryBuilder::topic(true)
         .acked(1, &[1], 0)
         .power_lost()
         .acked(1, &[2], 0)
@@ -85,13 +93,21 @@ fn a_lost_record_is_missed_though_its_offset_was_acknowledged_again() {
 
 #[test]
 fn a_record_that_was_acknowledged_without_a_place_is_somewhere() {
-    Forge::topic(true).acked(1, &[2], 0).acked(1, &[1], -1).read_all(1, &[(0, 2), (1, 1)]).fires(&[]);
-    Forge::topic(true).acked(1, &[2], 0).acked(1, &[1], -1).read_all(1, &[(0, 2)]).fires(&["acked_durable"]);
+    HistoryBuilder::topic(true)
+        .acked(1, &[2], 0)
+        .acked(1, &[1], -1)
+        .read_all(1, &[(0, 2), (1, 1)])
+        .fires(&[]);
+    HistoryBuilder::topic(true)
+        .acked(1, &[2], 0)
+        .acked(1, &[1], -1)
+        .read_all(1, &[(0, 2)])
+        .fires(&["acked_durable"]);
 }
 
 #[test]
 fn one_that_comes_again_is_where_it_was_told_to_be_before() {
-    let both = || Forge::topic(true).acked(1, &[1], 0).acked(1, &[1], -1);
+    let both = || HistoryBuilder::topic(true).acked(1, &[1], 0).acked(1, &[1], -1);
     both().read_all(1, &[(0, 1)]).fires(&[]);
     both().read_all(1, &[(1, 1)]).fires(&["acked_offset", "acked_durable"]);
 }
@@ -100,7 +116,7 @@ fn one_that_comes_again_is_where_it_was_told_to_be_before() {
 fn what_any_reader_of_the_round_has_read_is_there_and_what_others_have_is_not() {
     use crate::history::Note;
     let read_by = |clients: [&str; 2]| {
-        Forge::topic(true)
+        HistoryBuilder::topic(true)
             .acked(1, &[1, 2], 0)
             .note(Note::ReadAll { round: 1 })
             .read(clients[0], 0, &[(0, 1)], 2)
@@ -119,7 +135,7 @@ fn what_was_deleted_on_request_need_not_be_there() {
     let deleted = |to| {
         let call = Call::DeleteRecords { topic: "t".into(), partition: 0, to };
         let unknown = Step::Info { error: "nobody knows".into() };
-        Forge::topic(true).acked(1, &[1, 2, 3], 0).done("d1", call, unknown)
+        HistoryBuilder::topic(true).acked(1, &[1, 2, 3], 0).done("d1", call, unknown)
     };
     deleted(2).read_all(1, &[(2, 3)]).fires(&[]);
     deleted(2).read_all(1, &[(0, 1), (1, 2), (2, 3)]).fires(&[]);

@@ -3,7 +3,7 @@
 //! Non-idempotent producers never resend a value, and idempotent producers resend it with the same sequence
 //! number. So a value at two offsets is a duplicate created by a broker, or by a client with a sequence bug.
 
-use crate::checkers::context::{Context, Place};
+use crate::checkers::context::{Context, TopicPartition};
 use crate::checkers::support::dense::ByValue;
 use crate::checkers::{Checker, Outcome, Report, Seen};
 use crate::history::{Call, Reply, Value};
@@ -14,9 +14,9 @@ use std::collections::BTreeMap;
 pub struct AckedOffset {
     /// Per value: the partition's number, the offset, and whether it was first seen as acknowledged or as
     /// read.
-    places: ByValue<(usize, i64, &'static str)>,
+    locations: ByValue<(usize, i64, &'static str)>,
     /// The number assigned to each partition.
-    partitions: BTreeMap<Place, usize>,
+    partitions: BTreeMap<TopicPartition, usize>,
 }
 
 impl Checker for AckedOffset {
@@ -34,13 +34,13 @@ impl Checker for AckedOffset {
             (Call::Produce { topic, partition, values, .. }, Reply::Produced { base }) if *base >= 0 => {
                 let partition = self.number(topic, *partition);
                 for (offset, value) in (*base..).zip(values) {
-                    self.place(*value, partition, offset, "acknowledged", report);
+                    self.record_location(*value, partition, offset, "acknowledged", report);
                 }
             }
             (Call::Fetch { topic, partition, .. }, Reply::Fetched { records, .. }) => {
                 let partition = self.number(topic, *partition);
                 for (offset, value) in records {
-                    self.place(*value, partition, *offset, "read", report);
+                    self.record_location(*value, partition, *offset, "read", report);
                 }
             }
             _ => {}
@@ -49,15 +49,23 @@ impl Checker for AckedOffset {
 }
 
 impl AckedOffset {
-    fn place(&mut self, value: Value, partition: usize, offset: i64, how: &'static str, report: &mut Report) {
-        let Some((partition_before, offset_before, how_before)) = self.places.get(value).copied() else {
-            self.places.insert(value, (partition, offset, how));
+    fn record_location(
+        &mut self,
+        value: Value,
+        partition: usize,
+        offset: i64,
+        source: &'static str,
+        report: &mut Report,
+    ) {
+        let Some((partition_before, offset_before, previous_source)) = self.locations.get(value).copied()
+        else {
+            self.locations.insert(value, (partition, offset, source));
             return;
         };
         if (partition_before, offset_before) != (partition, offset) {
             let (before, now) = (self.name_of(partition_before), self.name_of(partition));
             report.violation(format!(
-                "{value} was {how_before} at {before} offset {offset_before} and {how} at {now} \
+                "{value} was {previous_source} at {before} offset {offset_before} and {source} at {now} \
                  offset {offset}"
             ));
         }

@@ -35,8 +35,8 @@ impl Checker for AckedSynced {
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         match seen {
             Seen::Note(Note::Killed { broker } | Note::PowerLost { broker } | Note::Stopped { broker }) => {
-                self.synced.retain(|(of, _), _| of != broker);
-                self.leads.retain(|(of, _)| of != broker);
+                self.synced.retain(|(id, _), _| id != broker);
+                self.leads.retain(|(id, _)| id != broker);
             }
             Seen::Event { broker, event } => self.event(*broker, event, context, report),
             _ => {}

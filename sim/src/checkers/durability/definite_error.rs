@@ -5,7 +5,7 @@
 //! rejecting the retry of a batch that it has already written. The exception is a log that was reopened or
 //! truncated since the first attempt, because the broker may no longer remember every batch in it.
 
-use crate::checkers::context::{Context, Place};
+use crate::checkers::context::{Context, TopicPartition};
 use crate::checkers::support::dense::ByValue;
 use crate::checkers::{Checker, Operation, Outcome, Report, Seen};
 use crate::history::{Call, Reply, Value};
@@ -18,17 +18,17 @@ pub struct DefiniteError {
     failed: ByValue<String>,
     read: ByValue<()>,
     /// By a batch's first value: the ID and time of the operation that first sent it.
-    begun: BTreeMap<Value, (u64, u64)>,
+    first_attempts: BTreeMap<Value, (u64, u64)>,
     /// The last time that a replica of each partition was opened or truncated.
-    reopened: BTreeMap<Place, u64>,
+    reopened: BTreeMap<TopicPartition, u64>,
 }
 
 impl DefiniteError {
     /// Whether this is a retry that the broker may not recognize, because a log was reopened after the first
     /// attempt.
-    fn may_be_forgotten(&self, operation: &Operation) -> bool {
+    fn is_retry_after_reopen(&self, operation: &Operation) -> bool {
         let Call::Produce { topic, partition, values, .. } = &operation.call else { return false };
-        let first = values.first().and_then(|value| self.begun.get(value));
+        let first = values.first().and_then(|value| self.first_attempts.get(value));
         let reopened = self.reopened.get(&(topic.clone(), *partition));
         first.zip(reopened).is_some_and(|((id, begun), reopened)| *id != operation.id && begun <= reopened)
     }
@@ -47,7 +47,7 @@ impl Checker for DefiniteError {
         match seen {
             Seen::Invoked(operation) => {
                 if let Some(first) = operation.values().first() {
-                    self.begun.entry(*first).or_insert((operation.id, context.now));
+                    self.first_attempts.entry(*first).or_insert((operation.id, context.now));
                 }
             }
             Seen::Event {
@@ -58,7 +58,7 @@ impl Checker for DefiniteError {
                     self.reopened.insert((topic.to_string(), partition.index.0), context.now);
                 }
             }
-            Seen::Done(operation, Outcome::Fail(_)) if self.may_be_forgotten(operation) => {}
+            Seen::Done(operation, Outcome::Fail(_)) if self.is_retry_after_reopen(operation) => {}
             Seen::Done(operation, Outcome::Fail(error)) => {
                 for value in operation.values() {
                     if self.read.get(*value).is_some() {

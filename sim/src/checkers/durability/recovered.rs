@@ -27,7 +27,7 @@ pub struct Replayed {
 
 /// A file that is inconsistent with the segments.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Rubbish {
+pub struct InconsistentFile {
     /// Its path.
     pub path: String,
     /// A description of the inconsistency.
@@ -40,7 +40,7 @@ pub struct Recovered {
     /// Each log's start and end offsets on disk.
     expected: BTreeMap<(i32, PartitionKey), (Offset, LogEnd)>,
     /// Brokers whose disks have ignored fsyncs.
-    deceived: BTreeSet<i32>,
+    lying_disks: BTreeSet<i32>,
 }
 
 impl Checker for Recovered {
@@ -54,10 +54,10 @@ impl Checker for Recovered {
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         match seen {
-            Seen::Note(Note::DiskLied { broker }) => _ = self.deceived.insert(*broker),
-            Seen::Scrubbed { broker, .. } if self.deceived.contains(broker) => {}
+            Seen::Note(Note::DiskLied { broker }) => _ = self.lying_disks.insert(*broker),
+            Seen::Scrubbed { broker, .. } if self.lying_disks.contains(broker) => {}
             Seen::Replayed { broker, logs, .. } => {
-                self.expected.retain(|(of, _), _| of != broker);
+                self.expected.retain(|(id, _), _| id != broker);
                 self.expected.extend(logs.iter().map(|(key, log)| ((*broker, *key), (log.start, log.end))));
             }
             Seen::Event { broker, event: Event::Recovered { partition, start, end, clean, .. } } => {
@@ -75,8 +75,8 @@ impl Checker for Recovered {
             Seen::Event { broker, event: Event::Left { partition } } => {
                 self.expected.remove(&(*broker, *partition));
             }
-            Seen::Scrubbed { broker, rubbish } => {
-                for Rubbish { path, why } in *rubbish {
+            Seen::Scrubbed { broker, rubbish: inconsistent } => {
+                for InconsistentFile { path, why } in *inconsistent {
                     report.violation(format!("broker {broker}: {path}: {why}"));
                 }
             }

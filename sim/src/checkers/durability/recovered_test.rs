@@ -1,11 +1,11 @@
 //! Tests that `recovered` reports a recovery that keeps more or less than the disk holds.
 
-use crate::checkers::support::history_builder::{Forge, T0, recovered};
-use crate::checkers::{Metadata, Replayed, Rubbish, Seen};
+use crate::checkers::support::history_builder::{HistoryBuilder, T0, recovered};
+use crate::checkers::{InconsistentFile, Metadata, Replayed, Seen};
 use model::{LogEnd, Offset};
 use std::collections::BTreeMap;
 
-fn disk(start: i64, end: i64) -> Forge {
+fn disk(start: i64, end: i64) -> HistoryBuilder {
     let logs = BTreeMap::from([(
         T0,
         Replayed {
@@ -15,7 +15,11 @@ fn disk(start: i64, end: i64) -> Forge {
             sequenced: Vec::new(),
         },
     )]);
-    Forge::topic(true).seen(&Seen::Replayed { broker: 1, logs: &logs, metadata: &Metadata::default() })
+    HistoryBuilder::topic(true).seen(&Seen::Replayed {
+        broker: 1,
+        logs: &logs,
+        metadata: &Metadata::default(),
+    })
 }
 
 #[test]
@@ -32,11 +36,14 @@ fn recovering_anything_else_is_noticed() {
 
 #[test]
 fn a_new_log_owes_nothing() {
-    Forge::topic(true).event(recovered(0, 0)).fires(&[]);
+    HistoryBuilder::topic(true).event(recovered(0, 0)).fires(&[]);
 }
 
 #[test]
 fn rubbish_on_disk_is_noticed() {
-    let rubbish = [Rubbish { path: "t-0/00000000000000000000.index".into(), why: "points nowhere".into() }];
-    Forge::topic(true).seen(&Seen::Scrubbed { broker: 1, rubbish: &rubbish }).fires(&["recovered"]);
+    let inconsistent =
+        [InconsistentFile { path: "t-0/00000000000000000000.index".into(), why: "points nowhere".into() }];
+    HistoryBuilder::topic(true)
+        .seen(&Seen::Scrubbed { broker: 1, rubbish: &inconsistent })
+        .fires(&["recovered"]);
 }

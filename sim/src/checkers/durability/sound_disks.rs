@@ -6,7 +6,7 @@
 
 use crate::checkers::context::Context;
 use crate::checkers::{Checker, Report, Seen};
-use ::runtime::{Event, Fence};
+use ::runtime::{Event, OfflineReason};
 
 /// See the file's header.
 pub struct SoundDisks {
@@ -32,7 +32,7 @@ impl Checker for SoundDisks {
 
     fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {
         let Seen::Event { broker, event: Event::Fenced(why) } = seen else { return };
-        if self.sound && !matches!(why, Fence::MetadataFailed | Fence::Displaced) {
+        if self.sound && !matches!(why, OfflineReason::MetadataFailed | OfflineReason::Displaced) {
             report
                 .violation(format!("broker {broker} gave its directory up ({why:?}), and its disk is sound"));
         }

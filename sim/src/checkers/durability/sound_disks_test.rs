@@ -2,22 +2,22 @@
 //! disk.
 
 use crate::checkers::Seen;
-use crate::checkers::support::history_builder::Forge;
-use ::runtime::{Event, Fence};
+use crate::checkers::support::history_builder::HistoryBuilder;
+use ::runtime::{Event, OfflineReason};
 
 #[test]
 fn only_a_failure_ends_a_broker() {
     for (sound, fence, fires) in [
-        (true, Fence::SyncFailed, &["sound_disks"][..]),
-        (true, Fence::WriteFailed, &["sound_disks"]),
-        (true, Fence::Unreadable, &["sound_disks"]),
-        (true, Fence::Damaged, &["sound_disks"]),
-        (true, Fence::MetadataFailed, &[]),
-        (true, Fence::Displaced, &[]),
-        (false, Fence::SyncFailed, &[]),
-        (false, Fence::WriteFailed, &[]),
+        (true, OfflineReason::SyncFailed, &["sound_disks"][..]),
+        (true, OfflineReason::WriteFailed, &["sound_disks"]),
+        (true, OfflineReason::Unreadable, &["sound_disks"]),
+        (true, OfflineReason::Damaged, &["sound_disks"]),
+        (true, OfflineReason::MetadataFailed, &[]),
+        (true, OfflineReason::Displaced, &[]),
+        (false, OfflineReason::SyncFailed, &[]),
+        (false, OfflineReason::WriteFailed, &[]),
     ] {
         let event = Event::Fenced(fence);
-        Forge::on_disks(sound).seen(&Seen::Event { broker: 1, event: &event }).fires(fires);
+        HistoryBuilder::on_disks(sound).seen(&Seen::Event { broker: 1, event: &event }).fires(fires);
     }
 }

@@ -9,7 +9,7 @@
 //! An offset acknowledged for a deleted topic must not be returned for a new topic with the same name. The
 //! workload does not commit offsets for a topic while deleting it.
 
-use crate::checkers::context::{Context, Place};
+use crate::checkers::context::{Context, TopicPartition};
 use crate::checkers::{Checker, Operation, Outcome, Report, Seen};
 use crate::history::{Call, Reply};
 use std::collections::BTreeMap;
@@ -21,17 +21,17 @@ struct Commit {
     client: String,
     generation: i32,
     offset: i64,
-    begun: u64,
+    started: u64,
     /// When it was acknowledged, if it was.
     acknowledged: Option<u64>,
 }
 
 /// An offset fetch.
-struct Told<'a> {
+struct OffsetFetch<'a> {
     group: &'a str,
     /// The caller's generation; -1 if it is not a member.
     generation: i32,
-    begun: u64,
+    started: u64,
 }
 
 /// See the file's header.
@@ -39,17 +39,17 @@ pub struct CommittedOffsets {
     /// Whether non-members must also receive the latest offset.
     calm: bool,
     /// Commits by group and partition. Rejected commits are removed.
-    commits: BTreeMap<(String, Place), Vec<Commit>>,
+    commits: BTreeMap<(String, TopicPartition), Vec<Commit>>,
     /// Start times of in-flight offset fetches, by operation ID.
-    readings: BTreeMap<u64, u64>,
+    fetch_starts: BTreeMap<u64, u64>,
     /// A logical clock that counts observations, so that simultaneous ones are ordered.
-    seen: u64,
+    clock: u64,
 }
 
 impl CommittedOffsets {
     /// Creates a checker. `calm` is whether the scenario is [calm](crate::scenario::Scenario::is_calm).
     pub fn new(calm: bool) -> CommittedOffsets {
-        CommittedOffsets { calm, commits: BTreeMap::new(), readings: BTreeMap::new(), seen: 0 }
+        CommittedOffsets { calm, commits: BTreeMap::new(), fetch_starts: BTreeMap::new(), clock: 0 }
     }
 }
 
@@ -63,23 +63,23 @@ impl Checker for CommittedOffsets {
     }
 
     fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {
-        self.seen += 1;
+        self.clock += 1;
         match seen {
             Seen::Invoked(operation) => match &operation.call {
                 Call::CommitOffsets { .. } => self.begin(operation),
-                Call::FetchOffsets { .. } => _ = self.readings.insert(operation.id, self.seen),
+                Call::FetchOffsets { .. } => _ = self.fetch_starts.insert(operation.id, self.clock),
                 _ => {}
             },
             Seen::Done(operation, outcome) => match (&operation.call, outcome) {
                 (Call::CommitOffsets { .. }, outcome) => self.end(operation, *outcome),
-                (Call::DeleteTopic { topic }, Outcome::Ok(_)) => self.forget(topic),
+                (Call::DeleteTopic { topic }, Outcome::Ok(_)) => self.remove_topic(topic),
                 (Call::FetchOffsets { group, generation }, outcome) => {
-                    let begun = self.readings.remove(&operation.id).unwrap_or_default();
-                    let told = Told { group, generation: *generation, begun };
+                    let started = self.fetch_starts.remove(&operation.id).unwrap_or_default();
+                    let fetch = OffsetFetch { group, generation: *generation, started };
                     if let Outcome::Ok(Reply::Offsets { offsets }) = outcome {
                         for (topic, partition, offset) in offsets {
                             let place = (topic.clone(), *partition);
-                            self.judge(&told, place, *offset, &operation.client, report);
+                            self.check_fetch(&fetch, place, *offset, &operation.client, report);
                         }
                     }
                 }
@@ -100,7 +100,7 @@ impl CommittedOffsets {
                 client: operation.client.clone(),
                 generation: *generation,
                 offset: *offset,
-                begun: self.seen,
+                started: self.clock,
                 acknowledged: None,
             });
         }
@@ -115,7 +115,7 @@ impl CommittedOffsets {
                 continue;
             };
             match outcome {
-                Outcome::Ok(_) => commits[at].acknowledged = Some(self.seen),
+                Outcome::Ok(_) => commits[at].acknowledged = Some(self.clock),
                 Outcome::Fail(_) => _ = commits.remove(at),
                 Outcome::Info(_) => {}
             }
@@ -124,40 +124,47 @@ impl CommittedOffsets {
 
     /// Removes a deleted topic's acknowledged commits. Unacknowledged ones may still apply to a new topic
     /// with the same name.
-    fn forget(&mut self, topic: &str) {
-        for ((_, (of, _)), commits) in &mut self.commits {
-            commits.retain(|commit| of != topic || commit.acknowledged.is_none());
+    fn remove_topic(&mut self, topic: &str) {
+        for ((_, (name, _)), commits) in &mut self.commits {
+            commits.retain(|commit| name != topic || commit.acknowledged.is_none());
         }
     }
 
-    fn judge(&self, told: &Told<'_>, place: Place, offset: i64, who: &str, report: &mut Report) {
+    fn check_fetch(
+        &self,
+        fetch: &OffsetFetch<'_>,
+        place: TopicPartition,
+        offset: i64,
+        who: &str,
+        report: &mut Report,
+    ) {
         let none = Vec::new();
-        let commits = self.commits.get(&(told.group.to_string(), place.clone())).unwrap_or(&none);
+        let commits = self.commits.get(&(fetch.group.to_string(), place.clone())).unwrap_or(&none);
         // The commits that the response must reflect.
-        let heard: Vec<&Commit> = commits.iter().filter(|commit| self.precedes(commit, told)).collect();
+        let visible: Vec<&Commit> = commits.iter().filter(|commit| self.precedes(commit, fetch)).collect();
         let explained = match offset {
-            ..0 => heard.is_empty(),
+            ..0 => visible.is_empty(),
             _ => commits.iter().any(|commit| {
-                commit.offset == offset && !heard.iter().any(|later| comes_before(commit, later))
+                commit.offset == offset && !visible.iter().any(|later| comes_before(commit, later))
             }),
         };
         if !explained {
-            let latest = heard.last().map_or("nothing".to_string(), |latest| {
+            let latest = visible.last().map_or("nothing".to_string(), |latest| {
                 format!("{} by {} in generation {}", latest.offset, latest.client, latest.generation)
             });
             let (topic, partition) = place;
             report.violation(format!(
                 "{}: {who} is told that {topic}-{partition} is read up to {offset}; {latest} was committed",
-                told.group
+                fetch.group
             ));
         }
     }
 
     /// Whether the fetch must observe the commit.
-    fn precedes(&self, commit: &Commit, told: &Told<'_>) -> bool {
-        match (commit.acknowledged, told.generation) {
+    fn precedes(&self, commit: &Commit, fetch: &OffsetFetch<'_>) -> bool {
+        match (commit.acknowledged, fetch.generation) {
             (None, _) => false,
-            (Some(at), ..0) => self.calm && at < told.begun,
+            (Some(at), ..0) => self.calm && at < fetch.started,
             (Some(_), generation) => commit.generation < generation,
         }
     }
@@ -165,8 +172,8 @@ impl CommittedOffsets {
 
 /// Whether `commit` cannot have taken effect after `other`, which did take effect.
 fn comes_before(commit: &Commit, other: &Commit) -> bool {
-    let heard = commit.acknowledged.is_some_and(|at| at < other.begun);
-    heard || (commit.client != other.client && commit.generation < other.generation)
+    let acked_earlier = commit.acknowledged.is_some_and(|at| at < other.started);
+    acked_earlier || (commit.client != other.client && commit.generation < other.generation)
 }
 
 #[cfg(test)]

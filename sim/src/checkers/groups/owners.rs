@@ -4,7 +4,7 @@
 //! partitions when it leaves. Its later commits must be rejected, because they would move the group's offset
 //! back, or past the new owner's position.
 
-use crate::checkers::context::{Context, Place};
+use crate::checkers::context::{Context, TopicPartition};
 use crate::checkers::{Checker, Outcome, Report, Seen};
 use crate::history::Call;
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,13 +13,13 @@ use std::collections::{BTreeMap, BTreeSet};
 #[derive(Default)]
 pub struct Owners {
     /// The owner, by group, generation and partition.
-    given: BTreeMap<(String, i32, Place), String>,
+    assignments: BTreeMap<(String, i32, TopicPartition), String>,
     /// By group and partition: the latest generation in which it was assigned, and its owner.
-    latest: BTreeMap<(String, Place), (i32, String)>,
+    latest: BTreeMap<(String, TopicPartition), (i32, String)>,
     /// Members that have left, as (group, member, generation).
     left: BTreeSet<(String, String, i32)>,
     /// In-flight commits that must be rejected, with the reason.
-    late: BTreeMap<u64, String>,
+    stale_commits: BTreeMap<u64, String>,
 }
 
 impl Checker for Owners {
@@ -35,22 +35,22 @@ impl Checker for Owners {
         match seen {
             Seen::Invoked(operation) => {
                 if let Call::CommitOffsets { group, generation, offsets } = &operation.call
-                    && let Some(why) = self.why_late(&operation.client, group, *generation, offsets)
+                    && let Some(why) = self.stale_reason(&operation.client, group, *generation, offsets)
                 {
-                    self.late.insert(operation.id, why);
+                    self.stale_commits.insert(operation.id, why);
                 }
             }
             Seen::Done(operation, outcome) => match (&operation.call, outcome) {
                 (Call::JoinGroup { group, generation, partitions }, Outcome::Ok(_)) => {
                     for place in partitions {
-                        self.give(group, *generation, place, &operation.client, report);
+                        self.assign(group, *generation, place, &operation.client, report);
                     }
                 }
                 (Call::LeaveGroup { group, generation }, Outcome::Ok(_)) => {
                     self.left.insert((group.clone(), operation.client.clone(), *generation));
                 }
                 (Call::CommitOffsets { group, generation, .. }, outcome) => {
-                    if let (Some(why), Outcome::Ok(_)) = (self.late.remove(&operation.id), outcome) {
+                    if let (Some(why), Outcome::Ok(_)) = (self.stale_commits.remove(&operation.id), outcome) {
                         report.violation(format!(
                             "{group}: {} has committed in generation {generation}, though {why}",
                             operation.client
@@ -65,10 +65,17 @@ impl Checker for Owners {
 }
 
 impl Owners {
-    fn give(&mut self, group: &str, generation: i32, place: &Place, to: &str, report: &mut Report) {
+    fn assign(
+        &mut self,
+        group: &str,
+        generation: i32,
+        place: &TopicPartition,
+        to: &str,
+        report: &mut Report,
+    ) {
         let (topic, partition) = place;
         let key = (group.to_string(), generation, place.clone());
-        let owner = self.given.entry(key).or_insert_with(|| to.to_string());
+        let owner = self.assignments.entry(key).or_insert_with(|| to.to_string());
         if owner != to {
             report.violation(format!(
                 "{group}: in generation {generation} {topic}-{partition} is read by {owner} and by {to}"
@@ -81,20 +88,20 @@ impl Owners {
     }
 
     /// The reason to reject a commit that starts now, if there is one.
-    fn why_late(
+    fn stale_reason(
         &self,
-        who: &str,
+        member: &str,
         group: &str,
         generation: i32,
         offsets: &[(String, i32, i64)],
     ) -> Option<String> {
-        if self.left.contains(&(group.to_string(), who.to_string(), generation)) {
+        if self.left.contains(&(group.to_string(), member.to_string(), generation)) {
             return Some("it had left".to_string());
         }
         offsets.iter().find_map(|(topic, partition, _)| {
             let (given, to) = self.latest.get(&(group.to_string(), (topic.clone(), *partition)))?;
-            let others = *given > generation && to != who;
-            others.then(|| format!("{topic}-{partition} is read by {to} since generation {given}"))
+            let reassigned = *given > generation && to != member;
+            reassigned.then(|| format!("{topic}-{partition} is read by {to} since generation {given}"))
         })
     }
 }

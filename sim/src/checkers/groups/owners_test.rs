@@ -1,6 +1,6 @@
 //! Tests that `owners` reports partitions with two owners, and commits by former owners.
 
-use crate::checkers::support::history_builder::{Forge, commit, given};
+use crate::checkers::support::history_builder::{HistoryBuilder, assignment, commit};
 use crate::history::{Call, Reply, Step};
 
 fn done() -> Step {
@@ -9,25 +9,25 @@ fn done() -> Step {
 
 #[test]
 fn a_partition_may_pass_from_one_member_to_another() {
-    Forge::topic(true)
-        .done("m1", given(1, &[0, 1]), done())
+    HistoryBuilder::topic(true)
+        .done("m1", assignment(1, &[0, 1]), done())
         .done("m1", commit(1, 0), done())
-        .done("m1", given(2, &[0]), done())
-        .done("m2", given(2, &[1]), done())
+        .done("m1", assignment(2, &[0]), done())
+        .done("m2", assignment(2, &[1]), done())
         .fires(&[]);
 }
 
 #[test]
 fn two_owners_in_one_generation_are_noticed() {
-    let forge = Forge::topic(true).done("m1", given(1, &[0]), done());
-    forge.done("m2", given(1, &[0, 1]), done()).fires(&["owners"]);
+    let builder = HistoryBuilder::topic(true).done("m1", assignment(1, &[0]), done());
+    builder.done("m2", assignment(1, &[0, 1]), done()).fires(&["owners"]);
 }
 
 #[test]
 fn a_commit_of_what_is_somebody_elses_by_now_is_noticed() {
     let zombie = || {
-        let forge = Forge::topic(true).done("m1", given(1, &[0]), done());
-        forge.done("m2", given(2, &[0]), done())
+        let builder = HistoryBuilder::topic(true).done("m1", assignment(1, &[0]), done());
+        builder.done("m2", assignment(2, &[0]), done())
     };
     zombie().done("m1", commit(1, 0), done()).fires(&["owners"]);
     zombie().done("m1", commit(1, 0), Step::Fail { error: "ILLEGAL_GENERATION".into() }).fires(&[]);
@@ -37,14 +37,14 @@ fn a_commit_of_what_is_somebody_elses_by_now_is_noticed() {
 
 #[test]
 fn one_that_was_under_way_before_may_count() {
-    let mut forge = Forge::topic(true).done("m1", given(1, &[0]), done());
-    let op = forge.begin("m1", commit(1, 0));
-    forge.done("m2", given(2, &[0]), done()).finish("m1", op, done()).fires(&[]);
+    let mut builder = HistoryBuilder::topic(true).done("m1", assignment(1, &[0]), done());
+    let op = builder.begin("m1", commit(1, 0));
+    builder.done("m2", assignment(2, &[0]), done()).finish("m1", op, done()).fires(&[]);
 }
 
 #[test]
 fn whoever_has_left_commits_nothing() {
     let leave = Call::LeaveGroup { group: "g".into(), generation: 1 };
-    let left = Forge::topic(true).done("m1", given(1, &[0]), done()).done("m1", leave, done());
+    let left = HistoryBuilder::topic(true).done("m1", assignment(1, &[0]), done()).done("m1", leave, done());
     left.done("m1", commit(1, 0), done()).fires(&["owners"]);
 }

@@ -5,7 +5,7 @@
 //! starting offset. The topics that groups read are durable and not compacted. Reading a record twice is
 //! allowed.
 
-use crate::checkers::context::{Context, Place};
+use crate::checkers::context::{Context, TopicPartition};
 use crate::checkers::{Checker, Outcome, Report, Seen};
 use crate::history::{Call, Reply};
 use std::collections::BTreeMap;
@@ -14,9 +14,9 @@ use std::collections::BTreeMap;
 #[derive(Default)]
 pub struct PassedOver {
     /// The group for which each member reads each partition.
-    reads_for: BTreeMap<(String, Place), String>,
+    reads_for: BTreeMap<(String, TopicPartition), String>,
     /// By group and partition: the offset below which everything was read.
-    read: BTreeMap<(String, Place), i64>,
+    read: BTreeMap<(String, TopicPartition), i64>,
 }
 
 impl Checker for PassedOver {

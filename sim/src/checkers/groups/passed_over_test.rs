@@ -1,12 +1,12 @@
 //! Tests that `passed_over` reports a group that resumes beyond the records it has read.
 
-use crate::checkers::support::history_builder::{Forge, commit};
+use crate::checkers::support::history_builder::{HistoryBuilder, commit};
 use crate::history::{Reply, Step};
 
-fn read() -> Forge {
-    let forge = Forge::topic(true).acked(1, &[1, 2, 3], 0);
-    let forge = forge.group_reads("m1", 1, -1, &[(0, 1), (1, 2)]);
-    forge.done("m1", commit(1, 1), Step::Ok { reply: Reply::Done })
+fn read() -> HistoryBuilder {
+    let builder = HistoryBuilder::topic(true).acked(1, &[1, 2, 3], 0);
+    let builder = builder.group_reads("m1", 1, -1, &[(0, 1), (1, 2)]);
+    builder.done("m1", commit(1, 1), Step::Ok { reply: Reply::Done })
 }
 
 #[test]

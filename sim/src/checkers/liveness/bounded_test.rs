@@ -1,13 +1,13 @@
 //! Tests that `bounded` checks each resource limit separately.
 
-use crate::checkers::support::history_builder::Forge;
+use crate::checkers::support::history_builder::HistoryBuilder;
 use crate::checkers::{Seen, Usage};
 
 #[test]
 fn each_budget_fires() {
     let fine = Usage { memory_bytes: 10, descriptors: 10, tasks: 10, disk_bytes: 10 };
     let fires = |usage: Usage, expected: &[&str]| {
-        Forge::topic(true).seen(&Seen::Usage { broker: 1, usage: &usage }).fires(expected);
+        HistoryBuilder::topic(true).seen(&Seen::Usage { broker: 1, usage: &usage }).fires(expected);
     };
     fires(fine, &[]);
     fires(Usage { memory_bytes: 11, ..fine }, &["bounded"]);

@@ -1,13 +1,13 @@
 //! A slow request and a failed one both violate the invariant.
 
-use crate::checkers::support::history_builder::Forge;
+use crate::checkers::support::history_builder::HistoryBuilder;
 use crate::checkers::{Probed, Seen};
 
 #[test]
 fn a_request_must_be_served_within_the_limit() {
     let fine = Probed { client: "q1", request: "fetch", took_ms: 1000, limit_ms: 1000, served: true };
     let fires = |probed: Probed<'_>, expected: &[&str]| {
-        Forge::topic(true).seen(&Seen::Probed(&probed)).fires(expected);
+        HistoryBuilder::topic(true).seen(&Seen::Probed(&probed)).fires(expected);
     };
     fires(fine, &[]);
     fires(Probed { took_ms: 1001, ..fine }, &["isolation"]);

@@ -4,7 +4,7 @@
 //! it for an offset at or below one that a client has read or seen as the high watermark, unless those
 //! records may have been deleted or lost since.
 
-use crate::checkers::context::{Context, Place};
+use crate::checkers::context::{Context, TopicPartition};
 use crate::checkers::{Checker, Outcome, Report, Seen};
 use crate::history::{Call, Reply};
 use protocol::ErrorCode;
@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 #[derive(Default)]
 pub struct InRange {
     /// Per partition: the topic's era, and the highest offset known to be committed in it.
-    committed: BTreeMap<Place, (u32, i64)>,
+    committed: BTreeMap<TopicPartition, (u32, i64)>,
     /// In-flight fetches whose offset is at or below the committed offset.
     within: BTreeSet<u64>,
     /// Topics that a client has tried to delete, and which may therefore be recreated.

@@ -1,26 +1,26 @@
 //! Tests that `in_range` reports `OFFSET_OUT_OF_RANGE` only for committed offsets.
 
-use crate::checkers::support::history_builder::{Forge, fetch};
+use crate::checkers::support::history_builder::{HistoryBuilder, fetch};
 use crate::history::{Call, Step};
 
-fn refused(forge: Forge, from: i64) -> Forge {
-    forge.done("c2", fetch(from), Step::Fail { error: "OffsetOutOfRange (1)".into() })
+fn out_of_range(builder: HistoryBuilder, from: i64) -> HistoryBuilder {
+    builder.done("c2", fetch(from), Step::Fail { error: "OffsetOutOfRange (1)".into() })
 }
 
-fn read() -> Forge {
-    Forge::topic(true).acked(1, &[1, 2, 3], 0).read("c1", 0, &[(0, 1), (1, 2)], 3)
+fn read() -> HistoryBuilder {
+    HistoryBuilder::topic(true).acked(1, &[1, 2, 3], 0).read("c1", 0, &[(0, 1), (1, 2)], 3)
 }
 
 #[test]
 fn whoever_is_sent_away_from_what_is_committed_is_noticed() {
-    refused(read(), 3).fires(&["in_range"]);
-    refused(read(), 0).fires(&["in_range"]);
+    out_of_range(read(), 3).fires(&["in_range"]);
+    out_of_range(read(), 0).fires(&["in_range"]);
 }
 
 #[test]
 fn what_nobody_has_seen_need_not_be_there() {
-    refused(read(), 4).fires(&[]);
-    refused(Forge::topic(true).acked(1, &[1, 2, 3], 0), 1).fires(&[]);
+    out_of_range(read(), 4).fires(&[]);
+    out_of_range(HistoryBuilder::topic(true).acked(1, &[1, 2, 3], 0), 1).fires(&[]);
 }
 
 #[test]
@@ -30,14 +30,15 @@ fn other_refusals_send_nobody_away() {
 
 #[test]
 fn what_a_power_cut_takes_need_not_be_there() {
-    let page_cache = || Forge::topic(false).acked(1, &[1, 2, 3], 0).read("c1", 0, &[(0, 1), (1, 2)], 3);
-    refused(page_cache(), 2).fires(&["in_range"]);
-    refused(page_cache().power_lost(), 2).fires(&[]);
+    let page_cache =
+        || HistoryBuilder::topic(false).acked(1, &[1, 2, 3], 0).read("c1", 0, &[(0, 1), (1, 2)], 3);
+    out_of_range(page_cache(), 2).fires(&["in_range"]);
+    out_of_range(page_cache().power_lost(), 2).fires(&[]);
 }
 
 #[test]
 fn a_deleted_topic_may_come_again_without_it() {
     let deleted =
         read().done("admin", Call::DeleteTopic { topic: "t".into() }, Step::Info { error: "?".into() });
-    refused(deleted, 1).fires(&[]);
+    out_of_range(deleted, 1).fires(&[]);
 }

@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 #[derive(Default)]
 pub struct LogStarts {
     /// The log start offset that each broker has reported.
-    told: BTreeMap<(i32, PartitionKey), Offset>,
+    reported: BTreeMap<(i32, PartitionKey), Offset>,
     /// The highest high watermark ever reported for each partition.
     committed: BTreeMap<PartitionKey, Offset>,
 }
@@ -33,31 +33,31 @@ impl Checker for LogStarts {
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         match seen {
             Seen::Note(Note::Wiped { broker } | Note::DiskLied { broker }) => {
-                self.told.retain(|(of, _), _| of != broker);
+                self.reported.retain(|(id, _), _| id != broker);
             }
             Seen::Event { event: Event::HighWatermark { partition, to }, .. } => {
                 let committed = self.committed.entry(*partition).or_default();
                 *committed = (*committed).max(*to);
             }
             Seen::Event { broker, event: Event::Truncated { partition, end } } => {
-                if let Some(told) = self.told.get_mut(&(*broker, *partition)) {
-                    *told = end.0.min(*told);
+                if let Some(reported) = self.reported.get_mut(&(*broker, *partition)) {
+                    *reported = end.0.min(*reported);
                 }
             }
             Seen::Event { broker, event: Event::Left { partition } } => {
-                self.told.remove(&(*broker, *partition));
+                self.reported.remove(&(*broker, *partition));
             }
             Seen::Event { broker, event: Event::Recovered { partition, start, .. } } => {
-                let told = self.told.insert((*broker, *partition), *start);
-                if let Some(told) = told.filter(|told| told > start) {
+                let reported = self.reported.insert((*broker, *partition), *start);
+                if let Some(reported) = reported.filter(|reported| reported > start) {
                     report.violation(format!(
-                        "{}: the log of broker {broker} begins at {start}; it said that it begins at {told}",
+                        "{}: the log of broker {broker} begins at {start}; it said that it begins at {reported}",
                         context.name(*partition)
                     ));
                 }
             }
             Seen::Trimmed { broker, partition, start, .. } if *partition != METADATA => {
-                self.told.insert((*broker, *partition), *start);
+                self.reported.insert((*broker, *partition), *start);
                 let name = context.name(*partition);
                 let committed = self.committed.get(partition).copied().unwrap_or_default();
                 if *start > committed {
@@ -65,10 +65,10 @@ impl Checker for LogStarts {
                         "{name}: broker {broker} lets go of records up to {start}; {committed} is committed"
                     ));
                 }
-                let may = context.may_begin(*partition);
-                if let Some(may) = may.filter(|may| start > may) {
+                let allowed = context.may_begin(*partition);
+                if let Some(allowed) = allowed.filter(|allowed| start > allowed) {
                     report.violation(format!(
-                        "{name}: broker {broker} lets go of records up to {start}; it may do so up to {may}"
+                        "{name}: broker {broker} lets go of records up to {start}; it may do so up to {allowed}"
                     ));
                 }
             }

@@ -1,34 +1,34 @@
 //! Tests that `log_starts` reports a log start offset that advances too far or moves back.
 
 use super::LogStarts;
-use crate::checkers::support::history_builder::{Forge, T0, high_watermark, recovered};
+use crate::checkers::support::history_builder::{HistoryBuilder, T0, high_watermark, recovered};
 use crate::checkers::{Checkers, Seen};
 use crate::history::{Call, Note, Reply, Step};
 use ::runtime::Event;
 use model::{LogEnd, Offset};
 
-fn deleted(to: i64) -> Forge {
-    let forge = Forge::with(Checkers::only(LogStarts::default())).created(true, 1);
+fn deleted(to: i64) -> HistoryBuilder {
+    let builder = HistoryBuilder::with(Checkers::only(LogStarts::default())).created(true, 1);
     let call = Call::DeleteRecords { topic: "t".into(), partition: 0, to };
-    forge.event(high_watermark(9)).done("d1", call, Step::Ok { reply: Reply::Offset { offset: to } })
+    builder.event(high_watermark(9)).done("d1", call, Step::Ok { reply: Reply::Offset { offset: to } })
 }
 
-fn trims(forge: Forge, start: i64) -> Forge {
-    forge.seen(&Seen::Trimmed { broker: 1, partition: T0, start: Offset(start), stored: &[], now_ms: 0 })
+fn advance_log_start(builder: HistoryBuilder, start: i64) -> HistoryBuilder {
+    builder.seen(&Seen::Trimmed { broker: 1, partition: T0, start: Offset(start), stored: &[], now_ms: 0 })
 }
 
 #[test]
 fn nothing_goes_that_nobody_may_miss() {
-    trims(deleted(5), 5).fires(&[]);
-    trims(deleted(5), 6).fires(&["log_starts"]);
-    trims(deleted(12), 12).fires(&["log_starts"]);
+    advance_log_start(deleted(5), 5).fires(&[]);
+    advance_log_start(deleted(5), 6).fires(&["log_starts"]);
+    advance_log_start(deleted(12), 12).fires(&["log_starts"]);
 }
 
 #[test]
 fn what_was_said_to_be_gone_does_not_come_back() {
-    trims(deleted(5), 5).event(recovered(5, 9)).fires(&[]);
-    trims(deleted(5), 5).event(recovered(4, 9)).fires(&["log_starts"]);
-    let cut = Event::Truncated { partition: T0, end: LogEnd(Offset(3)) };
-    trims(deleted(5), 5).event(cut).event(recovered(3, 3)).fires(&[]);
-    trims(deleted(5), 5).note(Note::Wiped { broker: 1 }).event(recovered(0, 0)).fires(&[]);
+    advance_log_start(deleted(5), 5).event(recovered(5, 9)).fires(&[]);
+    advance_log_start(deleted(5), 5).event(recovered(4, 9)).fires(&["log_starts"]);
+    let truncation = Event::Truncated { partition: T0, end: LogEnd(Offset(3)) };
+    advance_log_start(deleted(5), 5).event(truncation).event(recovered(3, 3)).fires(&[]);
+    advance_log_start(deleted(5), 5).note(Note::Wiped { broker: 1 }).event(recovered(0, 0)).fires(&[]);
 }

@@ -5,7 +5,7 @@
 //! checked at the read-back: a record that still exists has had the same predecessor ever since it was
 //! written.
 
-use crate::checkers::context::{Context, Place};
+use crate::checkers::context::{Context, TopicPartition};
 use crate::checkers::{Checker, Outcome, Report, Seen};
 use crate::history::{Call, Note, Reply, Value};
 use std::collections::BTreeMap;
@@ -14,20 +14,20 @@ use std::collections::BTreeMap;
 type Record = (i64, Value);
 
 /// The last record of one poll and the first record of the next.
-struct Joint {
+struct PollBoundary {
     client: String,
     before: Record,
-    behind: Record,
+    after: Record,
 }
 
 /// See the file's header.
 #[derive(Default)]
 pub struct OneLog {
     /// For each epoch-validating consumer and partition: the last record read since its seek.
-    last: BTreeMap<(String, Place), Option<Record>>,
-    joints: BTreeMap<Place, Vec<Joint>>,
+    last: BTreeMap<(String, TopicPartition), Option<Record>>,
+    boundaries: BTreeMap<TopicPartition, Vec<PollBoundary>>,
     /// Records found by the current read-back, in partitions that have poll boundaries.
-    found: BTreeMap<Place, BTreeMap<i64, Value>>,
+    found: BTreeMap<TopicPartition, BTreeMap<i64, Value>>,
 }
 
 impl Checker for OneLog {
@@ -55,38 +55,40 @@ impl Checker for OneLog {
                 _ => {}
             },
             Seen::Note(Note::ReadAll { .. }) => self.found.clear(),
-            Seen::Note(Note::ReadDone { .. }) => self.judge(report),
+            Seen::Note(Note::ReadDone { .. }) => self.check(report),
             _ => {}
         }
     }
 }
 
 impl OneLog {
-    fn read(&mut self, client: &str, place: Place, records: &[Record]) {
+    fn read(&mut self, client: &str, place: TopicPartition, records: &[Record]) {
         if client.starts_with("reader-") {
-            if self.joints.contains_key(&place) {
+            if self.boundaries.contains_key(&place) {
                 self.found.entry(place).or_default().extend(records.iter().copied());
             }
             return;
         }
-        let (Some(behind), Some(end)) = (records.first(), records.last()) else { return };
+        let (Some(after), Some(end)) = (records.first(), records.last()) else { return };
         let Some(last) = self.last.get_mut(&(client.to_string(), place.clone())) else { return };
         if let Some(before) = last.replace(*end) {
-            let joint = Joint { client: client.to_string(), before, behind: *behind };
-            self.joints.entry(place).or_default().push(joint);
+            let boundary = PollBoundary { client: client.to_string(), before, after: *after };
+            self.boundaries.entry(place).or_default().push(boundary);
         }
     }
 
-    fn judge(&self, report: &mut Report) {
+    fn check(&self, report: &mut Report) {
         for ((topic, partition), found) in &self.found {
-            let joints = self.joints.get(&(topic.clone(), *partition)).into_iter().flatten();
-            let is_there = |(offset, value): Record| found.get(&offset) == Some(&value);
-            for Joint { client, before, behind } in joints.filter(|joint| is_there(joint.behind)) {
+            let boundaries = self.boundaries.get(&(topic.clone(), *partition)).into_iter().flatten();
+            let is_present = |(offset, value): Record| found.get(&offset) == Some(&value);
+            for PollBoundary { client, before, after } in
+                boundaries.filter(|boundary| is_present(boundary.after))
+            {
                 if let Some(other) = found.get(&before.0).filter(|other| **other != before.1) {
                     report.violation(format!(
                         "{topic}-{partition}: {client} got {} at offset {} and went on with {} at {}; what lies \
                          there before it is {other}",
-                        before.1, before.0, behind.1, behind.0
+                        before.1, before.0, after.1, after.0
                     ));
                 }
             }

@@ -1,33 +1,33 @@
 //! Tests that `one_log` reports an epoch-validating consumer that continues in a diverged log.
 
-use crate::checkers::support::history_builder::Forge;
+use crate::checkers::support::history_builder::HistoryBuilder;
 
 /// `e1` reads two records. A power loss discards the second, and new records replace it.
-fn cut(in_epochs: bool) -> Forge {
-    let read = Forge::topic(false).acked(1, &[1, 2], 0).assigned("e1", 0, in_epochs);
+fn truncated(in_epochs: bool) -> HistoryBuilder {
+    let read = HistoryBuilder::topic(false).acked(1, &[1, 2], 0).assigned("e1", 0, in_epochs);
     read.read("e1", 0, &[(0, 1), (1, 2)], 2).power_lost().acked(1, &[3, 4], 1)
 }
 
-const LEFT: [(i64, u64); 3] = [(0, 1), (1, 3), (2, 4)];
+const SURVIVING: [(i64, u64); 3] = [(0, 1), (1, 3), (2, 4)];
 
 #[test]
 fn to_read_on_behind_what_is_gone_is_noticed() {
-    cut(true).read("e1", 2, &[(2, 4)], 3).read_all(1, &LEFT).fires(&["one_log"]);
+    truncated(true).read("e1", 2, &[(2, 4)], 3).read_all(1, &SURVIVING).fires(&["one_log"]);
 }
 
 #[test]
 fn to_begin_anew_where_the_log_was_cut_is_fine() {
-    let read = cut(true).assigned("e1", 1, true).read("e1", 1, &[(1, 3)], 3);
-    read.read("e1", 2, &[(2, 4)], 3).read_all(1, &LEFT).fires(&[]);
+    let read = truncated(true).assigned("e1", 1, true).read("e1", 1, &[(1, 3)], 3);
+    read.read("e1", 2, &[(2, 4)], 3).read_all(1, &SURVIVING).fires(&[]);
 }
 
 #[test]
 fn whoever_names_no_epochs_can_not_know() {
-    cut(false).read("e1", 2, &[(2, 4)], 3).read_all(1, &LEFT).fires(&[]);
+    truncated(false).read("e1", 2, &[(2, 4)], 3).read_all(1, &SURVIVING).fires(&[]);
 }
 
 #[test]
 fn what_was_read_on_is_gone_as_well() {
-    let read = cut(true).read("e1", 2, &[(2, 4)], 3);
+    let read = truncated(true).read("e1", 2, &[(2, 4)], 3);
     read.power_lost().acked(1, &[5], 1).read_all(1, &[(0, 1), (1, 5)]).fires(&[]);
 }

@@ -5,7 +5,7 @@
 //! earlier era is replaced once a new value is observed at that offset. In a replicated topic, a deposed and
 //! partitioned leader may still serve the old value afterwards.
 
-use crate::checkers::context::{Context, Place};
+use crate::checkers::context::{Context, TopicPartition};
 use crate::checkers::support::dense::{ByValue, Dense};
 use crate::checkers::{Checker, Operation, Outcome, Report, Seen};
 use crate::history::{Call, Reply, Value};
@@ -23,7 +23,7 @@ struct Known {
 #[derive(Default)]
 pub struct OneRecord {
     /// By partition and offset.
-    known: BTreeMap<Place, Dense<Known>>,
+    known: BTreeMap<TopicPartition, Dense<Known>>,
     sent: ByValue<()>,
 }
 
@@ -46,8 +46,8 @@ impl Checker for OneRecord {
             Seen::Done(operation, Outcome::Ok(reply)) => match (&operation.call, reply) {
                 (Call::Produce { topic, partition, values, .. }, Reply::Produced { base }) if *base >= 0 => {
                     let place = (topic.clone(), *partition);
-                    let told = (*base..).zip(values.iter().copied());
-                    self.told(place, told, "acknowledged", operation, context, report);
+                    let acked = (*base..).zip(values.iter().copied());
+                    self.check_records(place, acked, "acknowledged", operation, context, report);
                 }
                 (Call::Fetch { topic, partition, .. }, Reply::Fetched { records, .. }) => {
                     for (offset, value) in records {
@@ -58,7 +58,7 @@ impl Checker for OneRecord {
                         }
                     }
                     let place = (topic.clone(), *partition);
-                    self.told(place, records.iter().copied(), "read", operation, context, report);
+                    self.check_records(place, records.iter().copied(), "read", operation, context, report);
                 }
                 _ => {}
             },
@@ -68,11 +68,11 @@ impl Checker for OneRecord {
 }
 
 impl OneRecord {
-    fn told(
+    fn check_records(
         &mut self,
-        place: Place,
+        place: TopicPartition,
         records: impl Iterator<Item = (i64, Value)>,
-        how: &str,
+        source: &str,
         operation: &Operation,
         context: &Context,
         report: &mut Report,
@@ -85,26 +85,27 @@ impl OneRecord {
         let era = context.era(&topic);
         // A deposed, partitioned leader may serve records that the other replicas have lost. The read-back is
         // exempt, as it runs when all brokers are reachable.
-        let late = context.replicated(&topic) && !operation.client.starts_with("reader-");
+        let may_be_stale = context.replicated(&topic) && !operation.client.starts_with("reader-");
         let all = self.known.entry(place).or_default();
         for (offset, value) in records {
             let Some(known) = all.get_mut(offset as u64) else {
                 all.insert(offset as u64, Known { value, era, earlier: None });
                 continue;
             };
-            let again = if known.era == era { known.earlier == Some(value) } else { known.value == value };
+            let is_old_value =
+                if known.era == era { known.earlier == Some(value) } else { known.value == value };
             // The lost value can be identified only if it was observed before the loss.
             let has_lost = known.era == era && era > 0;
-            if known.era == era && known.value == value || (late || has_lost) && again {
+            if known.era == era && known.value == value || (may_be_stale || has_lost) && is_old_value {
                 continue;
             }
-            if late && has_lost && known.earlier.is_none() {
+            if may_be_stale && has_lost && known.earlier.is_none() {
                 known.earlier = Some(value);
                 continue;
             }
             if known.era == era {
                 report.violation(format!(
-                    "{topic}-{partition}: offset {offset} was {} and is now {how} as {value} to {}",
+                    "{topic}-{partition}: offset {offset} was {} and is now {source} as {value} to {}",
                     known.value, operation.client
                 ));
             }

@@ -5,7 +5,7 @@
 //! requests in order. So the invariant holds with any number of requests in flight. Unacknowledged batches
 //! may be at any offset, because a broker may read a closed connection's bytes late.
 
-use crate::checkers::context::{Context, Place};
+use crate::checkers::context::{Context, TopicPartition};
 use crate::checkers::{Checker, Outcome, Report, Seen};
 use crate::history::{Call, Reply};
 use std::collections::BTreeMap;
@@ -22,7 +22,7 @@ struct Sent {
 /// See the file's header.
 #[derive(Default)]
 pub struct Order {
-    sends: BTreeMap<(u32, Place), Sends>,
+    sends: BTreeMap<(u32, TopicPartition), Sends>,
 }
 
 impl Checker for Order {

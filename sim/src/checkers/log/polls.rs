@@ -3,7 +3,7 @@
 //! A manually assigned consumer fetches the offset after the last one it received. Except in compacted
 //! topics, a gap is a violation because records were skipped. `Assign` resets the position.
 
-use crate::checkers::context::{Context, Place};
+use crate::checkers::context::{Context, TopicPartition};
 use crate::checkers::{Checker, Outcome, Report, Seen};
 use crate::history::{COMPACTED, Call, Reply};
 use std::collections::BTreeMap;
@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 /// See the file's header.
 #[derive(Default)]
 pub struct Polls {
-    next: BTreeMap<(String, Place), i64>,
+    next: BTreeMap<(String, TopicPartition), i64>,
 }
 
 impl Checker for Polls {
@@ -31,7 +31,9 @@ impl Checker for Polls {
                 }
                 Call::Fetch { topic, partition, from } => {
                     let key = (operation.client.clone(), (topic.clone(), *partition));
-                    if let Some(next) = self.next.get(&key).filter(|next| is_wrong(topic, **next, *from)) {
+                    if let Some(next) =
+                        self.next.get(&key).filter(|next| is_discontinuous(topic, **next, *from))
+                    {
                         report.violation(format!(
                             "{topic}-{partition}: {} asks for {from} though it got everything below {next}",
                             operation.client
@@ -46,7 +48,7 @@ impl Checker for Polls {
                     Reply::Fetched { records, .. } => {
                         let mut next = *from;
                         for (offset, value) in records {
-                            if is_wrong(topic, next, *offset) {
+                            if is_discontinuous(topic, next, *offset) {
                                 report.violation(format!(
                                     "{topic}-{partition}: {} asked for {from} and got {value} at offset {offset} \
                                      where {next} was due",
@@ -70,7 +72,7 @@ impl Checker for Polls {
 }
 
 /// Whether a consumer at position `next` must not continue at offset `at`.
-fn is_wrong(topic: &str, next: i64, at: i64) -> bool {
+fn is_discontinuous(topic: &str, next: i64, at: i64) -> bool {
     at < next || at > next && !topic.starts_with(COMPACTED)
 }
 

@@ -1,10 +1,10 @@
 //! Tests that `polls` reports gaps, rewinds and corrupt records.
 
-use crate::checkers::support::history_builder::{Forge, fetch};
+use crate::checkers::support::history_builder::{HistoryBuilder, fetch};
 use crate::history::{Reply, Step};
 
-fn three() -> Forge {
-    Forge::topic(true).acked(1, &[1, 2, 3], 0)
+fn three() -> HistoryBuilder {
+    HistoryBuilder::topic(true).acked(1, &[1, 2, 3], 0)
 }
 
 #[test]

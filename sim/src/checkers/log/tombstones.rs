@@ -4,8 +4,8 @@
 //! Checked at each read-back, for the keys that are written once and then deleted ([`Value::tombstone`]). I1
 //! (`acked_durable`) checks that the last record of every other key is kept.
 
-use crate::checkers::context::{Context, Place};
-use crate::checkers::support::reading::Reading;
+use crate::checkers::context::{Context, TopicPartition};
+use crate::checkers::support::read_back::ReadBack;
 use crate::checkers::{Checker, Outcome, Report, Seen};
 use crate::history::{COMPACTED, Call, Note, Reply, Value};
 use std::collections::{BTreeMap, BTreeSet};
@@ -16,9 +16,9 @@ pub struct Tombstones {
     /// `delete.retention.ms` in nanoseconds, of topics that set it.
     retention: BTreeMap<String, u64>,
     /// The state of each key, by partition and tombstone value.
-    keys: BTreeMap<(Place, Value), Key>,
+    keys: BTreeMap<(TopicPartition, Value), Key>,
     /// The current read-back and its start time.
-    reading: Option<(Reading, u64)>,
+    reading: Option<(ReadBack, u64)>,
 }
 
 /// The state of a key in one partition.
@@ -66,7 +66,7 @@ impl Checker for Tombstones {
                 (Call::Fetch { topic, partition, .. }, Reply::Fetched { records, .. }) => {
                     if let Some((reading, _)) = &mut self.reading
                         && topic.starts_with(COMPACTED)
-                        && reading.is_by(&operation.client)
+                        && reading.has_reader(&operation.client)
                     {
                         reading
                             .found
@@ -77,10 +77,10 @@ impl Checker for Tombstones {
                 }
                 _ => {}
             },
-            Seen::Note(Note::ReadAll { round }) => self.reading = Some((Reading::new(*round), context.now)),
+            Seen::Note(Note::ReadAll { round }) => self.reading = Some((ReadBack::new(*round), context.now)),
             Seen::Note(Note::ReadDone { .. }) => {
                 if let Some((reading, began)) = self.reading.take() {
-                    self.judge(&reading, began, context, report);
+                    self.check(&reading, began, context, report);
                 }
             }
             _ => {}
@@ -89,7 +89,7 @@ impl Checker for Tombstones {
 }
 
 impl Tombstones {
-    fn acked(&mut self, place: Place, value: Value, offset: Option<i64>) {
+    fn acked(&mut self, place: TopicPartition, value: Value, offset: Option<i64>) {
         let Some(tombstone) = value.tombstone() else { return };
         let key = self.keys.entry((place, tombstone)).or_default();
         match value == tombstone {
@@ -98,18 +98,18 @@ impl Tombstones {
         }
     }
 
-    fn judge(&self, reading: &Reading, began: u64, context: &Context, report: &mut Report) {
-        let found: BTreeSet<(&Place, Value)> =
+    fn check(&self, reading: &ReadBack, began: u64, context: &Context, report: &mut Report) {
+        let found: BTreeSet<(&TopicPartition, Value)> =
             reading.found.iter().flat_map(|(place, all)| all.values().map(move |it| (place, *it))).collect();
         for ((place, tombstone), key) in &self.keys {
             let (topic, partition) = place;
             let retention = self.retention.get(topic).copied().unwrap_or(u64::MAX);
-            let is_over = |since: u64| context.now - since >= retention;
+            let has_expired = |since: u64| context.now - since >= retention;
             let is_kept = |offset: Option<i64>| offset.unwrap_or(0) >= context.may_begin_at(place).0;
             if found.contains(&(place, *tombstone)) {
                 continue;
             }
-            let may_have_expired = key.sent_at.is_some_and(is_over);
+            let may_have_expired = key.sent_at.is_some_and(has_expired);
             let wrong = match (key.written, key.deleted) {
                 (_, Some(at)) if !may_have_expired && is_kept(at) => {
                     format!("its tombstone at {at:?} is gone before its time")
@@ -117,7 +117,7 @@ impl Tombstones {
                 // A read-back that takes longer than `delete.retention.ms` may see the value and miss the
                 // tombstone.
                 (Some((value, Some(at))), Some(Some(deleted)))
-                    if found.contains(&(place, value)) && at < deleted && !is_over(began) =>
+                    if found.contains(&(place, value)) && at < deleted && !has_expired(began) =>
                 {
                     format!("it is back at offset {at}, and its tombstone at {deleted} is gone")
                 }

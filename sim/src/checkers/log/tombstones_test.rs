@@ -1,6 +1,6 @@
 //! Tests that `tombstones` reports tombstones removed too early, and keys that reappear or vanish.
 
-use crate::checkers::support::history_builder::Forge;
+use crate::checkers::support::history_builder::HistoryBuilder;
 use crate::history::{COMPACTED, Call, Note, Reply, Step, Value};
 
 const WRITTEN: (i64, Value) = (0, Value { client: 1, counter: 7 });
@@ -8,7 +8,7 @@ const DELETED: (i64, Value) = (1, Value { client: 1, counter: 15 });
 
 /// Acknowledges `acked` in a topic that keeps tombstones for ten seconds. A read-back `seconds` later finds
 /// `present`.
-fn history(acked: &[(i64, Value)], seconds: u64, there: &[(i64, Value)]) -> Forge {
+fn history(acked: &[(i64, Value)], seconds: u64, present: &[(i64, Value)]) -> HistoryBuilder {
     let topic = || COMPACTED.to_owned();
     let create = Call::CreateTopic {
         topic: topic(),
@@ -22,8 +22,8 @@ fn history(acked: &[(i64, Value)], seconds: u64, there: &[(i64, Value)]) -> Forg
     };
     let values = acked.iter().map(|(_, value)| *value).collect();
     let produce = Call::Produce { topic: topic(), partition: 0, acks: -1, values };
-    let read = Reply::Fetched { high_watermark: acked.len() as i64, log_start: 0, records: there.to_vec() };
-    Forge::on_disks(true)
+    let read = Reply::Fetched { high_watermark: acked.len() as i64, log_start: 0, records: present.to_vec() };
+    HistoryBuilder::on_disks(true)
         .done("admin", create, Step::Ok { reply: Reply::Done })
         .done("p1", produce, Step::Ok { reply: Reply::Produced { base: 0 } })
         .later(seconds)

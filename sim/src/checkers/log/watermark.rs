@@ -7,7 +7,7 @@
 //! a lower value than its predecessors (KIP-207), so in replicated topics a consumer's values are compared
 //! only between two seeks.
 
-use crate::checkers::context::{Context, Place};
+use crate::checkers::context::{Context, TopicPartition};
 use crate::checkers::{Checker, Outcome, Report, Seen};
 use crate::history::{Call, Note, Reply};
 use ::runtime::Event;
@@ -18,9 +18,9 @@ use std::collections::{BTreeMap, BTreeSet};
 #[derive(Default)]
 pub struct Watermark {
     /// Per client and partition: the highest high watermark received, and its era.
-    told: BTreeMap<(String, Place), (i64, u32)>,
+    received: BTreeMap<(String, TopicPartition), (i64, u32)>,
     /// Clients and partitions of replicated topics for which an `Assign` was seen.
-    assigned: BTreeSet<(String, Place)>,
+    assigned: BTreeSet<(String, TopicPartition)>,
     /// Per broker and partition: the high watermark reported by the current incarnation, and its era.
     own: BTreeMap<(i32, PartitionKey), (Offset, u32)>,
 }
@@ -40,7 +40,7 @@ impl Checker for Watermark {
                 let Call::Assign { topic, partition, .. } = &operation.call else { return };
                 if context.replicated(topic) {
                     let key = (operation.client.clone(), (topic.clone(), *partition));
-                    self.told.remove(&key);
+                    self.received.remove(&key);
                     self.assigned.insert(key);
                 }
             }
@@ -58,7 +58,8 @@ impl Checker for Watermark {
                 // A recreated replica starts with a low high watermark and returns it to clients that still
                 // fetch from it.
                 let place = (topic.clone(), *partition);
-                if !context.binding(operation, topic) || context.moved(topic) || context.began_anew(&place) {
+                if !context.binding(operation, topic) || context.moved(topic) || context.was_recreated(&place)
+                {
                     return;
                 }
                 let era = context.era(topic);
@@ -66,17 +67,17 @@ impl Checker for Watermark {
                 if context.replicated(topic) && !self.assigned.contains(&key) {
                     return;
                 }
-                let told = self.told.entry(key).or_insert((*high_watermark, era));
-                if told.0 > *high_watermark && told.1 == era {
+                let received = self.received.entry(key).or_insert((*high_watermark, era));
+                if received.0 > *high_watermark && received.1 == era {
                     report.violation(format!(
                         "{topic}-{partition}: {} was told high watermark {} and then {high_watermark}",
-                        operation.client, told.0
+                        operation.client, received.0
                     ));
                 }
-                *told = (*high_watermark, era);
+                *received = (*high_watermark, era);
             }
             Seen::Note(Note::Killed { broker } | Note::PowerLost { broker } | Note::Stopped { broker }) => {
-                self.own.retain(|(of, _), _| of != broker);
+                self.own.retain(|(id, _), _| id != broker);
             }
             Seen::Event { broker, event } => self.event(*broker, event, context, report),
             _ => {}

@@ -2,7 +2,7 @@
 //! events.
 
 use super::Watermark;
-use crate::checkers::support::history_builder::{Forge, T0, high_watermark, in_sync, synced};
+use crate::checkers::support::history_builder::{HistoryBuilder, T0, high_watermark, in_sync, synced};
 use crate::checkers::{Checkers, Seen};
 use crate::history::{Call, Note, Reply, Step};
 use ::runtime::Event;
@@ -10,26 +10,30 @@ use model::Offset;
 
 #[test]
 fn a_record_beyond_the_watermark_is_noticed() {
-    Forge::topic(true).acked(1, &[1], 0).read("c1", 0, &[(0, 1)], 0).fires(&["watermark"]);
+    HistoryBuilder::topic(true).acked(1, &[1], 0).read("c1", 0, &[(0, 1)], 0).fires(&["watermark"]);
 }
 
 #[test]
 fn a_watermark_that_goes_back_is_noticed() {
-    Forge::topic(true).read("c1", 0, &[], 5).read("c1", 0, &[], 4).fires(&["watermark"]);
-    Forge::topic(true).read("c1", 0, &[], 5).power_lost().read("c1", 0, &[], 4).fires(&["watermark"]);
+    HistoryBuilder::topic(true).read("c1", 0, &[], 5).read("c1", 0, &[], 4).fires(&["watermark"]);
+    HistoryBuilder::topic(true)
+        .read("c1", 0, &[], 5)
+        .power_lost()
+        .read("c1", 0, &[], 4)
+        .fires(&["watermark"]);
 }
 
 #[test]
 fn other_clients_and_other_eras_have_their_own() {
-    Forge::topic(true).read("c1", 0, &[], 5).read("c2", 0, &[], 4).fires(&[]);
-    Forge::topic(false).read("c1", 0, &[], 5).power_lost().read("c1", 0, &[], 4).fires(&[]);
+    HistoryBuilder::topic(true).read("c1", 0, &[], 5).read("c2", 0, &[], 4).fires(&[]);
+    HistoryBuilder::topic(false).read("c1", 0, &[], 5).power_lost().read("c1", 0, &[], 4).fires(&[]);
 }
 
 #[test]
 fn a_broker_that_serves_beyond_its_own_watermark_is_noticed() {
     let served =
         |to, hw| Event::Served { partition: T0, from: Offset(0), to: Offset(to), high_watermark: Offset(hw) };
-    let base = || Forge::topic(true).event(synced(9)).event(high_watermark(5));
+    let base = || HistoryBuilder::topic(true).event(synced(9)).event(high_watermark(5));
     base().event(served(5, 5)).fires(&[]);
     base().event(served(6, 5)).fires(&["watermark"]);
     base().event(served(6, 6)).fires(&["watermark"]);
@@ -39,12 +43,12 @@ fn a_broker_that_serves_beyond_its_own_watermark_is_noticed() {
 #[test]
 fn whoever_follows_one_that_lost_its_records_starts_anew() {
     let goes_back = |durable, power_lost| {
-        let mut forge = Forge::with(Checkers::only(Watermark::default())).created(durable, 2);
-        forge = forge.event(in_sync(0, &[1])).seen(&Seen::Event { broker: 2, event: &high_watermark(5) });
+        let mut builder = HistoryBuilder::with(Checkers::only(Watermark::default())).created(durable, 2);
+        builder = builder.event(in_sync(0, &[1])).seen(&Seen::Event { broker: 2, event: &high_watermark(5) });
         if power_lost {
-            forge = forge.note(Note::PowerLost { broker: 1 });
+            builder = builder.note(Note::PowerLost { broker: 1 });
         }
-        forge.seen(&Seen::Event { broker: 2, event: &high_watermark(4) })
+        builder.seen(&Seen::Event { broker: 2, event: &high_watermark(4) })
     };
     goes_back(false, true).fires(&[]);
     goes_back(false, false).fires(&["watermark"]);
@@ -54,6 +58,7 @@ fn whoever_follows_one_that_lost_its_records_starts_anew() {
 #[test]
 fn whoever_comes_back_to_a_partition_may_know_less_of_it() {
     let call = Call::MovePartition { topic: "t".into(), partition: 0, brokers: None };
-    let moved = Forge::topic(true).read("c1", 0, &[], 5).done("v1", call, Step::Ok { reply: Reply::Done });
+    let moved =
+        HistoryBuilder::topic(true).read("c1", 0, &[], 5).done("v1", call, Step::Ok { reply: Reply::Done });
     moved.read("c1", 0, &[], 4).fires(&[]);
 }

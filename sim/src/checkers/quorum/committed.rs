@@ -41,7 +41,7 @@ struct Log {
     batches: Vec<Batch>,
     durable: Offset,
     /// Number of leading batches known to match the committed log.
-    agreed: usize,
+    matched: usize,
     /// The batches on disk, from which the next process starts.
     disk: Vec<Batch>,
 }
@@ -53,22 +53,27 @@ pub struct Committed {
     logs: BTreeMap<i32, Log>,
     /// Logs of replaced disks. The leader may still count an acknowledgement that was valid before the
     /// replacement.
-    gone: Vec<(i32, Log)>,
+    replaced: Vec<(i32, Log)>,
     committed: Vec<Batch>,
 }
 
 impl Committed {
     /// Creates a checker for a quorum of `voters` voters.
     pub fn new(voters: usize) -> Committed {
-        Committed { majority: voters / 2 + 1, logs: BTreeMap::new(), gone: Vec::new(), committed: Vec::new() }
+        Committed {
+            majority: voters / 2 + 1,
+            logs: BTreeMap::new(),
+            replaced: Vec::new(),
+            committed: Vec::new(),
+        }
     }
 }
 
 impl Log {
-    fn cut(&mut self, end: Offset) {
+    fn truncate(&mut self, end: Offset) {
         self.batches.truncate(self.batches.partition_point(|batch| batch.end <= end));
         self.durable = self.durable.min(end);
-        self.agreed = self.agreed.min(self.batches.len());
+        self.matched = self.matched.min(self.batches.len());
     }
 
     /// Resets the log at process start to the committed batches `below` its snapshot, followed by those on
@@ -76,33 +81,40 @@ impl Log {
     fn open(&mut self, below: &[Batch]) {
         self.batches = below.to_vec();
         self.batches.append(&mut self.disk);
-        (self.durable, self.agreed) = (Offset::ZERO, below.len());
+        (self.durable, self.matched) = (Offset::ZERO, below.len());
     }
 
     /// Compares the unchecked batches with the committed log. Returns the first mismatch as (own, committed).
-    fn agree(&mut self, committed: &[Batch]) -> Option<(Batch, Batch)> {
-        while let (Some(own), Some(known)) = (self.batches.get(self.agreed), committed.get(self.agreed)) {
+    fn first_mismatch(&mut self, committed: &[Batch]) -> Option<(Batch, Batch)> {
+        while let (Some(own), Some(known)) = (self.batches.get(self.matched), committed.get(self.matched)) {
             if own != known {
                 return Some((*own, *known));
             }
-            self.agreed += 1;
+            self.matched += 1;
         }
         None
     }
 
     /// Reports a violation if truncating to `end` would remove a committed batch.
-    fn keeps(&mut self, broker: i32, end: Offset, committed: &[Batch], how: &str, report: &mut Report) {
-        self.agree(committed);
-        if let Some(last) = self.batches[..self.agreed].last().filter(|last| last.end > end) {
+    fn check_truncation(
+        &mut self,
+        broker: i32,
+        end: Offset,
+        committed: &[Batch],
+        how: &str,
+        report: &mut Report,
+    ) {
+        self.first_mismatch(committed);
+        if let Some(last) = self.batches[..self.matched].last().filter(|last| last.end > end) {
             report.violation(format!("broker {broker} {how} at {end}, and has {last:?}, which is committed"));
         }
     }
 
     /// Replaces everything below `start` with the committed batches `below`, which a snapshot covers.
-    fn begin(&mut self, below: &[Batch], start: Offset) {
+    fn apply_snapshot(&mut self, below: &[Batch], start: Offset) {
         let own = self.batches.partition_point(|batch| batch.end <= start);
         self.batches.splice(..own, below.iter().copied());
-        self.agreed = below.len();
+        self.matched = below.len();
     }
 }
 
@@ -129,7 +141,7 @@ impl Checker for Committed {
                 return;
             }
             Seen::Note(Note::Wiped { broker } | Note::DiskLied { broker }) => {
-                self.gone.extend(self.logs.remove(broker).map(|log| (*broker, log)));
+                self.replaced.extend(self.logs.remove(broker).map(|log| (*broker, log)));
                 return;
             }
             _ => return,
@@ -137,8 +149,8 @@ impl Checker for Committed {
         let log = self.logs.entry(*broker).or_default();
         match event {
             Event::Recovered { partition: METADATA, start, end, .. } => {
-                log.agree(&self.committed);
-                let safe = log.batches[..log.agreed].iter().rposition(|batch| batch.end <= log.durable);
+                log.first_mismatch(&self.committed);
+                let safe = log.batches[..log.matched].iter().rposition(|batch| batch.end <= log.durable);
                 let safe: Vec<Batch> = safe.map_or(Vec::new(), |last| log.batches[..=last].to_vec());
                 let below = below(&self.committed, *start).unwrap_or_else(|| {
                     report.violation(format!(
@@ -147,7 +159,7 @@ impl Checker for Committed {
                     &[]
                 });
                 log.open(below);
-                log.cut(end.0);
+                log.truncate(end.0);
                 if let Some((had, _)) =
                     safe.iter().zip(0..).find(|(had, at)| log.batches.get(*at) != Some(had))
                 {
@@ -157,14 +169,20 @@ impl Checker for Committed {
                 }
             }
             Event::SnapshotTaken { partition: METADATA, end, epoch } => {
-                self.is_committed(*broker, *end, *epoch, report);
+                self.check_snapshot(*broker, *end, *epoch, report);
             }
             Event::SnapshotInstalled { partition: METADATA, end, epoch } => {
-                if let Some(below) = self.is_committed(*broker, *end, *epoch, report) {
+                if let Some(below) = self.check_snapshot(*broker, *end, *epoch, report) {
                     let log = self.logs.get_mut(broker).expect("it has just been seen");
-                    log.keeps(*broker, *end, &self.committed, "installs a snapshot that ends", report);
-                    log.cut(*end);
-                    log.begin(&below, *end);
+                    log.check_truncation(
+                        *broker,
+                        *end,
+                        &self.committed,
+                        "installs a snapshot that ends",
+                        report,
+                    );
+                    log.truncate(*end);
+                    log.apply_snapshot(&below, *end);
                     log.batches.truncate(below.len());
                     log.durable = *end;
                 }
@@ -175,11 +193,11 @@ impl Checker for Committed {
                 ));
             }
             Event::Truncated { partition: METADATA, end } => {
-                log.keeps(*broker, end.0, &self.committed, "cuts its log", report);
-                log.cut(end.0);
+                log.check_truncation(*broker, end.0, &self.committed, "cuts its log", report);
+                log.truncate(end.0);
             }
             Event::Appended { partition: METADATA, epoch, base, end, crc } => {
-                log.cut(*base);
+                log.truncate(*base);
                 log.batches.push(Batch { base: *base, end: end.0, epoch: *epoch, crc: *crc });
             }
             Event::Synced { partition: METADATA, end } => log.durable = log.durable.max(end.0),
@@ -192,7 +210,7 @@ impl Checker for Committed {
 impl Committed {
     /// The committed batches below a snapshot's `end`. Reports a violation if the snapshot does not match
     /// them.
-    fn is_committed(
+    fn check_snapshot(
         &self,
         broker: i32,
         end: Offset,
@@ -209,7 +227,7 @@ impl Committed {
 
     fn advance(&mut self, broker: i32, to: Offset, report: &mut Report) {
         let log = self.logs.get_mut(&broker).expect("it has just been seen");
-        let differs = log.agree(&self.committed);
+        let differs = log.first_mismatch(&self.committed);
         let Some(own) = below(&log.batches, to) else {
             report.violation(format!(
                 "broker {broker} holds {to} for committed, where no batch of its log ends"
@@ -225,18 +243,18 @@ impl Committed {
         if own.len() <= self.committed.len() {
             return;
         }
-        let news = own[self.committed.len()..].to_vec();
-        self.committed.extend(news);
-        let mut having = BTreeSet::new();
-        let gone = self.gone.iter_mut().map(|(broker, log)| (*broker, log));
-        for (broker, log) in self.logs.iter_mut().map(|(broker, log)| (*broker, log)).chain(gone) {
-            let same = log.agree(&self.committed).is_none() && log.agreed >= self.committed.len();
+        let newly_committed = own[self.committed.len()..].to_vec();
+        self.committed.extend(newly_committed);
+        let mut durable_on = BTreeSet::new();
+        let replaced = self.replaced.iter_mut().map(|(broker, log)| (*broker, log));
+        for (broker, log) in self.logs.iter_mut().map(|(broker, log)| (*broker, log)).chain(replaced) {
+            let same = log.first_mismatch(&self.committed).is_none() && log.matched >= self.committed.len();
             if same && log.durable >= to {
-                having.insert(broker);
+                durable_on.insert(broker);
             }
         }
-        if having.len() < self.majority {
-            let (majority, durable) = (self.majority, having.len());
+        if durable_on.len() < self.majority {
+            let (majority, durable) = (self.majority, durable_on.len());
             report.violation(format!(
                 "broker {broker} holds {to} for committed, and {durable} have it durable where {majority} are a majority"
             ));

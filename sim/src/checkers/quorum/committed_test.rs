@@ -1,16 +1,16 @@
 //! Tests that `committed` reports committed metadata that changes or is durable on too few brokers.
 
 use super::*;
-use crate::checkers::support::history_builder::Forge;
+use crate::checkers::support::history_builder::HistoryBuilder;
 use crate::checkers::{Checkers, Metadata};
 use model::{DurableEnd, LogEnd};
 
 /// A quorum of three.
-struct Quorum(Forge);
+struct Quorum(HistoryBuilder);
 
 impl Quorum {
     fn new() -> Quorum {
-        Quorum(Forge::with(Checkers::only(Committed::new(3))))
+        Quorum(HistoryBuilder::with(Checkers::only(Committed::new(3))))
     }
 
     fn seen(self, broker: i32, event: Event) -> Quorum {
@@ -52,7 +52,7 @@ impl Quorum {
         Quorum(self.0.seen(&seen)).seen(broker, event).synced(broker, end)
     }
 
-    fn cut(self, broker: i32, end: i64) -> Quorum {
+    fn truncate(self, broker: i32, end: i64) -> Quorum {
         self.seen(broker, Event::Truncated { partition: METADATA, end: LogEnd(Offset(end)) })
     }
 
@@ -100,7 +100,7 @@ fn a_minority_that_commits_is_noticed() {
 #[test]
 fn another_record_in_the_place_of_a_committed_one_is_noticed() {
     let quorum = Quorum::new().appended(1, 0, 1).synced(1, 1).appended(2, 0, 1).synced(2, 1).committed(1, 1);
-    let quorum = quorum.appended(3, 0, 2).synced(3, 1).cut(2, 0).appended(2, 0, 2).synced(2, 1);
+    let quorum = quorum.appended(3, 0, 2).synced(3, 1).truncate(2, 0).appended(2, 0, 2).synced(2, 1);
     quorum.committed(3, 1).fires(&["committed"]);
 }
 
@@ -152,11 +152,11 @@ fn what_was_written_just_before_the_end_of_a_process_was_never_told() {
 
 #[test]
 fn what_is_committed_and_leaves_a_log_is_noticed() {
-    Quorum::new().agreed(&[1, 1]).cut(2, 1).fires(&["committed"]);
+    Quorum::new().agreed(&[1, 1]).truncate(2, 1).fires(&["committed"]);
     Quorum::new().agreed(&[1, 1]).recovered(2, 0, &[1]).fires(&["committed"]);
     Quorum::new().agreed(&[1, 1]).recovered(2, 0, &[1, 2]).fires(&["committed"]);
     Quorum::new().agreed(&[1, 1]).installed(2, 1, 1).fires(&["committed"]);
-    Quorum::new().agreed(&[1, 1]).appended(2, 2, 1).cut(2, 2).recovered(2, 0, &[1, 1]).fires(&[]);
+    Quorum::new().agreed(&[1, 1]).appended(2, 2, 1).truncate(2, 2).recovered(2, 0, &[1, 1]).fires(&[]);
     // A power loss may discard batches that were not durable.
     let quorum = Quorum::new().agreed(&[1, 1]).appended(3, 0, 1).appended(3, 1, 1).synced(3, 1);
     quorum.recovered(3, 0, &[1]).fires(&[]);

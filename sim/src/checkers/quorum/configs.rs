@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 struct Change {
     operation: u64,
     value: Option<String>,
-    begun: u64,
+    started: u64,
     /// When it was acknowledged, if it was.
     acknowledged: Option<u64>,
 }
@@ -25,9 +25,9 @@ pub struct Configs {
     /// Changes by topic and config name. Rejected changes are removed.
     changes: BTreeMap<(String, String), Vec<Change>>,
     /// Start times of in-flight describe requests, by operation ID.
-    readings: BTreeMap<u64, u64>,
+    describe_starts: BTreeMap<u64, u64>,
     /// A logical clock that counts observations, so that simultaneous ones are ordered.
-    seen: u64,
+    clock: u64,
 }
 
 impl Checker for Configs {
@@ -40,7 +40,7 @@ impl Checker for Configs {
     }
 
     fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {
-        self.seen += 1;
+        self.clock += 1;
         match seen {
             Seen::Invoked(operation) => match &operation.call {
                 Call::SetConfig { topic, name, value } => {
@@ -48,11 +48,11 @@ impl Checker for Configs {
                     changes.push(Change {
                         operation: operation.id,
                         value: value.clone(),
-                        begun: self.seen,
+                        started: self.clock,
                         acknowledged: None,
                     });
                 }
-                Call::Configs { .. } => _ = self.readings.insert(operation.id, self.seen),
+                Call::Configs { .. } => _ = self.describe_starts.insert(operation.id, self.clock),
                 _ => {}
             },
             Seen::Done(operation, outcome) => match (&operation.call, outcome) {
@@ -63,15 +63,15 @@ impl Checker for Configs {
                         return;
                     };
                     match outcome {
-                        Outcome::Ok(_) => changes[at].acknowledged = Some(self.seen),
+                        Outcome::Ok(_) => changes[at].acknowledged = Some(self.clock),
                         Outcome::Fail(_) => _ = changes.remove(at),
                         Outcome::Info(_) => {}
                     }
                 }
                 (Call::Configs { topic }, outcome) => {
-                    let begun = self.readings.remove(&operation.id).unwrap_or_default();
+                    let started = self.describe_starts.remove(&operation.id).unwrap_or_default();
                     if let Outcome::Ok(Reply::Configs { configs }) = outcome {
-                        self.judge(topic, configs, begun, report);
+                        self.check_response(topic, configs, started, report);
                     }
                 }
                 _ => {}
@@ -83,20 +83,22 @@ impl Checker for Configs {
 
 impl Configs {
     /// Checks the response to a describe request that was sent at `started`.
-    fn judge(&self, topic: &str, told: &[(String, String)], begun: u64, report: &mut Report) {
-        for ((_, name), changes) in self.changes.iter().filter(|((of, _), _)| of == topic) {
-            let value = told.iter().find(|(told, _)| told == name).map(|(_, value)| value);
-            let heard = |change: &&Change| change.acknowledged.is_some_and(|at| at < begun);
-            let heard: Vec<&Change> = changes.iter().filter(heard).collect();
+    fn check_response(&self, topic: &str, described: &[(String, String)], started: u64, report: &mut Report) {
+        for ((_, name), changes) in
+            self.changes.iter().filter(|((changed_topic, _), _)| changed_topic == topic)
+        {
+            let value = described.iter().find(|(described, _)| described == name).map(|(_, value)| value);
+            let visible = |change: &&Change| change.acknowledged.is_some_and(|at| at < started);
+            let visible: Vec<&Change> = changes.iter().filter(visible).collect();
             let replaced = |change: &Change| {
                 let ended = change.acknowledged.unwrap_or(u64::MAX);
-                heard.iter().any(|later| later.begun > ended)
+                visible.iter().any(|later| later.started > ended)
             };
-            let explained = heard.is_empty()
+            let explained = visible.is_empty()
                 || changes.iter().any(|change| change.value.as_ref() == value && !replaced(change));
             if !explained {
                 let value = value.map_or("none of its own".to_owned(), |value| format!("{value:?}"));
-                let last = heard.last().and_then(|change| change.value.clone());
+                let last = visible.last().and_then(|change| change.value.clone());
                 report.violation(format!("{topic}: {name} is told to be {value}; {last:?} was set last"));
             }
         }

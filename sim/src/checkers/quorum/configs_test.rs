@@ -1,6 +1,6 @@
 //! Tests that `configs` requires a describe response to contain the value that was set last.
 
-use crate::checkers::support::history_builder::Forge;
+use crate::checkers::support::history_builder::HistoryBuilder;
 use crate::history::{Call, Reply, Step};
 
 const NAME: &str = "segment.ms";
@@ -17,43 +17,50 @@ fn set(value: Option<&str>) -> Call {
     Call::SetConfig { topic: "t".into(), name: NAME.into(), value: value.map(str::to_owned) }
 }
 
-fn told(forge: Forge, value: Option<&str>) -> Forge {
+fn described(builder: HistoryBuilder, value: Option<&str>) -> HistoryBuilder {
     let configs = value.map(|value| (NAME.to_owned(), value.to_owned())).into_iter().collect();
-    forge.done("reader", Call::Configs { topic: "t".into() }, Step::Ok { reply: Reply::Configs { configs } })
+    builder.done(
+        "reader",
+        Call::Configs { topic: "t".into() },
+        Step::Ok { reply: Reply::Configs { configs } },
+    )
 }
 
 #[test]
 fn the_last_one_is_told() {
-    let both = || Forge::topic(true).done("t1", set(Some("1")), done()).done("t2", set(Some("2")), done());
-    told(both(), Some("2")).fires(&[]);
-    told(both(), Some("1")).fires(&["configs"]);
-    told(both(), None).fires(&["configs"]);
+    let both =
+        || HistoryBuilder::topic(true).done("t1", set(Some("1")), done()).done("t2", set(Some("2")), done());
+    described(both(), Some("2")).fires(&[]);
+    described(both(), Some("1")).fires(&["configs"]);
+    described(both(), None).fires(&["configs"]);
     let unset = || both().done("t1", set(None), done());
-    told(unset(), None).fires(&[]);
-    told(unset(), Some("2")).fires(&["configs"]);
+    described(unset(), None).fires(&[]);
+    described(unset(), Some("2")).fires(&["configs"]);
 }
 
 #[test]
 fn what_it_was_created_with_is_anybodys_guess() {
-    told(Forge::topic(true), Some("7")).fires(&[]);
-    told(Forge::topic(true).done("t1", set(Some("1")), unknown()), Some("7")).fires(&[]);
+    described(HistoryBuilder::topic(true), Some("7")).fires(&[]);
+    described(HistoryBuilder::topic(true).done("t1", set(Some("1")), unknown()), Some("7")).fires(&[]);
 }
 
 #[test]
 fn one_of_which_nobody_knows_may_count_late_or_never() {
-    let both = || Forge::topic(true).done("t1", set(Some("1")), unknown()).done("t2", set(Some("2")), done());
-    told(both(), Some("1")).fires(&[]);
-    told(both(), Some("2")).fires(&[]);
-    told(both(), Some("3")).fires(&["configs"]);
+    let both = || {
+        HistoryBuilder::topic(true).done("t1", set(Some("1")), unknown()).done("t2", set(Some("2")), done())
+    };
+    described(both(), Some("1")).fires(&[]);
+    described(both(), Some("2")).fires(&[]);
+    described(both(), Some("3")).fires(&["configs"]);
 }
 
 #[test]
 fn of_two_at_one_time_either_may_be_the_last() {
     let both = || {
-        let mut forge = Forge::topic(true);
-        let (first, second) = (forge.begin("t1", set(Some("1"))), forge.begin("t2", set(Some("2"))));
-        forge.finish("t1", first, done()).finish("t2", second, done())
+        let mut builder = HistoryBuilder::topic(true);
+        let (first, second) = (builder.begin("t1", set(Some("1"))), builder.begin("t2", set(Some("2"))));
+        builder.finish("t1", first, done()).finish("t2", second, done())
     };
-    told(both(), Some("1")).fires(&[]);
-    told(both(), Some("2")).fires(&[]);
+    described(both(), Some("1")).fires(&[]);
+    described(both(), Some("2")).fires(&[]);
 }

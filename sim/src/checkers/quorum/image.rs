@@ -81,18 +81,18 @@ fn replay(
     metadata: &Metadata,
     to: Offset,
 ) -> Option<Result<Vec<MetadataRecord>, String>> {
-    let behind = metadata.between(from, to)?;
+    let later_records = metadata.between(from, to)?;
     let mut image = ClusterImage::new(ClusterId("simulated".into()));
-    let told = |error: ::controller::ReplayError| error.to_string();
+    let describe = |error: ::controller::ReplayError| error.to_string();
     for record in base {
         if let Err(error) = image.replay(image.end(), record) {
-            return Some(Err(told(error)));
+            return Some(Err(describe(error)));
         }
     }
     image.skip_to(from.max(image.end()));
-    for (offset, record) in behind {
+    for (offset, record) in later_records {
         if let Err(error) = image.replay(offset.max(image.end()), record) {
-            return Some(Err(told(error)));
+            return Some(Err(describe(error)));
         }
     }
     image.transaction().is_none().then(|| {

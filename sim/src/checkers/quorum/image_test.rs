@@ -1,7 +1,7 @@
 //! Tests that `image` reports snapshots that have missing or extra records, or that differ between nodes.
 
 use super::*;
-use crate::checkers::support::history_builder::Forge;
+use crate::checkers::support::history_builder::HistoryBuilder;
 use crate::checkers::{Batch, Checkers, Snapshot};
 use model::{LeaderEpoch, Uuid};
 use records::metadata::TopicRecord;
@@ -34,9 +34,9 @@ fn disk(start: i64, topics: &[u8], snapshots: &[(i64, &[u8])]) -> Metadata {
 
 #[track_caller]
 fn fires(disks: &[Metadata], expected: &[&str]) {
-    let forge = Forge::with(Checkers::only(Image::default()));
-    let seen = (1..).zip(disks).fold(forge, |forge, (broker, metadata)| {
-        forge.seen(&Seen::Replayed { broker, logs: &BTreeMap::new(), metadata })
+    let builder = HistoryBuilder::with(Checkers::only(Image::default()));
+    let seen = (1..).zip(disks).fold(builder, |builder, (broker, metadata)| {
+        builder.seen(&Seen::Replayed { broker, logs: &BTreeMap::new(), metadata })
     });
     seen.fires(expected);
 }
@@ -68,6 +68,6 @@ fn snapshots_of_one_end_that_differ_are_noticed() {
 #[test]
 fn a_snapshot_is_judged_when_it_has_been_taken() {
     let metadata = disk(0, &[1, 2, 3], &[(3, &[1, 3])]);
-    let forge = Forge::with(Checkers::only(Image::default()));
-    forge.seen(&Seen::Snapshotted { broker: 1, metadata: &metadata }).fires(&["image"]);
+    let builder = HistoryBuilder::with(Checkers::only(Image::default()));
+    builder.seen(&Seen::Snapshotted { broker: 1, metadata: &metadata }).fires(&["image"]);
 }

@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// See the file's header.
 #[derive(Default)]
 pub struct OneTopic {
-    told: BTreeMap<String, TopicId>,
+    ids: BTreeMap<String, TopicId>,
     /// Names whose deletion was requested. They may get a new topic ID at any later time.
     deleted: BTreeSet<String>,
 }
@@ -35,7 +35,7 @@ impl Checker for OneTopic {
                 }
             }
             Seen::Topic { id, name } if !self.deleted.contains(*name) => {
-                if let Some(other) = self.told.insert(name.to_string(), *id) {
+                if let Some(other) = self.ids.insert(name.to_string(), *id) {
                     report.violation(format!(
                         "the topic {name} was told to be {other} and is now {id}, and nobody has asked to delete it"
                     ));

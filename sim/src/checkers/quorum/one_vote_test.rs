@@ -1,20 +1,20 @@
 //! Tests that `one_vote` reports two votes in one epoch, even with a restart between them.
 
 use crate::checkers::Seen;
-use crate::checkers::support::history_builder::{Forge, T0};
+use crate::checkers::support::history_builder::{HistoryBuilder, T0};
 use ::runtime::Event;
 use model::{BrokerId, LeaderEpoch};
 
 /// Broker 1 casts each (epoch, candidate) vote, with a power loss before each.
 #[track_caller]
 fn vote(votes: &[(i32, i32)], fires: &[&str]) {
-    let mut forge = Forge::topic(true);
+    let mut builder = HistoryBuilder::topic(true);
     for (epoch, candidate) in votes {
         let (epoch, candidate) = (LeaderEpoch(*epoch), BrokerId(*candidate));
         let event = Event::Voted { partition: T0, epoch, candidate };
-        forge = forge.power_lost().seen(&Seen::Event { broker: 1, event: &event });
+        builder = builder.power_lost().seen(&Seen::Event { broker: 1, event: &event });
     }
-    forge.fires(fires);
+    builder.fires(fires);
 }
 
 #[test]

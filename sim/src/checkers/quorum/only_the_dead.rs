@@ -7,13 +7,13 @@
 use crate::checkers::context::Context;
 use crate::checkers::{Checker, Report, Seen};
 use crate::history::Note;
-use ::runtime::{Event, Sign};
+use ::runtime::{Event, FencingReason};
 use model::BrokerEpoch;
 use std::collections::BTreeMap;
 
 /// Grace period, in nanoseconds, in which a process that refuses connections may finish its requests and
 /// close its logs.
-const ENDING_MAX: u64 = 15_000_000_000;
+const SHUTDOWN_GRACE_NANOS: u64 = 15_000_000_000;
 
 /// See the file's header.
 pub struct OnlyTheDead {
@@ -22,21 +22,21 @@ pub struct OnlyTheDead {
     /// The broker epoch of each running process. Events with an earlier epoch refer to an earlier process.
     serving: BTreeMap<i32, BrokerEpoch>,
     /// Running brokers that were fenced, with the time and the reason.
-    doubted: BTreeMap<i32, (u64, Sign)>,
+    fenced: BTreeMap<i32, (u64, FencingReason)>,
 }
 
 impl OnlyTheDead {
     pub(crate) fn new(calm: bool) -> OnlyTheDead {
-        OnlyTheDead { calm, serving: BTreeMap::new(), doubted: BTreeMap::new() }
+        OnlyTheDead { calm, serving: BTreeMap::new(), fenced: BTreeMap::new() }
     }
 
-    fn judge(&mut self, now: u64, report: &mut Report) {
-        self.doubted.retain(|broker, (at, sign)| {
-            let stands = now <= *at + ENDING_MAX;
-            if !stands {
+    fn check(&mut self, now: u64, report: &mut Report) {
+        self.fenced.retain(|broker, (at, sign)| {
+            let in_grace_period = now <= *at + SHUTDOWN_GRACE_NANOS;
+            if !in_grace_period {
                 report.violation(format!("broker {broker} was fenced ({sign:?}) at {at} ns, and lives"));
             }
-            stands
+            in_grace_period
         });
     }
 }
@@ -57,18 +57,18 @@ impl Checker for OnlyTheDead {
             }
             Seen::Note(Note::Killed { broker } | Note::PowerLost { broker } | Note::Stopped { broker }) => {
                 self.serving.remove(broker);
-                self.doubted.remove(broker);
+                self.fenced.remove(broker);
             }
             Seen::Event { event: Event::BrokerFenced { broker, epoch, sign }, .. } => {
-                let telling = *sign == Sign::Refused || self.calm;
+                let is_conclusive = *sign == FencingReason::Refused || self.calm;
                 let serves = self.serving.get(&broker.0).is_some_and(|serving| epoch >= serving);
-                if telling && serves {
-                    self.doubted.entry(broker.0).or_insert((context.now, *sign));
+                if is_conclusive && serves {
+                    self.fenced.entry(broker.0).or_insert((context.now, *sign));
                 }
             }
             _ => {}
         }
-        self.judge(context.now, report);
+        self.check(context.now, report);
     }
 }
 

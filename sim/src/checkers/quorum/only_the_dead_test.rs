@@ -1,51 +1,53 @@
 //! Tests that `only_the_dead` reports the fencing of a live broker, but not of a dead or stopping one.
 
 use crate::checkers::Seen;
-use crate::checkers::support::history_builder::Forge;
+use crate::checkers::support::history_builder::HistoryBuilder;
 use crate::history::Note;
-use ::runtime::{Event, Sign};
+use ::runtime::{Event, FencingReason};
 use model::{BrokerEpoch, BrokerId};
 
-fn serves_as(forge: Forge, epoch: i64) -> Forge {
+fn serves_as(builder: HistoryBuilder, epoch: i64) -> HistoryBuilder {
     let event = Event::Started { broker: BrokerId(1), epoch: BrokerEpoch(epoch) };
-    forge.seen(&Seen::Event { broker: 1, event: &event })
+    builder.seen(&Seen::Event { broker: 1, event: &event })
 }
 
-fn serves(forge: Forge) -> Forge {
-    serves_as(forge, 7)
+fn serves(builder: HistoryBuilder) -> HistoryBuilder {
+    serves_as(builder, 7)
 }
 
-fn fenced(forge: Forge, sign: Sign) -> Forge {
+fn fenced(builder: HistoryBuilder, sign: FencingReason) -> HistoryBuilder {
     let event = Event::BrokerFenced { broker: BrokerId(1), epoch: BrokerEpoch(7), sign };
-    forge.seen(&Seen::Event { broker: 2, event: &event })
+    builder.seen(&Seen::Event { broker: 2, event: &event })
 }
 
 /// Advances past the grace period and triggers the check.
-fn judged(forge: Forge) -> Forge {
-    forge.later(20).note(Note::Killed { broker: 3 })
+fn after_grace_period(builder: HistoryBuilder) -> HistoryBuilder {
+    builder.later(20).note(Note::Killed { broker: 3 })
 }
 
 #[test]
 fn whoever_lives_is_missed() {
     for (calm, sign, fires) in [
-        (true, Sign::Refused, &["only_the_dead"][..]),
-        (true, Sign::Unanswered, &["only_the_dead"]),
-        (true, Sign::Silent, &["only_the_dead"]),
-        (false, Sign::Refused, &["only_the_dead"]),
-        (false, Sign::Unanswered, &[]),
-        (false, Sign::Silent, &[]),
+        (true, FencingReason::Refused, &["only_the_dead"][..]),
+        (true, FencingReason::Unanswered, &["only_the_dead"]),
+        (true, FencingReason::Silent, &["only_the_dead"]),
+        (false, FencingReason::Refused, &["only_the_dead"]),
+        (false, FencingReason::Unanswered, &[]),
+        (false, FencingReason::Silent, &[]),
     ] {
-        judged(fenced(serves(Forge::of(true, calm)).later(5), sign)).fires(fires);
+        after_grace_period(fenced(serves(HistoryBuilder::topic_in_scenario(true, calm)).later(5), sign))
+            .fires(fires);
     }
 }
 
 #[test]
 fn whoever_is_dead_or_dying_is_not() {
-    let serving = || serves(Forge::topic(true)).later(5);
+    let serving = || serves(HistoryBuilder::topic(true)).later(5);
     let dead = || serving().note(Note::Killed { broker: 1 });
-    judged(fenced(dead(), Sign::Refused)).fires(&[]);
-    judged(fenced(serving(), Sign::Refused).later(3).note(Note::Stopped { broker: 1 })).fires(&[]);
-    judged(fenced(serves_as(dead(), 8).later(5), Sign::Refused)).fires(&[]);
-    judged(fenced(serving().power_lost(), Sign::Silent)).fires(&[]);
-    judged(fenced(serves(dead()).later(5), Sign::Refused)).fires(&["only_the_dead"]);
+    after_grace_period(fenced(dead(), FencingReason::Refused)).fires(&[]);
+    after_grace_period(fenced(serving(), FencingReason::Refused).later(3).note(Note::Stopped { broker: 1 }))
+        .fires(&[]);
+    after_grace_period(fenced(serves_as(dead(), 8).later(5), FencingReason::Refused)).fires(&[]);
+    after_grace_period(fenced(serving().power_lost(), FencingReason::Silent)).fires(&[]);
+    after_grace_period(fenced(serves(dead()).later(5), FencingReason::Refused)).fires(&["only_the_dead"]);
 }

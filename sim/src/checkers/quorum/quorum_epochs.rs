@@ -26,9 +26,9 @@ struct Node {
     /// The latest known epoch of the node's process.
     seen: LeaderEpoch,
     /// The latest epoch on the node's disk.
-    remembered: LeaderEpoch,
+    persisted: LeaderEpoch,
     /// Whether the node has a `quorum-state` file, and so persists every epoch that it reports.
-    remembers: bool,
+    has_state_file: bool,
     leading: Option<LeaderEpoch>,
 }
 
@@ -46,16 +46,16 @@ impl Checker for QuorumEpochs {
             Seen::Replayed { broker, metadata, .. } => {
                 let node = self.nodes.entry(*broker).or_default();
                 let found = metadata.epoch.unwrap_or_default();
-                if found < node.remembered {
+                if found < node.persisted {
                     report.violation(format!(
                         "broker {broker} starts from a quorum-state of epoch {found}, and was in {} before",
-                        node.remembered
+                        node.persisted
                     ));
                 }
                 *node = Node {
                     seen: found,
-                    remembered: found.max(node.remembered),
-                    remembers: metadata.epoch.is_some(),
+                    persisted: found.max(node.persisted),
+                    has_state_file: metadata.epoch.is_some(),
                     leading: None,
                 };
             }
@@ -72,7 +72,7 @@ impl QuorumEpochs {
         let (epoch, durable) = match event {
             Event::BecameLeader { partition: METADATA, epoch }
             | Event::Voted { partition: METADATA, epoch, .. } => (*epoch, true),
-            Event::BecameFollower { partition: METADATA, epoch, .. } => (*epoch, node.remembers),
+            Event::BecameFollower { partition: METADATA, epoch, .. } => (*epoch, node.has_state_file),
             Event::Resigned { partition: METADATA, .. } => {
                 node.leading = None;
                 return;
@@ -95,9 +95,9 @@ impl QuorumEpochs {
             report.violation(format!("broker {broker} is in epoch {epoch}, and was in {} before", node.seen));
         }
         node.seen = epoch;
-        node.remembers |= durable;
+        node.has_state_file |= durable;
         if durable {
-            node.remembered = node.remembered.max(epoch);
+            node.persisted = node.persisted.max(epoch);
         }
         node.leading = matches!(event, Event::BecameLeader { .. }).then_some(epoch);
     }

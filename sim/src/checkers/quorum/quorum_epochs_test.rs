@@ -2,67 +2,67 @@
 //! watermark.
 
 use super::*;
-use crate::checkers::support::history_builder::Forge;
+use crate::checkers::support::history_builder::HistoryBuilder;
 use crate::checkers::{Checkers, Metadata, Seen};
 use model::BrokerId;
 use std::collections::BTreeMap;
 
-fn starts(forge: Forge, broker: i32, epoch: Option<i32>) -> Forge {
+fn starts(builder: HistoryBuilder, broker: i32, epoch: Option<i32>) -> HistoryBuilder {
     let metadata = Metadata { epoch: epoch.map(LeaderEpoch), ..Metadata::default() };
-    forge.seen(&Seen::Replayed { broker, logs: &BTreeMap::new(), metadata: &metadata })
+    builder.seen(&Seen::Replayed { broker, logs: &BTreeMap::new(), metadata: &metadata })
 }
 
-fn told(forge: Forge, broker: i32, event: Event) -> Forge {
-    forge.seen(&Seen::Event { broker, event: &event })
+fn emit(builder: HistoryBuilder, broker: i32, event: Event) -> HistoryBuilder {
+    builder.seen(&Seen::Event { broker, event: &event })
 }
 
-fn voted(forge: Forge, epoch: i32) -> Forge {
+fn voted(builder: HistoryBuilder, epoch: i32) -> HistoryBuilder {
     let event = Event::Voted { partition: METADATA, epoch: LeaderEpoch(epoch), candidate: BrokerId(2) };
-    told(forge, 1, event)
+    emit(builder, 1, event)
 }
 
-fn follows(forge: Forge, epoch: i32) -> Forge {
+fn follows(builder: HistoryBuilder, epoch: i32) -> HistoryBuilder {
     let event = Event::BecameFollower { partition: METADATA, epoch: LeaderEpoch(epoch), leader: BrokerId(2) };
-    told(forge, 1, event)
+    emit(builder, 1, event)
 }
 
-fn leads(forge: Forge, broker: i32, epoch: i32) -> Forge {
-    told(forge, broker, Event::BecameLeader { partition: METADATA, epoch: LeaderEpoch(epoch) })
+fn leads(builder: HistoryBuilder, broker: i32, epoch: i32) -> HistoryBuilder {
+    emit(builder, broker, Event::BecameLeader { partition: METADATA, epoch: LeaderEpoch(epoch) })
 }
 
 /// Runs only this checker, so that high watermarks need no matching log.
-fn only_epochs() -> Forge {
-    Forge::with(Checkers::only(QuorumEpochs::default()))
+fn only_epochs() -> HistoryBuilder {
+    HistoryBuilder::with(Checkers::only(QuorumEpochs::default()))
 }
 
-fn committed(forge: Forge, broker: i32, to: i64) -> Forge {
-    told(forge, broker, Event::HighWatermark { partition: METADATA, to: Offset(to) })
+fn committed(builder: HistoryBuilder, broker: i32, to: i64) -> HistoryBuilder {
+    emit(builder, broker, Event::HighWatermark { partition: METADATA, to: Offset(to) })
 }
 
 #[test]
 fn an_epoch_that_a_node_goes_back_to_is_noticed() {
-    let forge = || starts(only_epochs(), 1, Some(3));
-    follows(voted(forge(), 3), 3).fires(&[]);
-    voted(forge(), 2).fires(&["quorum_epochs"]);
-    follows(follows(forge(), 5), 4).fires(&["quorum_epochs"]);
-    leads(voted(forge(), 5), 1, 4).fires(&["quorum_epochs"]);
+    let builder = || starts(only_epochs(), 1, Some(3));
+    follows(voted(builder(), 3), 3).fires(&[]);
+    voted(builder(), 2).fires(&["quorum_epochs"]);
+    follows(follows(builder(), 5), 4).fires(&["quorum_epochs"]);
+    leads(voted(builder(), 5), 1, 4).fires(&["quorum_epochs"]);
 }
 
 #[test]
 fn an_epoch_that_a_disk_forgets_is_noticed() {
-    let forge = || starts(only_epochs(), 1, Some(3));
-    starts(voted(forge(), 5), 1, Some(5)).fires(&[]);
-    starts(voted(forge(), 5), 1, Some(4)).fires(&["quorum_epochs"]);
-    starts(follows(forge(), 5), 1, Some(3)).fires(&["quorum_epochs"]);
-    starts(forge(), 1, None).fires(&["quorum_epochs"]);
+    let builder = || starts(only_epochs(), 1, Some(3));
+    starts(voted(builder(), 5), 1, Some(5)).fires(&[]);
+    starts(voted(builder(), 5), 1, Some(4)).fires(&["quorum_epochs"]);
+    starts(follows(builder(), 5), 1, Some(3)).fires(&["quorum_epochs"]);
+    starts(builder(), 1, None).fires(&["quorum_epochs"]);
 }
 
 #[test]
 fn a_node_that_knows_of_no_vote_remembers_no_leader_and_an_empty_disk_nothing() {
-    let forge = || starts(only_epochs(), 1, None);
-    starts(follows(forge(), 5), 1, None).fires(&[]);
-    starts(follows(voted(forge(), 5), 6), 1, Some(5)).fires(&["quorum_epochs"]);
-    starts(voted(forge(), 5).note(Note::Wiped { broker: 1 }), 1, None).fires(&[]);
+    let builder = || starts(only_epochs(), 1, None);
+    starts(follows(builder(), 5), 1, None).fires(&[]);
+    starts(follows(voted(builder(), 5), 6), 1, Some(5)).fires(&["quorum_epochs"]);
+    starts(voted(builder(), 5).note(Note::Wiped { broker: 1 }), 1, None).fires(&[]);
 }
 
 #[test]

@@ -2,15 +2,15 @@
 //! snapshot.
 
 use super::*;
-use crate::checkers::support::history_builder::Forge;
+use crate::checkers::support::history_builder::HistoryBuilder;
 use crate::checkers::{Checkers, Metadata, Snapshot};
 use std::collections::BTreeMap;
 
-fn only() -> Forge {
-    Forge::with(Checkers::only(SnapshotBelow::default()))
+fn only() -> HistoryBuilder {
+    HistoryBuilder::with(Checkers::only(SnapshotBelow::default()))
 }
 
-fn starts(start: i64, snapshots: &[i64]) -> Forge {
+fn starts(start: i64, snapshots: &[i64]) -> HistoryBuilder {
     let snapshot = |end: &i64| Snapshot { end: Offset(*end), epoch: LeaderEpoch(1), records: Vec::new() };
     let snapshots = snapshots.iter().map(snapshot).collect();
     let metadata = Metadata { start: Offset(start), snapshots, ..Metadata::default() };

@@ -14,7 +14,7 @@ use ::runtime::Event;
 /// See the file's header.
 #[derive(Default)]
 pub struct StableLeadership {
-    resting: bool,
+    idle: bool,
 }
 
 impl Checker for StableLeadership {
@@ -28,9 +28,9 @@ impl Checker for StableLeadership {
 
     fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {
         let (broker, event) = match seen {
-            Seen::Note(Note::RestBegins) => return self.resting = true,
-            Seen::Note(Note::RestEnds) => return self.resting = false,
-            Seen::Event { broker, event } if self.resting => (broker, event),
+            Seen::Note(Note::RestBegins) => return self.idle = true,
+            Seen::Note(Note::RestEnds) => return self.idle = false,
+            Seen::Event { broker, event } if self.idle => (broker, event),
             _ => return,
         };
         let did = match event {

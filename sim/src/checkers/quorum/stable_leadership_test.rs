@@ -1,7 +1,7 @@
 //! Tests that `stable_leadership` reports leadership changes only during the idle phase.
 
 use crate::checkers::quorum::committed::METADATA;
-use crate::checkers::support::history_builder::Forge;
+use crate::checkers::support::history_builder::HistoryBuilder;
 use crate::history::Note;
 use ::runtime::Event;
 use model::{BrokerId, LeaderEpoch};
@@ -19,14 +19,14 @@ fn each() -> [Event; 4] {
 #[test]
 fn a_leadership_at_rest_is_left_alone() {
     for event in each() {
-        Forge::topic(true).note(Note::RestBegins).event(event).fires(&["stable_leadership"]);
+        HistoryBuilder::topic(true).note(Note::RestBegins).event(event).fires(&["stable_leadership"]);
     }
 }
 
 #[test]
 fn at_other_times_it_may_change() {
     for event in each() {
-        Forge::topic(true).event(event.clone()).note(Note::RestBegins).fires(&[]);
-        Forge::topic(true).note(Note::RestBegins).note(Note::RestEnds).event(event).fires(&[]);
+        HistoryBuilder::topic(true).event(event.clone()).note(Note::RestBegins).fires(&[]);
+        HistoryBuilder::topic(true).note(Note::RestBegins).note(Note::RestEnds).event(event).fires(&[]);
     }
 }

@@ -45,9 +45,9 @@ impl Checker for StaleEpochs {
                 for batch in &metadata.batches {
                     // The epoch's leader may have died between the write and its event.
                     let own = self.leaders.get(&batch.epoch) == Some(broker);
-                    self.found(*broker, *batch, own, report);
+                    self.check_batch(*broker, *batch, own, report);
                 }
-                registrations(*broker, metadata, report);
+                check_registrations(*broker, metadata, report);
             }
             Seen::Note(Note::Killed { broker } | Note::PowerLost { broker } | Note::Stopped { broker }) => {
                 self.leading.remove(broker);
@@ -71,14 +71,14 @@ impl StaleEpochs {
             Event::Appended { partition: METADATA, epoch, base, end, crc } => {
                 let batch = Batch { base: *base, end: end.0, epoch: *epoch, crc: *crc };
                 let leads = self.leading.get(&broker) == Some(epoch);
-                self.found(broker, batch, leads, report);
+                self.check_batch(broker, batch, leads, report);
             }
             _ => {}
         }
     }
 
     /// Checks a batch in a broker's log. `own` is whether the broker may have written it as leader.
-    fn found(&mut self, broker: i32, batch: Batch, own: bool, report: &mut Report) {
+    fn check_batch(&mut self, broker: i32, batch: Batch, own: bool, report: &mut Report) {
         let Batch { epoch, base, .. } = batch;
         match self.written.get(&(epoch, base)) {
             Some(written) if *written == batch => {}
@@ -98,7 +98,7 @@ impl StaleEpochs {
 
 /// Checks the broker epochs in a metadata log, starting from its first snapshot if the log does not start at
 /// 0.
-fn registrations(broker: i32, metadata: &Metadata, report: &mut Report) {
+fn check_registrations(broker: i32, metadata: &Metadata, report: &mut Report) {
     let first = metadata.snapshots.iter().find(|snapshot| snapshot.end >= metadata.start);
     let first = first.filter(|_| metadata.start > Offset::ZERO);
     let (from, base) = first.map_or((metadata.start, &[][..]), |first| (first.end, &first.records));
@@ -106,9 +106,9 @@ fn registrations(broker: i32, metadata: &Metadata, report: &mut Report) {
         return;
     }
     let end = metadata.batches.last().map_or(from, |last| last.end.max(from));
-    let Some(behind) = metadata.between(from, end) else { return };
+    let Some(later_records) = metadata.between(from, end) else { return };
     let mut registered: BTreeMap<i32, (i64, Uuid)> = BTreeMap::new();
-    let records = base.iter().map(|record| (from, record)).chain(behind);
+    let records = base.iter().map(|record| (from, record)).chain(later_records);
     for (offset, record) in records {
         let (id, epoch) = match record {
             MetadataRecord::RegisterBroker(record) => {

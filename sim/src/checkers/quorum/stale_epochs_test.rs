@@ -1,32 +1,32 @@
 //! Tests that `stale_epochs` reports batches from non-leaders and records with stale broker epochs.
 
 use super::*;
-use crate::checkers::support::history_builder::Forge;
+use crate::checkers::support::history_builder::HistoryBuilder;
 use crate::checkers::{Checkers, Snapshot};
 use model::{BrokerId, LogEnd};
 use records::metadata::{FenceBrokerRecord, ProducerIdsRecord, RegisterBrokerRecord, UnfenceBrokerRecord};
 
-fn only() -> Forge {
-    Forge::with(Checkers::only(StaleEpochs::default()))
+fn only() -> HistoryBuilder {
+    HistoryBuilder::with(Checkers::only(StaleEpochs::default()))
 }
 
-fn told(forge: Forge, broker: i32, event: Event) -> Forge {
-    forge.seen(&Seen::Event { broker, event: &event })
+fn emit(builder: HistoryBuilder, broker: i32, event: Event) -> HistoryBuilder {
+    builder.seen(&Seen::Event { broker, event: &event })
 }
 
-fn leads(forge: Forge, broker: i32, epoch: i32) -> Forge {
-    told(forge, broker, Event::BecameLeader { partition: METADATA, epoch: LeaderEpoch(epoch) })
+fn leads(builder: HistoryBuilder, broker: i32, epoch: i32) -> HistoryBuilder {
+    emit(builder, broker, Event::BecameLeader { partition: METADATA, epoch: LeaderEpoch(epoch) })
 }
 
-fn appended(forge: Forge, broker: i32, epoch: i32, crc: u32) -> Forge {
+fn appended(builder: HistoryBuilder, broker: i32, epoch: i32, crc: u32) -> HistoryBuilder {
     let (epoch, end) = (LeaderEpoch(epoch), LogEnd(Offset(1)));
-    told(forge, broker, Event::Appended { partition: METADATA, epoch, base: Offset(0), end, crc })
+    emit(builder, broker, Event::Appended { partition: METADATA, epoch, base: Offset(0), end, crc })
 }
 
-fn starts(forge: Forge, broker: i32, epoch: i32, crc: u32) -> Forge {
+fn starts(builder: HistoryBuilder, broker: i32, epoch: i32, crc: u32) -> HistoryBuilder {
     let batch = Batch { base: Offset(0), end: Offset(1), epoch: LeaderEpoch(epoch), crc };
     let metadata = Metadata { batches: vec![batch], records: vec![Vec::new()], ..Metadata::default() };
-    forge.seen(&Seen::Replayed { broker, logs: &BTreeMap::new(), metadata: &metadata })
+    builder.seen(&Seen::Replayed { broker, logs: &BTreeMap::new(), metadata: &metadata })
 }
 
 #[test]
@@ -45,9 +45,9 @@ fn what_a_leader_has_written_others_may_have() {
 fn who_does_not_lead_the_epoch_any_more_writes_nothing() {
     let led = || leads(only(), 1, 3);
     let event = Event::Resigned { partition: METADATA, epoch: LeaderEpoch(3) };
-    appended(told(led(), 1, event), 1, 3, 7).fires(&["stale_epochs"]);
+    appended(emit(led(), 1, event), 1, 3, 7).fires(&["stale_epochs"]);
     let event = Event::BecameFollower { partition: METADATA, epoch: LeaderEpoch(4), leader: BrokerId(2) };
-    appended(told(led(), 1, event), 1, 3, 7).fires(&["stale_epochs"]);
+    appended(emit(led(), 1, event), 1, 3, 7).fires(&["stale_epochs"]);
     appended(led().note(Note::Killed { broker: 1 }), 1, 3, 7).fires(&["stale_epochs"]);
     appended(led(), 2, 3, 7).fires(&["stale_epochs"]);
     appended(led(), 1, 4, 7).fires(&["stale_epochs"]);
@@ -87,8 +87,8 @@ fn log(snapshot: Option<MetadataRecord>, records: Vec<MetadataRecord>, fires: &[
         snapshots: snapshots.into_iter().collect(),
         ..Metadata::default()
     };
-    let forge = leads(only(), 1, 3);
-    forge.seen(&Seen::Replayed { broker: 1, logs: &BTreeMap::new(), metadata: &metadata }).fires(fires);
+    let builder = leads(only(), 1, 3);
+    builder.seen(&Seen::Replayed { broker: 1, logs: &BTreeMap::new(), metadata: &metadata }).fires(fires);
 }
 
 #[test]

@@ -33,8 +33,8 @@ impl Checker for CompleteLeader {
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         match seen {
             Seen::Note(Note::Killed { broker } | Note::PowerLost { broker } | Note::Stopped { broker }) => {
-                self.ends.retain(|(of, _), _| of != broker);
-                self.leads.retain(|(of, _), _| of != broker);
+                self.ends.retain(|(id, _), _| id != broker);
+                self.leads.retain(|(id, _), _| id != broker);
             }
             Seen::Event { broker, event } => self.event(*broker, event, context, report),
             _ => {}
@@ -61,7 +61,7 @@ impl CompleteLeader {
                 let Some(era) = context.era_by_id(*partition) else { return };
                 self.leads.insert((broker, *partition), *epoch);
                 let end = self.ends.get(&(broker, *partition)).copied().unwrap_or_default();
-                let known = self.committed.get(partition).filter(|(of, _)| *of == era);
+                let known = self.committed.get(partition).filter(|(known_era, _)| *known_era == era);
                 let before = known.and_then(|(_, epochs)| epochs.range(..epoch).map(|(_, to)| *to).max());
                 if let Some(committed) = before.filter(|committed| *committed > end) {
                     report.violation(format!(
@@ -73,9 +73,9 @@ impl CompleteLeader {
             Event::HighWatermark { partition, to } => {
                 let Some(epoch) = self.leads.get(&(broker, *partition)) else { return };
                 let Some(era) = context.era_by_id(*partition) else { return };
-                let (of, epochs) = self.committed.entry(*partition).or_default();
-                if *of != era {
-                    (*of, *epochs) = (era, BTreeMap::new());
+                let (known_era, epochs) = self.committed.entry(*partition).or_default();
+                if *known_era != era {
+                    (*known_era, *epochs) = (era, BTreeMap::new());
                 }
                 let highest = epochs.entry(*epoch).or_default();
                 *highest = (*highest).max(*to);

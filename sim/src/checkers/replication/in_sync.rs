@@ -23,7 +23,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// A replica's reported log end offset and durable end offset.
 #[derive(Clone, Copy, Default)]
-struct Ends {
+struct ReplicaOffsets {
     log: Offset,
     synced: Offset,
 }
@@ -31,31 +31,31 @@ struct Ends {
 /// See the file's header.
 #[derive(Default)]
 pub struct InSync {
-    replicas: BTreeMap<(i32, PartitionKey), Ends>,
-    members: BTreeMap<PartitionKey, Account>,
-    written: BTreeMap<PartitionKey, Written>,
+    replicas: BTreeMap<(i32, PartitionKey), ReplicaOffsets>,
+    members: BTreeMap<PartitionKey, LeaderIsr>,
+    written: BTreeMap<PartitionKey, ControllerIsr>,
     /// The highest offset that any leader has committed, and its era.
     committed: BTreeMap<PartitionKey, (Offset, u32)>,
     /// Replicas whose logs were removed or quarantined.
     left: BTreeSet<(i32, PartitionKey)>,
     /// Replicas that have been recreated since, and the leader epoch in which they were.
-    anew: BTreeMap<(i32, PartitionKey), LeaderEpoch>,
+    recreated: BTreeMap<(i32, PartitionKey), LeaderEpoch>,
     /// Brokers that have lost fsynced data, because their disk ignored fsyncs or was replaced.
-    robbed: BTreeSet<i32>,
+    lost_synced_data: BTreeSet<i32>,
 }
 
 /// The ISR as reported by the leader of the latest epoch. Late reports from earlier leaders are ignored.
-struct Account {
+struct LeaderIsr {
     epoch: LeaderEpoch,
     partition_epoch: PartitionEpoch,
     leader: i32,
     members: BTreeSet<i32>,
     /// Members that have lost data, although the leader does not know it yet.
-    without: BTreeSet<i32>,
+    lost_data: BTreeSet<i32>,
 }
 
 /// The ISR as written by the controller.
-struct Written {
+struct ControllerIsr {
     epoch: LeaderEpoch,
     partition_epoch: PartitionEpoch,
     /// The members, excluding those that have since lost data and must leave the ISR.
@@ -73,13 +73,13 @@ impl Checker for InSync {
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         if let Seen::Note(Note::DiskLied { broker } | Note::Wiped { broker }) = seen {
-            self.robbed.insert(*broker);
+            self.lost_synced_data.insert(*broker);
         }
         match seen {
             Seen::Note(Note::PowerLost { broker } | Note::Wiped { broker }) => {
-                self.replicas.retain(|(of, _), _| of != broker);
-                for account in self.members.values_mut().filter(|account| account.members.contains(broker)) {
-                    account.without.insert(*broker);
+                self.replicas.retain(|(id, _), _| id != broker);
+                for isr in self.members.values_mut().filter(|isr| isr.members.contains(broker)) {
+                    isr.lost_data.insert(*broker);
                 }
                 for written in self.written.values_mut() {
                     written.members.remove(broker);
@@ -95,12 +95,13 @@ impl InSync {
     fn event(&mut self, broker: i32, event: &Event, context: &Context, report: &mut Report) {
         match event {
             Event::Recovered { partition, end, .. } => {
-                self.replicas.insert((broker, *partition), Ends { log: end.0, synced: Offset::ZERO });
+                self.replicas
+                    .insert((broker, *partition), ReplicaOffsets { log: end.0, synced: Offset::ZERO });
             }
             Event::BecameFollower { partition, epoch, .. } | Event::BecameLeader { partition, epoch }
                 if self.left.remove(&(broker, *partition)) =>
             {
-                self.begins_anew(broker, *partition, *epoch, context, report);
+                self.check_recreated(broker, *partition, *epoch, context, report);
             }
             Event::Appended { partition, end, .. } => {
                 self.replicas.entry((broker, *partition)).or_default().log = end.0;
@@ -111,8 +112,8 @@ impl InSync {
             }
             Event::Truncated { partition, end } => {
                 let ends = self.replicas.entry((broker, *partition)).or_default();
-                *ends = Ends { log: end.0, synced: ends.synced.min(end.0) };
-                self.cut(broker, *partition, end.0, context, report);
+                *ends = ReplicaOffsets { log: end.0, synced: ends.synced.min(end.0) };
+                self.check_truncation(broker, *partition, end.0, context, report);
             }
             Event::Synced { partition, end } => {
                 self.replicas.entry((broker, *partition)).or_default().synced = end.0;
@@ -123,19 +124,19 @@ impl InSync {
                     return;
                 }
                 let members = ids(members);
-                let mut without = before.map(|before| &before.without & &members).unwrap_or_default();
+                let mut lost_data = before.map(|before| &before.lost_data & &members).unwrap_or_default();
                 // The leader's log is authoritative; `complete_leader` checks it.
-                without.remove(&broker);
+                lost_data.remove(&broker);
                 let (epoch, partition_epoch) = (*epoch, *partition_epoch);
-                let account = Account { epoch, partition_epoch, leader: broker, members, without };
-                self.told(*partition, &account, context, report);
-                self.members.insert(*partition, account);
+                let isr = LeaderIsr { epoch, partition_epoch, leader: broker, members, lost_data };
+                self.check_isr(*partition, &isr, context, report);
+                self.members.insert(*partition, isr);
             }
             Event::IsrWritten { partition, epoch, partition_epoch, members } => {
                 let known = self.written.get(partition);
                 if known.is_none_or(|known| known.partition_epoch < *partition_epoch) {
                     let (epoch, partition_epoch, members) = (*epoch, *partition_epoch, ids(members));
-                    self.written.insert(*partition, Written { epoch, partition_epoch, members });
+                    self.written.insert(*partition, ControllerIsr { epoch, partition_epoch, members });
                 }
             }
             Event::HighWatermark { partition, to } => {
@@ -146,21 +147,21 @@ impl InSync {
     }
 
     /// The highest offset committed by any leader in the current era.
-    fn bound(&self, partition: PartitionKey, context: &Context) -> Offset {
+    fn committed_offset(&self, partition: PartitionKey, context: &Context) -> Offset {
         let era = context.era_by_id(partition);
-        let known = self.committed.get(&partition).filter(|(_, of)| Some(*of) == era);
+        let known = self.committed.get(&partition).filter(|(_, known_era)| Some(*known_era) == era);
         known.map_or(Offset::ZERO, |(to, _)| *to)
     }
 
     /// A replica's durable end offset if `durable`, otherwise its log end offset; `None` if it has reported
     /// nothing.
-    fn has(&self, broker: i32, partition: PartitionKey, durable: bool) -> Option<Offset> {
+    fn end_offset(&self, broker: i32, partition: PartitionKey, durable: bool) -> Option<Offset> {
         let ends = self.replicas.get(&(broker, partition))?;
         Some(if durable { ends.synced } else { ends.log })
     }
 
     /// Checks a replica that was recreated after its log was removed.
-    fn begins_anew(
+    fn check_recreated(
         &mut self,
         broker: i32,
         partition: PartitionKey,
@@ -168,9 +169,9 @@ impl InSync {
         context: &Context,
         report: &mut Report,
     ) {
-        self.anew.insert((broker, partition), epoch);
-        let bound = self.bound(partition, context);
-        let end = self.has(broker, partition, false).unwrap_or_default();
+        self.recreated.insert((broker, partition), epoch);
+        let bound = self.committed_offset(partition, context);
+        let end = self.end_offset(broker, partition, false).unwrap_or_default();
         let written = self.written.get(&partition).filter(|written| written.epoch >= epoch);
         if end < bound && written.is_some_and(|written| written.members.contains(&broker)) {
             report.violation(format!(
@@ -181,21 +182,21 @@ impl InSync {
     }
 
     /// Whether a report from `epoch` refers to the replica's current log.
-    fn is_meant(&self, broker: i32, partition: PartitionKey, epoch: LeaderEpoch) -> bool {
-        self.anew.get(&(broker, partition)).is_none_or(|anew| *anew <= epoch)
+    fn refers_to_current_log(&self, broker: i32, partition: PartitionKey, epoch: LeaderEpoch) -> bool {
+        self.recreated.get(&(broker, partition)).is_none_or(|recreated_in| *recreated_in <= epoch)
     }
 
     /// Checks the ISR that a leader reports.
-    fn told(&self, partition: PartitionKey, account: &Account, context: &Context, report: &mut Report) {
+    fn check_isr(&self, partition: PartitionKey, isr: &LeaderIsr, context: &Context, report: &mut Report) {
         let Some(durable) = context.durable_by_id(partition) else { return };
-        let bound = self.bound(partition, context);
-        let meant = |member: &&i32| self.is_meant(**member, partition, account.epoch);
-        for member in account.members.difference(&account.without).filter(meant) {
-            if let Some(has) = self.has(*member, partition, durable).filter(|has| *has < bound) {
+        let bound = self.committed_offset(partition, context);
+        let is_current = |member: &&i32| self.refers_to_current_log(**member, partition, isr.epoch);
+        for member in isr.members.difference(&isr.lost_data).filter(is_current) {
+            if let Some(has) = self.end_offset(*member, partition, durable).filter(|has| *has < bound) {
                 report.violation(format!(
                     "{}: broker {} counts broker {member} as in sync, which has {}up to {has}; {bound} was committed",
                     context.name(partition),
-                    account.leader,
+                    isr.leader,
                     if durable { "synced " } else { "" }
                 ));
             }
@@ -203,13 +204,20 @@ impl InSync {
     }
 
     /// Checks a truncation.
-    fn cut(&self, broker: i32, partition: PartitionKey, end: Offset, context: &Context, report: &mut Report) {
-        let Some(account) = self.members.get(&partition) else { return };
-        if !self.is_meant(broker, partition, account.epoch) {
+    fn check_truncation(
+        &self,
+        broker: i32,
+        partition: PartitionKey,
+        end: Offset,
+        context: &Context,
+        report: &mut Report,
+    ) {
+        let Some(isr) = self.members.get(&partition) else { return };
+        if !self.refers_to_current_log(broker, partition, isr.epoch) {
             return;
         }
-        let bound = self.bound(partition, context);
-        if end < bound && account.members.contains(&broker) && !account.without.contains(&broker) {
+        let bound = self.committed_offset(partition, context);
+        if end < bound && isr.members.contains(&broker) && !isr.lost_data.contains(&broker) {
             report.violation(format!(
                 "{}: broker {broker}, which is in sync, cuts its log at {end}; {bound} was committed",
                 context.name(partition)
@@ -226,32 +234,36 @@ impl InSync {
         context: &Context,
         report: &mut Report,
     ) {
-        let (Some(account), Some(durable)) = (self.members.get(&partition), context.durable_by_id(partition))
+        let (Some(isr), Some(durable)) = (self.members.get(&partition), context.durable_by_id(partition))
         else {
             return;
         };
-        if account.leader != broker {
+        if isr.leader != broker {
             return;
         }
         // A power loss discards the page cache, but fsynced data survives unless the disk ignored fsyncs.
         let counts = |member: &&i32| {
-            self.is_meant(**member, partition, account.epoch)
-                && (durable && !self.robbed.contains(*member) || !account.without.contains(*member))
+            self.refers_to_current_log(**member, partition, isr.epoch)
+                && (durable && !self.lost_synced_data.contains(*member) || !isr.lost_data.contains(*member))
         };
-        for member in account.members.iter().filter(counts) {
-            let Some(has) = self.has(*member, partition, durable).filter(|has| *has < to) else { continue };
+        for member in isr.members.iter().filter(counts) {
+            let Some(has) = self.end_offset(*member, partition, durable).filter(|has| *has < to) else {
+                continue;
+            };
             report.violation(format!(
                 "{}: broker {broker} commits up to {to}; broker {member}, which is in sync, has {}up to {has}",
                 context.name(partition),
                 if durable { "synced " } else { "" }
             ));
         }
-        let newer = |written: &&Written| {
-            written.epoch == account.epoch && written.partition_epoch > account.partition_epoch
+        let newer = |written: &&ControllerIsr| {
+            written.epoch == isr.epoch && written.partition_epoch > isr.partition_epoch
         };
         let written = self.written.get(&partition).filter(newer);
-        for member in written.iter().flat_map(|written| written.members.difference(&account.members)) {
-            let Some(has) = self.has(*member, partition, durable).filter(|has| *has < to) else { continue };
+        for member in written.iter().flat_map(|written| written.members.difference(&isr.members)) {
+            let Some(has) = self.end_offset(*member, partition, durable).filter(|has| *has < to) else {
+                continue;
+            };
             report.violation(format!(
                 "{}: broker {broker} commits up to {to}; broker {member}, which the controller has taken into the ISR, \
                  has {}up to {has}",

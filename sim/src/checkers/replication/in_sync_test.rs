@@ -1,32 +1,32 @@
 //! Tests that `in_sync` reports an ISR member that lacks committed records.
 
 use super::InSync;
-use crate::checkers::support::history_builder::{Forge, T0, in_sync};
+use crate::checkers::support::history_builder::{HistoryBuilder, T0, in_sync};
 use crate::checkers::{Checkers, Seen};
 use crate::history::Note;
 use ::runtime::Event;
 use model::{BrokerId, DurableEnd, LeaderEpoch, LogEnd, Offset, PartitionEpoch};
 
 /// Brokers 1 and 2 are in sync, with logs that end at 5 and at `log`, synced up to 5 and up to `synced`.
-fn scene(durable: bool, (log, synced): (i64, i64)) -> Forge {
-    let mut forge = Forge::with(Checkers::only(InSync::default())).created(durable, 2);
+fn fixture(durable: bool, (log, synced): (i64, i64)) -> HistoryBuilder {
+    let mut builder = HistoryBuilder::with(Checkers::only(InSync::default())).created(durable, 2);
     for (broker, log, synced) in [(1, 5, 5), (2, log, synced)] {
         let (start, end) = (Offset::ZERO, LogEnd(Offset(log)));
         let recovered = Event::Recovered { partition: T0, start, end, truncated_bytes: 0, clean: true };
         let synced = Event::Synced { partition: T0, end: DurableEnd(Offset(synced)) };
         for event in [recovered, synced] {
-            forge = forge.seen(&Seen::Event { broker, event: &event });
+            builder = builder.seen(&Seen::Event { broker, event: &event });
         }
     }
-    forge
+    builder
 }
 
-fn told(forge: Forge, members: &[i32]) -> Forge {
-    forge.event(in_sync(0, members))
+fn reports_isr(builder: HistoryBuilder, members: &[i32]) -> HistoryBuilder {
+    builder.event(in_sync(0, members))
 }
 
-fn commits(forge: Forge, to: i64) -> Forge {
-    forge.event(Event::HighWatermark { partition: T0, to: Offset(to) })
+fn commits(builder: HistoryBuilder, to: i64) -> HistoryBuilder {
+    builder.event(Event::HighWatermark { partition: T0, to: Offset(to) })
 }
 
 #[test]
@@ -35,36 +35,37 @@ fn a_member_that_lacks_something_is_noticed() {
         [(true, (5, 5), false), (true, (5, 4), true), (false, (5, 4), false), (false, (4, 4), true)]
     {
         let expected: &[&str] = if fires { &["in_sync"] } else { &[] };
-        commits(told(scene(durable, ends), &[1, 2]), 5).fires(expected);
+        commits(reports_isr(fixture(durable, ends), &[1, 2]), 5).fires(expected);
     }
 }
 
 #[test]
 fn who_is_not_in_sync_may_lack_anything() {
-    commits(told(scene(true, (0, 0)), &[1]), 5).fires(&[]);
+    commits(reports_isr(fixture(true, (0, 0)), &[1]), 5).fires(&[]);
 }
 
 #[test]
 fn what_a_log_lost_counts() {
-    let cut = Event::Truncated { partition: T0, end: LogEnd(Offset(3)) };
-    let forge = told(scene(true, (5, 5)), &[1, 2]).seen(&Seen::Event { broker: 2, event: &cut });
-    commits(forge, 5).fires(&["in_sync"]);
+    let truncation = Event::Truncated { partition: T0, end: LogEnd(Offset(3)) };
+    let builder =
+        reports_isr(fixture(true, (5, 5)), &[1, 2]).seen(&Seen::Event { broker: 2, event: &truncation });
+    commits(builder, 5).fires(&["in_sync"]);
 }
 
 #[test]
 fn who_has_no_power_is_not_asked() {
-    let forge = told(scene(false, (4, 4)), &[1, 2]).note(Note::PowerLost { broker: 2 });
-    commits(forge, 5).fires(&[]);
+    let builder = reports_isr(fixture(false, (4, 4)), &[1, 2]).note(Note::PowerLost { broker: 2 });
+    commits(builder, 5).fires(&[]);
 }
 
 /// The leader knows that the follower has fsynced, but not yet that it is down.
 #[test]
 fn what_was_synced_is_asked_for_after_a_power_cut_unless_the_disk_has_lied() {
     let back = |lied: bool| {
-        let forge = told(scene(true, (5, 5)), &[1, 2]).note(Note::PowerLost { broker: 2 });
-        let forge = if lied { forge.note(Note::DiskLied { broker: 2 }) } else { forge };
+        let builder = reports_isr(fixture(true, (5, 5)), &[1, 2]).note(Note::PowerLost { broker: 2 });
+        let builder = if lied { builder.note(Note::DiskLied { broker: 2 }) } else { builder };
         let synced = Event::Synced { partition: T0, end: DurableEnd(Offset::ZERO) };
-        commits(forge.seen(&Seen::Event { broker: 2, event: &synced }), 5)
+        commits(builder.seen(&Seen::Event { broker: 2, event: &synced }), 5)
     };
     back(false).fires(&["in_sync"]);
     back(true).fires(&[]);
@@ -78,7 +79,7 @@ fn whom_the_controller_has_taken_in_must_have_what_is_committed() {
         let (epoch, partition_epoch) = (LeaderEpoch(epoch), PartitionEpoch(partition_epoch));
         let members = vec![BrokerId(1), BrokerId(2)];
         let event = Event::IsrWritten { partition: T0, epoch, partition_epoch, members };
-        told(scene(true, (log, log)), &[1]).seen(&Seen::Event { broker: 3, event: &event })
+        reports_isr(fixture(true, (log, log)), &[1]).seen(&Seen::Event { broker: 3, event: &event })
     };
     commits(written(5, 0, 1), 5).fires(&[]);
     commits(written(4, 0, 1), 5).fires(&["in_sync"]);
@@ -92,45 +93,45 @@ fn whom_the_controller_has_taken_in_must_have_what_is_committed() {
 
 #[test]
 fn who_learns_late_that_it_led_changes_nothing() {
-    let tell = |forge: Forge, broker, epoch, members: &[i32]| {
-        forge.seen(&Seen::Event { broker, event: &in_sync(epoch, members) })
+    let report_isr = |builder: HistoryBuilder, broker, epoch, members: &[i32]| {
+        builder.seen(&Seen::Event { broker, event: &in_sync(epoch, members) })
     };
-    let commit = |forge: Forge, broker| {
+    let commit = |builder: HistoryBuilder, broker| {
         let event = Event::HighWatermark { partition: T0, to: Offset(5) };
-        forge.seen(&Seen::Event { broker, event: &event })
+        builder.seen(&Seen::Event { broker, event: &event })
     };
     // Broker 2 lacks a record, but it learns the high watermark only as a follower.
-    let late = tell(tell(scene(true, (5, 4)), 1, 2, &[1]), 2, 1, &[2]);
+    let late = report_isr(report_isr(fixture(true, (5, 4)), 1, 2, &[1]), 2, 1, &[2]);
     commit(late, 2).fires(&[]);
     // The leader of the latest epoch is checked against its own ISR.
-    let late = tell(tell(scene(true, (5, 4)), 1, 2, &[1, 2]), 2, 1, &[2]);
+    let late = report_isr(report_isr(fixture(true, (5, 4)), 1, 2, &[1, 2]), 2, 1, &[2]);
     commit(late, 1).fires(&["in_sync"]);
 }
 
 /// Broker 1 leads in epoch 0 and has committed up to 5, with broker 2 in the ISR. Then `broker` emits
 /// `event`.
-fn after_commit(event: Event, broker: i32, before: Option<Note>) -> Forge {
-    let mut forge = commits(told(scene(true, (5, 5)), &[1, 2]), 5);
+fn after_commit(event: Event, broker: i32, before: Option<Note>) -> HistoryBuilder {
+    let mut builder = commits(reports_isr(fixture(true, (5, 5)), &[1, 2]), 5);
     if let Some(note) = before {
-        forge = forge.note(note);
+        builder = builder.note(note);
     }
-    forge.seen(&Seen::Event { broker, event: &event })
+    builder.seen(&Seen::Event { broker, event: &event })
 }
 
 #[test]
 fn a_member_that_cuts_what_is_committed_is_noticed() {
-    let cut = |to| Event::Truncated { partition: T0, end: LogEnd(Offset(to)) };
-    after_commit(cut(5), 2, None).fires(&[]);
-    after_commit(cut(4), 2, None).fires(&["in_sync"]);
-    after_commit(cut(4), 2, Some(Note::PowerLost { broker: 2 })).fires(&[]);
-    after_commit(cut(4), 3, None).fires(&[]);
+    let truncation = |to| Event::Truncated { partition: T0, end: LogEnd(Offset(to)) };
+    after_commit(truncation(5), 2, None).fires(&[]);
+    after_commit(truncation(4), 2, None).fires(&["in_sync"]);
+    after_commit(truncation(4), 2, Some(Note::PowerLost { broker: 2 })).fires(&[]);
+    after_commit(truncation(4), 3, None).fires(&[]);
 }
 
 #[test]
 fn a_member_that_lacks_what_an_earlier_leader_committed_is_noticed() {
     let joined = |log, members: &[i32]| {
-        let forge = commits(told(scene(true, (log, log)), &[1]), 5);
-        forge.event(in_sync(1, members))
+        let builder = commits(reports_isr(fixture(true, (log, log)), &[1]), 5);
+        builder.event(in_sync(1, members))
     };
     joined(5, &[1, 2]).fires(&[]);
     joined(4, &[1]).fires(&[]);
@@ -139,7 +140,7 @@ fn a_member_that_lacks_what_an_earlier_leader_committed_is_noticed() {
 
 /// Broker 1 leads in epoch 0 and has committed up to 5, with broker 2 in the ISR. The controller starts a new
 /// epoch with `members`, and then broker 2 recreates its log.
-fn begun_anew(members: &[i32]) -> Forge {
+fn recreated(members: &[i32]) -> HistoryBuilder {
     let members = members.iter().copied().map(BrokerId).collect();
     let (epoch, partition_epoch) = (LeaderEpoch(1), PartitionEpoch(1));
     let written = Event::IsrWritten { partition: T0, epoch, partition_epoch, members };
@@ -149,21 +150,21 @@ fn begun_anew(members: &[i32]) -> Forge {
         Event::Recovered { partition: T0, start, end, truncated_bytes: 0, clean: false },
         Event::BecameFollower { partition: T0, epoch, leader: BrokerId(1) },
     ];
-    let forge = commits(told(scene(true, (5, 5)), &[1, 2]), 5);
-    let forge = forge.seen(&Seen::Event { broker: 3, event: &written });
-    events.iter().fold(forge, |forge, event| forge.seen(&Seen::Event { broker: 2, event }))
+    let builder = commits(reports_isr(fixture(true, (5, 5)), &[1, 2]), 5);
+    let builder = builder.seen(&Seen::Event { broker: 3, event: &written });
+    events.iter().fold(builder, |builder, event| builder.seen(&Seen::Event { broker: 2, event }))
 }
 
 #[test]
 fn a_member_that_begins_anew_is_noticed() {
-    begun_anew(&[1, 2]).fires(&["in_sync"]);
-    begun_anew(&[1]).fires(&[]);
+    recreated(&[1, 2]).fires(&["in_sync"]);
+    recreated(&[1]).fires(&[]);
 }
 
 #[test]
 fn what_was_said_before_a_log_began_anew_is_of_the_old_one() {
     // The leader has not yet learned of the new epoch, whose ISR excludes broker 2.
-    commits(begun_anew(&[1]), 5).fires(&[]);
+    commits(recreated(&[1]), 5).fires(&[]);
     // Broker 2 must not be in the new epoch's ISR.
-    begun_anew(&[1]).event(in_sync(1, &[1, 2])).fires(&["in_sync"]);
+    recreated(&[1]).event(in_sync(1, &[1, 2])).fires(&["in_sync"]);
 }

@@ -9,13 +9,13 @@
 use crate::checkers::context::Context;
 use crate::checkers::{Checker, Report, Seen};
 use crate::history::COMPACTED;
-use crate::trace::Roll;
+use crate::trace::TraceHasher;
 use model::{LeaderEpoch, Offset, PartitionKey};
 use std::collections::BTreeMap;
 
 /// A batch as seen on the first replica that had it.
 #[derive(Clone, Copy)]
-struct First {
+struct FirstSeen {
     broker: i32,
     end: Offset,
     crc: u32,
@@ -27,7 +27,7 @@ struct First {
 /// See the file's header.
 #[derive(Default)]
 pub struct LogMatching {
-    seen: BTreeMap<(PartitionKey, Offset, LeaderEpoch), First>,
+    seen: BTreeMap<(PartitionKey, Offset, LeaderEpoch), FirstSeen>,
 }
 
 impl Checker for LogMatching {
@@ -42,10 +42,10 @@ impl Checker for LogMatching {
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Seen::Replayed { broker, logs, .. } = seen else { return };
         for (key, log) in *logs {
-            let told = |topic: &&str| context.replicated(topic) && !topic.starts_with(COMPACTED);
-            let Some(topic) = context.topic(*key).filter(told) else { continue };
+            let is_checked = |topic: &&str| context.replicated(topic) && !topic.starts_with(COMPACTED);
+            let Some(topic) = context.topic(*key).filter(is_checked) else { continue };
             let era = context.era(topic);
-            let mut before = (log.start == Offset::ZERO).then(Roll::default);
+            let mut before = (log.start == Offset::ZERO).then(TraceHasher::default);
             for batch in &log.batches {
                 let prefix = before.as_mut().map(|before| {
                     before.mix(batch.base.0 as u64);
@@ -53,7 +53,7 @@ impl Checker for LogMatching {
                     before.mix(u64::from(batch.crc));
                     before.value().0
                 });
-                let this = First { broker: *broker, end: batch.end, crc: batch.crc, prefix, era };
+                let this = FirstSeen { broker: *broker, end: batch.end, crc: batch.crc, prefix, era };
                 let first = self.seen.entry((*key, batch.base, batch.epoch)).or_insert(this);
                 if first.era != era {
                     *first = this;

@@ -1,7 +1,7 @@
 //! Tests that `log_matching` reports replicas that diverge.
 
 use super::LogMatching;
-use crate::checkers::support::history_builder::{Forge, T0, in_sync};
+use crate::checkers::support::history_builder::{HistoryBuilder, T0, in_sync};
 use crate::checkers::{Batch, Checkers, Metadata, Replayed, Seen};
 use model::{LeaderEpoch, LogEnd, Offset};
 use std::collections::BTreeMap;
@@ -10,8 +10,8 @@ use std::collections::BTreeMap;
 /// the only ISR member, loses power after each replay.
 #[track_caller]
 fn logs(durable: bool, replicas: i16, logs: &[&[(i64, i32, u32)]], fires: &[&str]) {
-    let mut forge = Forge::with(Checkers::only(LogMatching::default())).created(durable, replicas);
-    forge = forge.event(in_sync(0, &[1]));
+    let mut builder = HistoryBuilder::with(Checkers::only(LogMatching::default())).created(durable, replicas);
+    builder = builder.event(in_sync(0, &[1]));
     for (broker, log) in (1..).zip(logs) {
         let batches: Vec<Batch> = log
             .iter()
@@ -26,9 +26,9 @@ fn logs(durable: bool, replicas: i16, logs: &[&[(i64, i32, u32)]], fires: &[&str
         let end = LogEnd(batches.last().map_or(Offset::ZERO, |batch| batch.end));
         let logs = BTreeMap::from([(T0, Replayed { start, end, batches, sequenced: Vec::new() })]);
         let metadata = Metadata::default();
-        forge = forge.seen(&Seen::Replayed { broker, logs: &logs, metadata: &metadata }).power_lost();
+        builder = builder.seen(&Seen::Replayed { broker, logs: &logs, metadata: &metadata }).power_lost();
     }
-    forge.fires(fires);
+    builder.fires(fires);
 }
 
 #[test]

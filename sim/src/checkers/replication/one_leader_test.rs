@@ -1,7 +1,7 @@
 //! Tests that `one_leader` reports two leaders in one epoch, and decreasing epochs.
 
 use super::OneLeader;
-use crate::checkers::support::history_builder::{Forge, T0};
+use crate::checkers::support::history_builder::{HistoryBuilder, T0};
 use crate::checkers::{Checkers, Seen};
 use ::runtime::Event;
 use model::{LeaderEpoch, PartitionIndex, PartitionKey, TopicId, Uuid};
@@ -11,12 +11,12 @@ const QUORUM: PartitionKey = PartitionKey { topic: TopicId(Uuid::METADATA_TOPIC)
 /// Makes each (broker, epoch) the leader in order, with a power loss before each.
 #[track_caller]
 fn lead(partition: PartitionKey, leaders: &[(i32, i32)], fires: &[&str]) {
-    let mut forge = Forge::with(Checkers::only(OneLeader::default()));
+    let mut builder = HistoryBuilder::with(Checkers::only(OneLeader::default()));
     for (broker, epoch) in leaders {
         let event = Event::BecameLeader { partition, epoch: LeaderEpoch(*epoch) };
-        forge = forge.power_lost().seen(&Seen::Event { broker: *broker, event: &event });
+        builder = builder.power_lost().seen(&Seen::Event { broker: *broker, event: &event });
     }
-    forge.fires(fires);
+    builder.fires(fires);
 }
 
 #[test]

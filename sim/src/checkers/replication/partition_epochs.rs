@@ -71,7 +71,7 @@ impl Checker for PartitionEpochs {
                 }
             }
             Seen::Note(Note::Killed { broker } | Note::PowerLost { broker } | Note::Stopped { broker }) => {
-                self.leading.retain(|(of, _), _| of != broker);
+                self.leading.retain(|(id, _), _| id != broker);
             }
             _ => {}
         }

@@ -1,38 +1,38 @@
 //! Tests that `partition_epochs` reports batches that their epoch's leader did not write.
 
 use super::*;
-use crate::checkers::support::history_builder::{Forge, T0};
+use crate::checkers::support::history_builder::{HistoryBuilder, T0};
 use crate::checkers::{Batch, Checkers, Metadata, Replayed};
 use model::{BrokerId, LogEnd};
 
-fn only() -> Forge {
-    Forge::with(Checkers::only(PartitionEpochs::default())).created(true, 3)
+fn only() -> HistoryBuilder {
+    HistoryBuilder::with(Checkers::only(PartitionEpochs::default())).created(true, 3)
 }
 
-fn told(forge: Forge, broker: i32, event: Event) -> Forge {
-    forge.seen(&Seen::Event { broker, event: &event })
+fn emit(builder: HistoryBuilder, broker: i32, event: Event) -> HistoryBuilder {
+    builder.seen(&Seen::Event { broker, event: &event })
 }
 
-fn leads(forge: Forge, broker: i32, epoch: i32) -> Forge {
-    told(forge, broker, Event::BecameLeader { partition: T0, epoch: LeaderEpoch(epoch) })
+fn leads(builder: HistoryBuilder, broker: i32, epoch: i32) -> HistoryBuilder {
+    emit(builder, broker, Event::BecameLeader { partition: T0, epoch: LeaderEpoch(epoch) })
 }
 
-fn follows(forge: Forge, broker: i32, epoch: i32, leader: i32) -> Forge {
+fn follows(builder: HistoryBuilder, broker: i32, epoch: i32, leader: i32) -> HistoryBuilder {
     let (epoch, leader) = (LeaderEpoch(epoch), BrokerId(leader));
-    told(forge, broker, Event::BecameFollower { partition: T0, epoch, leader })
+    emit(builder, broker, Event::BecameFollower { partition: T0, epoch, leader })
 }
 
-fn appended(forge: Forge, broker: i32, epoch: i32, end: i64) -> Forge {
+fn appended(builder: HistoryBuilder, broker: i32, epoch: i32, end: i64) -> HistoryBuilder {
     let (epoch, base, end) = (LeaderEpoch(epoch), Offset(end - 1), LogEnd(Offset(end)));
-    told(forge, broker, Event::Appended { partition: T0, epoch, base, end, crc: 7 })
+    emit(builder, broker, Event::Appended { partition: T0, epoch, base, end, crc: 7 })
 }
 
-fn starts(forge: Forge, broker: i32, epoch: i32, end: i64) -> Forge {
+fn starts(builder: HistoryBuilder, broker: i32, epoch: i32, end: i64) -> HistoryBuilder {
     let (base, end) = (Offset(end - 1), Offset(end));
     let batches = vec![Batch { base, end, epoch: LeaderEpoch(epoch), crc: 7 }];
     let log = Replayed { start: base, end: LogEnd(end), batches, sequenced: Vec::new() };
     let logs = BTreeMap::from([(T0, log)]);
-    forge.seen(&Seen::Replayed { broker, logs: &logs, metadata: &Metadata::default() })
+    builder.seen(&Seen::Replayed { broker, logs: &logs, metadata: &Metadata::default() })
 }
 
 #[test]

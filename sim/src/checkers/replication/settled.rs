@@ -54,7 +54,7 @@ impl Checker for Settled {
                     self.deleted.insert(topic.clone());
                 }
             }
-            Seen::Note(Note::RestEnds) => self.judge(context, report),
+            Seen::Note(Note::RestEnds) => self.check(context, report),
             _ => {}
         }
     }
@@ -88,7 +88,7 @@ impl Settled {
         }
     }
 
-    fn judge(&self, context: &Context, report: &mut Report) {
+    fn check(&self, context: &Context, report: &mut Report) {
         for (partition, Leader { broker, committed, .. }) in &self.leaders {
             let end = self.ends.get(&(*broker, *partition)).copied().unwrap_or_default();
             let is_deleted = context.topic(*partition).is_some_and(|topic| self.deleted.contains(topic));

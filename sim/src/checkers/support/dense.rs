@@ -41,7 +41,7 @@ impl<T> Dense<T> {
     }
 
     /// Inserts or replaces the entry.
-    pub(crate) fn insert(&mut self, number: u64, thing: T) {
+    pub(crate) fn insert(&mut self, number: u64, item: T) {
         let (page, place) = place(number);
         let page = if page >= NEAR_PAGES {
             self.far.entry(page).or_default()
@@ -54,7 +54,7 @@ impl<T> Dense<T> {
         if page.is_empty() {
             page.resize_with(PAGE as usize, || None);
         }
-        page[place] = Some(thing);
+        page[place] = Some(item);
     }
 }
 
@@ -69,8 +69,8 @@ impl<T> ByValue<T> {
     }
 
     /// Inserts or replaces the entry.
-    pub(crate) fn insert(&mut self, value: Value, thing: T) {
-        self.producers.entry(value.client).or_default().insert(value.counter, thing);
+    pub(crate) fn insert(&mut self, value: Value, item: T) {
+        self.producers.entry(value.client).or_default().insert(value.counter, item);
     }
 }
 

@@ -21,12 +21,12 @@ fn each_number_has_its_own() {
 
 #[test]
 fn producers_count_for_themselves() {
-    let mut things = ByValue::default();
-    things.insert(Value { client: 1, counter: 7 }, "one");
-    things.insert(Value { client: 2, counter: 7 }, "two");
-    things.insert(Value { client: 1, counter: 7 }, "another");
-    assert_eq!(things.get(Value { client: 1, counter: 7 }), Some(&"another"));
-    assert_eq!(things.get(Value { client: 2, counter: 7 }), Some(&"two"));
-    assert_eq!(things.get(Value { client: 2, counter: 8 }), None);
-    assert_eq!(things.get(Value { client: 3, counter: 7 }), None);
+    let mut map = ByValue::default();
+    map.insert(Value { client: 1, counter: 7 }, "one");
+    map.insert(Value { client: 2, counter: 7 }, "two");
+    map.insert(Value { client: 1, counter: 7 }, "another");
+    assert_eq!(map.get(Value { client: 1, counter: 7 }), Some(&"another"));
+    assert_eq!(map.get(Value { client: 2, counter: 7 }), Some(&"two"));
+    assert_eq!(map.get(Value { client: 2, counter: 8 }), None);
+    assert_eq!(map.get(Value { client: 3, counter: 7 }), None);
 }

@@ -27,7 +27,7 @@ struct Copies {
     epoch: LeaderEpoch,
     in_sync: BTreeSet<i32>,
     /// ISR members that have lost their unsynced data.
-    without: BTreeSet<i32>,
+    lost_data: BTreeSet<i32>,
     /// The latest known partition epoch.
     decided: PartitionEpoch,
     /// Per broker: the latest known partition epoch when it last lost data.
@@ -56,10 +56,10 @@ impl Exposure {
         }
         copies.epoch = epoch;
         let members: BTreeSet<i32> = members.collect();
-        copies.without.retain(|broker| members.contains(broker) && copies.in_sync.contains(broker));
+        copies.lost_data.retain(|broker| members.contains(broker) && copies.in_sync.contains(broker));
         let lost = |broker: &&i32| copies.lost_at.get(broker).is_some_and(|at| *at >= as_of);
-        copies.without.extend(members.iter().filter(lost));
-        copies.without.remove(&leader);
+        copies.lost_data.extend(members.iter().filter(lost));
+        copies.lost_data.remove(&leader);
         copies.in_sync = members;
     }
 
@@ -69,8 +69,8 @@ impl Exposure {
         self.partitions.values_mut().for_each(|copies| _ = copies.lost_at.insert(broker, copies.decided));
         let of_broker = |(_, copies): &(&PartitionKey, &mut Copies)| copies.in_sync.contains(&broker);
         for (key, copies) in self.partitions.iter_mut().filter(of_broker) {
-            copies.without.insert(broker);
-            if copies.without == copies.in_sync || copies.without.len() >= min(key.topic) {
+            copies.lost_data.insert(broker);
+            if copies.lost_data == copies.in_sync || copies.lost_data.len() >= min(key.topic) {
                 *self.losses.entry(key.topic).or_default() += 1;
             }
         }

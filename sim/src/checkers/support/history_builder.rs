@@ -15,35 +15,35 @@ pub const TOPIC: TopicId = TopicId(Uuid([7; 16]));
 pub const T0: PartitionKey = PartitionKey { topic: TOPIC, index: PartitionIndex(0) };
 
 /// Feeds synthetic history entries to the checkers. Client `p<n>` is producer `n`.
-pub struct Forge {
+pub struct HistoryBuilder {
     checkers: Checkers,
     time: u64,
     op: u64,
 }
 
-impl Forge {
+impl HistoryBuilder {
     /// A history that begins with the creation of the topic `t`.
-    pub fn topic(durable: bool) -> Forge {
-        Forge::of(durable, true)
+    pub fn topic(durable: bool) -> HistoryBuilder {
+        HistoryBuilder::topic_in_scenario(durable, true)
     }
 
     /// Like [`HistoryBuilder::topic`], but also sets whether the scenario is calm.
-    pub fn of(durable: bool, calm: bool) -> Forge {
-        Forge::expecting(calm, true).created(durable, 1)
+    pub fn topic_in_scenario(durable: bool, calm: bool) -> HistoryBuilder {
+        HistoryBuilder::expecting(calm, true).created(durable, 1)
     }
 
     /// An empty history. `sound` is whether the scenario is free of disk faults.
-    pub fn on_disks(sound: bool) -> Forge {
-        Forge::expecting(true, sound)
+    pub fn on_disks(sound: bool) -> HistoryBuilder {
+        HistoryBuilder::expecting(true, sound)
     }
 
-    fn expecting(calm: bool, sound: bool) -> Forge {
+    fn expecting(calm: bool, sound: bool) -> HistoryBuilder {
         let budget = Usage { memory_bytes: 10, descriptors: 10, tasks: 10, disk_bytes: 10 };
-        Forge::with(Checkers::of_simulation(&Expected { budget, voters: 3, calm, sound }))
+        HistoryBuilder::with(Checkers::of_simulation(&Expected { budget, voters: 3, calm, sound }))
     }
 
     /// Creates topic `t`.
-    pub fn created(mut self, durable: bool, replicas: i16) -> Forge {
+    pub fn created(mut self, durable: bool, replicas: i16) -> HistoryBuilder {
         self.checkers.learn(TOPIC, "t");
         let call = Call::CreateTopic {
             topic: "t".into(),
@@ -59,14 +59,14 @@ impl Forge {
     }
 
     /// Registers `id` as the ID of topic `t`.
-    pub fn told_of(mut self, id: TopicId) -> Forge {
+    pub fn with_topic_id(mut self, id: TopicId) -> HistoryBuilder {
         self.checkers.learn(id, "t");
         self
     }
 
     /// An empty history with the given checkers and no topic.
-    pub fn with(checkers: Checkers) -> Forge {
-        Forge { checkers, time: 0, op: 0 }
+    pub fn with(checkers: Checkers) -> HistoryBuilder {
+        HistoryBuilder { checkers, time: 0, op: 0 }
     }
 
     fn line(&mut self, client: &str, op: u64, step: Step) {
@@ -83,58 +83,70 @@ impl Forge {
     }
 
     /// Ends an operation.
-    pub fn finish(mut self, client: &str, op: u64, step: Step) -> Forge {
+    pub fn finish(mut self, client: &str, op: u64, step: Step) -> HistoryBuilder {
         self.line(client, op, step);
         self
     }
 
     /// Adds an operation's invocation and completion.
-    pub fn done(mut self, client: &str, call: Call, step: Step) -> Forge {
+    pub fn done(mut self, client: &str, call: Call, step: Step) -> HistoryBuilder {
         let op = self.begin(client, call);
         self.finish(client, op, step)
     }
 
     /// `producer` sends `counters` to `t-0` and is acknowledged at offset `base`.
-    pub fn acked(self, producer: u32, counters: &[u64], base: i64) -> Forge {
+    pub fn acked(self, producer: u32, counters: &[u64], base: i64) -> HistoryBuilder {
         let step = Step::Ok { reply: Reply::Produced { base } };
         self.done(&format!("p{producer}"), produce(producer, counters), step)
     }
 
     /// `producer` sends `counters` to `t-0` and gets a definite error.
-    pub fn refused(self, producer: u32, counters: &[u64]) -> Forge {
+    pub fn rejected(self, producer: u32, counters: &[u64]) -> HistoryBuilder {
         let step = Step::Fail { error: "CORRUPT_MESSAGE".into() };
         self.done(&format!("p{producer}"), produce(producer, counters), step)
     }
 
     /// `client` reads from `from` on `t-0` and gets `records` of producer 1.
-    pub fn read(self, client: &str, from: i64, records: &[(i64, u64)], high_watermark: i64) -> Forge {
+    pub fn read(
+        self,
+        client: &str,
+        from: i64,
+        records: &[(i64, u64)],
+        high_watermark: i64,
+    ) -> HistoryBuilder {
         let records = records.iter().map(|(o, c)| (*o, Value { client: 1, counter: *c })).collect();
         let step = Step::Ok { reply: Reply::Fetched { high_watermark, log_start: 0, records } };
         self.done(client, fetch(from), step)
     }
 
     /// `client` performs an offset fetch built by [`committed`].
-    pub fn done_by(self, client: &str, (call, step): (Call, Step)) -> Forge {
+    pub fn done_by(self, client: &str, (call, step): (Call, Step)) -> HistoryBuilder {
         self.done(client, call, step)
     }
 
     /// `client` is assigned `t-0` in a generation of group `g`, fetches committed offset `from`, and reads
     /// `records` of producer 1.
-    pub fn group_reads(self, client: &str, generation: i32, from: i64, records: &[(i64, u64)]) -> Forge {
-        let given = self.done_by(client, committed(generation, from));
+    pub fn group_reads(
+        self,
+        client: &str,
+        generation: i32,
+        from: i64,
+        records: &[(i64, u64)],
+    ) -> HistoryBuilder {
+        let assignment = self.done_by(client, committed(generation, from));
         let from = from.max(0);
         let end = records.last().map_or(from, |(offset, _)| offset + 1);
-        given.assigned(client, from, false).read(client, from, records, end)
+        assignment.assigned(client, from, false).read(client, from, records, end)
     }
 
     /// `client` seeks to `from` on `t-0`. `in_epochs` is whether it validates leader epochs.
-    pub fn assigned(self, client: &str, from: i64, in_epochs: bool) -> Forge {
+    pub fn assigned(self, client: &str, from: i64, in_epochs: bool) -> HistoryBuilder {
         let assign = Call::Assign { topic: "t".into(), partition: 0, from, in_epochs };
         self.done(client, assign, Step::Ok { reply: Reply::Done })
     }
 
     /// Adds a full read-back that returns `records` of producer 1.
-    pub fn read_all(self, round: u32, records: &[(i64, u64)]) -> Forge {
+    pub fn read_all(self, round: u32, records: &[(i64, u64)]) -> HistoryBuilder {
         let end = records.last().map_or(0, |(o, _)| o + 1);
         self.note(Note::ReadAll { round })
             .read(&format!("reader-{round}"), records.first().map_or(0, |(o, _)| *o), records, end)
@@ -142,31 +154,31 @@ impl Forge {
     }
 
     /// Adds a note.
-    pub fn note(mut self, note: Note) -> Forge {
+    pub fn note(mut self, note: Note) -> HistoryBuilder {
         self.line("harness", 0, Step::Note { note });
         self
     }
 
     /// Broker 1 loses power.
-    pub fn power_lost(self) -> Forge {
+    pub fn power_lost(self) -> HistoryBuilder {
         self.note(Note::PowerLost { broker: 1 })
     }
 
     /// Advances the time.
-    pub fn later(mut self, seconds: u64) -> Forge {
+    pub fn later(mut self, seconds: u64) -> HistoryBuilder {
         self.time += seconds * 1_000_000_000;
         self
     }
 
     /// Passes an observation to the checkers.
-    pub fn seen(mut self, seen: &Seen<'_>) -> Forge {
+    pub fn seen(mut self, seen: &Seen<'_>) -> HistoryBuilder {
         self.time += 1;
         self.checkers.observe(self.time, seen);
         self
     }
 
     /// Broker 1 emits an event.
-    pub fn event(self, event: Event) -> Forge {
+    pub fn event(self, event: Event) -> HistoryBuilder {
         self.seen(&Seen::Event { broker: 1, event: &event })
     }
 
@@ -191,7 +203,7 @@ pub fn fetch(from: i64) -> Call {
 }
 
 /// A member of group `g` is assigned partitions of `t`.
-pub fn given(generation: i32, partitions: &[i32]) -> Call {
+pub fn assignment(generation: i32, partitions: &[i32]) -> Call {
     let partitions = partitions.iter().map(|partition| ("t".to_string(), *partition)).collect();
     Call::JoinGroup { group: "g".into(), generation, partitions }
 }

@@ -17,11 +17,11 @@ use std::sync::mpsc;
 use std::time::{Duration, Instant, SystemTime};
 
 /// Timeout for one acknowledgement, and for a group member to consume its records.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 type Outcome<T = ()> = Result<T, Box<dyn Error>>;
 
-type Claim = fn(&ClientConfig) -> Outcome;
+type Check = fn(&ClientConfig) -> Outcome;
 
 /// A record's partition, key, value and headers.
 type Record = (i32, Vec<u8>, Vec<u8>, Vec<(String, Vec<u8>)>);
@@ -65,10 +65,10 @@ impl Topic {
 
     /// Returns a function that sends records one at a time, waiting for each acknowledgement.
     fn producer(&self, codec: &str) -> Outcome<impl Fn(Range<i32>) -> Outcome> {
-        let (tell, told) = mpsc::channel();
+        let (sender, reports) = mpsc::channel();
         let mut config = self.config.clone();
         config.set("enable.idempotence", "true").set("compression.type", codec);
-        let producer: BaseProducer<_> = config.create_with_context(Deliveries(tell))?;
+        let producer: BaseProducer<_> = config.create_with_context(Deliveries(sender))?;
         Ok(move |numbers: Range<i32>| {
             for (partition, key, value, headers) in numbers.map(|n| self.record(n)) {
                 let headers = headers.iter().fold(OwnedHeaders::new(), |all, (key, value)| {
@@ -76,8 +76,8 @@ impl Topic {
                 });
                 let record = BaseRecord::to(&self.name).partition(partition).headers(headers);
                 producer.send(record.key(&key).payload(&value)).map_err(|(why, _)| why)?;
-                producer.flush(PATIENCE)?;
-                told.try_recv()??;
+                producer.flush(TIMEOUT)?;
+                reports.try_recv()??;
             }
             Ok(())
         })
@@ -85,25 +85,25 @@ impl Topic {
 
     /// Checks that a new group member receives exactly these records, unchanged and in order within each
     /// partition. The member then commits and leaves.
-    fn gives(&self, numbers: Range<i32>, what: &str) -> Outcome {
+    fn expect_records(&self, numbers: Range<i32>, what: &str) -> Outcome {
         let mut config = self.config.clone();
         config.set("group.id", &self.name).set("enable.auto.commit", "false");
         let consumer: BaseConsumer = config.set("auto.offset.reset", "earliest").create()?;
         consumer.subscribe(&[&self.name])?;
         let (began, mut got) = (Instant::now(), Vec::<Record>::new());
-        while got.len() < numbers.len() && began.elapsed() < PATIENCE {
+        while got.len() < numbers.len() && began.elapsed() < TIMEOUT {
             let Some(message) = consumer.poll(Duration::from_millis(500)).transpose()? else { continue };
             let bytes = |bytes: Option<&[u8]>| bytes.unwrap_or_default().to_vec();
             let headers = message.headers().into_iter().flat_map(|headers| headers.iter());
             let headers = headers.map(|header| (header.key.to_string(), bytes(header.value))).collect();
             got.push((message.partition(), bytes(message.key()), bytes(message.payload()), headers));
         }
-        let mut wanted: Vec<Record> = numbers.map(|n| self.record(n)).collect();
+        let mut expected: Vec<Record> = numbers.map(|n| self.record(n)).collect();
         got.sort_by_key(|record| record.0);
-        wanted.sort_by_key(|record| record.0);
-        if got != wanted {
-            let differs = got.iter().zip(&wanted).find(|(got, wanted)| got != wanted);
-            return Err(format!("{what}: {} of {}, first {differs:?}", got.len(), wanted.len()).into());
+        expected.sort_by_key(|record| record.0);
+        if got != expected {
+            let differs = got.iter().zip(&expected).find(|(got, expected)| got != expected);
+            return Err(format!("{what}: {} of {}, first {differs:?}", got.len(), expected.len()).into());
         }
         Ok(consumer.commit_consumer_state(CommitMode::Sync)?)
     }
@@ -114,23 +114,23 @@ fn records_come_back_as_they_were_sent(config: &ClientConfig) -> Outcome {
     topic.producer("none")?(0..45)?;
     // This librdkafka build has no zlib.
     topic.producer("lz4")?(45..90)?;
-    topic.gives(0..90, "records")
+    topic.expect_records(0..90, "records")
 }
 
 fn a_group_goes_on_where_it_committed(config: &ClientConfig) -> Outcome {
     let topic = Topic::create(config, "resumed", 1)?;
     let send = topic.producer("none")?;
     send(0..50)?;
-    topic.gives(0..50, "the first member")?;
+    topic.expect_records(0..50, "the first member")?;
     send(50..80)?;
-    topic.gives(50..80, "the second member")
+    topic.expect_records(50..80, "the second member")
 }
 
 fn what_is_acknowledged_is_there_after_restarts(config: &ClientConfig) -> Outcome {
     let topic = Topic::create(config, "restarted", 2)?;
     let send = topic.producer("none")?;
     send(0..20)?;
-    topic.gives(0..20, "before")?;
+    topic.expect_records(0..20, "before")?;
     println!("restart");
     let restart = std::thread::spawn(|| std::io::stdin().read_line(&mut String::new()));
     let mut sent = 20;
@@ -138,20 +138,20 @@ fn what_is_acknowledged_is_there_after_restarts(config: &ClientConfig) -> Outcom
         send(sent..sent + 1)?;
         sent += 1;
     }
-    topic.gives(20..sent, "after")
+    topic.expect_records(20..sent, "after")
 }
 
 fn main() -> ExitCode {
     let mut config = ClientConfig::new();
     config.set("bootstrap.servers", std::env::args().nth(1).expect("usage: rdkafka-claims BOOTSTRAP"));
     let mut failed = 0;
-    let claims: [(_, Claim); _] = [
+    let checks: [(_, Check); _] = [
         ("records_come_back_as_they_were_sent", records_come_back_as_they_were_sent),
         ("a_group_goes_on_where_it_committed", a_group_goes_on_where_it_committed),
         ("what_is_acknowledged_is_there_after_restarts", what_is_acknowledged_is_there_after_restarts),
     ];
-    for (name, claim) in claims {
-        match claim(&config) {
+    for (name, check) in checks {
+        match check(&config) {
             Ok(()) => println!("ok {name}"),
             Err(why) => {
                 println!("FAILED {name}: {why}");
@@ -159,6 +159,6 @@ fn main() -> ExitCode {
             }
         }
     }
-    println!("{} passed, {failed} failed", claims.len() - failed);
+    println!("{} passed, {failed} failed", checks.len() - failed);
     ExitCode::from(u8::from(failed > 0))
 }

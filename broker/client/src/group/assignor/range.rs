@@ -9,7 +9,7 @@ pub(super) fn assign(members: &[Subscriber], topics: &BTreeMap<String, i32>) -> 
     for (topic, partitions) in topics {
         let mut readers: Vec<&Subscriber> =
             members.iter().filter(|member| member.topics.contains(topic)).collect();
-        readers.sort_by(|one, other| by_name(one, other));
+        readers.sort_by(|one, other| member_order(one, other));
         let mut next = 0;
         for (at, reader) in readers.iter().enumerate() {
             // The first members take the remainder.
@@ -25,7 +25,7 @@ pub(super) fn assign(members: &[Subscriber], topics: &BTreeMap<String, i32>) -> 
 
 /// Orders static members first, by instance ID, so that the new member ID after a restart moves no
 /// partitions.
-fn by_name(one: &Subscriber, other: &Subscriber) -> Ordering {
+fn member_order(one: &Subscriber, other: &Subscriber) -> Ordering {
     match (&one.instance, &other.instance) {
         (Some(one), Some(other)) => one.cmp(other),
         (Some(_), None) => Ordering::Less,

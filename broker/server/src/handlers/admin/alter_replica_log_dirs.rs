@@ -7,10 +7,7 @@
 
 use super::describe_log_dirs;
 use crate::context::Context;
-use crate::handlers::common::RequestContext;
-use crate::handlers::common::RequestError;
-use crate::handlers::common::check_named;
-use crate::handlers::common::{Outcome, encode};
+use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count, encode};
 use controller::ClusterImage;
 use model::{BrokerId, PartitionIndex};
 use protocol::ErrorCode;
@@ -30,15 +27,15 @@ const FILE_NAME_MAX: usize = 255;
 
 pub(crate) fn apply(
     context: &Arc<Context>,
-    asked: RequestContext,
+    request_ctx: RequestContext,
     request: AlterReplicaLogDirsRequest,
 ) -> Result<Outcome, RequestError> {
     let named = request.dirs.iter().flat_map(|dir| &dir.topics);
-    check_named(named.map(|topic| topic.partitions.len()))?;
+    check_entry_count(named.map(|topic| topic.partitions.len()))?;
     let own = describe_log_dirs::absolute(&context.settings.log_dirs[0]);
     let results = results(&context.image(), context.settings.node_id, &own, &request);
     let response = AlterReplicaLogDirsResponse { results, ..AlterReplicaLogDirsResponse::default() };
-    Ok(Outcome::Ready(encode(&asked, &response, Vec::new())))
+    Ok(Outcome::Ready(encode(&request_ctx, &response, Vec::new())))
 }
 
 /// The result for each replica in the request, on broker `me` with the log directory `own`.

@@ -8,7 +8,7 @@ use protocol::messages::alter_replica_log_dirs::{AlterReplicaLogDir, AlterReplic
 type Partitions<'a> = &'a [(&'a str, &'a [i32])];
 
 /// The topic, partition and error code of each result, from a broker whose log directory is /data.
-fn answers(me: i32, dirs: &[(&str, Partitions<'_>)]) -> Vec<(String, i32, i16)> {
+fn error_codes(me: i32, dirs: &[(&str, Partitions<'_>)]) -> Vec<(String, i32, i16)> {
     let topic = |(name, partitions): &(&str, &[i32])| AlterReplicaLogDirTopic {
         name: name.to_string(),
         partitions: partitions.to_vec(),
@@ -18,44 +18,44 @@ fn answers(me: i32, dirs: &[(&str, Partitions<'_>)]) -> Vec<(String, i32, i16)> 
         topics: topics.iter().map(topic).collect(),
     };
     let request = AlterReplicaLogDirsRequest { dirs: dirs.iter().map(dir).collect() };
-    let mut answers = Vec::new();
+    let mut error_codes = Vec::new();
     for topic in results(&image(), BrokerId(me), "/data", &request) {
         let error = |it: &AlterReplicaLogDirPartitionResult| {
             (topic.topic_name.clone(), it.partition_index, it.error_code)
         };
-        answers.extend(topic.partitions.iter().map(error));
+        error_codes.extend(topic.partitions.iter().map(error));
     }
-    answers
+    error_codes
 }
 
-fn answer(me: i32, path: &str, topic: &str, partition: i32) -> ErrorCode {
-    let told = answers(me, &[(path, &[(topic, &[partition])])]);
-    assert_eq!(told.len(), 1, "{told:?}");
-    ErrorCode::from_code(told[0].2)
+fn error_code(me: i32, path: &str, topic: &str, partition: i32) -> ErrorCode {
+    let reported = error_codes(me, &[(path, &[(topic, &[partition])])]);
+    assert_eq!(reported.len(), 1, "{reported:?}");
+    ErrorCode::from_code(reported[0].2)
 }
 
 #[test]
 fn a_replica_is_in_the_only_directory_and_in_no_other() {
-    assert_eq!(answer(1, "/data", "a", 0), ErrorCode::None);
-    assert_eq!(answer(1, "/data/", "a", 0), ErrorCode::None);
-    assert_eq!(answer(1, "/other", "a", 0), ErrorCode::LogDirNotFound);
-    assert_eq!(answer(1, "data", "a", 0), ErrorCode::LogDirNotFound);
+    assert_eq!(error_code(1, "/data", "a", 0), ErrorCode::None);
+    assert_eq!(error_code(1, "/data/", "a", 0), ErrorCode::None);
+    assert_eq!(error_code(1, "/other", "a", 0), ErrorCode::LogDirNotFound);
+    assert_eq!(error_code(1, "data", "a", 0), ErrorCode::LogDirNotFound);
 }
 
 #[test]
 fn what_is_not_here_can_not_be_in_a_directory() {
-    assert_eq!(answer(2, "/data", "a", 0), ErrorCode::ReplicaNotAvailable);
-    assert_eq!(answer(1, "/data", "a", 7), ErrorCode::UnknownTopicOrPartition);
-    assert_eq!(answer(1, "/data", "none", 0), ErrorCode::UnknownTopicOrPartition);
+    assert_eq!(error_code(2, "/data", "a", 0), ErrorCode::ReplicaNotAvailable);
+    assert_eq!(error_code(1, "/data", "a", 7), ErrorCode::UnknownTopicOrPartition);
+    assert_eq!(error_code(1, "/data", "none", 0), ErrorCode::UnknownTopicOrPartition);
     // The future replica's directory name would be too long.
-    assert_eq!(answer(1, "/data", &"x".repeat(213), 0), ErrorCode::UnknownTopicOrPartition);
-    assert_eq!(answer(1, "/data", &"x".repeat(214), 0), ErrorCode::InvalidTopicException);
+    assert_eq!(error_code(1, "/data", &"x".repeat(213), 0), ErrorCode::UnknownTopicOrPartition);
+    assert_eq!(error_code(1, "/data", &"x".repeat(214), 0), ErrorCode::InvalidTopicException);
 }
 
 #[test]
 fn each_partition_is_answered_once_for_where_it_was_named_last() {
     let (found, missing) = (ErrorCode::None as i16, ErrorCode::LogDirNotFound as i16);
-    let told = answers(1, &[("/data", &[("b", &[0]), ("a", &[1, 0])]), ("/other", &[("a", &[1])])]);
+    let reported = error_codes(1, &[("/data", &[("b", &[0]), ("a", &[1, 0])]), ("/other", &[("a", &[1])])]);
     let expected = [("a".to_owned(), 0, found), ("a".to_owned(), 1, missing), ("b".to_owned(), 0, found)];
-    assert_eq!(told, expected);
+    assert_eq!(reported, expected);
 }

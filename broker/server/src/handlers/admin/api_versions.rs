@@ -8,9 +8,7 @@
 //! * From version 3 on, the client's software name and version must consist of letters, digits, `-` and `.`.
 
 use crate::context::Context;
-use crate::handlers::common::decode;
-use crate::handlers::common::{Answered, encode};
-use crate::handlers::common::{RequestContext, Side};
+use crate::handlers::common::{ListenerType, RequestContext, ResponseResult, decode, encode};
 use bytes::Bytes;
 use controller::features;
 use protocol::messages::api_versions::{
@@ -18,19 +16,24 @@ use protocol::messages::api_versions::{
 };
 use protocol::{ApiKey, ErrorCode};
 
-pub(crate) fn answer(context: &Context, side: Side, asked: &RequestContext, body: Bytes) -> Answered {
-    let offers = side.offers();
-    let range = offers.iter().find(|range| range.key == ApiKey::ApiVersions).expect("we offer it");
-    if !range.accepts(asked.version) {
-        let asked = RequestContext { version: 0, ..asked.clone() };
-        return encode(&asked, &ApiVersionsResponse::unsupported(offers), Vec::new());
+pub(crate) fn respond(
+    context: &Context,
+    listener_type: ListenerType,
+    request_ctx: &RequestContext,
+    body: Bytes,
+) -> ResponseResult {
+    let supported_apis = listener_type.supported_apis();
+    let range = supported_apis.iter().find(|range| range.key == ApiKey::ApiVersions).expect("we offer it");
+    if !range.accepts(request_ctx.version) {
+        let request_ctx = RequestContext { version: 0, ..request_ctx.clone() };
+        return encode(&request_ctx, &ApiVersionsResponse::unsupported(supported_apis), Vec::new());
     }
-    let request = decode::<ApiVersionsRequest>(body, asked.version)?;
+    let request = decode::<ApiVersionsRequest>(body, request_ctx.version)?;
     let image = context.image();
     let (cluster_id, node_id) = (&*image.cluster_id().0, context.settings.node_id.0);
-    if let Err(code) = check(&request, asked.version, cluster_id, node_id) {
+    if let Err(code) = check(&request, request_ctx.version, cluster_id, node_id) {
         let response = ApiVersionsResponse { error_code: code as i16, ..ApiVersionsResponse::default() };
-        return encode(asked, &response, Vec::new());
+        return encode(request_ctx, &response, Vec::new());
     }
     let supported_feature = |(name, range): (String, controller::FeatureRange)| SupportedFeatureKey {
         name,
@@ -46,9 +49,9 @@ pub(crate) fn answer(context: &Context, side: Side, asked: &RequestContext, body
         supported_features: features::supported().into_iter().map(supported_feature).collect(),
         finalized_features_epoch: image.finalized_features_epoch(),
         finalized_features: image.finalized_features().map(finalized).collect(),
-        ..ApiVersionsResponse::offering(offers)
+        ..ApiVersionsResponse::offering(supported_apis)
     };
-    encode(asked, &response.suited_to(asked.version), Vec::new())
+    encode(request_ctx, &response.for_version(request_ctx.version), Vec::new())
 }
 
 /// Rejects a request that is malformed or intended for another node.

@@ -13,13 +13,13 @@ fn request(cluster_id: Option<&str>, node_id: i32) -> ApiVersionsRequest {
 
 #[test]
 fn a_client_names_cluster_and_node_or_neither() {
-    let judged = |cluster, node| check(&request(cluster, node), 5, "here", 7);
-    assert_eq!(judged(None, -1), Ok(()));
-    assert_eq!(judged(Some("here"), 7), Ok(()));
-    assert_eq!(judged(Some("here"), 8), Err(ErrorCode::RebootstrapRequired));
-    assert_eq!(judged(Some("there"), 7), Err(ErrorCode::RebootstrapRequired));
-    assert_eq!(judged(Some("here"), -1), Err(ErrorCode::InvalidRequest));
-    assert_eq!(judged(None, 7), Err(ErrorCode::InvalidRequest));
+    let validate = |cluster, node| check(&request(cluster, node), 5, "here", 7);
+    assert_eq!(validate(None, -1), Ok(()));
+    assert_eq!(validate(Some("here"), 7), Ok(()));
+    assert_eq!(validate(Some("here"), 8), Err(ErrorCode::RebootstrapRequired));
+    assert_eq!(validate(Some("there"), 7), Err(ErrorCode::RebootstrapRequired));
+    assert_eq!(validate(Some("here"), -1), Err(ErrorCode::InvalidRequest));
+    assert_eq!(validate(None, 7), Err(ErrorCode::InvalidRequest));
 }
 
 #[test]

@@ -9,10 +9,7 @@
 //!   process exits.
 
 use crate::context::Context;
-use crate::handlers::common::RequestContext;
-use crate::handlers::common::RequestError;
-use crate::handlers::common::check_named;
-use crate::handlers::common::{Outcome, encode};
+use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count, encode};
 use model::BrokerId;
 use protocol::ErrorCode;
 use protocol::messages::describe_configs::DescribeConfigsResourceResult;
@@ -67,23 +64,23 @@ const LEVELS: [(&str, LogLevel); 6] = [
 ];
 
 /// An error code and Kafka's message for it.
-type Refused = (ErrorCode, String);
+type LoggerError = (ErrorCode, String);
 
 /// A module path and its new level. `None` removes the module's own level.
-type Wanted = (String, Option<LogLevel>);
+type LevelChange = (String, Option<LogLevel>);
 
 /// The levels of the requested loggers. `name` must be the ID of this node, `me`.
 pub(crate) fn describe(
     loggers: Option<&dyn Loggers>,
     me: BrokerId,
     name: &str,
-    is_wanted: &dyn Fn(&str) -> bool,
-) -> Result<Vec<DescribeConfigsResourceResult>, Refused> {
+    is_requested: &dyn Fn(&str) -> bool,
+) -> Result<Vec<DescribeConfigsResourceResult>, LoggerError> {
     let why = match name.parse::<i32>() {
         Ok(id) if id == me.0 => {
-            let loggers = loggers.ok_or_else(none)?;
-            let wanted = NAMES.into_iter().filter(|name| is_wanted(name));
-            return Ok(wanted.map(|name| tell(loggers, name)).collect());
+            let loggers = loggers.ok_or_else(no_loggers_error)?;
+            let requested = NAMES.into_iter().filter(|name| is_requested(name));
+            return Ok(requested.map(|name| config_result(loggers, name)).collect());
         }
         Ok(_) => format!("Unexpected broker id, expected {me} but received {name}"),
         Err(_) if name.is_empty() => "Broker id must not be empty".to_owned(),
@@ -92,9 +89,9 @@ pub(crate) fn describe(
     Err((ErrorCode::InvalidRequest, why))
 }
 
-fn tell(loggers: &dyn Loggers, name: &str) -> DescribeConfigsResourceResult {
-    let holds = loggers.level(&path(name));
-    let (level, _) = LEVELS.iter().find(|(_, level)| *level == holds).expect("all levels have names");
+fn config_result(loggers: &dyn Loggers, name: &str) -> DescribeConfigsResourceResult {
+    let effective = loggers.level(&path(name));
+    let (level, _) = LEVELS.iter().find(|(_, level)| *level == effective).expect("all levels have names");
     DescribeConfigsResourceResult {
         name: name.to_owned(),
         value: Some((*level).to_owned()),
@@ -105,19 +102,19 @@ fn tell(loggers: &dyn Loggers, name: &str) -> DescribeConfigsResourceResult {
 }
 
 /// Whether a request contains only loggers, so that this node serves it without the controller.
-pub(crate) fn are_meant(request: &IncrementalAlterConfigsRequest) -> bool {
+pub(crate) fn is_logger_request(request: &IncrementalAlterConfigsRequest) -> bool {
     let resources = &request.resources;
     !resources.is_empty() && resources.iter().all(|resource| resource.resource_type == KIND)
 }
 
 pub(crate) fn alter(
     context: &Context,
-    asked: &RequestContext,
+    request_ctx: &RequestContext,
     request: IncrementalAlterConfigsRequest,
 ) -> Result<Outcome, RequestError> {
-    check_named(request.resources.iter().map(|resource| resource.configs.len()))?;
+    check_entry_count(request.resources.iter().map(|resource| resource.configs.len()))?;
     let response = respond(context.loggers().as_deref(), context.settings.node_id, request);
-    Ok(Outcome::Ready(encode(asked, &response, Vec::new())))
+    Ok(Outcome::Ready(encode(request_ctx, &response, Vec::new())))
 }
 
 fn respond(
@@ -126,9 +123,9 @@ fn respond(
     request: IncrementalAlterConfigsRequest,
 ) -> IncrementalAlterConfigsResponse {
     let validate_only = request.validate_only;
-    let answer = |resource: AlterConfigsResource| {
+    let alter_resource = |resource: AlterConfigsResource| {
         let done = levels(&resource, me).and_then(|levels| {
-            let loggers = loggers.ok_or_else(none)?;
+            let loggers = loggers.ok_or_else(no_loggers_error)?;
             if !validate_only {
                 // Log before the change, because the new levels may suppress this message.
                 warn!(?levels, "loggers are given other levels");
@@ -143,12 +140,12 @@ fn respond(
         let AlterConfigsResource { resource_type, resource_name, .. } = resource;
         AlterConfigsResourceResponse { error_code: error as i16, error_message, resource_type, resource_name }
     };
-    let responses = request.resources.into_iter().map(answer).collect();
+    let responses = request.resources.into_iter().map(alter_resource).collect();
     IncrementalAlterConfigsResponse { responses, ..IncrementalAlterConfigsResponse::default() }
 }
 
 /// Validates a resource and returns its level changes.
-fn levels(resource: &AlterConfigsResource, me: BrokerId) -> Result<Vec<Wanted>, Refused> {
+fn levels(resource: &AlterConfigsResource, me: BrokerId) -> Result<Vec<LevelChange>, LoggerError> {
     let name = &resource.resource_name;
     let why = match name.parse::<i32>() {
         Ok(id) if id == me.0 => return resource.configs.iter().map(level).collect(),
@@ -159,7 +156,7 @@ fn levels(resource: &AlterConfigsResource, me: BrokerId) -> Result<Vec<Wanted>, 
 }
 
 /// Validates one config entry and returns its level change.
-fn level(config: &AlterableConfig) -> Result<Wanted, Refused> {
+fn level(config: &AlterableConfig) -> Result<LevelChange, LoggerError> {
     let AlterableConfig { name, config_operation, value } = config;
     let not_here = "is not allowed for the BROKER_LOGGER resource";
     let why = match *config_operation {
@@ -190,7 +187,7 @@ fn path(name: &str) -> String {
     if name == ROOT { String::new() } else { name.replace('.', "::") }
 }
 
-fn none() -> Refused {
+fn no_loggers_error() -> LoggerError {
     (ErrorCode::InvalidRequest, "This node has no loggers".to_owned())
 }
 

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use sync::Snapshot;
 
 /// Fake loggers that store the levels that were set, and default to INFO.
-struct Given(Snapshot<BTreeMap<String, LogLevel>>);
+struct FakeLoggers(Snapshot<BTreeMap<String, LogLevel>>);
 
-impl Loggers for Given {
+impl Loggers for FakeLoggers {
     fn level(&self, name: &str) -> LogLevel {
         self.0.load().get(name).copied().unwrap_or(LogLevel::Info)
     }
@@ -24,20 +24,20 @@ impl Loggers for Given {
     }
 }
 
-fn given() -> Given {
-    Given(Snapshot::new(BTreeMap::new()))
+fn given() -> FakeLoggers {
+    FakeLoggers(Snapshot::new(BTreeMap::new()))
 }
 
 /// The level that DescribeConfigs reports for a logger.
-fn told(loggers: &Given, name: &str) -> String {
+fn described_level(loggers: &FakeLoggers, name: &str) -> String {
     let configs = describe(Some(loggers), BrokerId(1), "1", &|other| other == name).unwrap();
     assert_eq!((configs.len(), configs[0].config_source, configs[0].read_only), (1, 6, false));
     configs[0].value.clone().unwrap()
 }
 
 /// Sends node 1 a request to change the loggers of `node`. Each config is a name, an operation and a value.
-fn ask(
-    loggers: &Given,
+fn alter_levels(
+    loggers: &FakeLoggers,
     node: &str,
     configs: &[(&str, i8, Option<&str>)],
     validate_only: bool,
@@ -50,23 +50,26 @@ fn ask(
     let configs = configs.iter().map(config).collect();
     let resource = AlterConfigsResource { resource_type: KIND, resource_name: node.to_owned(), configs };
     let request = IncrementalAlterConfigsRequest { resources: vec![resource], validate_only };
-    assert!(are_meant(&request));
-    let answer = respond(Some(loggers), BrokerId(1), request).responses.remove(0);
-    (answer.error_code, answer.error_message.unwrap_or_default())
+    assert!(is_logger_request(&request));
+    let response = respond(Some(loggers), BrokerId(1), request).responses.remove(0);
+    (response.error_code, response.error_message.unwrap_or_default())
 }
 
 #[test]
 fn levels_are_set_told_and_taken_away() {
     let loggers = given();
     let done = (0, String::new());
-    let wanted = [("root", 0, Some("WARN")), ("tidemark_server.shard", 0, Some("TRACE"))];
-    assert_eq!(ask(&loggers, "1", &wanted, true), done);
-    assert_eq!(told(&loggers, "root"), "INFO", "it was only asked for");
-    assert_eq!(ask(&loggers, "1", &wanted, false), done);
-    assert_eq!(["root", "tidemark_server.shard"].map(|name| told(&loggers, name)), ["WARN", "TRACE"]);
+    let requested = [("root", 0, Some("WARN")), ("tidemark_server.shard", 0, Some("TRACE"))];
+    assert_eq!(alter_levels(&loggers, "1", &requested, true), done);
+    assert_eq!(described_level(&loggers, "root"), "INFO", "it was only asked for");
+    assert_eq!(alter_levels(&loggers, "1", &requested, false), done);
+    assert_eq!(
+        ["root", "tidemark_server.shard"].map(|name| described_level(&loggers, name)),
+        ["WARN", "TRACE"]
+    );
     assert_eq!(loggers.level(""), LogLevel::Warn, "the root has no name of its own");
-    assert_eq!(ask(&loggers, "1", &[("tidemark_server.shard", 1, None)], false), done);
-    assert_eq!(told(&loggers, "tidemark_server.shard"), "INFO");
+    assert_eq!(alter_levels(&loggers, "1", &[("tidemark_server.shard", 1, None)], false), done);
+    assert_eq!(described_level(&loggers, "tidemark_server.shard"), "INFO");
     let all = describe(Some(&loggers), BrokerId(1), "1", &|_| true).unwrap();
     assert_eq!(all.len(), NAMES.len());
 }
@@ -87,12 +90,12 @@ fn what_cannot_be_is_refused_with_all_that_was_asked_for_besides() {
     ];
     for (name, operation, value, code, why) in cases {
         let configs = [("tidemark", 0, Some("ERROR")), (name, operation, value)];
-        let (told, message) = ask(&loggers, "1", &configs, false);
+        let (told, message) = alter_levels(&loggers, "1", &configs, false);
         assert!(told == code && message.contains(why), "{told} {message:?} for {why:?}");
     }
     let expected = "Unexpected node id. Expected 1, but received 2".to_owned();
-    assert_eq!(ask(&loggers, "2", &[], false), (42, expected));
-    assert_eq!(ask(&loggers, "", &[], false).0, 42);
+    assert_eq!(alter_levels(&loggers, "2", &[], false), (42, expected));
+    assert_eq!(alter_levels(&loggers, "", &[], false).0, 42);
     for other in ["2", "", "one"] {
         assert_eq!(describe(Some(&loggers), BrokerId(1), other, &|_| true).unwrap_err().0 as i16, 42);
     }

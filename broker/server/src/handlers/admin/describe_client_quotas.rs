@@ -5,9 +5,7 @@
 //! * A filter cannot combine IP addresses with users or client IDs.
 
 use crate::context::Context;
-use crate::handlers::common::RequestContext;
-use crate::handlers::common::RequestError;
-use crate::handlers::common::{Outcome, encode};
+use crate::handlers::common::{Outcome, RequestContext, RequestError, encode};
 use controller::{ClusterImage, EntityKind, QuotaEntity};
 use protocol::ErrorCode;
 use protocol::messages::describe_client_quotas::{
@@ -27,7 +25,7 @@ enum Match {
 
 pub(crate) fn apply(
     context: &Arc<Context>,
-    asked: RequestContext,
+    request_ctx: RequestContext,
     request: DescribeClientQuotasRequest,
 ) -> Result<Outcome, RequestError> {
     let response = match filter(request.components) {
@@ -42,7 +40,7 @@ pub(crate) fn apply(
             ..DescribeClientQuotasResponse::default()
         },
     };
-    Ok(Outcome::Ready(encode(&asked, &response, Vec::new())))
+    Ok(Outcome::Ready(encode(&request_ctx, &response, Vec::new())))
 }
 
 fn filter(components: Vec<ComponentData>) -> Result<BTreeMap<EntityKind, Match>, (ErrorCode, String)> {
@@ -55,14 +53,14 @@ fn filter(components: Vec<ComponentData>) -> Result<BTreeMap<EntityKind, Match>,
         let Some(kind) = EntityKind::from_name(&entity_type) else {
             return Err((ErrorCode::UnsupportedVersion, format!("Unsupported entity type {entity_type}")));
         };
-        let wanted = match (match_type, name) {
-            (0, Some(name)) => Match::Exactly(Some(kind.known_as(&name))),
+        let requested = match (match_type, name) {
+            (0, Some(name)) => Match::Exactly(Some(kind.canonical_name(&name))),
             (1, None) => Match::Exactly(None),
             (2, None) => Match::Any,
             (0..=2, _) => return invalid(format!("The match of {entity_type} does not fit its type.")),
             (other, _) => return invalid(format!("Unknown match type {other}")),
         };
-        if filter.insert(kind, wanted).is_some() {
+        if filter.insert(kind, requested).is_some() {
             return invalid(format!("Entity type {entity_type} cannot appear more than once in the filter."));
         }
     }
@@ -74,11 +72,11 @@ fn filter(components: Vec<ComponentData>) -> Result<BTreeMap<EntityKind, Match>,
 }
 
 fn entries(image: &ClusterImage, filter: &BTreeMap<EntityKind, Match>, strict: bool) -> Vec<EntryData> {
-    let is_meant = |entity: &QuotaEntity| {
-        let fits = |(kind, wanted): (&EntityKind, &Match)| match (entity.get(kind), wanted) {
+    let is_match = |entity: &QuotaEntity| {
+        let fits = |(kind, requested): (&EntityKind, &Match)| match (entity.get(kind), requested) {
             (None, _) => false,
             (Some(_), Match::Any) => true,
-            (Some(name), Match::Exactly(wanted)) => name == wanted,
+            (Some(name), Match::Exactly(requested)) => name == requested,
         };
         filter.iter().all(fits) && (!strict || entity.len() == filter.len())
     };
@@ -86,8 +84,8 @@ fn entries(image: &ClusterImage, filter: &BTreeMap<EntityKind, Match>, strict: b
         entity_type: kind.name().to_owned(),
         entity_name: name.as_deref().map(str::to_owned),
     };
-    let meant = image.quotas().filter(|(entity, _)| is_meant(entity));
-    let entry = meant.map(|(entity, quotas)| EntryData {
+    let matching = image.quotas().filter(|(entity, _)| is_match(entity));
+    let entry = matching.map(|(entity, quotas)| EntryData {
         entity: entity.iter().map(part).collect(),
         values: quotas.iter().map(|(key, value)| ValueData { key: key.to_string(), value: *value }).collect(),
     });

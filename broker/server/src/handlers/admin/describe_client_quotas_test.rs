@@ -29,16 +29,18 @@ fn image() -> ClusterImage {
     image
 }
 
-fn told(components: &[(&str, i8, Option<&str>)], strict: bool) -> Vec<i64> {
-    let mut told: Vec<i64> = entries(&image(), &of(components).unwrap(), strict)
+fn matching(components: &[(&str, i8, Option<&str>)], strict: bool) -> Vec<i64> {
+    let mut matching: Vec<i64> = entries(&image(), &parse_filter(components).unwrap(), strict)
         .iter()
         .map(|entry| entry.values[0].value as i64)
         .collect();
-    told.sort_unstable();
-    told
+    matching.sort_unstable();
+    matching
 }
 
-fn of(components: &[(&str, i8, Option<&str>)]) -> Result<BTreeMap<EntityKind, Match>, (ErrorCode, String)> {
+fn parse_filter(
+    components: &[(&str, i8, Option<&str>)],
+) -> Result<BTreeMap<EntityKind, Match>, (ErrorCode, String)> {
     let component = |(kind, match_type, name): &(&str, i8, Option<&str>)| ComponentData {
         entity_type: kind.to_string(),
         match_type: *match_type,
@@ -49,27 +51,27 @@ fn of(components: &[(&str, i8, Option<&str>)]) -> Result<BTreeMap<EntityKind, Ma
 
 #[test]
 fn names_defaults_and_kinds_are_told_apart() {
-    assert_eq!(told(&[], false), [0, 1, 2, 3, 4, 5]);
-    assert_eq!(told(&[], true), [] as [i64; 0]);
-    assert_eq!(told(&[("user", 0, Some("u"))], false), [0, 2]);
-    assert_eq!(told(&[("user", 0, Some("u"))], true), [0]);
-    assert_eq!(told(&[("user", 1, None)], false), [1]);
-    assert_eq!(told(&[("user", ANY, None)], true), [0, 1]);
-    assert_eq!(told(&[("user", ANY, None), ("client-id", 0, Some("c"))], true), [2]);
-    assert_eq!(told(&[("ip", ANY, None)], false), [4, 5]);
+    assert_eq!(matching(&[], false), [0, 1, 2, 3, 4, 5]);
+    assert_eq!(matching(&[], true), [] as [i64; 0]);
+    assert_eq!(matching(&[("user", 0, Some("u"))], false), [0, 2]);
+    assert_eq!(matching(&[("user", 0, Some("u"))], true), [0]);
+    assert_eq!(matching(&[("user", 1, None)], false), [1]);
+    assert_eq!(matching(&[("user", ANY, None)], true), [0, 1]);
+    assert_eq!(matching(&[("user", ANY, None), ("client-id", 0, Some("c"))], true), [2]);
+    assert_eq!(matching(&[("ip", ANY, None)], false), [4, 5]);
 }
 
 #[test]
 fn an_address_is_found_however_it_is_written() {
     for name in ["2001:DB8:0::1", "2001:db8::1", "2001:db8:0:0:0:0:0:1"] {
-        assert_eq!(told(&[("ip", 0, Some(name))], false), [5], "{name}");
+        assert_eq!(matching(&[("ip", 0, Some(name))], false), [5], "{name}");
     }
-    assert_eq!(told(&[("ip", 0, Some("2001:db8::2"))], false), [] as [i64; 0]);
+    assert_eq!(matching(&[("ip", 0, Some("2001:db8::2"))], false), [] as [i64; 0]);
 }
 
 #[test]
 fn filters_that_mean_nothing_are_refused() {
-    let code = |components: &[_]| of(components).unwrap_err().0;
+    let code = |components: &[_]| parse_filter(components).unwrap_err().0;
     assert_eq!(code(&[("", ANY, None)]), ErrorCode::InvalidRequest);
     assert_eq!(code(&[("group", ANY, None)]), ErrorCode::UnsupportedVersion);
     assert_eq!(code(&[("user", ANY, None), ("user", 1, None)]), ErrorCode::InvalidRequest);

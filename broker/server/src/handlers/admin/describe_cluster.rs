@@ -10,11 +10,10 @@
 //! * Authorized operations, if requested, include all operations: there is no authorizer yet.
 
 use crate::context::Context;
-use crate::handlers::common::RequestError;
-use crate::handlers::common::metadata_view;
 use crate::handlers::common::metadata_view::CLUSTER_OPERATIONS;
-use crate::handlers::common::{Outcome, when_leaving};
-use crate::handlers::common::{RequestContext, Side};
+use crate::handlers::common::{
+    ListenerType, Outcome, RequestContext, RequestError, metadata_view, respond_lazily,
+};
 use controller::ClusterImage;
 use model::BrokerId;
 use protocol::ErrorCode;
@@ -29,56 +28,58 @@ const CONTROLLERS: i8 = 2;
 
 pub(crate) fn apply(
     context: &Arc<Context>,
-    asked: RequestContext,
+    request_ctx: RequestContext,
     request: DescribeClusterRequest,
 ) -> Result<Outcome, RequestError> {
-    let (side, listener) = (asked.listener_type, asked.listener);
-    Ok(when_leaving(context, asked, move |context| {
+    let (listener_type, listener) = (request_ctx.listener_type, request_ctx.listener);
+    Ok(respond_lazily(context, request_ctx, move |context| {
         let (settings, image) = (&context.settings, context.image());
-        match side {
-            Side::Broker => brokers(&image, settings.node_id, &settings.listeners[listener].name, &request),
-            Side::Controller => controllers(&image, context.metadata.leadership().leader, &request),
+        match listener_type {
+            ListenerType::Broker => {
+                brokers(&image, settings.node_id, &settings.listeners[listener].name, &request)
+            }
+            ListenerType::Controller => controllers(&image, context.metadata.leadership().leader, &request),
         }
     }))
 }
 
 /// Returns an error response if the requested endpoint type is not this listener's.
-fn check(asked_for: i8, told: i8) -> Result<(), DescribeClusterResponse> {
-    let refused = |code: ErrorCode, message: String| DescribeClusterResponse {
+fn check(requested_type: i8, listener_type: i8) -> Result<(), DescribeClusterResponse> {
+    let rejected = |code: ErrorCode, message: String| DescribeClusterResponse {
         error_code: code as i16,
         error_message: Some(message),
         ..DescribeClusterResponse::default()
     };
     let kind = |endpoint_type| if endpoint_type == BROKERS { "BROKER" } else { "CONTROLLER" };
-    match asked_for {
-        BROKERS | CONTROLLERS if asked_for == told => Ok(()),
+    match requested_type {
+        BROKERS | CONTROLLERS if requested_type == listener_type => Ok(()),
         BROKERS | CONTROLLERS => {
-            let (here, wanted) = (kind(told), kind(asked_for));
+            let (here, requested) = (kind(listener_type), kind(requested_type));
             let message = format!(
-                "The request was sent to an endpoint of type {here}, but we wanted an endpoint of type {wanted}"
+                "The request was sent to an endpoint of type {here}, but we wanted an endpoint of type {requested}"
             );
-            Err(refused(ErrorCode::MismatchedEndpointType, message))
+            Err(rejected(ErrorCode::MismatchedEndpointType, message))
         }
         other => {
-            Err(refused(ErrorCode::UnsupportedEndpointType, format!("Unsupported endpoint type {other}")))
+            Err(rejected(ErrorCode::UnsupportedEndpointType, format!("Unsupported endpoint type {other}")))
         }
     }
 }
 
 /// Builds the response, for either brokers or controllers.
-fn told(
+fn build_response(
     image: &ClusterImage,
     controller_id: i32,
     brokers: Vec<DescribeClusterBroker>,
     request: &DescribeClusterRequest,
 ) -> DescribeClusterResponse {
-    let told_operations = request.include_cluster_authorized_operations;
+    let include_operations = request.include_cluster_authorized_operations;
     DescribeClusterResponse {
         cluster_id: image.cluster_id().to_string(),
         endpoint_type: request.endpoint_type,
         controller_id,
         brokers,
-        cluster_authorized_operations: if told_operations { CLUSTER_OPERATIONS } else { i32::MIN },
+        cluster_authorized_operations: if include_operations { CLUSTER_OPERATIONS } else { i32::MIN },
         ..DescribeClusterResponse::default()
     }
 }
@@ -88,8 +89,8 @@ fn controllers(
     active: Option<BrokerId>,
     request: &DescribeClusterRequest,
 ) -> DescribeClusterResponse {
-    if let Err(refusal) = check(request.endpoint_type, CONTROLLERS) {
-        return refusal;
+    if let Err(rejection) = check(request.endpoint_type, CONTROLLERS) {
+        return rejection;
     }
     let shown = image.controllers().filter_map(|node| {
         let endpoint = node.endpoints.first()?;
@@ -104,7 +105,7 @@ fn controllers(
     let shown: Vec<_> = shown.collect();
     // The client looks up the controller in the node list.
     let active = active.filter(|active| shown.iter().any(|node| node.broker_id == active.0));
-    told(image, active.unwrap_or(BrokerId::NONE).0, shown, request)
+    build_response(image, active.unwrap_or(BrokerId::NONE).0, shown, request)
 }
 
 fn brokers(
@@ -113,8 +114,8 @@ fn brokers(
     listener: &str,
     request: &DescribeClusterRequest,
 ) -> DescribeClusterResponse {
-    if let Err(refusal) = check(request.endpoint_type, BROKERS) {
-        return refusal;
+    if let Err(rejection) = check(request.endpoint_type, BROKERS) {
+        return rejection;
     }
     let shown = image.brokers().filter(|broker| request.include_fenced_brokers || !broker.fenced);
     let shown = shown.filter_map(|broker| {
@@ -129,7 +130,7 @@ fn brokers(
     });
     let shown: Vec<_> = shown.collect();
     let online = shown.iter().filter(|broker| !broker.is_fenced).map(|broker| broker.broker_id);
-    told(image, metadata_view::controller(me, online), shown, request)
+    build_response(image, metadata_view::controller(me, online), shown, request)
 }
 
 #[cfg(test)]

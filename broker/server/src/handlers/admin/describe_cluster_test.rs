@@ -4,7 +4,7 @@ use super::*;
 use crate::support::test_image::{add, image};
 use records::metadata::{ControllerEndpoint, RegisterControllerRecord};
 
-fn ask(change: impl FnOnce(&mut DescribeClusterRequest)) -> DescribeClusterResponse {
+fn describe_with(change: impl FnOnce(&mut DescribeClusterRequest)) -> DescribeClusterResponse {
     let mut request = DescribeClusterRequest::default();
     change(&mut request);
     brokers(&image(), BrokerId(1), "PLAINTEXT", &request)
@@ -12,20 +12,21 @@ fn ask(change: impl FnOnce(&mut DescribeClusterRequest)) -> DescribeClusterRespo
 
 #[test]
 fn brokers_that_are_reached_by_the_listener_are_shown() {
-    let told = ask(|_| {});
-    assert_eq!((told.error_code, &*told.cluster_id, told.controller_id), (0, "here", 1));
-    let broker = &told.brokers[0];
+    let response = describe_with(|_| {});
+    assert_eq!((response.error_code, &*response.cluster_id, response.controller_id), (0, "here", 1));
+    let broker = &response.brokers[0];
     assert_eq!((broker.broker_id, &*broker.host, broker.port), (1, "host1", 9092));
-    assert_eq!((broker.rack.as_deref(), broker.is_fenced, told.brokers.len()), (Some("r"), false, 1));
-    assert_eq!(told.cluster_authorized_operations, i32::MIN);
-    let told = ask(|request| request.include_cluster_authorized_operations = true);
-    assert_eq!(told.cluster_authorized_operations, CLUSTER_OPERATIONS);
+    assert_eq!((broker.rack.as_deref(), broker.is_fenced, response.brokers.len()), (Some("r"), false, 1));
+    assert_eq!(response.cluster_authorized_operations, i32::MIN);
+    let response = describe_with(|request| request.include_cluster_authorized_operations = true);
+    assert_eq!(response.cluster_authorized_operations, CLUSTER_OPERATIONS);
 }
 
 #[test]
 fn fenced_brokers_are_shown_to_those_who_ask_for_them() {
-    let told = ask(|request| request.include_fenced_brokers = true);
-    let brokers: Vec<_> = told.brokers.iter().map(|broker| (broker.broker_id, broker.is_fenced)).collect();
+    let response = describe_with(|request| request.include_fenced_brokers = true);
+    let brokers: Vec<_> =
+        response.brokers.iter().map(|broker| (broker.broker_id, broker.is_fenced)).collect();
     assert_eq!(brokers, [(1, false), (3, true)]);
 }
 
@@ -44,9 +45,9 @@ fn the_controller_is_one_of_the_brokers_that_are_not_fenced() {
 #[test]
 fn a_clients_listener_tells_of_brokers_only() {
     for (endpoint_type, code) in [(2, 114), (0, 115), (3, 115), (-1, 115)] {
-        let told = ask(|request| request.endpoint_type = endpoint_type);
-        assert_eq!((told.error_code, told.brokers.len()), (code, 0), "{endpoint_type}");
-        assert!(told.error_message.is_some());
+        let response = describe_with(|request| request.endpoint_type = endpoint_type);
+        assert_eq!((response.error_code, response.brokers.len()), (code, 0), "{endpoint_type}");
+        assert!(response.error_message.is_some());
     }
 }
 
@@ -68,11 +69,12 @@ fn a_controllers_listener_tells_of_controllers_only() {
         add(&mut image, record.into());
     }
     let request = DescribeClusterRequest { endpoint_type: 2, ..DescribeClusterRequest::default() };
-    let told = controllers(&image, Some(BrokerId(12)), &request);
-    let shown: Vec<_> = told.brokers.iter().map(|node| (node.broker_id, &*node.host, node.port)).collect();
-    assert_eq!((told.error_code, told.endpoint_type, told.controller_id), (0, 2, 12));
+    let response = controllers(&image, Some(BrokerId(12)), &request);
+    let shown: Vec<_> =
+        response.brokers.iter().map(|node| (node.broker_id, &*node.host, node.port)).collect();
+    assert_eq!((response.error_code, response.endpoint_type, response.controller_id), (0, 2, 12));
     assert_eq!(shown, [(11, "host11", 9093), (12, "host12", 9095)]);
     assert_eq!(controllers(&image, None, &request).controller_id, -1);
-    let told = controllers(&image, Some(BrokerId(12)), &DescribeClusterRequest::default());
-    assert_eq!((told.error_code, told.brokers.len()), (114, 0));
+    let response = controllers(&image, Some(BrokerId(12)), &DescribeClusterRequest::default());
+    assert_eq!((response.error_code, response.brokers.len()), (114, 0));
 }

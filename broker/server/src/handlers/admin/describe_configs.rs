@@ -17,10 +17,7 @@
 
 use super::broker_loggers;
 use crate::context::Context;
-use crate::handlers::common::RequestContext;
-use crate::handlers::common::RequestError;
-use crate::handlers::common::check_named;
-use crate::handlers::common::{Outcome, when_leaving};
+use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count, respond_lazily};
 use controller::{ClusterImage, ConfigResource, ResourceKind, check_topic_name};
 use model::config::{
     BrokerSettings, ConfigEntry, ConfigSynonym, Layers, Lookup, Scope, Source, documentation, lookup,
@@ -36,12 +33,12 @@ use std::sync::Arc;
 
 pub(crate) fn apply(
     context: &Arc<Context>,
-    asked: RequestContext,
+    request_ctx: RequestContext,
     request: DescribeConfigsRequest,
 ) -> Result<Outcome, RequestError> {
     let keys = |resource: &DescribeConfigsResource| resource.configuration_keys.as_ref().map_or(0, Vec::len);
-    check_named(request.resources.iter().map(keys))?;
-    Ok(when_leaving(context, asked, move |context| {
+    check_entry_count(request.resources.iter().map(keys))?;
+    Ok(respond_lazily(context, request_ctx, move |context| {
         respond(&context.image(), &context.settings, context.loggers().as_deref(), request)
     }))
 }
@@ -69,14 +66,14 @@ fn respond(
             continue;
         }
         let keys: BTreeSet<String> = configuration_keys.into_iter().flatten().collect();
-        let is_wanted = |name: &str| keys.is_empty() || keys.contains(name);
+        let is_requested = |name: &str| keys.is_empty() || keys.contains(name);
         let described = match resource_type {
             broker_loggers::KIND => {
-                broker_loggers::describe(loggers, settings.node_id, &resource_name, &is_wanted)
+                broker_loggers::describe(loggers, settings.node_id, &resource_name, &is_requested)
             }
             kind => describe(image, settings, kind, &resource_name).map(|described| {
-                let wanted = described.entries.iter().filter(|entry| is_wanted(entry.name));
-                wanted.map(|entry| tell(&described, entry, include)).collect()
+                let requested = described.entries.iter().filter(|entry| is_requested(entry.name));
+                requested.map(|entry| config_result(&described, entry, include)).collect()
             }),
         };
         let (error_code, error_message, configs) = match described {
@@ -96,7 +93,7 @@ fn respond(
 }
 
 /// The configs of one resource, and the layers that they come from.
-struct Described<'a> {
+struct ResourceConfigs<'a> {
     layers: Layers<'a>,
     scope: Scope,
     entries: Vec<ConfigEntry>,
@@ -104,14 +101,14 @@ struct Described<'a> {
     only: Option<Source>,
 }
 
-impl<'a> Described<'a> {
-    fn of_broker(layers: Layers<'a>, entries: Vec<ConfigEntry>, only: Option<Source>) -> Described<'a> {
-        Described { layers, scope: Scope::Broker, entries, only }
+impl<'a> ResourceConfigs<'a> {
+    fn of_broker(layers: Layers<'a>, entries: Vec<ConfigEntry>, only: Option<Source>) -> ResourceConfigs<'a> {
+        ResourceConfigs { layers, scope: Scope::Broker, entries, only }
     }
 
     /// Describes a resource that has its own configs: a topic, group or subscription.
-    fn own(layers: Layers<'a>, scope: Scope) -> Described<'a> {
-        Described { layers, scope, entries: layers.own_entries(scope), only: None }
+    fn own(layers: Layers<'a>, scope: Scope) -> ResourceConfigs<'a> {
+        ResourceConfigs { layers, scope, entries: layers.own_entries(scope), only: None }
     }
 }
 
@@ -120,7 +117,7 @@ fn describe<'a>(
     settings: &'a BrokerSettings,
     kind: i8,
     name: &str,
-) -> Result<Described<'a>, (ErrorCode, String)> {
+) -> Result<ResourceConfigs<'a>, (ErrorCode, String)> {
     let BrokerSettings { node_id: me, given, .. } = settings;
     let invalid = |message: String| Err((ErrorCode::InvalidRequest, message));
     let Some(kind) = ResourceKind::from_code(kind) else {
@@ -138,10 +135,14 @@ fn describe<'a>(
         ResourceKind::Broker => {
             let layers = image.layers_below(*me, given);
             if name.is_empty() {
-                return Ok(Described::of_broker(layers, layers.cluster_entries(), Some(Source::Cluster)));
+                return Ok(ResourceConfigs::of_broker(
+                    layers,
+                    layers.cluster_entries(),
+                    Some(Source::Cluster),
+                ));
             }
             check_broker(name, me.0).map_err(|message| (ErrorCode::InvalidRequest, message))?;
-            return Ok(Described::of_broker(layers, layers.broker_entries(), None));
+            return Ok(ResourceConfigs::of_broker(layers, layers.broker_entries(), None));
         }
         ResourceKind::ClientMetrics if name.is_empty() => {
             return invalid("Client metrics subscription name must not be empty".to_owned());
@@ -151,7 +152,7 @@ fn describe<'a>(
         }
         ResourceKind::ClientMetrics | ResourceKind::Group => {}
     }
-    Ok(Described::own(image.layers_of(&resource, *me, given), kind.scope()))
+    Ok(ResourceConfigs::own(image.layers_of(&resource, *me, given), kind.scope()))
 }
 
 fn check_broker(name: &str, me: i32) -> Result<(), String> {
@@ -162,8 +163,12 @@ fn check_broker(name: &str, me: i32) -> Result<(), String> {
     Ok(())
 }
 
-fn tell(described: &Described<'_>, config: &ConfigEntry, include: Include) -> DescribeConfigsResourceResult {
-    let Described { layers, scope, only, .. } = described;
+fn config_result(
+    described: &ResourceConfigs<'_>,
+    config: &ConfigEntry,
+    include: Include,
+) -> DescribeConfigsResourceResult {
+    let ResourceConfigs { layers, scope, only, .. } = described;
     let Lookup::Known(entry) = lookup(*scope, config.name) else { unreachable!("listed from the table") };
     let mut synonyms = layers.synonyms(entry);
     synonyms.retain(|synonym| only.is_none_or(|only| synonym.source == only));

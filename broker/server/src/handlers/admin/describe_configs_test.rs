@@ -12,7 +12,10 @@ fn settings() -> BrokerSettings {
     BrokerSettings::from_pairs(pairs).expect("settings").0
 }
 
-fn ask(image: &ClusterImage, resources: &[(i8, &str, Option<&[&str]>)]) -> Vec<DescribeConfigsResult> {
+fn describe_resources(
+    image: &ClusterImage,
+    resources: &[(i8, &str, Option<&[&str]>)],
+) -> Vec<DescribeConfigsResult> {
     let resource = |(kind, name, keys): &(i8, &str, Option<&[&str]>)| DescribeConfigsResource {
         resource_type: *kind,
         resource_name: name.to_string(),
@@ -24,15 +27,15 @@ fn ask(image: &ClusterImage, resources: &[(i8, &str, Option<&[&str]>)]) -> Vec<D
 }
 
 /// A config's value, source and synonyms.
-type Told = (Option<String>, i8, Vec<(String, String, i8)>);
+type ConfigSummary = (Option<String>, i8, Vec<(String, String, i8)>);
 
-fn told(result: &DescribeConfigsResult, name: &str) -> Told {
+fn summary(result: &DescribeConfigsResult, name: &str) -> ConfigSummary {
     let config = result.configs.iter().find(|config| config.name == name).expect("it is listed");
     let synonym = |it: &DescribeConfigsSynonym| (it.name.clone(), it.value.clone().unwrap(), it.source);
     (config.value.clone(), config.config_source, config.synonyms.iter().map(synonym).collect())
 }
 
-fn expected(value: &str, source: i8, synonyms: &[(&str, &str, i8)]) -> Told {
+fn expected(value: &str, source: i8, synonyms: &[(&str, &str, i8)]) -> ConfigSummary {
     let synonyms =
         synonyms.iter().map(|(name, value, source)| (name.to_string(), value.to_string(), *source));
     (Some(value.to_owned()), source, synonyms.collect())
@@ -42,17 +45,17 @@ fn expected(value: &str, source: i8, synonyms: &[(&str, &str, i8)]) -> Told {
 fn a_topics_configs_come_from_the_first_layer_that_says_something() {
     let image = with_config(image(), TOPIC, "a", "max.message.bytes", "7000");
     let image = with_config(image, BROKER, "", "message.max.bytes", "6000");
-    let results = ask(&image, &[(TOPIC, "a", None), (TOPIC, "b", None)]);
+    let results = describe_resources(&image, &[(TOPIC, "a", None), (TOPIC, "b", None)]);
     let below = [
         ("message.max.bytes", "6000", 3),
         ("message.max.bytes", "5000", 4),
         ("message.max.bytes", "1048588", 5),
     ];
     let own = [&[("max.message.bytes", "7000", 1)][..], &below[..]].concat();
-    assert_eq!(told(&results[0], "max.message.bytes"), expected("7000", 1, &own));
-    assert_eq!(told(&results[1], "max.message.bytes"), expected("6000", 3, &below));
-    assert_eq!(told(&results[1], "segment.ms"), expected("86400000", 5, &[]), "of hours");
-    assert_eq!(told(&results[1], "remote.log.copy.disable"), expected("false", 5, &[]));
+    assert_eq!(summary(&results[0], "max.message.bytes"), expected("7000", 1, &own));
+    assert_eq!(summary(&results[1], "max.message.bytes"), expected("6000", 3, &below));
+    assert_eq!(summary(&results[1], "segment.ms"), expected("86400000", 5, &[]), "of hours");
+    assert_eq!(summary(&results[1], "remote.log.copy.disable"), expected("false", 5, &[]));
     let config = results[0].configs.iter().find(|config| config.name == "max.message.bytes").unwrap();
     assert_eq!((config.read_only, config.is_sensitive, config.config_type), (false, false, 3));
     assert!(config.documentation.as_ref().is_some_and(|text| text.starts_with("The largest batch")));
@@ -64,15 +67,15 @@ fn a_topics_configs_come_from_the_first_layer_that_says_something() {
 #[test]
 fn this_brokers_configs_are_told_with_what_only_a_restart_changes() {
     let image = with_config(image(), BROKER, "1", "message.max.bytes", "6000");
-    let results = ask(&image, &[(BROKER, "1", None)]);
+    let results = describe_resources(&image, &[(BROKER, "1", None)]);
     let synonyms = [
         ("message.max.bytes", "6000", 2),
         ("message.max.bytes", "5000", 4),
         ("message.max.bytes", "1048588", 5),
     ];
-    assert_eq!(told(&results[0], "message.max.bytes"), expected("6000", 2, &synonyms));
-    assert_eq!(told(&results[0], "node.id").1, 4);
-    assert_eq!(told(&results[0], "log.dirs"), (None, 5, vec![]));
+    assert_eq!(summary(&results[0], "message.max.bytes"), expected("6000", 2, &synonyms));
+    assert_eq!(summary(&results[0], "node.id").1, 4);
+    assert_eq!(summary(&results[0], "log.dirs"), (None, 5, vec![]));
     let read_only =
         |name: &str| results[0].configs.iter().find(|config| config.name == name).unwrap().read_only;
     assert!(read_only("node.id") && !read_only("message.max.bytes"));
@@ -80,13 +83,13 @@ fn this_brokers_configs_are_told_with_what_only_a_restart_changes() {
 
 #[test]
 fn the_empty_name_is_what_all_brokers_were_told() {
-    let results = ask(&image(), &[(BROKER, "", None)]);
+    let results = describe_resources(&image(), &[(BROKER, "", None)]);
     assert_eq!((results[0].error_code, results[0].configs.len()), (0, 0));
     let image = with_config(image(), BROKER, "", "message.max.bytes", "6000");
-    let results = ask(&image, &[(BROKER, "", None)]);
+    let results = describe_resources(&image, &[(BROKER, "", None)]);
     assert_eq!(results[0].configs.len(), 1);
     assert_eq!(
-        told(&results[0], "message.max.bytes"),
+        summary(&results[0], "message.max.bytes"),
         expected("6000", 3, &[("message.max.bytes", "6000", 3)])
     );
 }
@@ -94,20 +97,20 @@ fn the_empty_name_is_what_all_brokers_were_told() {
 #[test]
 fn groups_and_subscriptions_have_configs_whether_there_are_any_or_not() {
     let image = with_config(image(), 32, "g", "consumer.session.timeout.ms", "50000");
-    let results = ask(&image, &[(32, "g", None), (32, "h", None), (16, "m", None)]);
+    let results = describe_resources(&image, &[(32, "g", None), (32, "h", None), (16, "m", None)]);
     let default = ("group.consumer.session.timeout.ms", "45000", 5);
     let synonyms = [("consumer.session.timeout.ms", "50000", 8), default];
-    assert_eq!(told(&results[0], "consumer.session.timeout.ms"), expected("50000", 8, &synonyms));
-    assert_eq!(told(&results[1], "consumer.session.timeout.ms"), expected("45000", 5, &[default]));
+    assert_eq!(summary(&results[0], "consumer.session.timeout.ms"), expected("50000", 8, &synonyms));
+    assert_eq!(summary(&results[1], "consumer.session.timeout.ms"), expected("45000", 5, &[default]));
     let reset = expected("latest", 5, &[("share.auto.offset.reset", "latest", 5)]);
-    assert_eq!(told(&results[1], "share.auto.offset.reset"), reset);
-    assert_eq!(told(&results[2], "interval.ms"), expected("300000", 5, &[]));
+    assert_eq!(summary(&results[1], "share.auto.offset.reset"), reset);
+    assert_eq!(summary(&results[2], "interval.ms"), expected("300000", 5, &[]));
 }
 
 #[test]
 fn keys_choose_and_none_choose_all() {
     let chosen = |keys: Option<&[&str]>| {
-        let results = ask(&image(), &[(TOPIC, "a", keys)]);
+        let results = describe_resources(&image(), &[(TOPIC, "a", keys)]);
         results[0].configs.iter().map(|config| config.name.clone()).collect::<Vec<_>>()
     };
     assert_eq!(
@@ -132,7 +135,7 @@ fn what_is_not_there_is_refused_and_the_rest_is_told() {
         (TOPIC, "a", None),
         (TOPIC, "a", Some(&["retention.ms"])),
     ];
-    let results = ask(&image(), &resources);
+    let results = describe_resources(&image(), &resources);
     let codes: Vec<i16> = results.iter().map(|result| result.error_code).collect();
     assert_eq!(codes, [3, 17, 17, 42, 42, 42, 42, 42, 42, 0], "the last is a second mention");
     for result in &results {
@@ -158,10 +161,10 @@ fn synonyms_and_documentation_are_for_those_who_ask() {
 fn values_are_printed_from_their_parsed_form_except_in_broker_synonyms_and_cluster_defaults() {
     let image = with_config(image(), TOPIC, "a", "retention.bytes", " +07 ");
     let image = with_config(image, BROKER, "", "log.retention.bytes", "08");
-    let results = ask(&image, &[(TOPIC, "a", None), (BROKER, "1", None), (BROKER, "", None)]);
+    let results = describe_resources(&image, &[(TOPIC, "a", None), (BROKER, "1", None), (BROKER, "", None)]);
     let synonyms =
         [("retention.bytes", "7", 1), ("log.retention.bytes", "08", 3), ("log.retention.bytes", "-1", 5)];
-    assert_eq!(told(&results[0], "retention.bytes"), expected("7", 1, &synonyms));
-    assert_eq!(told(&results[1], "log.retention.bytes"), expected("8", 3, &synonyms[1..]));
-    assert_eq!(told(&results[2], "log.retention.bytes"), expected("08", 3, &synonyms[1..2]));
+    assert_eq!(summary(&results[0], "retention.bytes"), expected("7", 1, &synonyms));
+    assert_eq!(summary(&results[1], "log.retention.bytes"), expected("8", 3, &synonyms[1..]));
+    assert_eq!(summary(&results[2], "log.retention.bytes"), expected("08", 3, &synonyms[1..2]));
 }

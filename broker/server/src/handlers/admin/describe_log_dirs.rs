@@ -7,11 +7,8 @@
 //! * A log's offset lag is the distance from its end to the high watermark that this broker knows.
 
 use crate::context::Context;
-use crate::handlers::common::RequestContext;
-use crate::handlers::common::RequestError;
-use crate::handlers::common::check_named;
-use crate::handlers::common::{Outcome, encode};
-use crate::shard::messages::Measured;
+use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count, encode};
+use crate::shard::messages::LogStats;
 use controller::ClusterImage;
 use model::PartitionIndex;
 use protocol::messages::describe_log_dirs::{
@@ -24,11 +21,11 @@ use std::sync::Arc;
 
 pub(crate) async fn apply(
     context: &Arc<Context>,
-    asked: RequestContext,
+    request_ctx: RequestContext,
     request: DescribeLogDirsRequest,
 ) -> Result<Outcome, RequestError> {
     let named = request.topics.as_deref().unwrap_or_default();
-    check_named(named.iter().map(|topic| topic.partitions.len()))?;
+    check_entry_count(named.iter().map(|topic| topic.partitions.len()))?;
     let measured = context.shards.measure().await;
     let (size, free) = context.disk_bytes().await;
     let directory = DescribeLogDirsResult {
@@ -39,7 +36,7 @@ pub(crate) async fn apply(
         ..DescribeLogDirsResult::default()
     };
     let response = DescribeLogDirsResponse { results: vec![directory], ..DescribeLogDirsResponse::default() };
-    Ok(Outcome::Ready(encode(&asked, &response, Vec::new())))
+    Ok(Outcome::Ready(encode(&request_ctx, &response, Vec::new())))
 }
 
 /// The absolute path of a directory, which does not depend on where a tool runs.
@@ -50,18 +47,18 @@ pub(crate) fn absolute(dir: &Path) -> String {
 /// The requested logs, grouped by topic.
 fn topics<'a>(
     image: &'a ClusterImage,
-    measured: &[Measured],
-    wanted: Option<&'a [DescribableLogDirTopic]>,
+    measured: &[LogStats],
+    requested: Option<&'a [DescribableLogDirTopic]>,
 ) -> Vec<DescribeLogDirsTopic> {
     let names = |topic: &'a DescribableLogDirTopic| {
         topic.partitions.iter().map(|index| (topic.topic.as_str(), PartitionIndex(*index)))
     };
-    let wanted: Option<BTreeSet<_>> = wanted.map(|topics| topics.iter().flat_map(names).collect());
+    let requested: Option<BTreeSet<_>> = requested.map(|topics| topics.iter().flat_map(names).collect());
     let mut by_topic: BTreeMap<String, Vec<DescribeLogDirsPartition>> = BTreeMap::new();
     for log in measured {
-        let Measured { partition, bytes, .. } = log;
+        let LogStats { partition, bytes, .. } = log;
         let Some(topic) = image.topic(partition.topic) else { continue };
-        if wanted.as_ref().is_some_and(|wanted| !wanted.contains(&(&*topic.name, partition.index))) {
+        if requested.as_ref().is_some_and(|requested| !requested.contains(&(&*topic.name, partition.index))) {
             continue;
         }
         by_topic.entry(topic.name.to_string()).or_default().push(DescribeLogDirsPartition {

@@ -5,30 +5,30 @@ use crate::support::test_image::image;
 use model::{LogEnd, Offset};
 
 /// By topic: partition, bytes and lag.
-type Told = Vec<(String, Vec<(i32, i64, i64)>)>;
+type LogSummaries = Vec<(String, Vec<(i32, i64, i64)>)>;
 
-fn told(wanted: Option<&[(&str, &[i32])]>) -> Told {
+fn described(requested: Option<&[(&str, &[i32])]>) -> LogSummaries {
     let image = image();
     let log = |name: &str, index: i32, bytes: u64, lag: u64| {
         let partition = image.topic_named(name).unwrap().key(PartitionIndex(index));
         let (start, end, high_watermark) = (Offset(0), LogEnd(Offset(0)), Offset(lag as i64));
-        Measured { partition, bytes, start, end, high_watermark, traffic: Arc::default() }
+        LogStats { partition, bytes, start, end, high_watermark, traffic: Arc::default() }
     };
     let measured = [log("b", 2, 7, 0), log("a", 1, 5, 0), log("b", 0, 6, 3)];
     let topic = |(topic, partitions): &(&str, &[i32])| DescribableLogDirTopic {
         topic: topic.to_string(),
         partitions: partitions.to_vec(),
     };
-    let wanted: Option<Vec<_>> = wanted.map(|wanted| wanted.iter().map(topic).collect());
-    let told = topics(&image, &measured, wanted.as_deref()).into_iter();
+    let requested: Option<Vec<_>> = requested.map(|requested| requested.iter().map(topic).collect());
+    let described = topics(&image, &measured, requested.as_deref()).into_iter();
     let partition = |it: DescribeLogDirsPartition| (it.partition_index, it.partition_size, it.offset_lag);
-    told.map(|topic| (topic.name, topic.partitions.into_iter().map(partition).collect())).collect()
+    described.map(|topic| (topic.name, topic.partitions.into_iter().map(partition).collect())).collect()
 }
 
 #[test]
 fn logs_are_told_of_by_topic_all_or_those_that_were_asked_for() {
     let (a, b) = (vec![(1, 5, 0)], vec![(0, 6, 3), (2, 7, 0)]);
-    assert_eq!(told(None), [("a".to_owned(), a), ("b".to_owned(), b)]);
-    assert_eq!(told(Some(&[("b", &[2, 1]), ("none", &[0])])), [("b".to_owned(), vec![(2, 7, 0)])]);
-    assert_eq!(told(Some(&[])), []);
+    assert_eq!(described(None), [("a".to_owned(), a), ("b".to_owned(), b)]);
+    assert_eq!(described(Some(&[("b", &[2, 1]), ("none", &[0])])), [("b".to_owned(), vec![(2, 7, 0)])]);
+    assert_eq!(described(Some(&[])), []);
 }

@@ -12,12 +12,10 @@
 //! * Authorized operations include all operations: there is no authorizer yet.
 
 use crate::context::Context;
-use crate::handlers::common::RequestContext;
-use crate::handlers::common::RequestError;
-use crate::handlers::common::check_named;
-use crate::handlers::common::metadata_view;
 use crate::handlers::common::metadata_view::TOPIC_OPERATIONS;
-use crate::handlers::common::{Outcome, when_leaving};
+use crate::handlers::common::{
+    Outcome, RequestContext, RequestError, check_entry_count, metadata_view, respond_lazily,
+};
 use controller::{ClusterImage, INTERNAL_TOPICS, Partition, Topic, check_topic_name};
 use model::{BrokerId, PartitionIndex};
 use protocol::ErrorCode;
@@ -33,11 +31,11 @@ const PARTITIONS_MAX: usize = 2000;
 
 pub(crate) fn apply(
     context: &Arc<Context>,
-    asked: RequestContext,
+    request_ctx: RequestContext,
     request: DescribeTopicPartitionsRequest,
 ) -> Result<Outcome, RequestError> {
-    check_named(request.topics.iter().map(|_| 0))?;
-    Ok(when_leaving(context, asked, move |context| respond(&context.image(), request)))
+    check_entry_count(request.topics.iter().map(|_| 0))?;
+    Ok(respond_lazily(context, request_ctx, move |context| respond(&context.image(), request)))
 }
 
 fn respond(image: &ClusterImage, request: DescribeTopicPartitionsRequest) -> DescribeTopicPartitionsResponse {
@@ -57,8 +55,8 @@ fn respond(image: &ClusterImage, request: DescribeTopicPartitionsRequest) -> Des
             };
         }
     };
-    let room = usize::try_from(response_partition_limit).unwrap_or(0).clamp(1, PARTITIONS_MAX);
-    let mut page = Page { image, begin, room, topics: Vec::new() };
+    let remaining = usize::try_from(response_partition_limit).unwrap_or(0).clamp(1, PARTITIONS_MAX);
+    let mut page = Page { image, begin, remaining, topics: Vec::new() };
     let next_cursor = if names.is_empty() {
         page.fill(image.topics_from(&page.begin.0.clone()).map(|topic| (topic.name.to_string(), Some(topic))))
     } else {
@@ -80,8 +78,8 @@ fn begin(
     let Some(RequestedCursor { topic_name, partition_index }) = cursor else {
         return Ok((String::new(), PartitionIndex(0)));
     };
-    let among = names.is_empty() || names.contains(&topic_name);
-    if !among || partition_index < 0 {
+    let is_requested = names.is_empty() || names.contains(&topic_name);
+    if !is_requested || partition_index < 0 {
         return Err(ErrorCode::InvalidRequest);
     }
     Ok((topic_name, PartitionIndex(partition_index)))
@@ -92,7 +90,7 @@ struct Page<'a> {
     image: &'a ClusterImage,
     begin: (String, PartitionIndex),
     /// The number of partitions that still fit.
-    room: usize,
+    remaining: usize,
     topics: Vec<DescribeTopicPartitionsResponseTopic>,
 }
 
@@ -103,7 +101,7 @@ impl<'a> Page<'a> {
         topics: impl Iterator<Item = (String, Option<&'a Arc<Topic>>)>,
     ) -> Option<AnsweredCursor> {
         for (name, topic) in topics {
-            if self.room == 0 {
+            if self.remaining == 0 {
                 return Some(AnsweredCursor { topic_name: name, partition_index: 0 });
             }
             let Some(topic) = topic else {
@@ -114,7 +112,7 @@ impl<'a> Page<'a> {
                 self.topics.push(failed(name, code));
                 continue;
             };
-            if let Some(next) = self.put(topic) {
+            if let Some(next) = self.add_topic(topic) {
                 return Some(AnsweredCursor { topic_name: name, partition_index: next.0 });
             }
         }
@@ -123,16 +121,16 @@ impl<'a> Page<'a> {
 
     /// Adds a topic, starting at the cursor's partition if it is the cursor's topic. Returns the first
     /// partition that does not fit, if any.
-    fn put(&mut self, topic: &Topic) -> Option<PartitionIndex> {
+    fn add_topic(&mut self, topic: &Topic) -> Option<PartitionIndex> {
         let from = if *topic.name == self.begin.0 { self.begin.1 } else { PartitionIndex(0) };
         let mut rest = topic.partitions.range(from..);
         let image = self.image;
         let partitions: Vec<_> = rest
             .by_ref()
-            .take(self.room)
+            .take(self.remaining)
             .map(|(index, partition)| describe(image, *index, partition))
             .collect();
-        self.room -= partitions.len();
+        self.remaining -= partitions.len();
         self.topics.push(DescribeTopicPartitionsResponseTopic {
             name: Some(topic.name.to_string()),
             topic_id: topic.id.0,

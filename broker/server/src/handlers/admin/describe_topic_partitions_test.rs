@@ -4,7 +4,7 @@ use super::*;
 use crate::support::test_image::{image, with_topic};
 use protocol::messages::describe_topic_partitions::TopicRequest;
 
-fn ask(topics: &[&str], limit: i32, cursor: Option<(&str, i32)>) -> DescribeTopicPartitionsResponse {
+fn request_page(topics: &[&str], limit: i32, cursor: Option<(&str, i32)>) -> DescribeTopicPartitionsResponse {
     let topics = topics.iter().map(|name| TopicRequest { name: name.to_string() }).collect();
     let cursor = cursor
         .map(|(topic, partition_index)| RequestedCursor { topic_name: topic.to_owned(), partition_index });
@@ -13,9 +13,9 @@ fn ask(topics: &[&str], limit: i32, cursor: Option<(&str, i32)>) -> DescribeTopi
 }
 
 /// Topics with their errors and partitions, and where the next page begins.
-type Told = (Vec<(String, i16, Vec<i32>)>, Option<(String, i32)>);
+type PageSummary = (Vec<(String, i16, Vec<i32>)>, Option<(String, i32)>);
 
-fn told(response: DescribeTopicPartitionsResponse) -> Told {
+fn summary(response: DescribeTopicPartitionsResponse) -> PageSummary {
     let indexes = |topic: &DescribeTopicPartitionsResponseTopic| {
         topic.partitions.iter().map(|partition| partition.partition_index).collect()
     };
@@ -31,7 +31,7 @@ fn topic(name: &str, partitions: &[i32]) -> (String, i16, Vec<i32>) {
 
 #[test]
 fn a_partition_is_told_with_its_eligible_leaders() {
-    let response = ask(&["b"], 2000, None);
+    let response = request_page(&["b"], 2000, None);
     let b = &response.topics[0];
     assert_eq!(
         (b.topic_id.0[0], b.is_internal, b.topic_authorized_operations),
@@ -51,21 +51,21 @@ fn a_partition_is_told_with_its_eligible_leaders() {
 #[test]
 fn topics_come_by_name_and_once() {
     let all = vec![topic("a", &[0, 1]), topic("b", &[0, 1, 2]), topic("c", &[0])];
-    assert_eq!(told(ask(&[], 2000, None)), (all.clone(), None));
-    assert_eq!(told(ask(&["c", "b", "a", "b"], 2000, None)), (all, None));
+    assert_eq!(summary(request_page(&[], 2000, None)), (all.clone(), None));
+    assert_eq!(summary(request_page(&["c", "b", "a", "b"], 2000, None)), (all, None));
 }
 
 #[test]
 fn a_page_ends_where_it_is_full_and_the_next_goes_on_there() {
     for names in [&[][..], &["a", "b", "c"][..]] {
-        let first = told(ask(names, 3, None));
+        let first = summary(request_page(names, 3, None));
         assert_eq!(first, (vec![topic("a", &[0, 1]), topic("b", &[0])], Some(("b".into(), 1))));
-        let second = told(ask(names, 2, Some(("b", 1))));
+        let second = summary(request_page(names, 2, Some(("b", 1))));
         assert_eq!(second, (vec![topic("b", &[1, 2])], Some(("c".into(), 0))));
-        assert_eq!(told(ask(names, 2, Some(("c", 0)))), (vec![topic("c", &[0])], None));
+        assert_eq!(summary(request_page(names, 2, Some(("c", 0)))), (vec![topic("c", &[0])], None));
     }
     for limit in [0, -5, i32::MIN] {
-        assert_eq!(told(ask(&[], limit, None)), (vec![topic("a", &[0])], Some(("a".into(), 1))));
+        assert_eq!(summary(request_page(&[], limit, None)), (vec![topic("a", &[0])], Some(("a".into(), 1))));
     }
 }
 
@@ -90,7 +90,7 @@ fn pages_leave_nothing_out_and_tell_nothing_twice() {
         for page in 0.. {
             assert!(page < 8, "pages of {limit} come to no end");
             let at = cursor.as_ref().map(|(name, index): &(String, i32)| (name.as_str(), *index));
-            let (topics, next) = told(ask(&[], limit, at));
+            let (topics, next) = summary(request_page(&[], limit, at));
             for (name, _, indexes) in topics {
                 partitions.extend(indexes.into_iter().map(|index| (name.clone(), index)));
             }
@@ -107,22 +107,28 @@ fn pages_leave_nothing_out_and_tell_nothing_twice() {
 #[test]
 fn a_cursor_lies_among_the_topics_asked_for() {
     for cursor in [("a", -1), ("b", 0), ("", 0)] {
-        let (topics, next) = told(ask(&["c", "a"], 2000, Some(cursor)));
+        let (topics, next) = summary(request_page(&["c", "a"], 2000, Some(cursor)));
         assert_eq!((topics[0].1, topics[1].1, topics.len(), next), (42, 42, 2, None), "{cursor:?}");
     }
     // When all topics are requested, the cursor's topic need not exist: it may have been deleted between two
     // pages.
-    assert_eq!(told(ask(&[], 2000, Some(("aa", 4)))).0, [topic("b", &[0, 1, 2]), topic("c", &[0])]);
-    assert_eq!(told(ask(&["b", "c"], 2000, Some(("b", i32::MAX)))).0, [topic("b", &[]), topic("c", &[0])]);
+    assert_eq!(
+        summary(request_page(&[], 2000, Some(("aa", 4)))).0,
+        [topic("b", &[0, 1, 2]), topic("c", &[0])]
+    );
+    assert_eq!(
+        summary(request_page(&["b", "c"], 2000, Some(("b", i32::MAX)))).0,
+        [topic("b", &[]), topic("c", &[0])]
+    );
 }
 
 #[test]
 fn unknown_topics_take_no_room() {
-    let (topics, next) = told(ask(&["a", "aa", "no/name", "__consumer_offsets", "c"], 3, None));
+    let (topics, next) = summary(request_page(&["a", "aa", "no/name", "__consumer_offsets", "c"], 3, None));
     let errors: Vec<_> = topics.iter().map(|(name, code, _)| (name.as_str(), *code)).collect();
     let expected = [("__consumer_offsets", 3), ("a", 0), ("aa", 3), ("c", 0), ("no/name", 17)];
     assert_eq!((&errors[..4], next), (&expected[..4], Some(("no/name".into(), 0))));
-    let rest = told(ask(&["no/name", "c"], 3, None)).0;
+    let rest = summary(request_page(&["no/name", "c"], 3, None)).0;
     assert_eq!((&*rest[1].0, rest[1].1), ("no/name", 17));
-    assert!(ask(&["__consumer_offsets"], 1, None).topics[0].is_internal);
+    assert!(request_page(&["__consumer_offsets"], 1, None).topics[0].is_internal);
 }

@@ -7,9 +7,7 @@
 
 use super::broker_loggers;
 use crate::context::Context;
-use crate::handlers::common::RequestContext;
-use crate::handlers::common::RequestError;
-use crate::handlers::common::{Outcome, when_leaving};
+use crate::handlers::common::{Outcome, RequestContext, RequestError, respond_lazily};
 use controller::{ClusterImage, ResourceKind};
 use protocol::ErrorCode;
 use protocol::messages::list_config_resources::{
@@ -22,11 +20,11 @@ const HAS_KINDS: i16 = 1;
 
 pub(crate) fn apply(
     context: &Arc<Context>,
-    asked: RequestContext,
+    request_ctx: RequestContext,
     request: ListConfigResourcesRequest,
 ) -> Result<Outcome, RequestError> {
-    let version = asked.version;
-    Ok(when_leaving(context, asked, move |context| respond(&context.image(), version, &request)))
+    let version = request_ctx.version;
+    Ok(respond_lazily(context, request_ctx, move |context| respond(&context.image(), version, &request)))
 }
 
 fn respond(
@@ -34,7 +32,7 @@ fn respond(
     version: i16,
     request: &ListConfigResourcesRequest,
 ) -> ListConfigResourcesResponse {
-    let asked = &request.resource_types;
+    let requested_types = &request.resource_types;
     // In Kafka's order.
     let kinds = [
         ResourceKind::Group.code(),
@@ -43,19 +41,19 @@ fn respond(
         ResourceKind::Broker.code(),
         ResourceKind::Topic.code(),
     ];
-    if !asked.iter().all(|kind| kinds.contains(kind)) {
+    if !requested_types.iter().all(|kind| kinds.contains(kind)) {
         let error_code = ErrorCode::UnsupportedVersion as i16;
         return ListConfigResourcesResponse { error_code, ..ListConfigResourcesResponse::default() };
     }
-    let wanted = |kind: &i8| match version {
-        HAS_KINDS.. => asked.is_empty() || asked.contains(kind),
+    let is_requested = |kind: &i8| match version {
+        HAS_KINDS.. => requested_types.is_empty() || requested_types.contains(kind),
         _ => *kind == ResourceKind::ClientMetrics.code(),
     };
     let of_kind = |resource_type| {
         let resource = move |resource_name| ConfigResource { resource_name, resource_type };
         names(image, resource_type).into_iter().map(resource)
     };
-    let config_resources = kinds.into_iter().filter(wanted).flat_map(of_kind).collect();
+    let config_resources = kinds.into_iter().filter(is_requested).flat_map(of_kind).collect();
     ListConfigResourcesResponse { config_resources, ..ListConfigResourcesResponse::default() }
 }
 

@@ -6,11 +6,9 @@
 //! * Kafka forwards this request to the controller. This broker's image has the same data, slightly later.
 
 use crate::context::Context;
-use crate::handlers::common::RequestContext;
-use crate::handlers::common::RequestError;
-use crate::handlers::common::check_named;
-use crate::handlers::common::metadata_view;
-use crate::handlers::common::{Outcome, when_leaving};
+use crate::handlers::common::{
+    Outcome, RequestContext, RequestError, check_entry_count, metadata_view, respond_lazily,
+};
 use controller::{ClusterImage, Topic};
 use model::{PartitionIndex, TopicId};
 use protocol::messages::list_partition_reassignments::{
@@ -22,19 +20,21 @@ use std::sync::Arc;
 
 pub(crate) fn apply(
     context: &Arc<Context>,
-    asked: RequestContext,
+    request_ctx: RequestContext,
     request: ListPartitionReassignmentsRequest,
 ) -> Result<Outcome, RequestError> {
     let named = request.topics.as_deref().unwrap_or_default();
-    check_named(named.iter().map(|topic| topic.partition_indexes.len()))?;
-    Ok(when_leaving(context, asked, move |context| respond(&context.image(), request.topics.as_deref())))
+    check_entry_count(named.iter().map(|topic| topic.partition_indexes.len()))?;
+    Ok(respond_lazily(context, request_ctx, move |context| {
+        respond(&context.image(), request.topics.as_deref())
+    }))
 }
 
 fn respond(
     image: &ClusterImage,
-    wanted: Option<&[ListPartitionReassignmentsTopics]>,
+    requested: Option<&[ListPartitionReassignmentsTopics]>,
 ) -> ListPartitionReassignmentsResponse {
-    let topics = match wanted {
+    let topics = match requested {
         None => {
             let mut by_topic: BTreeMap<TopicId, Vec<PartitionIndex>> = BTreeMap::new();
             for key in image.partitions_moving() {
@@ -43,12 +43,12 @@ fn respond(
             let of_topic = |(id, indexes): (TopicId, Vec<_>)| moving(image.topic(id)?, indexes.into_iter());
             by_topic.into_iter().filter_map(of_topic).collect()
         }
-        Some(wanted) => {
-            let known = |wanted: &ListPartitionReassignmentsTopics| {
-                let indexes = wanted.partition_indexes.iter().map(|index| PartitionIndex(*index));
-                moving(image.topic_named(&wanted.name)?, indexes)
+        Some(requested) => {
+            let known = |requested: &ListPartitionReassignmentsTopics| {
+                let indexes = requested.partition_indexes.iter().map(|index| PartitionIndex(*index));
+                moving(image.topic_named(&requested.name)?, indexes)
             };
-            wanted.iter().filter_map(known).collect()
+            requested.iter().filter_map(known).collect()
         }
     };
     ListPartitionReassignmentsResponse {
@@ -59,8 +59,11 @@ fn respond(
 }
 
 /// The topic's partitions among `requested` that are being reassigned, if there are any.
-fn moving(topic: &Topic, wanted: impl Iterator<Item = PartitionIndex>) -> Option<OngoingTopicReassignment> {
-    let partitions: Vec<_> = wanted
+fn moving(
+    topic: &Topic,
+    requested: impl Iterator<Item = PartitionIndex>,
+) -> Option<OngoingTopicReassignment> {
+    let partitions: Vec<_> = requested
         .filter_map(|index| Some((index, topic.partition(index).filter(|partition| partition.is_moving())?)))
         .map(|(index, partition)| OngoingPartitionReassignment {
             partition_index: index.0,

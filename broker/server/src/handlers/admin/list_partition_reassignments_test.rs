@@ -3,8 +3,8 @@
 use super::*;
 use crate::support::test_image::image;
 
-fn ask(wanted: Option<&[(&str, &[i32])]>) -> Vec<(String, Vec<i32>)> {
-    let topics = wanted.map(|topics| {
+fn list(requested: Option<&[(&str, &[i32])]>) -> Vec<(String, Vec<i32>)> {
+    let topics = requested.map(|topics| {
         let topic = |(name, indexes): &(&str, &[i32])| ListPartitionReassignmentsTopics {
             name: name.to_string(),
             partition_indexes: indexes.to_vec(),
@@ -22,10 +22,13 @@ fn ask(wanted: Option<&[(&str, &[i32])]>) -> Vec<(String, Vec<i32>)> {
 #[test]
 fn what_is_being_moved_is_told_and_nothing_else() {
     let moving = [("b".to_owned(), vec![1])];
-    assert_eq!(ask(None), moving);
-    assert_eq!(ask(Some(&[("a", &[0, 1]), ("b", &[0, 1, 2])])), moving);
-    assert_eq!(ask(Some(&[("b", &[0, 2, -1, 9]), ("none", &[0])])), []);
-    assert_eq!(ask(Some(&[])), []);
-    let told = respond(&image(), None).topics.remove(0).partitions.remove(0);
-    assert_eq!((told.replicas, told.adding_replicas, told.removing_replicas), (vec![3, 2], vec![2], vec![]));
+    assert_eq!(list(None), moving);
+    assert_eq!(list(Some(&[("a", &[0, 1]), ("b", &[0, 1, 2])])), moving);
+    assert_eq!(list(Some(&[("b", &[0, 2, -1, 9]), ("none", &[0])])), []);
+    assert_eq!(list(Some(&[])), []);
+    let reported = respond(&image(), None).topics.remove(0).partitions.remove(0);
+    assert_eq!(
+        (reported.replicas, reported.adding_replicas, reported.removing_replicas),
+        (vec![3, 2], vec![2], vec![])
+    );
 }

@@ -23,13 +23,10 @@
 
 use crate::context::Context;
 use crate::groups::OFFSETS_TOPIC;
-use crate::handlers::common::RequestError;
-use crate::handlers::common::check_named;
-use crate::handlers::common::metadata_view;
 use crate::handlers::common::metadata_view::{CLUSTER_OPERATIONS, TOPIC_OPERATIONS};
+use crate::handlers::common::{RequestError, check_entry_count, metadata_view};
 
-use crate::handlers::common::RequestContext;
-use crate::handlers::common::{Outcome, encode};
+use crate::handlers::common::{Outcome, RequestContext, encode};
 use crate::handlers::forward;
 use crate::handlers::group::find_coordinator;
 use crate::replication::suspect_leaders;
@@ -49,44 +46,45 @@ use tracing::debug;
 
 /// Timeout for automatic topic creation. Without an active controller, the response is sent without the
 /// topics.
-const AUTO_CREATE_MAX: Duration = Duration::from_secs(2);
+const AUTO_CREATE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Interval between checks of whether a suspected leader has been fenced.
-const LOOK_EVERY: Duration = Duration::from_millis(5);
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 pub(crate) async fn apply(
     context: &Arc<Context>,
-    asked: RequestContext,
+    request_ctx: RequestContext,
     request: MetadataRequest,
 ) -> Result<Outcome, RequestError> {
-    let named = request.asked(asked.version);
-    check_named(named.unwrap_or_default().iter().map(|_| 0))?;
-    let wanted = match named.map(|topics| wanted(topics, asked.version)).transpose() {
-        Ok(wanted) => wanted,
+    let named = request.requested_topics(request_ctx.version);
+    check_entry_count(named.unwrap_or_default().iter().map(|_| 0))?;
+    let requested = match named.map(|topics| requested_topics(topics, request_ctx.version)).transpose() {
+        Ok(requested) => requested,
         Err(code) => {
-            let response = refuse(named.unwrap_or_default(), code);
-            return Ok(Outcome::Ready(encode(&asked, &response, Vec::new())));
+            let response = error_response(named.unwrap_or_default(), code);
+            return Ok(Outcome::Ready(encode(&request_ctx, &response, Vec::new())));
         }
     };
-    if !wanted.iter().flatten().all(|wanted| find(&context.image(), wanted).is_some()) {
+    if !requested.iter().flatten().all(|requested| find(&context.image(), requested).is_some()) {
         context.catch_up().await;
     }
     // The topics that this request creates. The response reports them as unknown.
     let mut created = BTreeSet::new();
     if request.allow_auto_topic_creation && context.settings.auto_create_topics {
-        let missing = missing(&context.image(), wanted.as_deref().unwrap_or_default());
+        let missing = missing(&context.image(), requested.as_deref().unwrap_or_default());
         // Without a controller the creation cannot succeed, and it would delay the connection's other
         // requests.
-        let has_controller = !context.metadata.is_vacant(context.now());
+        let has_controller = !context.metadata.lacks_controller(context.now());
         if has_controller && !missing.is_empty() {
-            created.extend(missing.iter().cloned().map(Wanted::Named));
-            auto_create(context, &asked, missing).await;
+            created.extend(missing.iter().cloned().map(RequestedTopic::Named));
+            auto_create(context, &request_ctx, missing).await;
         }
         // Monitoring tools request this topic before any group has created it.
-        let is_offsets = |topic: &Wanted| matches!(topic, Wanted::Named(name) if name == OFFSETS_TOPIC);
-        let wants_offsets = has_controller && wanted.iter().flatten().any(is_offsets);
+        let is_offsets =
+            |topic: &RequestedTopic| matches!(topic, RequestedTopic::Named(name) if name == OFFSETS_TOPIC);
+        let wants_offsets = has_controller && requested.iter().flatten().any(is_offsets);
         if wants_offsets && context.image().topic_named(OFFSETS_TOPIC).is_none() {
-            created.insert(Wanted::Named(OFFSETS_TOPIC.to_owned()));
+            created.insert(RequestedTopic::Named(OFFSETS_TOPIC.to_owned()));
             find_coordinator::create(context).await;
         }
     }
@@ -95,13 +93,13 @@ pub(crate) async fn apply(
         topic: request.include_topic_authorized_operations,
         cluster: request.include_cluster_authorized_operations,
     };
-    Ok(Outcome::Later(Box::pin(async move {
-        if names_what_is_followed(&context, wanted.as_deref().unwrap_or_default()) {
-            context.sleep_until(asked.arrived + suspect_leaders::HEAD_START).await;
+    Ok(Outcome::Delayed(Box::pin(async move {
+        if follows_any_topic(&context, requested.as_deref().unwrap_or_default()) {
+            context.sleep_until(request_ctx.arrived + suspect_leaders::HEAD_START).await;
         }
-        settled(&context).await;
-        let response = respond(&context, &asked, wanted.as_deref(), &created, include);
-        encode(&asked, &response, Vec::new())
+        wait_for_suspected_leaders(&context).await;
+        let response = respond(&context, &request_ctx, requested.as_deref(), &created, include);
+        encode(&request_ctx, &response, Vec::new())
     })))
 }
 
@@ -110,11 +108,11 @@ pub(crate) async fn apply(
 async fn auto_create(context: &Arc<Context>, client: &RequestContext, names: Vec<String>) {
     // This broker's static settings apply if they are set, and otherwise the controller's defaults.
     let BrokerSettings { given, num_partitions, default_replication_factor, .. } = &context.settings;
-    let says = |name| given.contains_key(name);
+    let is_set = |name| given.contains_key(name);
     let topic = |name| CreatableTopic {
         name,
-        num_partitions: if says("num.partitions") { *num_partitions as i32 } else { -1 },
-        replication_factor: if says("default.replication.factor") {
+        num_partitions: if is_set("num.partitions") { *num_partitions as i32 } else { -1 },
+        replication_factor: if is_set("default.replication.factor") {
             *default_replication_factor as i16
         } else {
             -1
@@ -126,33 +124,38 @@ async fn auto_create(context: &Arc<Context>, client: &RequestContext, names: Vec
         ..CreateTopicsRequest::default()
     };
     let version = CreateTopicsRequest::SCHEMA.versions.max;
-    let deadline = context.now() + AUTO_CREATE_MAX;
-    if let Err(why) = forward::ask(context, Some(client), version, &request, deadline).await {
+    let deadline = context.now() + AUTO_CREATE_TIMEOUT;
+    if let Err(why) = forward::send(context, Some(client), version, &request, deadline).await {
         debug!(%why, "automatic topic creation failed");
     }
 }
 
 /// Whether this broker follows a partition of the topics. If the client sent the request because that
 /// partition's leader failed, this broker will soon notice the failure too.
-fn names_what_is_followed(context: &Context, wanted: &[Wanted]) -> bool {
+fn follows_any_topic(context: &Context, requested: &[RequestedTopic]) -> bool {
     let (image, me) = (context.image(), context.settings.node_id);
     let is_followed = |partition: &Arc<Partition>| {
         partition.leader.is_some_and(|leader| leader != me) && partition.is_replica(me)
     };
-    wanted
+    requested
         .iter()
-        .filter_map(|wanted| find(&image, wanted))
+        .filter_map(|requested| find(&image, requested))
         .any(|topic| topic.partitions.values().any(is_followed))
 }
 
 /// Waits briefly while the controller may be about to fence a suspected leader.
-async fn settled(context: &Context) {
+async fn wait_for_suspected_leaders(context: &Context) {
     loop {
         let (now, image) = (context.now(), context.image());
-        if !context.doubts.unjudged(now).into_iter().any(|leader| metadata_view::is_online(&image, leader)) {
+        if !context
+            .suspect_leaders
+            .suspected(now)
+            .into_iter()
+            .any(|leader| metadata_view::is_online(&image, leader))
+        {
             return;
         }
-        context.sleep_until(now + LOOK_EVERY).await;
+        context.sleep_until(now + POLL_INTERVAL).await;
     }
 }
 
@@ -165,43 +168,43 @@ struct Include {
 
 /// A requested topic.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Wanted {
+enum RequestedTopic {
     Named(String),
     WithId(TopicId),
 }
 
 /// The requested topics, deduplicated, in request order. If any topic has an ID, names are ignored. An error
 /// applies to the whole request.
-fn wanted(topics: &[MetadataRequestTopic], version: i16) -> Result<Vec<Wanted>, ErrorCode> {
+fn requested_topics(topics: &[MetadataRequestTopic], version: i16) -> Result<Vec<RequestedTopic>, ErrorCode> {
     let has_id = |topic: &MetadataRequestTopic| topic.topic_id != Uuid::ZERO;
     if version < 12 && topics.iter().any(|topic| topic.name.is_none() || has_id(topic)) {
         return Err(ErrorCode::InvalidRequest);
     }
     let by_id = topics.iter().any(has_id);
     let mut seen = BTreeSet::new();
-    let wanted = topics.iter().filter_map(|topic| match &topic.name {
-        _ if has_id(topic) => Some(Wanted::WithId(TopicId(topic.topic_id))),
+    let requested_topics = topics.iter().filter_map(|topic| match &topic.name {
+        _ if has_id(topic) => Some(RequestedTopic::WithId(TopicId(topic.topic_id))),
         _ if by_id => None,
-        Some(name) => Some(Wanted::Named(name.clone())),
-        None => Some(Wanted::WithId(TopicId(Uuid::ZERO))),
+        Some(name) => Some(RequestedTopic::Named(name.clone())),
+        None => Some(RequestedTopic::WithId(TopicId(Uuid::ZERO))),
     });
-    Ok(wanted.filter(|wanted| seen.insert(wanted.clone())).collect())
+    Ok(requested_topics.filter(|requested_topics| seen.insert(requested_topics.clone())).collect())
 }
 
 /// The requested names that are valid but do not exist. Internal topics are excluded, because their
 /// coordinators create them.
-fn missing(image: &ClusterImage, wanted: &[Wanted]) -> Vec<String> {
-    let names = wanted.iter().filter_map(|wanted| match wanted {
-        Wanted::Named(name) => Some(name),
-        Wanted::WithId(_) => None,
+fn missing(image: &ClusterImage, requested: &[RequestedTopic]) -> Vec<String> {
+    let names = requested.iter().filter_map(|requested| match requested {
+        RequestedTopic::Named(name) => Some(name),
+        RequestedTopic::WithId(_) => None,
     });
-    let may_be = |name: &str| check_topic_name(name).is_ok() && !INTERNAL_TOPICS.contains(&name);
-    names.filter(|name| image.topic_named(name).is_none() && may_be(name)).cloned().collect()
+    let can_create = |name: &str| check_topic_name(name).is_ok() && !INTERNAL_TOPICS.contains(&name);
+    names.filter(|name| image.topic_named(name).is_none() && can_create(name)).cloned().collect()
 }
 
 /// The response to a request that fails as a whole. Versions before 13 have only per-topic error codes.
-fn refuse(topics: &[MetadataRequestTopic], code: ErrorCode) -> MetadataResponse {
-    let refused = |topic: &MetadataRequestTopic| MetadataResponseTopic {
+fn error_response(topics: &[MetadataRequestTopic], code: ErrorCode) -> MetadataResponse {
+    let rejected = |topic: &MetadataRequestTopic| MetadataResponseTopic {
         error_code: code as i16,
         name: Some(topic.name.clone().unwrap_or_default()),
         topic_id: topic.topic_id,
@@ -209,7 +212,7 @@ fn refuse(topics: &[MetadataRequestTopic], code: ErrorCode) -> MetadataResponse 
     };
     MetadataResponse {
         error_code: code as i16,
-        topics: topics.iter().map(refused).collect(),
+        topics: topics.iter().map(rejected).collect(),
         ..MetadataResponse::default()
     }
 }
@@ -218,26 +221,27 @@ fn refuse(topics: &[MetadataRequestTopic], code: ErrorCode) -> MetadataResponse 
 /// unknown.
 fn respond(
     context: &Context,
-    asked: &RequestContext,
-    wanted: Option<&[Wanted]>,
-    created: &BTreeSet<Wanted>,
+    request_ctx: &RequestContext,
+    requested: Option<&[RequestedTopic]>,
+    created: &BTreeSet<RequestedTopic>,
     include: Include,
 ) -> MetadataResponse {
     let image = context.image();
-    let topics = match wanted {
+    let topics = match requested {
         None => image.topics().map(|topic| describe(&image, topic, include)).collect(),
-        Some(wanted) => {
-            let topic = |wanted| match created.contains(wanted) {
-                true => unknown(wanted, include),
-                false => look_up(&image, wanted, include),
+        Some(requested) => {
+            let topic = |requested| match created.contains(requested) {
+                true => unknown(requested, include),
+                false => look_up(&image, requested, include),
             };
-            wanted.iter().map(topic).collect()
+            requested.iter().map(topic).collect()
         }
     };
-    let lost = context.doubts.shown(context.now());
-    let is_dying = |broker: &Broker| lost.contains(&broker.id) && !broker.in_controlled_shutdown;
-    let online = image.brokers().filter(|broker| !broker.fenced || is_dying(broker));
-    let brokers: Vec<_> = online.filter_map(|broker| node(asked.listener_name(context), broker)).collect();
+    let lost = context.suspect_leaders.still_listed(context.now());
+    let was_just_lost = |broker: &Broker| lost.contains(&broker.id) && !broker.in_controlled_shutdown;
+    let online = image.brokers().filter(|broker| !broker.fenced || was_just_lost(broker));
+    let brokers: Vec<_> =
+        online.filter_map(|broker| node(request_ctx.listener_name(context), broker)).collect();
     MetadataResponse {
         controller_id: metadata_view::controller(
             context.settings.node_id,
@@ -251,27 +255,28 @@ fn respond(
     }
 }
 
-fn find<'a>(image: &'a ClusterImage, wanted: &Wanted) -> Option<&'a Arc<Topic>> {
-    match wanted {
-        Wanted::Named(name) => image.topic_named(name),
-        Wanted::WithId(id) => image.topic(*id),
+fn find<'a>(image: &'a ClusterImage, requested: &RequestedTopic) -> Option<&'a Arc<Topic>> {
+    match requested {
+        RequestedTopic::Named(name) => image.topic_named(name),
+        RequestedTopic::WithId(id) => image.topic(*id),
     }
 }
 
-fn look_up(image: &ClusterImage, wanted: &Wanted, include: Include) -> MetadataResponseTopic {
-    find(image, wanted).map_or_else(|| unknown(wanted, include), |topic| describe(image, topic, include))
+fn look_up(image: &ClusterImage, requested: &RequestedTopic, include: Include) -> MetadataResponseTopic {
+    find(image, requested)
+        .map_or_else(|| unknown(requested, include), |topic| describe(image, topic, include))
 }
 
-fn unknown(wanted: &Wanted, include: Include) -> MetadataResponseTopic {
-    let (name, id, unknown) = match wanted {
-        Wanted::Named(name) => {
+fn unknown(requested: &RequestedTopic, include: Include) -> MetadataResponseTopic {
+    let (name, id, unknown) = match requested {
+        RequestedTopic::Named(name) => {
             let unknown = match check_topic_name(name) {
                 Ok(()) => ErrorCode::UnknownTopicOrPartition,
                 Err(_) => ErrorCode::InvalidTopicException,
             };
             (Some(name.clone()), Uuid::ZERO, unknown)
         }
-        Wanted::WithId(id) => (None, id.0, ErrorCode::UnknownTopicId),
+        RequestedTopic::WithId(id) => (None, id.0, ErrorCode::UnknownTopicId),
     };
     MetadataResponseTopic {
         error_code: unknown as i16,

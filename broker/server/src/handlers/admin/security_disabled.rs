@@ -3,15 +3,11 @@
 //! both topics and ACLs can continue with the topics.
 
 use crate::context::Context;
-use crate::handlers::common::RequestContext;
-use crate::handlers::common::RequestError;
-use crate::handlers::common::check_named;
-use crate::handlers::common::{Outcome, encode};
+use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count, encode};
 use protocol::ErrorCode;
 use protocol::messages::create_acls::{AclCreationResult, CreateAclsRequest, CreateAclsResponse};
 use protocol::messages::delete_acls::{DeleteAclsFilterResult, DeleteAclsRequest, DeleteAclsResponse};
-use protocol::messages::describe_acls::DescribeAclsRequest;
-use protocol::messages::describe_acls::DescribeAclsResponse;
+use protocol::messages::describe_acls::{DescribeAclsRequest, DescribeAclsResponse};
 use protocol::messages::describe_user_scram_credentials::{
     DescribeUserScramCredentialsRequest, DescribeUserScramCredentialsResponse,
     DescribeUserScramCredentialsResult,
@@ -26,7 +22,7 @@ fn why() -> Option<String> {
 
 pub(crate) fn describe_acls(
     _: &Context,
-    asked: RequestContext,
+    request_ctx: RequestContext,
     _: DescribeAclsRequest,
 ) -> Result<Outcome, RequestError> {
     let response = DescribeAclsResponse {
@@ -34,44 +30,44 @@ pub(crate) fn describe_acls(
         error_message: why(),
         ..DescribeAclsResponse::default()
     };
-    Ok(Outcome::Ready(encode(&asked, &response, Vec::new())))
+    Ok(Outcome::Ready(encode(&request_ctx, &response, Vec::new())))
 }
 
 pub(crate) fn create_acls(
     _: &Context,
-    asked: RequestContext,
+    request_ctx: RequestContext,
     request: CreateAclsRequest,
 ) -> Result<Outcome, RequestError> {
-    check_named(request.creations.iter().map(|_| 0))?;
-    let refused = |_| AclCreationResult { error_code: DISABLED, error_message: why() };
-    let results = request.creations.iter().map(refused).collect();
+    check_entry_count(request.creations.iter().map(|_| 0))?;
+    let rejected = |_| AclCreationResult { error_code: DISABLED, error_message: why() };
+    let results = request.creations.iter().map(rejected).collect();
     let response = CreateAclsResponse { results, ..CreateAclsResponse::default() };
-    Ok(Outcome::Ready(encode(&asked, &response, Vec::new())))
+    Ok(Outcome::Ready(encode(&request_ctx, &response, Vec::new())))
 }
 
 pub(crate) fn delete_acls(
     _: &Context,
-    asked: RequestContext,
+    request_ctx: RequestContext,
     request: DeleteAclsRequest,
 ) -> Result<Outcome, RequestError> {
-    check_named(request.filters.iter().map(|_| 0))?;
-    let refused = |_| DeleteAclsFilterResult {
+    check_entry_count(request.filters.iter().map(|_| 0))?;
+    let rejected = |_| DeleteAclsFilterResult {
         error_code: DISABLED,
         error_message: why(),
         ..DeleteAclsFilterResult::default()
     };
-    let filter_results = request.filters.iter().map(refused).collect();
+    let filter_results = request.filters.iter().map(rejected).collect();
     let response = DeleteAclsResponse { filter_results, ..DeleteAclsResponse::default() };
-    Ok(Outcome::Ready(encode(&asked, &response, Vec::new())))
+    Ok(Outcome::Ready(encode(&request_ctx, &response, Vec::new())))
 }
 
 pub(crate) fn describe_user_scram_credentials(
     _: &Context,
-    asked: RequestContext,
+    request_ctx: RequestContext,
     request: DescribeUserScramCredentialsRequest,
 ) -> Result<Outcome, RequestError> {
     let users = request.users.unwrap_or_default();
-    check_named(users.iter().map(|_| 0))?;
+    check_entry_count(users.iter().map(|_| 0))?;
     let mut is_repeated = BTreeMap::new();
     for user in users {
         is_repeated.entry(user.name).and_modify(|repeated| *repeated = true).or_insert(false);
@@ -93,5 +89,5 @@ pub(crate) fn describe_user_scram_credentials(
     let results = is_repeated.into_iter().map(result).collect();
     let response =
         DescribeUserScramCredentialsResponse { results, ..DescribeUserScramCredentialsResponse::default() };
-    Ok(Outcome::Ready(encode(&asked, &response, Vec::new())))
+    Ok(Outcome::Ready(encode(&request_ctx, &response, Vec::new())))
 }

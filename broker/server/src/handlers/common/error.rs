@@ -1,6 +1,6 @@
 //! The errors that close a connection, because no response to the request is possible.
 
-use super::request::NAMED_MAX;
+use super::request::ENTRIES_MAX;
 use protocol::{ApiKey, BodyError, ErrorCode, HeaderError};
 use records::codec::EncodeError;
 
@@ -22,8 +22,8 @@ pub enum RequestError {
     /// The request body is malformed.
     #[error("{api:?}: {error}")]
     Body { api: ApiKey, error: BodyError },
-    /// The request names this many topics and partitions, which is more than [`NAMED_MAX`].
-    #[error("{0} topics and partitions in one request, {NAMED_MAX} allowed")]
+    /// The request names this many topics and partitions, which is more than [`ENTRIES_MAX`].
+    #[error("{0} topics and partitions in one request, {ENTRIES_MAX} allowed")]
     TooManyPartitions(usize),
     /// The message cannot be encoded in the version of the request.
     #[error(transparent)]

@@ -25,9 +25,10 @@ pub fn leader(image: &ClusterImage, partition: &Partition) -> Option<BrokerId> {
 
 /// The replicas whose broker is offline or no longer has the replica's log directory.
 pub fn offline_replicas(image: &ClusterImage, partition: &Partition) -> Vec<i32> {
-    let has_it = |id: BrokerId| image.broker(id).is_some_and(|it| it.has_online(partition.directory(id)));
+    let has_directory =
+        |id: BrokerId| image.broker(id).is_some_and(|it| it.has_online(partition.directory(id)));
     let replicas = partition.replicas.iter();
-    replicas.filter(|id| !is_online(image, **id) || !has_it(**id)).map(|id| id.0).collect()
+    replicas.filter(|id| !is_online(image, **id) || !has_directory(**id)).map(|id| id.0).collect()
 }
 
 /// The controller ID that a broker reports to clients. That is its own ID, since every broker forwards

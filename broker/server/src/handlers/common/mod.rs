@@ -7,7 +7,9 @@ pub(crate) mod request;
 pub(crate) mod response;
 pub(crate) mod throttle_time;
 
-pub use client_quota::{Bill, measured};
+pub use client_quota::{RequestCharge, measured};
 pub use error::RequestError;
-pub use request::{RequestContext, Side, check_named, decode, find_topic};
-pub use response::{Answer, Answered, Later, Outcome, encode, encode_of_controller, when_leaving};
+pub use request::{ListenerType, RequestContext, check_entry_count, decode, find_topic};
+pub use response::{
+    BoxFuture, EncodedResponse, Outcome, ResponseResult, encode, encode_controller_response, respond_lazily,
+};

@@ -3,15 +3,11 @@
 use super::RequestError;
 use crate::context::Context;
 use crate::support::principal::Principal;
-use ::controller::ClusterImage;
-use ::controller::Topic;
+use ::controller::{ClusterImage, Topic};
 use bytes::Bytes;
-use model::Instant;
-use model::TopicId;
-use model::Uuid;
 use model::time::Duration;
-use protocol::Request;
-use protocol::Supported;
+use model::{Instant, TopicId, Uuid};
+use protocol::{Request, Supported};
 use std::net::IpAddr;
 use std::sync::Arc;
 
@@ -19,32 +15,32 @@ use std::sync::Arc;
 /// hundreds in memory, so a large request could use many times its reservation. No client comes close, since
 /// a broker serves fewer partitions. Exceeding the limit closes the connection, because not every API has a
 /// top-level error code.
-pub(super) const NAMED_MAX: usize = 100_000;
+pub(super) const ENTRIES_MAX: usize = 100_000;
 
 /// The type of a listener, which determines the APIs that it supports.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Side {
+pub enum ListenerType {
     /// Serves clients and follower brokers.
     Broker,
     /// Serves other quorum nodes, and brokers' requests to the controller.
     Controller,
 }
 
-impl Side {
+impl ListenerType {
     /// The APIs and versions that this listener type supports.
-    pub fn offers(self) -> &'static [Supported] {
+    pub fn supported_apis(self) -> &'static [Supported] {
         match self {
-            Side::Broker => protocol::supported(),
-            Side::Controller => protocol::supported_by_controllers(),
+            ListenerType::Broker => protocol::supported(),
+            ListenerType::Controller => protocol::supported_by_controllers(),
         }
     }
 }
 
 /// Rejects a request with more than [`ENTRIES_MAX`] entries. `topics` yields the partition count of each
 /// topic.
-pub fn check_named(topics: impl Iterator<Item = usize>) -> Result<(), RequestError> {
+pub fn check_entry_count(topics: impl Iterator<Item = usize>) -> Result<(), RequestError> {
     let named = topics.fold(0usize, |named, partitions| named.saturating_add(partitions).saturating_add(1));
-    if named > NAMED_MAX {
+    if named > ENTRIES_MAX {
         return Err(RequestError::TooManyPartitions(named));
     }
     Ok(())
@@ -65,7 +61,7 @@ pub struct RequestContext {
     /// The API version.
     pub version: i16,
     /// The correlation id, which the response repeats.
-    pub correlation: i32,
+    pub correlation_id: i32,
     /// The `client.id` in the request header.
     pub client_id: Option<String>,
     /// The user who sent the request. For a forwarded request, this comes from the envelope.
@@ -73,7 +69,7 @@ pub struct RequestContext {
     /// The client's address. For a forwarded request, this comes from the envelope.
     pub peer: IpAddr,
     /// The type of the listener that accepted the connection.
-    pub listener_type: Side,
+    pub listener_type: ListenerType,
     /// The index of that listener in `listeners`. A response names other brokers by their endpoints on it.
     pub listener: usize,
     /// The time at which the last byte of the request arrived.

@@ -3,11 +3,10 @@
 use super::RequestError;
 use super::request::RequestContext;
 use crate::context::Context;
-use crate::handlers::common::client_quota::Bill;
+use crate::handlers::common::client_quota::RequestCharge;
 use crate::handlers::common::throttle_time;
 use bytes::Bytes;
-use protocol::Frame;
-use protocol::Response;
+use protocol::{Frame, Response};
 use runtime::Event;
 use std::future::Future;
 use std::pin::Pin;
@@ -18,7 +17,7 @@ use sync::Lease;
 pub(crate) const LENGTH_LEN: usize = 4;
 
 /// An encoded response, with the events and resources that belong to it.
-pub struct Answer {
+pub struct EncodedResponse {
     /// The frame, including its length prefix.
     pub parts: Vec<Bytes>,
     /// The events to record when the response is sent.
@@ -27,53 +26,53 @@ pub struct Answer {
     /// then retries.
     pub not_controller: bool,
     /// The memory that the response holds until it is written.
-    pub holds: Option<Lease>,
+    pub lease: Option<Lease>,
     /// The request's thread time, if the client has a request quota.
-    pub bill: Option<Box<Bill>>,
+    pub charge: Option<Box<RequestCharge>>,
 }
 
 /// A response, or an error that closes the connection.
-pub type Answered = Result<Answer, RequestError>;
+pub type ResponseResult = Result<EncodedResponse, RequestError>;
 
 /// A boxed future.
-pub type Later<T> = Pin<Box<dyn Future<Output = T> + Send>>;
+pub type BoxFuture<T> = Pin<Box<dyn Future<Output = T> + Send>>;
 
 /// The result of applying a request.
 pub enum Outcome {
     /// The response is ready.
-    Ready(Answered),
+    Ready(ResponseResult),
     /// The response must be awaited.
-    Later(Later<Answered>),
+    Delayed(BoxFuture<ResponseResult>),
     /// There is no response (acks=0), but the request keeps its queue position and memory until it completes.
-    Silent(Later<()>),
+    NoResponse(BoxFuture<()>),
 }
 
 /// Encodes the response to a request.
-pub fn encode<T: Response>(asked: &RequestContext, response: &T, events: Vec<Event>) -> Answered {
-    let mut parts = Frame::response(asked.correlation, asked.version, response)?;
-    if !asked.throttle.is_zero() && throttle_time::is_first::<T>(asked.version) {
-        throttle_time::tell(&mut parts, T::KEY, asked.version, asked.throttle);
+pub fn encode<T: Response>(request_ctx: &RequestContext, response: &T, events: Vec<Event>) -> ResponseResult {
+    let mut parts = Frame::response(request_ctx.correlation_id, request_ctx.version, response)?;
+    if !request_ctx.throttle.is_zero() && throttle_time::is_first_field::<T>(request_ctx.version) {
+        throttle_time::raise_throttle_time(&mut parts, T::KEY, request_ctx.version, request_ctx.throttle);
     }
-    Ok(Answer { parts, events, not_controller: false, holds: None, bill: None })
+    Ok(EncodedResponse { parts, events, not_controller: false, lease: None, charge: None })
 }
 
 /// Encodes a controller's response. `not_controller` is true if the request must be retried on another
 /// controller.
-pub fn encode_of_controller<T: Response>(
-    asked: &RequestContext,
+pub fn encode_controller_response<T: Response>(
+    request_ctx: &RequestContext,
     response: &T,
     not_controller: bool,
-) -> Answered {
-    Ok(Answer { not_controller, ..encode(asked, response, Vec::new())? })
+) -> ResponseResult {
+    Ok(EncodedResponse { not_controller, ..encode(request_ctx, response, Vec::new())? })
 }
 
 /// Defers building a response until the connection is ready to send it, so a queued response uses no more
 /// memory than its request.
-pub fn when_leaving<T: Response>(
+pub fn respond_lazily<T: Response>(
     context: &Arc<Context>,
-    asked: RequestContext,
+    request_ctx: RequestContext,
     respond: impl FnOnce(&Context) -> T + Send + 'static,
 ) -> Outcome {
     let context = context.clone();
-    Outcome::Later(Box::pin(async move { encode(&asked, &respond(&context), Vec::new()) }))
+    Outcome::Delayed(Box::pin(async move { encode(&request_ctx, &respond(&context), Vec::new()) }))
 }

@@ -2,28 +2,27 @@
 
 use super::*;
 use crate::handlers::api_table;
-use protocol::messages;
 use protocol::messages::create_topics::{CreatableTopicResult, CreateTopicsRequest, CreateTopicsResponse};
-use protocol::{Frame, Request, supported};
+use protocol::{Frame, Request, messages, supported};
 
 /// Raises the throttle time of a response from `current` to `ms` milliseconds, and decodes the result.
-fn told(version: i16, said: i32, ms: u64) -> (Duration, CreateTopicsResponse) {
+fn decoded(version: i16, current: i32, ms: u64) -> (Duration, CreateTopicsResponse) {
     let topics = vec![CreatableTopicResult { name: "t".to_owned(), ..CreatableTopicResult::default() }];
-    let response = CreateTopicsResponse { throttle_time_ms: said, topics };
+    let response = CreateTopicsResponse { throttle_time_ms: current, topics };
     let mut parts = Frame::response(7, version, &response).unwrap();
-    let throttle = tell(&mut parts, ApiKey::CreateTopics, version, Duration::from_millis(ms));
+    let throttle = raise_throttle_time(&mut parts, ApiKey::CreateTopics, version, Duration::from_millis(ms));
     let frame = Bytes::from(parts.concat()).slice(LENGTH_LEN..);
-    let (correlation, told) = Frame::decode_response::<CreateTopicsRequest>(frame, version).unwrap();
-    assert_eq!((correlation, told.topics.len()), (7, 1));
-    (throttle, told)
+    let (correlation, decoded) = Frame::decode_response::<CreateTopicsRequest>(frame, version).unwrap();
+    assert_eq!((correlation, decoded.topics.len()), (7, 1));
+    (throttle, decoded)
 }
 
 #[test]
 fn the_longest_wait_is_told() {
     // Without tagged fields and with them.
     for version in [4, 5, 7] {
-        for (said, ms, longest) in [(0, 0, 0), (0, 9, 9), (9, 5, 9), (5, 9, 9)] {
-            let (throttle, response) = told(version, said, ms);
+        for (current, ms, longest) in [(0, 0, 0), (0, 9, 9), (9, 5, 9), (5, 9, 9)] {
+            let (throttle, response) = decoded(version, current, ms);
             let expected = (Duration::from_millis(longest), longest as i32);
             assert_eq!((throttle, response.throttle_time_ms), expected);
         }
@@ -34,33 +33,35 @@ fn the_longest_wait_is_told() {
 fn an_answer_too_short_to_say_it_stays_as_it_is() {
     let mut parts = vec![Bytes::from_static(b"\0\0\0\x05\0\0\0\x07\0")];
     let second = Duration::from_secs(1);
-    assert_eq!(tell(&mut parts, ApiKey::CreateTopics, 7, second), second);
+    assert_eq!(raise_throttle_time(&mut parts, ApiKey::CreateTopics, 7, second), second);
     assert_eq!(parts[0].len(), 9);
 }
 
 /// Whether `throttle_time_ms` is the first field of the response in every supported version.
-fn begin_with_it<Q: Request>() -> bool {
+fn starts_with_throttle_time<Q: Request>() -> bool {
     let offered = supported().iter().find(|range| range.key == Q::KEY).unwrap();
-    (offered.min..=offered.max).all(is_first::<Q::Response>)
+    (offered.min..=offered.max).all(is_first_field::<Q::Response>)
 }
 
 #[test]
 fn answers_to_changes_begin_with_it() {
     let changes = [
-        begin_with_it::<CreateTopicsRequest>(),
-        begin_with_it::<messages::delete_topics::DeleteTopicsRequest>(),
-        begin_with_it::<messages::create_partitions::CreatePartitionsRequest>(),
-        begin_with_it::<messages::alter_partition_reassignments::AlterPartitionReassignmentsRequest>(),
-        begin_with_it::<messages::alter_client_quotas::AlterClientQuotasRequest>(),
-        begin_with_it::<messages::alter_configs::AlterConfigsRequest>(),
-        begin_with_it::<messages::incremental_alter_configs::IncrementalAlterConfigsRequest>(),
-        begin_with_it::<messages::elect_leaders::ElectLeadersRequest>(),
-        begin_with_it::<messages::unregister_broker::UnregisterBrokerRequest>(),
-        begin_with_it::<messages::update_features::UpdateFeaturesRequest>(),
+        starts_with_throttle_time::<CreateTopicsRequest>(),
+        starts_with_throttle_time::<messages::delete_topics::DeleteTopicsRequest>(),
+        starts_with_throttle_time::<messages::create_partitions::CreatePartitionsRequest>(),
+        starts_with_throttle_time::<
+            messages::alter_partition_reassignments::AlterPartitionReassignmentsRequest,
+        >(),
+        starts_with_throttle_time::<messages::alter_client_quotas::AlterClientQuotasRequest>(),
+        starts_with_throttle_time::<messages::alter_configs::AlterConfigsRequest>(),
+        starts_with_throttle_time::<messages::incremental_alter_configs::IncrementalAlterConfigsRequest>(),
+        starts_with_throttle_time::<messages::elect_leaders::ElectLeadersRequest>(),
+        starts_with_throttle_time::<messages::unregister_broker::UnregisterBrokerRequest>(),
+        starts_with_throttle_time::<messages::update_features::UpdateFeaturesRequest>(),
     ];
     assert_eq!(changes, [true; 10]);
-    assert!(begin_with_it::<messages::fetch::FetchRequest>());
-    assert!(!begin_with_it::<messages::produce::ProduceRequest>(), "its handler tells it");
+    assert!(starts_with_throttle_time::<messages::fetch::FetchRequest>());
+    assert!(!starts_with_throttle_time::<messages::produce::ProduceRequest>(), "its handler tells it");
     assert_eq!(
         supported()
             .iter()

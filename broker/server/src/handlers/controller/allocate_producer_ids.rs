@@ -4,9 +4,7 @@
 //! * The block is committed before the response is sent, so it is never assigned twice.
 
 use crate::context::Context;
-use crate::handlers::common::RequestContext;
-use crate::handlers::common::RequestError;
-use crate::handlers::common::{Outcome, encode_of_controller};
+use crate::handlers::common::{Outcome, RequestContext, RequestError, encode_controller_response};
 use crate::kraft::error_codes;
 use model::{BrokerEpoch, BrokerId};
 use protocol::messages::allocate_producer_ids::{AllocateProducerIdsRequest, AllocateProducerIdsResponse};
@@ -14,7 +12,7 @@ use std::sync::Arc;
 
 pub(crate) async fn apply(
     context: &Arc<Context>,
-    asked: RequestContext,
+    request_ctx: RequestContext,
     request: AllocateProducerIdsRequest,
 ) -> Result<Outcome, RequestError> {
     let (id, epoch) = (BrokerId(request.broker_id), BrokerEpoch(request.broker_epoch));
@@ -26,10 +24,10 @@ pub(crate) async fn apply(
             producer_id_len: block.size,
             ..AllocateProducerIdsResponse::default()
         },
-        Err(refused) => AllocateProducerIdsResponse {
-            error_code: error_codes::controller(refused.reason) as i16,
+        Err(rejected) => AllocateProducerIdsResponse {
+            error_code: error_codes::controller(rejected.reason) as i16,
             ..AllocateProducerIdsResponse::default()
         },
     };
-    Ok(Outcome::Ready(encode_of_controller(&asked, &response, not_controller)))
+    Ok(Outcome::Ready(encode_controller_response(&request_ctx, &response, not_controller)))
 }

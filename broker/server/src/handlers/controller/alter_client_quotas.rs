@@ -3,12 +3,10 @@
 //! * The second entry for the same entity gets INVALID_REQUEST. A rejected entry does not affect the others.
 //! * The `quotas` module describes how quotas are enforced.
 
-use crate::handlers::common::RequestContext;
-use crate::handlers::common::RequestError;
-use crate::handlers::common::check_named;
-use crate::handlers::common::{Outcome, encode_of_controller};
-use crate::kraft::Handle;
-use crate::kraft::error_codes;
+use crate::handlers::common::{
+    Outcome, RequestContext, RequestError, check_entry_count, encode_controller_response,
+};
+use crate::kraft::{Handle, error_codes};
 use controller::{AlterQuotas, AlteredQuotas};
 use protocol::ErrorCode;
 use protocol::messages::alter_client_quotas::{
@@ -17,10 +15,10 @@ use protocol::messages::alter_client_quotas::{
 
 pub(crate) async fn apply(
     metadata: &Handle,
-    asked: RequestContext,
+    request_ctx: RequestContext,
     request: AlterClientQuotasRequest,
 ) -> Result<Outcome, RequestError> {
-    check_named(request.entries.iter().map(|entry| entry.entity.len() + entry.ops.len()))?;
+    check_entry_count(request.entries.iter().map(|entry| entry.entity.len() + entry.ops.len()))?;
     let entities: Vec<Vec<EntityData>> = request.entries.iter().map(|entry| entry.entity.clone()).collect();
     let part = |EntityData { entity_type, entity_name }| (entity_type, entity_name);
     let change = |OpData { key, value, remove }| (key, (!remove).then_some(value));
@@ -28,18 +26,18 @@ pub(crate) async fn apply(
         entity: entry.entity.into_iter().map(part).collect(),
         quotas: entry.ops.into_iter().map(change).collect(),
     });
-    let wanted = AlterQuotas { entries: entries.collect(), validate_only: request.validate_only };
-    let outcome = metadata.alter_quotas(wanted).await;
+    let requested = AlterQuotas { entries: entries.collect(), validate_only: request.validate_only };
+    let outcome = metadata.alter_quotas(requested).await;
     let not_controller = error_codes::is_not_controller(&outcome);
-    let outcomes = outcome.unwrap_or_else(|refusal| vec![Err(refusal); entities.len()]);
-    let answered = |(entity, outcome): (Vec<EntityData>, Result<(), controller::Refusal>)| {
+    let outcomes = outcome.unwrap_or_else(|rejection| vec![Err(rejection); entities.len()]);
+    let entry_response = |(entity, outcome): (Vec<EntityData>, Result<(), controller::ApiError>)| {
         let (error, error_message) = match outcome {
             Ok(()) => (ErrorCode::None, None),
-            Err(refusal) => (error_codes::controller(refusal.reason), Some(refusal.message)),
+            Err(rejection) => (error_codes::controller(rejection.reason), Some(rejection.message)),
         };
         AnsweredEntryData { error_code: error as i16, error_message, entity }
     };
-    let entries = entities.into_iter().zip(outcomes).map(answered).collect();
+    let entries = entities.into_iter().zip(outcomes).map(entry_response).collect();
     let response = AlterClientQuotasResponse { entries, ..AlterClientQuotasResponse::default() };
-    Ok(Outcome::Ready(encode_of_controller(&asked, &response, not_controller)))
+    Ok(Outcome::Ready(encode_controller_response(&request_ctx, &response, not_controller)))
 }

@@ -5,12 +5,10 @@
 //!   supersedes this API.
 //! * Every entry of a duplicated resource is rejected. The response is in request order.
 
-use crate::handlers::common::RequestContext;
-use crate::handlers::common::RequestError;
-use crate::handlers::common::check_named;
-use crate::handlers::common::{Outcome, encode_of_controller};
-use crate::kraft::Handle;
-use crate::kraft::error_codes;
+use crate::handlers::common::{
+    Outcome, RequestContext, RequestError, check_entry_count, encode_controller_response,
+};
+use crate::kraft::{Handle, error_codes};
 use controller::{AlterConfigs, AlteredConfig, AlteredResource};
 use protocol::ErrorCode;
 use protocol::messages::alter_configs::{
@@ -20,12 +18,13 @@ use protocol::messages::alter_configs::{
 
 pub(crate) async fn apply(
     metadata: &Handle,
-    asked: RequestContext,
+    request_ctx: RequestContext,
     request: AlterConfigsRequest,
 ) -> Result<Outcome, RequestError> {
-    check_named(request.resources.iter().map(|resource| resource.configs.len()))?;
-    let Decided { resources, not_controller } = decide(metadata, wanted(request)).await;
-    let response = |resource: DecidedResource| AlterConfigsResourceResponse {
+    check_entry_count(request.resources.iter().map(|resource| resource.configs.len()))?;
+    let AlterConfigsOutcome { resources, not_controller } =
+        submit(metadata, controller_request(request)).await;
+    let response = |resource: ResourceOutcome| AlterConfigsResourceResponse {
         error_code: resource.error as i16,
         error_message: resource.message,
         resource_type: resource.kind,
@@ -33,10 +32,10 @@ pub(crate) async fn apply(
     };
     let responses = resources.into_iter().map(response).collect();
     let response = AlterConfigsResponse { responses, ..AlterConfigsResponse::default() };
-    Ok(Outcome::Ready(encode_of_controller(&asked, &response, not_controller)))
+    Ok(Outcome::Ready(encode_controller_response(&request_ctx, &response, not_controller)))
 }
 
-fn wanted(request: AlterConfigsRequest) -> AlterConfigs {
+fn controller_request(request: AlterConfigsRequest) -> AlterConfigs {
     let set = |AlterableConfig { name, value }| AlteredConfig { name, operation: AlteredConfig::SET, value };
     let resource = |AlterConfigsResource { resource_type, resource_name, configs }| AlteredResource {
         kind: resource_type,
@@ -48,15 +47,15 @@ fn wanted(request: AlterConfigsRequest) -> AlterConfigs {
 }
 
 /// The controller's result for a request.
-pub(crate) struct Decided {
+pub(crate) struct AlterConfigsOutcome {
     /// The result for each resource, in request order.
-    pub(crate) resources: Vec<DecidedResource>,
+    pub(crate) resources: Vec<ResourceOutcome>,
     /// Whether the request failed only because this node is not the active controller.
     pub(crate) not_controller: bool,
 }
 
 /// The controller's result for one resource.
-pub(crate) struct DecidedResource {
+pub(crate) struct ResourceOutcome {
     pub(crate) kind: i8,
     pub(crate) name: String,
     pub(crate) error: ErrorCode,
@@ -64,20 +63,23 @@ pub(crate) struct DecidedResource {
 }
 
 /// Submits an AlterConfigs or IncrementalAlterConfigs request to the controller.
-pub(crate) async fn decide(metadata: &Handle, request: AlterConfigs) -> Decided {
+pub(crate) async fn submit(metadata: &Handle, request: AlterConfigs) -> AlterConfigsOutcome {
     let named: Vec<_> =
         request.resources.iter().map(|resource| (resource.kind, resource.name.clone())).collect();
     let outcome = metadata.alter_configs(request).await;
     let not_controller = error_codes::is_not_controller(&outcome);
-    let outcomes = outcome.unwrap_or_else(|refusal| vec![Err(refusal); named.len()]);
-    let decided = |((kind, name), outcome): ((i8, String), Result<(), controller::Refusal>)| {
+    let outcomes = outcome.unwrap_or_else(|rejection| vec![Err(rejection); named.len()]);
+    let resource_outcome = |((kind, name), outcome): ((i8, String), Result<(), controller::ApiError>)| {
         let (error, message) = match outcome {
             Ok(()) => (ErrorCode::None, None),
-            Err(refusal) => (error_codes::controller(refusal.reason), Some(refusal.message)),
+            Err(rejection) => (error_codes::controller(rejection.reason), Some(rejection.message)),
         };
-        DecidedResource { kind, name, error, message }
+        ResourceOutcome { kind, name, error, message }
     };
-    Decided { resources: named.into_iter().zip(outcomes).map(decided).collect(), not_controller }
+    AlterConfigsOutcome {
+        resources: named.into_iter().zip(outcomes).map(resource_outcome).collect(),
+        not_controller,
+    }
 }
 
 #[cfg(test)]

@@ -7,8 +7,9 @@ fn what_is_named_is_all_that_there_is_to_be() {
     let config = AlterableConfig { name: "retention.ms".to_owned(), value: None };
     let resource =
         AlterConfigsResource { resource_type: 2, resource_name: "a".to_owned(), configs: vec![config] };
-    let wanted = wanted(AlterConfigsRequest { resources: vec![resource], validate_only: true });
-    assert!(wanted.replaces && wanted.validate_only);
-    let AlteredResource { kind, name, configs } = &wanted.resources[0];
+    let requested =
+        controller_request(AlterConfigsRequest { resources: vec![resource], validate_only: true });
+    assert!(requested.replaces && requested.validate_only);
+    let AlteredResource { kind, name, configs } = &requested.resources[0];
     assert_eq!((*kind, name.as_str(), configs[0].operation, &configs[0].value), (2, "a", 0, &None));
 }

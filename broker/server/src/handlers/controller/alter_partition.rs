@@ -5,10 +5,9 @@
 //!   errors are per partition. Changes are committed before the response is sent.
 
 use crate::context::Context;
-use crate::handlers::common::RequestContext;
-use crate::handlers::common::RequestError;
-use crate::handlers::common::check_named;
-use crate::handlers::common::{Outcome, encode_of_controller};
+use crate::handlers::common::{
+    Outcome, RequestContext, RequestError, check_entry_count, encode_controller_response,
+};
 use crate::kraft::error_codes;
 use controller::{AlterOutcome, AlterPartition, AlterPartitions, LeaderRecovery};
 use model::{BrokerEpoch, BrokerId, LeaderEpoch, PartitionEpoch, PartitionIndex, PartitionKey, TopicId};
@@ -23,33 +22,33 @@ const HAS_EPOCHS: i16 = 3;
 
 pub(crate) async fn apply(
     context: &Arc<Context>,
-    asked: RequestContext,
+    request_ctx: RequestContext,
     request: AlterPartitionRequest,
 ) -> Result<Outcome, RequestError> {
-    check_named(request.topics.iter().map(|topic| topic.partitions.len()))?;
+    check_entry_count(request.topics.iter().map(|topic| topic.partitions.len()))?;
     let mut partitions = Vec::new();
     for topic in request.topics {
-        let wanted = |partition| wanted(TopicId(topic.topic_id), partition, asked.version);
-        partitions.extend(topic.partitions.into_iter().map(wanted));
+        let requested = |partition| partition_change(TopicId(topic.topic_id), partition, request_ctx.version);
+        partitions.extend(topic.partitions.into_iter().map(requested));
     }
-    let wanted = AlterPartitions {
+    let requested = AlterPartitions {
         leader: BrokerId(request.broker_id),
         epoch: BrokerEpoch(request.broker_epoch),
         partitions,
     };
-    let outcome = context.metadata.alter_partitions(wanted).await;
+    let outcome = context.metadata.alter_partitions(requested).await;
     let not_controller = error_codes::is_not_controller(&outcome);
     let response = match outcome {
         Ok(outcomes) => AlterPartitionResponse { topics: topics(outcomes), ..Default::default() },
-        Err(refused) => AlterPartitionResponse {
-            error_code: error_codes::controller(refused.reason) as i16,
+        Err(rejected) => AlterPartitionResponse {
+            error_code: error_codes::controller(rejected.reason) as i16,
             ..Default::default()
         },
     };
-    Ok(Outcome::Ready(encode_of_controller(&asked, &response, not_controller)))
+    Ok(Outcome::Ready(encode_controller_response(&request_ctx, &response, not_controller)))
 }
 
-fn wanted(topic: TopicId, partition: RequestedPartitionData, version: i16) -> AlterPartition {
+fn partition_change(topic: TopicId, partition: RequestedPartitionData, version: i16) -> AlterPartition {
     let isr = if version >= HAS_EPOCHS {
         let member = |epoch: i64| Some(epoch).filter(|epoch| *epoch >= 0).map(BrokerEpoch);
         let members = partition.new_isr_with_epochs.iter();
@@ -77,7 +76,7 @@ fn topics(outcomes: Vec<AlterOutcome>) -> Vec<AnsweredTopicData> {
             topics.push(AnsweredTopicData { topic_id: key.topic.0, partitions: Vec::new() });
         }
         let partition_index = key.index.0;
-        let answered = match outcome {
+        let partition_response = match outcome {
             Ok(altered) => AnsweredPartitionData {
                 partition_index,
                 error_code: 0,
@@ -87,13 +86,13 @@ fn topics(outcomes: Vec<AlterOutcome>) -> Vec<AnsweredTopicData> {
                 leader_recovery_state: i8::from(altered.recovery == LeaderRecovery::Recovering),
                 partition_epoch: altered.partition_epoch.0,
             },
-            Err(refused) => AnsweredPartitionData {
+            Err(rejected) => AnsweredPartitionData {
                 partition_index,
-                error_code: error_codes::controller(refused.reason) as i16,
+                error_code: error_codes::controller(rejected.reason) as i16,
                 ..AnsweredPartitionData::default()
             },
         };
-        topics.last_mut().expect("just pushed").partitions.push(answered);
+        topics.last_mut().expect("just pushed").partitions.push(partition_response);
     }
     topics
 }

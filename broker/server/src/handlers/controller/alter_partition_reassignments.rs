@@ -6,13 +6,11 @@
 //! * The response is sent when the reassignment has started. It is complete when ListPartitionReassignments
 //!   no longer lists it.
 
-use crate::handlers::common::RequestContext;
-use crate::handlers::common::RequestError;
-use crate::handlers::common::check_named;
-use crate::handlers::common::{Outcome, encode_of_controller};
-use crate::kraft::Handle;
-use crate::kraft::error_codes;
-use controller::{ReassignPartitions, ReassignedPartition, ReassignmentOutcomes, Refusal};
+use crate::handlers::common::{
+    Outcome, RequestContext, RequestError, check_entry_count, encode_controller_response,
+};
+use crate::kraft::{Handle, error_codes};
+use controller::{ApiError, ReassignPartitions, ReassignedPartition, ReassignmentOutcomes};
 use protocol::ErrorCode;
 use protocol::messages::alter_partition_reassignments::{
     AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse, ReassignablePartition,
@@ -21,12 +19,12 @@ use protocol::messages::alter_partition_reassignments::{
 
 pub(crate) async fn apply(
     metadata: &Handle,
-    asked: RequestContext,
+    request_ctx: RequestContext,
     request: AlterPartitionReassignmentsRequest,
 ) -> Result<Outcome, RequestError> {
-    check_named(request.topics.iter().map(|topic| topic.partitions.len()))?;
+    check_entry_count(request.topics.iter().map(|topic| topic.partitions.len()))?;
     let allow_factor_change = request.allow_replication_factor_change;
-    let outcome = metadata.reassign_partitions(wanted(request)).await;
+    let outcome = metadata.reassign_partitions(controller_request(request)).await;
     let not_controller = error_codes::is_not_controller(&outcome);
     let mut response = AlterPartitionReassignmentsResponse {
         allow_replication_factor_change: allow_factor_change,
@@ -35,15 +33,15 @@ pub(crate) async fn apply(
     };
     match outcome {
         Ok(topics) => response.responses = topics.into_iter().map(topic).collect(),
-        Err(refused) => {
-            response.error_code = error_codes::controller(refused.reason) as i16;
-            response.error_message = Some(refused.message);
+        Err(rejected) => {
+            response.error_code = error_codes::controller(rejected.reason) as i16;
+            response.error_message = Some(rejected.message);
         }
     }
-    Ok(Outcome::Ready(encode_of_controller(&asked, &response, not_controller)))
+    Ok(Outcome::Ready(encode_controller_response(&request_ctx, &response, not_controller)))
 }
 
-fn wanted(request: AlterPartitionReassignmentsRequest) -> ReassignPartitions {
+fn controller_request(request: AlterPartitionReassignmentsRequest) -> ReassignPartitions {
     let partition = |ReassignablePartition { partition_index, replicas }| ReassignedPartition {
         index: partition_index,
         replicas,
@@ -58,10 +56,10 @@ fn wanted(request: AlterPartitionReassignmentsRequest) -> ReassignPartitions {
 }
 
 fn topic((name, partitions): ReassignmentOutcomes) -> ReassignableTopicResponse {
-    let partition = |(partition_index, outcome): (i32, Result<(), Refusal>)| {
+    let partition = |(partition_index, outcome): (i32, Result<(), ApiError>)| {
         let (error_code, error_message) = match outcome {
             Ok(()) => (ErrorCode::None, None),
-            Err(refusal) => (error_codes::controller(refusal.reason), Some(refusal.message)),
+            Err(rejection) => (error_codes::controller(rejection.reason), Some(rejection.message)),
         };
         ReassignablePartitionResponse { partition_index, error_code: error_code as i16, error_message }
     };

@@ -9,18 +9,18 @@ fn no_replicas_end_a_move() {
     let partitions = vec![partition(0, Some(vec![2, 3])), partition(1, None)];
     let topics = vec![ReassignableTopic { name: "a".to_owned(), partitions }];
     let request = AlterPartitionReassignmentsRequest { topics, ..Default::default() };
-    let wanted = wanted(request);
-    assert!(wanted.allow_factor_change, "unless somebody insists on it");
-    let (name, partitions) = &wanted.topics[0];
+    let requested = controller_request(request);
+    assert!(requested.allow_factor_change, "unless somebody insists on it");
+    let (name, partitions) = &requested.topics[0];
     assert_eq!((name.as_str(), &partitions[0].replicas), ("a", &Some(vec![2, 3])));
     assert_eq!((partitions[1].index, &partitions[1].replicas), (1, &None));
 }
 
 #[test]
 fn each_partition_is_answered_for() {
-    let refusal = Refusal { reason: Reason::NoReassignmentInProgress, message: "no".to_owned() };
-    let told = topic(("a".to_owned(), vec![(0, Ok(())), (1, Err(refusal))]));
-    let codes: Vec<_> = told.partitions.iter().map(|it| (it.partition_index, it.error_code)).collect();
+    let rejection = ApiError { reason: Reason::NoReassignmentInProgress, message: "no".to_owned() };
+    let response = topic(("a".to_owned(), vec![(0, Ok(())), (1, Err(rejection))]));
+    let codes: Vec<_> = response.partitions.iter().map(|it| (it.partition_index, it.error_code)).collect();
     assert_eq!(codes, [(0, 0), (1, 85)]);
-    assert_eq!(told.partitions[0].error_message, None);
+    assert_eq!(response.partitions[0].error_message, None);
 }

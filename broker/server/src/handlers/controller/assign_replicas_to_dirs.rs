@@ -8,12 +8,11 @@
 //!   are committed before the response is sent.
 
 use crate::context::Context;
-use crate::handlers::common::RequestContext;
-use crate::handlers::common::RequestError;
-use crate::handlers::common::check_named;
-use crate::handlers::common::{Outcome, encode_of_controller};
+use crate::handlers::common::{
+    Outcome, RequestContext, RequestError, check_entry_count, encode_controller_response,
+};
 use crate::kraft::error_codes;
-use controller::{LoseReplicas, Refusal};
+use controller::{ApiError, LoseReplicas};
 use model::{BrokerEpoch, BrokerId, DirectoryId, PartitionIndex, PartitionKey, TopicId, Uuid};
 use protocol::ErrorCode;
 use protocol::messages::assign_replicas_to_dirs::{
@@ -24,33 +23,33 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// The controller's result for each replica that was reported as lost.
-type Outcomes = BTreeMap<PartitionKey, Result<(), Refusal>>;
+type Outcomes = BTreeMap<PartitionKey, Result<(), ApiError>>;
 
 pub(crate) async fn apply(
     context: &Arc<Context>,
-    asked: RequestContext,
+    request_ctx: RequestContext,
     request: AssignReplicasToDirsRequest,
 ) -> Result<Outcome, RequestError> {
     let topics = request.directories.iter().flat_map(|directory| &directory.topics);
-    check_named(topics.map(|topic| topic.partitions.len()))?;
-    let wanted = LoseReplicas {
+    check_entry_count(topics.map(|topic| topic.partitions.len()))?;
+    let requested = LoseReplicas {
         broker: BrokerId(request.broker_id),
         epoch: BrokerEpoch(request.broker_epoch),
         partitions: lost(&request.directories),
     };
-    let outcome = context.metadata.lose_replicas(wanted).await;
+    let outcome = context.metadata.lose_replicas(requested).await;
     let not_controller = error_codes::is_not_controller(&outcome);
     let response = match outcome {
         Ok(outcomes) => AssignReplicasToDirsResponse {
             directories: directories(request.directories, &outcomes.into_iter().collect()),
             ..AssignReplicasToDirsResponse::default()
         },
-        Err(refused) => AssignReplicasToDirsResponse {
-            error_code: error_codes::controller(refused.reason) as i16,
+        Err(rejected) => AssignReplicasToDirsResponse {
+            error_code: error_codes::controller(rejected.reason) as i16,
             ..AssignReplicasToDirsResponse::default()
         },
     };
-    Ok(Outcome::Ready(encode_of_controller(&asked, &response, not_controller)))
+    Ok(Outcome::Ready(encode_controller_response(&request_ctx, &response, not_controller)))
 }
 
 fn is_lost(directory: Uuid) -> bool {
@@ -65,17 +64,17 @@ fn key(topic: Uuid, partition: i32) -> PartitionKey {
 fn lost(directories: &[RequestedDirectoryData]) -> BTreeSet<PartitionKey> {
     let topics =
         directories.iter().filter(|directory| is_lost(directory.id)).flat_map(|directory| &directory.topics);
-    let of = |topic: &RequestedTopicData| -> Vec<PartitionKey> {
+    let keys_of = |topic: &RequestedTopicData| -> Vec<PartitionKey> {
         topic.partitions.iter().map(|partition| key(topic.topic_id, partition.partition_index)).collect()
     };
-    topics.flat_map(of).collect()
+    topics.flat_map(keys_of).collect()
 }
 
 /// The outcomes in the order of the request.
-fn directories(asked: Vec<RequestedDirectoryData>, outcomes: &Outcomes) -> Vec<AnsweredDirectoryData> {
+fn directories(requested: Vec<RequestedDirectoryData>, outcomes: &Outcomes) -> Vec<AnsweredDirectoryData> {
     let code = |directory: Uuid, key: PartitionKey| match outcomes.get(&key) {
         Some(Ok(())) if is_lost(directory) => ErrorCode::None,
-        Some(Err(refused)) if is_lost(directory) => error_codes::controller(refused.reason),
+        Some(Err(rejected)) if is_lost(directory) => error_codes::controller(rejected.reason),
         _ => ErrorCode::InvalidRequest,
     };
     let directory = |RequestedDirectoryData { id, topics }| {
@@ -88,7 +87,7 @@ fn directories(asked: Vec<RequestedDirectoryData>, outcomes: &Outcomes) -> Vec<A
         };
         AnsweredDirectoryData { id, topics: topics.into_iter().map(topic).collect() }
     };
-    asked.into_iter().map(directory).collect()
+    requested.into_iter().map(directory).collect()
 }
 
 #[cfg(test)]

@@ -12,15 +12,15 @@ fn directory(id: DirectoryId, partitions: &[i32]) -> RequestedDirectoryData {
 
 #[test]
 fn only_what_is_in_no_directory_is_lost() {
-    let of = |index| key(Uuid([9; 16]), index);
-    let asked =
+    let key_of = |index| key(Uuid([9; 16]), index);
+    let requested =
         vec![directory(DirectoryId::LOST, &[0, 1, 2]), directory(DirectoryId(Uuid([5; 16])), &[1, 3])];
-    assert_eq!(lost(&asked), BTreeSet::from([of(0), of(1), of(2)]));
-    let refused = Refusal { reason: Reason::EligibleLeadersNotAvailable, message: String::new() };
-    let outcomes = Outcomes::from([(of(0), Ok(())), (of(1), Ok(())), (of(2), Err(refused))]);
-    let told = directories(asked, &outcomes);
+    assert_eq!(lost(&requested), BTreeSet::from([key_of(0), key_of(1), key_of(2)]));
+    let rejected = ApiError { reason: Reason::EligibleLeadersNotAvailable, message: String::new() };
+    let outcomes = Outcomes::from([(key_of(0), Ok(())), (key_of(1), Ok(())), (key_of(2), Err(rejected))]);
+    let reported = directories(requested, &outcomes);
     let codes = |at: usize| -> Vec<ErrorCode> {
-        let partitions = &told[at].topics[0].partitions;
+        let partitions = &reported[at].topics[0].partitions;
         partitions.iter().map(|partition| ErrorCode::from_code(partition.error_code)).collect()
     };
     assert_eq!(codes(0), [ErrorCode::None, ErrorCode::None, ErrorCode::EligibleLeadersNotAvailable]);

@@ -5,9 +5,7 @@
 //! * A broker epoch other than the registered one gets STALE_BROKER_EPOCH.
 
 use crate::context::Context;
-use crate::handlers::common::RequestContext;
-use crate::handlers::common::RequestError;
-use crate::handlers::common::{Outcome, encode_of_controller};
+use crate::handlers::common::{Outcome, RequestContext, RequestError, encode_controller_response};
 use crate::kraft::error_codes;
 use bytes::Bytes;
 use controller::Heartbeat;
@@ -24,7 +22,7 @@ pub(crate) fn sender(body: Bytes, version: i16) -> Option<BrokerId> {
 
 pub(crate) async fn apply(
     context: &Arc<Context>,
-    asked: RequestContext,
+    request_ctx: RequestContext,
     request: BrokerHeartbeatRequest,
 ) -> Result<Outcome, RequestError> {
     let heartbeat = Heartbeat {
@@ -43,10 +41,10 @@ pub(crate) async fn apply(
             should_shut_down: committed.value.should_shut_down,
             ..BrokerHeartbeatResponse::default()
         },
-        Err(refused) => BrokerHeartbeatResponse {
-            error_code: error_codes::controller(refused.reason) as i16,
+        Err(rejected) => BrokerHeartbeatResponse {
+            error_code: error_codes::controller(rejected.reason) as i16,
             ..BrokerHeartbeatResponse::default()
         },
     };
-    Ok(Outcome::Ready(encode_of_controller(&asked, &response, not_controller)))
+    Ok(Outcome::Ready(encode_controller_response(&request_ctx, &response, not_controller)))
 }

@@ -7,9 +7,7 @@
 //!   data directory is the same.
 
 use crate::context::Context;
-use crate::handlers::common::RequestContext;
-use crate::handlers::common::RequestError;
-use crate::handlers::common::{Outcome, encode_of_controller};
+use crate::handlers::common::{Outcome, RequestContext, RequestError, encode_controller_response};
 use crate::kraft::error_codes;
 use controller::{BrokerRegistration, FeatureRange, NodeEndpoint};
 use model::{BrokerEpoch, BrokerId, ClusterId, DirectoryId};
@@ -20,7 +18,7 @@ use std::sync::Arc;
 
 pub(crate) async fn apply(
     context: &Arc<Context>,
-    asked: RequestContext,
+    request_ctx: RequestContext,
     request: BrokerRegistrationRequest,
 ) -> Result<Outcome, RequestError> {
     let registration = read(request);
@@ -31,12 +29,12 @@ pub(crate) async fn apply(
             broker_epoch: committed.value.0,
             ..BrokerRegistrationResponse::default()
         },
-        Err(refused) => BrokerRegistrationResponse {
-            error_code: error_codes::controller(refused.reason) as i16,
+        Err(rejected) => BrokerRegistrationResponse {
+            error_code: error_codes::controller(rejected.reason) as i16,
             ..BrokerRegistrationResponse::default()
         },
     };
-    Ok(Outcome::Ready(encode_of_controller(&asked, &response, not_controller)))
+    Ok(Outcome::Ready(encode_controller_response(&request_ctx, &response, not_controller)))
 }
 
 fn read(request: BrokerRegistrationRequest) -> BrokerRegistration {

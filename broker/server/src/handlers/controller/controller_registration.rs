@@ -1,12 +1,11 @@
 //! ControllerRegistration (key 70): a starting controller registers with the active controller (KIP-919).
 
 use crate::context::Context;
-use crate::handlers::common::RequestContext;
-use crate::handlers::common::RequestError;
-use crate::handlers::common::check_named;
-use crate::handlers::common::{Outcome, encode_of_controller};
+use crate::handlers::common::{
+    Outcome, RequestContext, RequestError, check_entry_count, encode_controller_response,
+};
 use crate::kraft::error_codes;
-use controller::{ControllerRegistration, FeatureRange, NodeEndpoint, Reason, Refusal};
+use controller::{ApiError, ControllerRegistration, FeatureRange, NodeEndpoint, Reason};
 use model::BrokerId;
 use protocol::messages::controller_registration::{
     ControllerRegistrationRequest, ControllerRegistrationResponse, Feature, Listener,
@@ -15,15 +14,15 @@ use std::sync::Arc;
 
 pub(crate) async fn apply(
     context: &Arc<Context>,
-    asked: RequestContext,
+    request_ctx: RequestContext,
     request: ControllerRegistrationRequest,
 ) -> Result<Outcome, RequestError> {
-    check_named(request.listeners.iter().map(|_| 0).chain(request.features.iter().map(|_| 0)))?;
+    check_entry_count(request.listeners.iter().map(|_| 0).chain(request.features.iter().map(|_| 0)))?;
     let request = read(request);
     // Accept only voters, because a registration is never removed from the metadata.
     let outcome = match context.replicas.voters.contains_key(&request.id) {
         true => context.metadata.register_controller(request).await,
-        false => Err(Refusal {
+        false => Err(ApiError {
             reason: Reason::InvalidRegistration,
             message: format!("{} is not among the controllers (controller.quorum.voters).", request.id),
         }),
@@ -31,13 +30,13 @@ pub(crate) async fn apply(
     let not_controller = error_codes::is_not_controller(&outcome);
     let response = match outcome {
         Ok(()) => ControllerRegistrationResponse::default(),
-        Err(refused) => ControllerRegistrationResponse {
-            error_code: error_codes::controller(refused.reason) as i16,
-            error_message: Some(refused.message),
+        Err(rejected) => ControllerRegistrationResponse {
+            error_code: error_codes::controller(rejected.reason) as i16,
+            error_message: Some(rejected.message),
             ..ControllerRegistrationResponse::default()
         },
     };
-    Ok(Outcome::Ready(encode_of_controller(&asked, &response, not_controller)))
+    Ok(Outcome::Ready(encode_controller_response(&request_ctx, &response, not_controller)))
 }
 
 fn read(request: ControllerRegistrationRequest) -> ControllerRegistration {

@@ -6,14 +6,12 @@
 //! * From version 3 on, a topic gets THROTTLING_QUOTA_EXCEEDED if the client has exceeded its mutation quota
 //!   (KIP-599).
 
-use crate::handlers::common::RequestContext;
-use crate::handlers::common::RequestError;
-use crate::handlers::common::check_named;
-use crate::handlers::common::{Outcome, encode_of_controller};
-use crate::kraft::Handle;
-use crate::kraft::error_codes;
+use crate::handlers::common::{
+    Outcome, RequestContext, RequestError, check_entry_count, encode_controller_response,
+};
+use crate::kraft::{Handle, error_codes};
 use crate::quotas::{Mutator, throttle_ms};
-use controller::{CreatePartitions, MorePartitions, Refusal};
+use controller::{ApiError, CreatePartitions, MorePartitions};
 use model::time::Duration;
 use protocol::ErrorCode;
 use protocol::messages::create_partitions::{
@@ -26,31 +24,31 @@ const STRICT_FROM: i16 = 3;
 
 pub(crate) async fn apply(
     metadata: &Handle,
-    asked: RequestContext,
+    request_ctx: RequestContext,
 
     request: CreatePartitionsRequest,
 ) -> Result<Outcome, RequestError> {
     let assigned = |topic: &CreatePartitionsTopic| topic.assignments.as_ref().map_or(0, Vec::len);
-    check_named(request.topics.iter().map(assigned))?;
+    check_entry_count(request.topics.iter().map(assigned))?;
     let names: Vec<String> = request.topics.iter().map(|topic| topic.name.clone()).collect();
-    let topics = request.topics.into_iter().map(more).collect();
-    let wanted = CreatePartitions { topics, validate_only: request.validate_only };
-    let by = Mutator {
-        principal: asked.principal.clone(),
-        client: asked.client_id.clone(),
-        is_strict: asked.version >= STRICT_FROM,
+    let topics = request.topics.into_iter().map(new_partitions).collect();
+    let requested = CreatePartitions { topics, validate_only: request.validate_only };
+    let mutator = Mutator {
+        principal: request_ctx.principal.clone(),
+        client: request_ctx.client_id.clone(),
+        is_strict: request_ctx.version >= STRICT_FROM,
     };
-    let outcome = metadata.create_partitions(wanted, by).await;
+    let outcome = metadata.create_partitions(requested, mutator).await;
     let not_controller = error_codes::is_not_controller(&outcome);
-    let (outcomes, throttle) = outcome.unwrap_or_else(|refusal| {
-        (names.into_iter().map(|name| (name, Err(refusal.clone()))).collect(), Duration::ZERO)
+    let (outcomes, throttle) = outcome.unwrap_or_else(|rejection| {
+        (names.into_iter().map(|name| (name, Err(rejection.clone()))).collect(), Duration::ZERO)
     });
     let results = outcomes.into_iter().map(|(name, outcome)| result(name, outcome)).collect();
     let response = CreatePartitionsResponse { throttle_time_ms: throttle_ms(throttle), results };
-    Ok(Outcome::Ready(encode_of_controller(&asked, &response, not_controller)))
+    Ok(Outcome::Ready(encode_controller_response(&request_ctx, &response, not_controller)))
 }
 
-fn more(topic: CreatePartitionsTopic) -> MorePartitions {
+fn new_partitions(topic: CreatePartitionsTopic) -> MorePartitions {
     let brokers = |assignments: Vec<CreatePartitionsAssignment>| {
         assignments.into_iter().map(|assignment| assignment.broker_ids).collect()
     };
@@ -62,10 +60,10 @@ fn more(topic: CreatePartitionsTopic) -> MorePartitions {
     }
 }
 
-fn result(name: String, outcome: Result<(), Refusal>) -> CreatePartitionsTopicResult {
+fn result(name: String, outcome: Result<(), ApiError>) -> CreatePartitionsTopicResult {
     let (error_code, error_message) = match outcome {
         Ok(()) => (ErrorCode::None, None),
-        Err(refusal) => (error_codes::controller(refusal.reason), Some(refusal.message)),
+        Err(rejection) => (error_codes::controller(rejection.reason), Some(rejection.message)),
     };
     CreatePartitionsTopicResult { name, error_code: error_code as i16, error_message }
 }

@@ -10,14 +10,10 @@
 //!   Older versions succeed and are throttled afterwards (KIP-599). `validate_only` gets the same error but
 //!   is not charged; Apache Kafka charges it.
 
-use crate::handlers::common::Outcome;
-use crate::handlers::common::RequestContext;
-use crate::handlers::common::RequestError;
-use crate::handlers::common::check_named;
-use crate::kraft::error_codes;
-use crate::kraft::{Handle, UNDRAWN};
+use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count};
+use crate::kraft::{Handle, RANDOM_PLACEHOLDER, error_codes};
 use crate::quotas::{Mutator, throttle_ms};
-use controller::{CreateTopics, CreatedTopic, NewTopic, Refusal, ReplicaAssignment, TopicOutcome};
+use controller::{ApiError, CreateTopics, CreatedTopic, NewTopic, ReplicaAssignment, TopicOutcome};
 use model::time::Duration;
 use protocol::messages::create_topics::{
     CreatableTopic, CreatableTopicConfigs, CreatableTopicResult, CreateTopicsRequest, CreateTopicsResponse,
@@ -28,31 +24,35 @@ const STRICT_FROM: i16 = 6;
 
 pub(crate) async fn apply(
     metadata: &Handle,
-    asked: RequestContext,
+    request_ctx: RequestContext,
 
     request: CreateTopicsRequest,
 ) -> Result<Outcome, RequestError> {
-    check_named(request.topics.iter().map(|topic| topic.assignments.len() + topic.configs.len()))?;
+    check_entry_count(request.topics.iter().map(|topic| topic.assignments.len() + topic.configs.len()))?;
     let names: Vec<String> = request.topics.iter().map(|topic| topic.name.clone()).collect();
     let validate_only = request.validate_only;
     let topics = request.topics.into_iter().map(new_topic).collect();
-    let by = Mutator {
-        principal: asked.principal.clone(),
-        client: asked.client_id.clone(),
-        is_strict: asked.version >= STRICT_FROM,
+    let mutator = Mutator {
+        principal: request_ctx.principal.clone(),
+        client: request_ctx.client_id.clone(),
+        is_strict: request_ctx.version >= STRICT_FROM,
     };
-    let outcome = metadata.create_topics(CreateTopics { topics, validate_only }, by).await;
+    let outcome = metadata.create_topics(CreateTopics { topics, validate_only }, mutator).await;
     let not_controller = error_codes::is_not_controller(&outcome);
-    let (outcomes, throttle) = outcome.unwrap_or_else(|refusal| {
-        (names.into_iter().map(|name| (name, Err(refusal.clone()))).collect(), Duration::ZERO)
+    let (outcomes, throttle) = outcome.unwrap_or_else(|rejection| {
+        (names.into_iter().map(|name| (name, Err(rejection.clone()))).collect(), Duration::ZERO)
     });
     let result = |(name, outcome): TopicOutcome| match outcome {
         Ok(topic) => created(name, topic),
-        Err(refusal) => refused(name, refusal),
+        Err(rejection) => error_result(name, rejection),
     };
     let topics = outcomes.into_iter().map(result).collect();
     let response = CreateTopicsResponse { throttle_time_ms: throttle_ms(throttle), topics };
-    Ok(Outcome::Ready(crate::handlers::common::encode_of_controller(&asked, &response, not_controller)))
+    Ok(Outcome::Ready(crate::handlers::common::encode_controller_response(
+        &request_ctx,
+        &response,
+        not_controller,
+    )))
 }
 
 fn new_topic(topic: CreatableTopic) -> NewTopic {
@@ -65,7 +65,7 @@ fn new_topic(topic: CreatableTopic) -> NewTopic {
         replication_factor: topic.replication_factor,
         assignments: topic.assignments.into_iter().map(assignment).collect(),
         configs: topic.configs.into_iter().map(|config| (config.name, config.value)).collect(),
-        draws: UNDRAWN,
+        draws: RANDOM_PLACEHOLDER,
     }
 }
 
@@ -88,11 +88,11 @@ fn created(name: String, topic: CreatedTopic) -> CreatableTopicResult {
     }
 }
 
-fn refused(name: String, refusal: Refusal) -> CreatableTopicResult {
+fn error_result(name: String, rejection: ApiError) -> CreatableTopicResult {
     CreatableTopicResult {
         name,
-        error_code: error_codes::controller(refusal.reason) as i16,
-        error_message: Some(refusal.message),
+        error_code: error_codes::controller(rejection.reason) as i16,
+        error_message: Some(rejection.message),
         ..CreatableTopicResult::default()
     }
 }

@@ -8,14 +8,12 @@
 //! * From version 5 on, a topic gets THROTTLING_QUOTA_EXCEEDED if the client has exceeded its mutation quota
 //!   (KIP-599).
 
-use crate::handlers::common::RequestContext;
-use crate::handlers::common::RequestError;
-use crate::handlers::common::check_named;
-use crate::handlers::common::{Outcome, encode_of_controller};
-use crate::kraft::Handle;
-use crate::kraft::error_codes;
+use crate::handlers::common::{
+    Outcome, RequestContext, RequestError, check_entry_count, encode_controller_response,
+};
+use crate::kraft::{Handle, error_codes};
 use crate::quotas::{Mutator, throttle_ms};
-use controller::{DeletedTopic, Reason, Refusal, TopicToDelete};
+use controller::{ApiError, DeletedTopic, Reason, TopicToDelete};
 use model::time::Duration;
 use model::{TopicId, Uuid};
 use protocol::ErrorCode;
@@ -24,7 +22,7 @@ use protocol::messages::delete_topics::{
 };
 
 /// The first version that supports TOPIC_DELETION_DISABLED.
-const KNOWS_DISABLED: i16 = 3;
+const DISABLED_ERROR_FROM: i16 = 3;
 /// The first version that supports THROTTLING_QUOTA_EXCEEDED.
 const STRICT_FROM: i16 = 5;
 /// The first version with topic IDs.
@@ -32,36 +30,36 @@ const HAS_IDS: i16 = 6;
 
 pub(crate) async fn apply(
     metadata: &Handle,
-    asked: RequestContext,
+    request_ctx: RequestContext,
 
     request: DeleteTopicsRequest,
 ) -> Result<Outcome, RequestError> {
-    check_named(request.topics.iter().map(|_| 0).chain(request.topic_names.iter().map(|_| 0)))?;
-    let topics = meant(request, asked.version);
-    let by = Mutator {
-        principal: asked.principal.clone(),
-        client: asked.client_id.clone(),
-        is_strict: asked.version >= STRICT_FROM,
+    check_entry_count(request.topics.iter().map(|_| 0).chain(request.topic_names.iter().map(|_| 0)))?;
+    let topics = convert(request, request_ctx.version);
+    let mutator = Mutator {
+        principal: request_ctx.principal.clone(),
+        client: request_ctx.client_id.clone(),
+        is_strict: request_ctx.version >= STRICT_FROM,
     };
-    let outcome = metadata.delete_topics(topics.clone(), by).await;
+    let outcome = metadata.delete_topics(topics.clone(), mutator).await;
     let not_controller = error_codes::is_not_controller(&outcome);
-    let (outcomes, throttle) = outcome.unwrap_or_else(|refusal| {
-        let refused = |topic: TopicToDelete| {
+    let (outcomes, throttle) = outcome.unwrap_or_else(|rejection| {
+        let rejected = |topic: TopicToDelete| {
             let TopicToDelete { name, id } = topic;
-            DeletedTopic { name, id, outcome: Err(refusal.clone()) }
+            DeletedTopic { name, id, outcome: Err(rejection.clone()) }
         };
-        (topics.into_iter().map(refused).collect(), Duration::ZERO)
+        (topics.into_iter().map(rejected).collect(), Duration::ZERO)
     });
-    let responses = outcomes.into_iter().map(|topic| result(topic, asked.version)).collect();
+    let responses = outcomes.into_iter().map(|topic| result(topic, request_ctx.version)).collect();
     let response = DeleteTopicsResponse { throttle_time_ms: throttle_ms(throttle), responses };
-    Ok(Outcome::Ready(encode_of_controller(&asked, &response, not_controller)))
+    Ok(Outcome::Ready(encode_controller_response(&request_ctx, &response, not_controller)))
 }
 
 /// The topics that a request deletes.
-fn meant(request: DeleteTopicsRequest, version: i16) -> Vec<TopicToDelete> {
+fn convert(request: DeleteTopicsRequest, version: i16) -> Vec<TopicToDelete> {
     if version >= HAS_IDS {
-        let meant = |DeleteTopicState { name, topic_id }| TopicToDelete { name, id: TopicId(topic_id) };
-        return request.topics.into_iter().map(meant).collect();
+        let convert = |DeleteTopicState { name, topic_id }| TopicToDelete { name, id: TopicId(topic_id) };
+        return request.topics.into_iter().map(convert).collect();
     }
     let named = |name| TopicToDelete { name: Some(name), id: TopicId(Uuid::ZERO) };
     request.topic_names.into_iter().map(named).collect()
@@ -70,11 +68,11 @@ fn meant(request: DeleteTopicsRequest, version: i16) -> Vec<TopicToDelete> {
 fn result(topic: DeletedTopic, version: i16) -> DeletableTopicResult {
     let (error_code, error_message) = match topic.outcome {
         Ok(()) => (ErrorCode::None, None),
-        Err(Refusal { reason: Reason::TopicDeletionDisabled, .. }) if version < KNOWS_DISABLED => {
+        Err(ApiError { reason: Reason::TopicDeletionDisabled, .. }) if version < DISABLED_ERROR_FROM => {
             let message = "This version does not support topic deletion.".to_owned();
             (ErrorCode::InvalidRequest, Some(message))
         }
-        Err(Refusal { reason, message }) => (error_codes::controller(reason), Some(message)),
+        Err(ApiError { reason, message }) => (error_codes::controller(reason), Some(message)),
     };
     DeletableTopicResult {
         name: topic.name,

@@ -7,11 +7,10 @@
 //! * The leader reports the current time as its own last fetch and caught-up time.
 
 use crate::context::Context;
-use crate::handlers::common::RequestContext;
-use crate::handlers::common::RequestError;
-use crate::handlers::common::check_named;
-use crate::handlers::common::{Outcome, encode_of_controller};
-use crate::kraft::Seen;
+use crate::handlers::common::{
+    Outcome, RequestContext, RequestError, check_entry_count, encode_controller_response,
+};
+use crate::kraft::QuorumView;
 use controller::METADATA_TOPIC;
 use model::time::Duration;
 use model::{BrokerId, Instant, Uuid};
@@ -25,22 +24,22 @@ use std::sync::Arc;
 
 pub(crate) async fn apply(
     context: &Arc<Context>,
-    asked: RequestContext,
+    request_ctx: RequestContext,
     request: DescribeQuorumRequest,
 ) -> Result<Outcome, RequestError> {
-    check_named(request.topics.iter().map(|topic| topic.partitions.len()))?;
+    check_entry_count(request.topics.iter().map(|topic| topic.partitions.len()))?;
     let known = matches!(&request.topics[..], [topic] if topic.topic_name == METADATA_TOPIC
         && matches!(&topic.partitions[..], [partition] if partition.partition_index == 0));
     if !known {
         let response = unknown_partitions(request);
-        return Ok(Outcome::Ready(encode_of_controller(&asked, &response, false)));
+        return Ok(Outcome::Ready(encode_controller_response(&request_ctx, &response, false)));
     }
     let partition = context
         .metadata
-        .look(move |seen| describe(seen, asked.version))
+        .read(move |view| describe(view, request_ctx.version))
         .await
         .ok_or(RequestError::QuorumStopped)?;
-    let elsewhere = partition.error_code != ErrorCode::None as i16;
+    let not_leader = partition.error_code != ErrorCode::None as i16;
     let node = |(id, at): (&BrokerId, &controller::NodeEndpoint)| Node {
         node_id: id.0,
         listeners: vec![Listener { name: at.name.clone(), host: at.host.clone(), port: at.port }],
@@ -49,10 +48,10 @@ pub(crate) async fn apply(
     let topic = AnsweredTopicData { topic_name: METADATA_TOPIC.to_owned(), partitions: vec![partition] };
     let response = DescribeQuorumResponse {
         topics: vec![topic],
-        nodes: if asked.version >= 2 { nodes } else { Vec::new() },
+        nodes: if request_ctx.version >= 2 { nodes } else { Vec::new() },
         ..DescribeQuorumResponse::default()
     };
-    Ok(Outcome::Ready(encode_of_controller(&asked, &response, elsewhere)))
+    Ok(Outcome::Ready(encode_controller_response(&request_ctx, &response, not_leader)))
 }
 
 /// The response to a request for anything but exactly the metadata partition: an error for each partition.
@@ -73,11 +72,11 @@ fn unknown_partitions(request: DescribeQuorumRequest) -> DescribeQuorumResponse 
 const DIRECTORIES_FROM: i16 = 2;
 
 /// How long an observer stays listed after its last fetch, as in Kafka.
-const OBSERVED_FOR: Duration = Duration::from_secs(300);
+const OBSERVER_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// The quorum as its leader sees it.
-fn describe(seen: &Seen<'_>, version: i16) -> AnsweredPartitionData {
-    let quorum = seen.quorum;
+fn describe(view: &QuorumView<'_>, version: i16) -> AnsweredPartitionData {
+    let quorum = view.quorum;
     let (Some(voters), Some(observers)) = (quorum.voters(), quorum.observers()) else {
         return AnsweredPartitionData {
             error_code: ErrorCode::NotLeaderOrFollower as i16,
@@ -94,20 +93,21 @@ fn describe(seen: &Seen<'_>, version: i16) -> AnsweredPartitionData {
             replica_id: id.0,
             replica_directory_id: directory,
             log_end_offset: progress.map_or(-1, |progress| progress.end.0.0),
-            last_fetch_timestamp: progress.map_or(-1, |progress| wall(seen, progress.fetched)),
-            last_caught_up_timestamp: caught_up.map_or(-1, |at| wall(seen, at)),
+            last_fetch_timestamp: progress.map_or(-1, |progress| wall(view, progress.fetched)),
+            last_caught_up_timestamp: caught_up.map_or(-1, |at| wall(view, at)),
         }
     };
     // Earlier versions have no field for it.
-    let told = |directory: &model::DirectoryId| (version >= DIRECTORIES_FROM).then_some(directory.0);
-    let directory = |key: raft::ReplicaKey| key.directory.as_ref().and_then(told).unwrap_or(Uuid::ZERO);
+    let if_supported = |directory: &model::DirectoryId| (version >= DIRECTORIES_FROM).then_some(directory.0);
+    let directory =
+        |key: raft::ReplicaKey| key.directory.as_ref().and_then(if_supported).unwrap_or(Uuid::ZERO);
     // Voters that are configured by ID alone, including the leader, are reported without a directory ID.
     let own = |key: raft::ReplicaKey| ReplicaState {
         replica_id: key.id.0,
         replica_directory_id: directory(key),
         log_end_offset: quorum.log().end().0.0,
-        last_fetch_timestamp: seen.wall.0,
-        last_caught_up_timestamp: seen.wall.0,
+        last_fetch_timestamp: view.wall.0,
+        last_caught_up_timestamp: view.wall.0,
     };
     let voter = |key: raft::ReplicaKey| match key.id == me.id {
         true => own(key),
@@ -115,20 +115,20 @@ fn describe(seen: &Seen<'_>, version: i16) -> AnsweredPartitionData {
     };
     let observer =
         |(key, progress): (&raft::ReplicaKey, &Progress)| state(key.id, directory(*key), Some(progress));
-    let is_there =
-        |(_, progress): &(&raft::ReplicaKey, &Progress)| seen.now.since(progress.fetched) < OBSERVED_FOR;
+    let is_recent =
+        |(_, progress): &(&raft::ReplicaKey, &Progress)| view.now.since(progress.fetched) < OBSERVER_TIMEOUT;
     AnsweredPartitionData {
         leader_id: me.id.0,
         leader_epoch: quorum.epoch().0,
         high_watermark: quorum.high_watermark().map_or(-1, |offset| offset.0),
         current_voters: quorum.config().voters.iter().map(voter).collect(),
-        observers: observers.iter().filter(is_there).map(observer).collect(),
+        observers: observers.iter().filter(is_recent).map(observer).collect(),
         ..AnsweredPartitionData::default()
     }
 }
 
 /// Converts a past instant to wall-clock milliseconds, assuming that the wall clock has not jumped since.
-fn wall(seen: &Seen<'_>, at: Instant) -> i64 {
-    let ago = i64::try_from(seen.now.since(at).as_millis()).unwrap_or(i64::MAX);
-    seen.wall.0.saturating_sub(ago)
+fn wall(view: &QuorumView<'_>, at: Instant) -> i64 {
+    let ago = i64::try_from(view.now.since(at).as_millis()).unwrap_or(i64::MAX);
+    view.wall.0.saturating_sub(ago)
 }

@@ -8,11 +8,10 @@
 //!   handler.
 //! * The response is sent when the change is committed and this broker has applied it.
 
-use super::alter_configs::{Decided, DecidedResource, decide};
-use crate::handlers::common::RequestContext;
-use crate::handlers::common::RequestError;
-use crate::handlers::common::check_named;
-use crate::handlers::common::{Outcome, encode_of_controller};
+use super::alter_configs::{AlterConfigsOutcome, ResourceOutcome, submit};
+use crate::handlers::common::{
+    Outcome, RequestContext, RequestError, check_entry_count, encode_controller_response,
+};
 use crate::kraft::Handle;
 use controller::{AlterConfigs, AlteredConfig, AlteredResource};
 use protocol::messages::incremental_alter_configs::{
@@ -22,12 +21,13 @@ use protocol::messages::incremental_alter_configs::{
 
 pub(crate) async fn apply(
     metadata: &Handle,
-    asked: RequestContext,
+    request_ctx: RequestContext,
     request: IncrementalAlterConfigsRequest,
 ) -> Result<Outcome, RequestError> {
-    check_named(request.resources.iter().map(|resource| resource.configs.len()))?;
-    let Decided { resources, not_controller } = decide(metadata, wanted(request)).await;
-    let response = |resource: DecidedResource| AlterConfigsResourceResponse {
+    check_entry_count(request.resources.iter().map(|resource| resource.configs.len()))?;
+    let AlterConfigsOutcome { resources, not_controller } =
+        submit(metadata, controller_request(request)).await;
+    let response = |resource: ResourceOutcome| AlterConfigsResourceResponse {
         error_code: resource.error as i16,
         error_message: resource.message,
         resource_type: resource.kind,
@@ -36,10 +36,10 @@ pub(crate) async fn apply(
     let responses = resources.into_iter().map(response).collect();
     let response =
         IncrementalAlterConfigsResponse { responses, ..IncrementalAlterConfigsResponse::default() };
-    Ok(Outcome::Ready(encode_of_controller(&asked, &response, not_controller)))
+    Ok(Outcome::Ready(encode_controller_response(&request_ctx, &response, not_controller)))
 }
 
-fn wanted(request: IncrementalAlterConfigsRequest) -> AlterConfigs {
+fn controller_request(request: IncrementalAlterConfigsRequest) -> AlterConfigs {
     let change = |AlterableConfig { name, config_operation, value }| AlteredConfig {
         name,
         operation: config_operation,

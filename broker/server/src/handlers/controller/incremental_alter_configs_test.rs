@@ -11,9 +11,12 @@ fn operations_are_passed_on_and_the_rest_stays() {
     };
     let resource =
         AlterConfigsResource { resource_type: 4, resource_name: String::new(), configs: vec![config] };
-    let wanted = wanted(IncrementalAlterConfigsRequest { resources: vec![resource], validate_only: false });
-    assert!(!wanted.replaces && !wanted.validate_only);
-    let AlteredResource { kind, name, configs } = &wanted.resources[0];
+    let requested = controller_request(IncrementalAlterConfigsRequest {
+        resources: vec![resource],
+        validate_only: false,
+    });
+    assert!(!requested.replaces && !requested.validate_only);
+    let AlteredResource { kind, name, configs } = &requested.resources[0];
     assert_eq!((*kind, name.as_str()), (4, ""));
     assert_eq!((configs[0].operation, configs[0].value.as_deref()), (2, Some("compact")));
 }

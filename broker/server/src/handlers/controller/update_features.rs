@@ -5,35 +5,33 @@
 //! * Version 0 only allows or forbids a downgrade. Later versions distinguish safe from unsafe downgrades
 //!   (KIP-778). No downgrade loses metadata here.
 
-use crate::handlers::common::RequestContext;
-use crate::handlers::common::RequestError;
-use crate::handlers::common::check_named;
-use crate::handlers::common::{Outcome, encode_of_controller};
-use crate::kraft::Handle;
-use crate::kraft::error_codes;
-use controller::{Direction, FeatureUpdate, Reason, Refusal, UpdateFeatures};
+use crate::handlers::common::{
+    Outcome, RequestContext, RequestError, check_entry_count, encode_controller_response,
+};
+use crate::kraft::{Handle, error_codes};
+use controller::{ApiError, Direction, FeatureUpdate, Reason, UpdateFeatures};
 use protocol::messages::update_features::{
     FeatureUpdateKey, UpdatableFeatureResult, UpdateFeaturesRequest, UpdateFeaturesResponse,
 };
 
 pub(crate) async fn apply(
     metadata: &Handle,
-    asked: RequestContext,
+    request_ctx: RequestContext,
     request: UpdateFeaturesRequest,
 ) -> Result<Outcome, RequestError> {
-    check_named(request.feature_updates.iter().map(|_| 0))?;
+    check_entry_count(request.feature_updates.iter().map(|_| 0))?;
     let names: Vec<String> = request.feature_updates.iter().map(|update| update.feature.clone()).collect();
     let update = |update: FeatureUpdateKey| FeatureUpdate {
-        direction: direction(asked.version, &update),
+        direction: direction(request_ctx.version, &update),
         name: update.feature,
         level: update.max_version_level,
     };
     let updates = request.feature_updates.into_iter().map(update).collect();
-    let wanted = UpdateFeatures { updates, validate_only: request.validate_only };
-    let outcome = metadata.update_features(wanted).await;
+    let requested = UpdateFeatures { updates, validate_only: request.validate_only };
+    let outcome = metadata.update_features(requested).await;
     let not_controller = error_codes::is_not_controller(&outcome);
-    let response = response(asked.version, names, outcome);
-    Ok(Outcome::Ready(encode_of_controller(&asked, &response, not_controller)))
+    let response = response(request_ctx.version, names, outcome);
+    Ok(Outcome::Ready(encode_controller_response(&request_ctx, &response, not_controller)))
 }
 
 /// The direction of the update according to the request, or `None` for an unknown upgrade type.
@@ -46,11 +44,11 @@ fn direction(version: i16, update: &FeatureUpdateKey) -> Option<Direction> {
 }
 
 /// Builds the response for the features in `names`.
-fn response(version: i16, names: Vec<String>, outcome: Result<(), Refusal>) -> UpdateFeaturesResponse {
+fn response(version: i16, names: Vec<String>, outcome: Result<(), ApiError>) -> UpdateFeaturesResponse {
     let (error_code, error_message, done) = match outcome {
         Ok(()) if version > 1 => (0, None, Vec::new()),
         Ok(()) => (0, None, names),
-        Err(Refusal { reason, message }) => {
+        Err(ApiError { reason, message }) => {
             let message = match reason {
                 Reason::NotController => message,
                 _ => format!(

@@ -4,13 +4,13 @@ use super::*;
 
 #[test]
 fn versions_say_differently_where_a_level_goes() {
-    let told = |version, allow_downgrade, upgrade_type| {
+    let reported = |version, allow_downgrade, upgrade_type| {
         let update = FeatureUpdateKey { allow_downgrade, upgrade_type, ..FeatureUpdateKey::default() };
         direction(version, &update)
     };
     let (up, down) = (Some(Direction::Up), Some(Direction::Down));
-    assert_eq!((told(0, false, 1), told(0, true, 1)), (up, down));
-    assert_eq!([1, 2, 3, 0, 4].map(|kind| told(1, false, kind)), [up, down, down, None, None]);
+    assert_eq!((reported(0, false, 1), reported(0, true, 1)), (up, down));
+    assert_eq!([1, 2, 3, 0, 4].map(|kind| reported(1, false, kind)), [up, down, down, None, None]);
 }
 
 #[test]
@@ -20,14 +20,14 @@ fn features_have_lines_of_their_own_up_to_version_1_and_one_error_for_all() {
         let done = response(version, names(), Ok(()));
         assert_eq!((done.error_code, done.error_message, done.results.len()), (0, None, lines));
     }
-    let refused = |reason| {
-        let refusal = Refusal { reason, message: "No.".to_owned() };
-        let told = response(1, names(), Err(refusal));
-        assert!(told.results.is_empty());
-        (told.error_code, told.error_message.unwrap())
+    let rejected = |reason| {
+        let rejection = ApiError { reason, message: "No.".to_owned() };
+        let reported = response(1, names(), Err(rejection));
+        assert!(reported.results.is_empty());
+        (reported.error_code, reported.error_message.unwrap())
     };
-    assert_eq!(refused(Reason::NotController), (41, "No.".to_owned()));
-    let (code, message) = refused(Reason::InvalidUpdateVersion);
+    assert_eq!(rejected(Reason::NotController), (41, "No.".to_owned()));
+    let (code, message) = rejected(Reason::InvalidUpdateVersion);
     assert_eq!(code, 95);
     assert!(message.ends_with("had an error: No."), "{message}");
 }

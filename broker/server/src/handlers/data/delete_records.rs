@@ -10,13 +10,10 @@
 //! * If a request names a partition twice, the last offset counts, as in Kafka.
 
 use crate::context::Context;
-use crate::handlers::common::RequestContext;
-use crate::handlers::common::RequestError;
-use crate::handlers::common::check_named;
-use crate::handlers::common::decode;
-use crate::handlers::common::find_topic;
-use crate::handlers::common::{Outcome, encode};
-use crate::handlers::connection_state::Conversation;
+use crate::handlers::common::{
+    Outcome, RequestContext, RequestError, check_entry_count, decode, encode, find_topic,
+};
+use crate::handlers::connection_state::ConnectionState;
 use crate::shard::cleanup::messages::{DeletePart, DeleteRecords, Deleted};
 use crate::shard::messages::Message;
 use bytes::Bytes;
@@ -37,28 +34,28 @@ const HIGH_WATERMARK: i64 = -1;
 /// The minimum timeout. Unlike Kafka, the leader checkpoints the new log start offset before it applies it.
 /// In Kafka a request with a zero timeout succeeds if there are no other replicas, and it must succeed here
 /// too.
-const REPLICAS_MIN: Duration = Duration::from_secs(1);
+const TIMEOUT_MIN: Duration = Duration::from_secs(1);
 
 /// Waits for the connection's own acks=0 writes, then applies the request.
 pub(crate) async fn handle(
     context: &Arc<Context>,
-    connection: &mut Conversation,
-    asked: RequestContext,
+    connection: &mut ConnectionState,
+    request_ctx: RequestContext,
     body: Bytes,
 ) -> Result<Outcome, RequestError> {
     connection.produces.own_writes.wait(context).await;
-    let request = decode(body, asked.version)?;
-    apply(context, asked, request).await
+    let request = decode(body, request_ctx.version)?;
+    apply(context, request_ctx, request).await
 }
 
 async fn apply(
     context: &Arc<Context>,
-    asked: RequestContext,
+    request_ctx: RequestContext,
     request: DeleteRecordsRequest,
 ) -> Result<Outcome, RequestError> {
-    check_named(request.topics.iter().map(|topic| topic.partitions.len()))?;
+    check_entry_count(request.topics.iter().map(|topic| topic.partitions.len()))?;
     let timeout = Duration::from_millis(u64::try_from(request.timeout_ms).unwrap_or(0));
-    let deadline = asked.arrived + timeout.max(REPLICAS_MIN);
+    let deadline = request_ctx.arrived + timeout.max(TIMEOUT_MIN);
     let image = context.image();
     let mut topics = Vec::with_capacity(request.topics.len());
     // The position in the response of each partition that is sent to a shard.
@@ -74,7 +71,7 @@ async fn apply(
                 Some(topic) => {
                     let key = PartitionKey { topic: topic.id, index };
                     let to = Some(offset).filter(|to| to.0 != HIGH_WATERMARK);
-                    by_shard[context.shards.of(key)].push(DeletePart {
+                    by_shard[context.shards.shard_of(key)].push(DeletePart {
                         slot: slots.len(),
                         partition: key,
                         to,
@@ -94,21 +91,25 @@ async fn apply(
     }
     let mut waiting = Vec::new();
     for (shard, parts) in by_shard.into_iter().enumerate().filter(|(_, parts)| !parts.is_empty()) {
-        let (done, answer) = oneshot::channel();
+        let (done, receiver) = oneshot::channel();
         let delete = DeleteRecords { parts, deadline, done };
         context.shards.send(shard, Message::DeleteRecords(delete)).await;
-        waiting.push(answer);
+        waiting.push(receiver);
     }
-    Ok(Outcome::Later(Box::pin(async move {
-        for answer in waiting {
-            for Deleted { slot, result } in answer.await.unwrap_or_default() {
+    Ok(Outcome::Delayed(Box::pin(async move {
+        for receiver in waiting {
+            for Deleted { slot, result } in receiver.await.unwrap_or_default() {
                 let (topic, partition) = slots[slot];
-                let told = &mut topics[topic].partitions[partition];
-                told.low_watermark = result.map_or(-1, |start| start.0);
-                told.error_code = result.err().unwrap_or(ErrorCode::None) as i16;
+                let partition_result = &mut topics[topic].partitions[partition];
+                partition_result.low_watermark = result.map_or(-1, |start| start.0);
+                partition_result.error_code = result.err().unwrap_or(ErrorCode::None) as i16;
             }
         }
-        encode(&asked, &DeleteRecordsResponse { topics, ..DeleteRecordsResponse::default() }, Vec::new())
+        encode(
+            &request_ctx,
+            &DeleteRecordsResponse { topics, ..DeleteRecordsResponse::default() },
+            Vec::new(),
+        )
     })))
 }
 

@@ -8,11 +8,7 @@
 //!   INVALID_REQUEST. Kafka has no such limit.
 
 use crate::context::Context;
-use crate::handlers::common::RequestContext;
-use crate::handlers::common::RequestError;
-use crate::handlers::common::check_named;
-use crate::handlers::common::find_topic;
-use crate::handlers::common::{Outcome, encode};
+use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count, encode, find_topic};
 use crate::shard::messages::Message;
 use crate::shard::produce::describe_producers::{ActiveProducer, DescribeProducers, Described};
 use controller::check_topic_name;
@@ -26,19 +22,19 @@ use std::sync::Arc;
 use tokio::sync::oneshot;
 
 /// The error message for a partition whose producers exceed the response's limit.
-const NO_ROOM: &str = "too many producers for one answer: ask for fewer partitions";
+const TOO_MANY_PRODUCERS: &str = "too many producers for one answer: ask for fewer partitions";
 
 pub(crate) fn apply(
     context: &Arc<Context>,
-    asked: RequestContext,
+    request_ctx: RequestContext,
     request: DescribeProducersRequest,
 ) -> Result<Outcome, RequestError> {
-    check_named(request.topics.iter().map(|topic| topic.partition_indexes.len()))?;
+    check_entry_count(request.topics.iter().map(|topic| topic.partition_indexes.len()))?;
     let context = context.clone();
     // The response may be large, so it is built only when the connection is ready to send it.
-    Ok(Outcome::Later(Box::pin(async move {
+    Ok(Outcome::Delayed(Box::pin(async move {
         let response = describe(&context, request).await;
-        encode(&asked, &response, Vec::new())
+        encode(&request_ctx, &response, Vec::new())
     })))
 }
 
@@ -59,7 +55,7 @@ async fn describe(context: &Context, request: DescribeProducersRequest) -> Descr
                 None => ErrorCode::UnknownTopicOrPartition,
                 Some(topic) => {
                     let key = topic.key(index);
-                    by_shard[context.shards.of(key)].push((slots.len(), key));
+                    by_shard[context.shards.shard_of(key)].push((slots.len(), key));
                     slots.push((topics.len(), partitions.len()));
                     // This error remains only if the shard has stopped.
                     ErrorCode::KafkaStorageError
@@ -75,30 +71,31 @@ async fn describe(context: &Context, request: DescribeProducersRequest) -> Descr
     }
     let mut waiting = Vec::new();
     for (shard, parts) in by_shard.into_iter().enumerate().filter(|(_, parts)| !parts.is_empty()) {
-        let (reply, answer) = oneshot::channel();
+        let (reply, response) = oneshot::channel();
         let describe = DescribeProducers { parts, producers_max: PRODUCERS_MAX, reply };
         context.shards.send(shard, Message::DescribeProducers(describe)).await;
-        waiting.push(answer);
+        waiting.push(response);
     }
-    for answer in waiting {
-        for Described { slot, result } in answer.await.unwrap_or_default() {
+    for response in waiting {
+        for Described { slot, result } in response.await.unwrap_or_default() {
             let (topic, partition) = slots[slot];
-            tell(&mut topics[topic].partitions[partition], result);
+            set_result(&mut topics[topic].partitions[partition], result);
         }
     }
     DescribeProducersResponse { topics, ..DescribeProducersResponse::default() }
 }
 
 /// Copies a shard's result into the partition's response.
-fn tell(answer: &mut PartitionResponse, result: Result<Vec<ActiveProducer>, ErrorCode>) {
+fn set_result(response: &mut PartitionResponse, result: Result<Vec<ActiveProducer>, ErrorCode>) {
     match result {
         Ok(producers) => {
-            answer.error_code = ErrorCode::None as i16;
-            answer.active_producers = producers.into_iter().map(state).collect();
+            response.error_code = ErrorCode::None as i16;
+            response.active_producers = producers.into_iter().map(state).collect();
         }
         Err(code) => {
-            answer.error_code = code as i16;
-            answer.error_message = (code == ErrorCode::InvalidRequest).then(|| NO_ROOM.to_owned());
+            response.error_code = code as i16;
+            response.error_message =
+                (code == ErrorCode::InvalidRequest).then(|| TOO_MANY_PRODUCERS.to_owned());
         }
     }
 }

@@ -3,12 +3,12 @@
 use super::*;
 use model::{Offset, ProducerId, Timestamp};
 
-fn told(result: Result<Vec<ActiveProducer>, ErrorCode>) -> PartitionResponse {
+fn response_for(result: Result<Vec<ActiveProducer>, ErrorCode>) -> PartitionResponse {
     let before = ErrorCode::KafkaStorageError as i16;
-    let mut answer =
+    let mut response =
         PartitionResponse { partition_index: 3, error_code: before, ..PartitionResponse::default() };
-    tell(&mut answer, result);
-    answer
+    set_result(&mut response, result);
+    response
 }
 
 #[test]
@@ -23,8 +23,8 @@ fn a_producer_is_told_with_what_its_log_knows() {
     };
     let (id, transaction) = (ProducerId(8), Some(Offset(90)));
     let transactional = ActiveProducer { id, coordinator_epoch: 5, transaction, ..idempotent };
-    let answer = told(Ok(vec![idempotent, transactional]));
-    assert_eq!((answer.partition_index, answer.error_code, answer.error_message), (3, 0, None));
+    let response = response_for(Ok(vec![idempotent, transactional]));
+    assert_eq!((response.partition_index, response.error_code, response.error_message), (3, 0, None));
     let state = ProducerState {
         producer_id: 7,
         producer_epoch: 2,
@@ -35,14 +35,14 @@ fn a_producer_is_told_with_what_its_log_knows() {
     };
     let other =
         ProducerState { producer_id: 8, coordinator_epoch: 5, current_txn_start_offset: 90, ..state.clone() };
-    assert_eq!(answer.active_producers, [state, other]);
+    assert_eq!(response.active_producers, [state, other]);
 }
 
 #[test]
 fn why_there_is_nothing_to_tell_is_said() {
-    let elsewhere = told(Err(ErrorCode::NotLeaderOrFollower));
+    let elsewhere = response_for(Err(ErrorCode::NotLeaderOrFollower));
     assert_eq!((elsewhere.error_code, elsewhere.error_message), (6, None));
-    let too_many = told(Err(ErrorCode::InvalidRequest));
-    assert_eq!((too_many.error_code, too_many.error_message.as_deref()), (42, Some(NO_ROOM)));
+    let too_many = response_for(Err(ErrorCode::InvalidRequest));
+    assert_eq!((too_many.error_code, too_many.error_message.as_deref()), (42, Some(TOO_MANY_PRODUCERS)));
     assert!(too_many.active_producers.is_empty());
 }

@@ -10,9 +10,7 @@
 //!   most clients already fail at FindCoordinator. An empty transactional ID gets INVALID_REQUEST.
 
 use crate::context::Context;
-use crate::handlers::common::RequestContext;
-use crate::handlers::common::RequestError;
-use crate::handlers::common::{Outcome, encode};
+use crate::handlers::common::{Outcome, RequestContext, RequestError, encode};
 use protocol::ErrorCode;
 use protocol::messages::init_producer_id::{InitProducerIdRequest, InitProducerIdResponse};
 use std::sync::Arc;
@@ -22,23 +20,23 @@ const NONE: i16 = -1;
 
 pub(crate) fn apply(
     context: &Arc<Context>,
-    asked: RequestContext,
+    request_ctx: RequestContext,
     request: InitProducerIdRequest,
 ) -> Result<Outcome, RequestError> {
     if let Err(code) = check(&request) {
-        return Ok(Outcome::Ready(encode(&asked, &refused(code), Vec::new())));
+        return Ok(Outcome::Ready(encode(&request_ctx, &error_response(code), Vec::new())));
     }
     let ids = context.producer_ids.clone();
-    Ok(Outcome::Later(Box::pin(async move {
+    Ok(Outcome::Delayed(Box::pin(async move {
         let response = match ids.next().await {
             Some(id) => InitProducerIdResponse {
                 producer_id: id.0,
                 producer_epoch: 0,
                 ..InitProducerIdResponse::default()
             },
-            None => refused(ErrorCode::CoordinatorLoadInProgress),
+            None => error_response(ErrorCode::CoordinatorLoadInProgress),
         };
-        encode(&asked, &response, Vec::new())
+        encode(&request_ctx, &response, Vec::new())
     })))
 }
 
@@ -53,7 +51,7 @@ fn check(request: &InitProducerIdRequest) -> Result<(), ErrorCode> {
     }
 }
 
-fn refused(code: ErrorCode) -> InitProducerIdResponse {
+fn error_response(code: ErrorCode) -> InitProducerIdResponse {
     InitProducerIdResponse {
         error_code: code as i16,
         producer_epoch: NONE,

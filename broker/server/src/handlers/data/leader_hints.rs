@@ -12,12 +12,12 @@ pub(crate) struct LeaderHints<'a> {
     /// The listener whose endpoints are reported.
     listener: &'a str,
     /// The leaders' endpoints. Each is listed once, however many partitions it leads.
-    nodes: BTreeMap<BrokerId, Node>,
+    nodes: BTreeMap<BrokerId, LeaderEndpoint>,
 }
 
 /// A leader's endpoint.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Node {
+pub(crate) struct LeaderEndpoint {
     pub(crate) id: BrokerId,
     pub(crate) host: String,
     pub(crate) port: u16,
@@ -35,7 +35,7 @@ impl<'a> LeaderHints<'a> {
         let leader = metadata_view::leader(self.image, partition)?;
         let broker = self.image.broker(leader)?;
         let endpoint = broker.endpoint(self.listener)?;
-        self.nodes.entry(leader).or_insert_with(|| Node {
+        self.nodes.entry(leader).or_insert_with(|| LeaderEndpoint {
             id: leader,
             host: endpoint.host.clone(),
             port: endpoint.port,
@@ -45,7 +45,7 @@ impl<'a> LeaderHints<'a> {
     }
 
     /// The endpoints of the leaders that `leader` has returned.
-    pub(crate) fn nodes(self) -> impl Iterator<Item = Node> {
+    pub(crate) fn nodes(self) -> impl Iterator<Item = LeaderEndpoint> {
         self.nodes.into_values()
     }
 }

@@ -15,7 +15,7 @@ fn leaders_are_named_with_their_epochs_and_told_once() {
     for (topic, index) in [(10, 0), (10, 2), (11, 1)] {
         assert_eq!(hints.leader(key(topic, index)), Some((BrokerId(1), LeaderEpoch(7))), "{topic}-{index}");
     }
-    let broker = Node { id: BrokerId(1), host: "host1".into(), port: 9092, rack: Some("r".into()) };
+    let broker = LeaderEndpoint { id: BrokerId(1), host: "host1".into(), port: 9092, rack: Some("r".into()) };
     assert_eq!(hints.nodes().collect::<Vec<_>>(), [broker]);
 }
 

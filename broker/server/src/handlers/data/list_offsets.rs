@@ -15,14 +15,11 @@
 
 use super::offset_queries::OffsetQueries;
 use crate::context::Context;
-use crate::handlers::common::RequestContext;
-use crate::handlers::common::RequestError;
-use crate::handlers::common::check_named;
-use crate::handlers::common::decode;
-use crate::handlers::common::find_topic;
-use crate::handlers::common::{Outcome, encode};
-use crate::handlers::connection_state::Conversation;
-use crate::shard::fetch::offset_messages::{Asker, FoundOffset, Listing, OffsetSearch, Target};
+use crate::handlers::common::{
+    Outcome, RequestContext, RequestError, check_entry_count, decode, encode, find_topic,
+};
+use crate::handlers::connection_state::ConnectionState;
+use crate::shard::fetch::offset_messages::{FoundOffset, Listing, OffsetRequester, OffsetSearch, Target};
 use crate::support::decompression::SizeClass;
 use crate::support::request_memory::Reservation;
 use bytes::Bytes;
@@ -39,41 +36,45 @@ use std::sync::Arc;
 /// Waits for the connection's own acks=0 writes, then applies the request.
 pub(crate) async fn handle(
     context: &Arc<Context>,
-    connection: &mut Conversation,
-    asked: RequestContext,
+    connection: &mut ConnectionState,
+    request_ctx: RequestContext,
     body: Bytes,
 ) -> Result<Outcome, RequestError> {
     connection.produces.own_writes.wait(context).await;
-    let request = decode(body, asked.version)?;
-    apply(context, &mut connection.memory, asked, request).await
+    let request = decode(body, request_ctx.version)?;
+    apply(context, &mut connection.memory, request_ctx, request).await
 }
 
 async fn apply(
     context: &Arc<Context>,
     memory: &mut Reservation,
-    asked: RequestContext,
+    request_ctx: RequestContext,
     request: ListOffsetsRequest,
 ) -> Result<Outcome, RequestError> {
-    check_named(request.topics.iter().map(|topic| topic.partitions.len()))?;
-    let twice = twice(&request.topics);
+    check_entry_count(request.topics.iter().map(|topic| topic.partitions.len()))?;
+    let duplicates = duplicates(&request.topics);
     let image = context.image();
     let mut topics: Vec<ListOffsetsTopicResponse> = Vec::with_capacity(request.topics.len());
-    let mut queries = OffsetQueries::new(context, asker(request.replica_id));
+    let mut queries = OffsetQueries::new(context, requester(request.replica_id));
     for (at, topic) in request.topics.into_iter().enumerate() {
         let known = find_topic(&image, &topic.name, model::Uuid::ZERO);
         let mut partitions = Vec::with_capacity(topic.partitions.len());
-        for (place, partition) in topic.partitions.into_iter().enumerate() {
+        for (position, partition) in topic.partitions.into_iter().enumerate() {
             let index = PartitionIndex(partition.partition_index);
             let known = known.filter(|topic| topic.partitions.contains_key(&index));
-            let error = match (twice.get(&(at, place)), target(partition.timestamp, asked.version), known) {
-                (Some(Mention::Again), ..) => continue,
-                (Some(Mention::First), ..) => ErrorCode::InvalidRequest,
+            let error = match (
+                duplicates.get(&(at, position)),
+                target(partition.timestamp, request_ctx.version),
+                known,
+            ) {
+                (Some(Duplicate::Again), ..) => continue,
+                (Some(Duplicate::First), ..) => ErrorCode::InvalidRequest,
                 (None, Err(code), _) => code,
                 (None, Ok(_), None) => ErrorCode::UnknownTopicOrPartition,
                 (None, Ok(target), Some(topic)) => {
                     let key = PartitionKey { topic: topic.id, index };
-                    let place = (topics.len(), partitions.len());
-                    queries.push(context, place, key, LeaderEpoch(partition.current_leader_epoch), target);
+                    let position = (topics.len(), partitions.len());
+                    queries.push(context, position, key, LeaderEpoch(partition.current_leader_epoch), target);
                     // This error remains only if the shard has stopped.
                     ErrorCode::KafkaStorageError
                 }
@@ -86,12 +87,12 @@ async fn apply(
         }
         topics.push(ListOffsetsTopicResponse { name: topic.name, partitions });
     }
-    for ((topic, partition), result) in queries.ask(context).await {
+    for ((topic, partition), result) in queries.run(context).await {
         let response = &mut topics[topic].partitions[partition];
         response.error_code = ErrorCode::None as i16;
         let result = match result {
             Ok(Listing::Known(known)) => Ok(known),
-            Ok(Listing::Search(search)) => run(context, memory, &search).await,
+            Ok(Listing::Search(search)) => run_search(context, memory, &search).await,
             Err(code) => Err(code),
         };
         match result {
@@ -99,25 +100,25 @@ async fn apply(
                 response.offset = found.offset.0;
                 response.timestamp = found.timestamp.0;
                 // The field exists from version 4 on, and is not ignorable in earlier versions.
-                if asked.version >= 4 {
+                if request_ctx.version >= 4 {
                     response.leader_epoch = found.epoch.0;
                 }
             }
             // No record matches: the fields keep their default of -1.
             Ok(None) => {}
             // Older clients don't know that code.
-            Err(ErrorCode::OffsetNotAvailable) if asked.version < 5 => {
+            Err(ErrorCode::OffsetNotAvailable) if request_ctx.version < 5 => {
                 response.error_code = ErrorCode::LeaderNotAvailable as i16;
             }
             Err(code) => response.error_code = code as i16,
         }
     }
     let response = ListOffsetsResponse { topics, ..ListOffsetsResponse::default() };
-    Ok(Outcome::Ready(encode(&asked, &response, Vec::new())))
+    Ok(Outcome::Ready(encode(&request_ctx, &response, Vec::new())))
 }
 
 /// Runs a search in the smallest size class that is large enough for it.
-async fn run(
+async fn run_search(
     context: &Context,
     memory: &mut Reservation,
     search: &OffsetSearch,
@@ -128,7 +129,7 @@ async fn run(
         }
         let _slot =
             if class == SizeClass::Small { None } else { Some(context.decompression.slot(class).await) };
-        let _open = context.cold_reads.place().await;
+        let _open = context.cold_reads.acquire().await;
         if let Some(found) = search((class != SizeClass::Large).then(|| class.limits())).await {
             return found;
         }
@@ -138,7 +139,7 @@ async fn run(
 
 /// One entry of a partition that a request lists more than once.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Mention {
+enum Duplicate {
     /// The first entry, which gets the result.
     First,
     /// A later entry, which is skipped.
@@ -147,29 +148,29 @@ enum Mention {
 
 /// Finds the entries of duplicated partitions. The key is the topic's position in the request and the
 /// partition's position in the topic.
-fn twice(topics: &[ListOffsetsTopic]) -> BTreeMap<(usize, usize), Mention> {
+fn duplicates(topics: &[ListOffsetsTopic]) -> BTreeMap<(usize, usize), Duplicate> {
     let mut seen = BTreeMap::new();
-    let mut twice = BTreeMap::new();
+    let mut duplicates = BTreeMap::new();
     for (at, topic) in topics.iter().enumerate() {
-        for (place, partition) in topic.partitions.iter().enumerate() {
+        for (position, partition) in topic.partitions.iter().enumerate() {
             match seen.entry((topic.name.as_str(), partition.partition_index)) {
-                Entry::Vacant(entry) => drop(entry.insert((at, place))),
+                Entry::Vacant(entry) => drop(entry.insert((at, position))),
                 Entry::Occupied(first) => {
-                    twice.insert(*first.get(), Mention::First);
-                    twice.insert((at, place), Mention::Again);
+                    duplicates.insert(*first.get(), Duplicate::First);
+                    duplicates.insert((at, position), Duplicate::Again);
                 }
             }
         }
     }
-    twice
+    duplicates
 }
 
 /// The kind of requester, from the request's `replica_id`.
-fn asker(replica_id: i32) -> Asker {
+fn requester(replica_id: i32) -> OffsetRequester {
     match replica_id {
-        0.. => Asker::Replica,
-        -2 => Asker::Debugger,
-        _ => Asker::Consumer,
+        0.. => OffsetRequester::Replica,
+        -2 => OffsetRequester::Debugger,
+        _ => OffsetRequester::Consumer,
     }
 }
 

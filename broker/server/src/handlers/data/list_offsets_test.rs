@@ -11,17 +11,17 @@ fn topic(name: &str, partitions: &[i32]) -> ListOffsetsTopic {
 #[test]
 fn a_partition_named_twice_is_found_wherever_it_stands() {
     let topics = [topic("a", &[0, 1, 1, 1]), topic("b", &[0, 1]), topic("a", &[2, 0])];
-    let found: Vec<_> = twice(&topics).into_iter().collect();
-    let (first, again) = (Mention::First, Mention::Again);
+    let found: Vec<_> = duplicates(&topics).into_iter().collect();
+    let (first, again) = (Duplicate::First, Duplicate::Again);
     assert_eq!(found, [((0, 0), first), ((0, 1), first), ((0, 2), again), ((0, 3), again), ((2, 1), again)]);
-    assert!(twice(&topics[..0]).is_empty());
+    assert!(duplicates(&topics[..0]).is_empty());
 }
 
 #[test]
 fn who_asks_is_told_by_the_replicas_id() {
-    let askers = [-3, -2, -1, 0, 1].map(asker);
-    let (consumer, replica) = (Asker::Consumer, Asker::Replica);
-    assert_eq!(askers, [consumer, Asker::Debugger, consumer, replica, replica]);
+    let requesters = [-3, -2, -1, 0, 1].map(requester);
+    let (consumer, replica) = (OffsetRequester::Consumer, OffsetRequester::Replica);
+    assert_eq!(requesters, [consumer, OffsetRequester::Debugger, consumer, replica, replica]);
 }
 
 #[test]

@@ -16,12 +16,10 @@
 
 use super::offset_queries::OffsetQueries;
 use crate::context::Context;
-use crate::handlers::common::RequestContext;
-use crate::handlers::common::RequestError;
-use crate::handlers::common::check_named;
-use crate::handlers::common::find_topic;
-use crate::handlers::common::{Answered, Outcome, encode};
-use crate::shard::fetch::offset_messages::{Asker, Listing, Target};
+use crate::handlers::common::{
+    Outcome, RequestContext, RequestError, ResponseResult, check_entry_count, encode, find_topic,
+};
+use crate::shard::fetch::offset_messages::{Listing, OffsetRequester, Target};
 use controller::{ClusterImage, Topic};
 use model::{LeaderEpoch, PartitionIndex, PartitionKey, Uuid};
 use protocol::ErrorCode;
@@ -33,27 +31,28 @@ use std::sync::Arc;
 
 pub(crate) async fn apply(
     context: &Arc<Context>,
-    asked: RequestContext,
+    request_ctx: RequestContext,
     request: OffsetForLeaderEpochRequest,
 ) -> Result<Outcome, RequestError> {
-    check_named(request.topics.iter().map(|topic| topic.partitions.len()))?;
-    if !asks_for_later(&context.image(), &request) {
-        return Ok(Outcome::Ready(answer(context, &asked, request, true).await));
+    check_entry_count(request.topics.iter().map(|topic| topic.partitions.len()))?;
+    if !has_future_epoch(&context.image(), &request) {
+        return Ok(Outcome::Ready(respond(context, &request_ctx, request, true).await));
     }
     let context = context.clone();
-    Ok(Outcome::Later(Box::pin(async move {
-        let is_current = context.is_current(asked.arrived).await;
-        answer(&context, &asked, request, is_current).await
+    Ok(Outcome::Delayed(Box::pin(async move {
+        let is_current = context.is_current(request_ctx.arrived).await;
+        respond(&context, &request_ctx, request, is_current).await
     })))
 }
 
 /// Whether the request has an epoch above a partition's leader epoch in this broker's image.
-fn asks_for_later(image: &ClusterImage, request: &OffsetForLeaderEpochRequest) -> bool {
+fn has_future_epoch(image: &ClusterImage, request: &OffsetForLeaderEpochRequest) -> bool {
     request.topics.iter().any(|topic| {
         let known = find_topic(image, &topic.topic, Uuid::ZERO);
-        let later = |wanted: &OffsetForLeaderPartition| {
-            let partition = known.and_then(|known| known.partitions.get(&PartitionIndex(wanted.partition)));
-            partition.is_some_and(|partition| wanted.leader_epoch > partition.leader_epoch.0)
+        let later = |requested: &OffsetForLeaderPartition| {
+            let partition =
+                known.and_then(|known| known.partitions.get(&PartitionIndex(requested.partition)));
+            partition.is_some_and(|partition| requested.leader_epoch > partition.leader_epoch.0)
         };
         topic.partitions.iter().any(later)
     })
@@ -61,36 +60,36 @@ fn asks_for_later(image: &ClusterImage, request: &OffsetForLeaderEpochRequest) -
 
 /// Builds the response. `is_current` is true if the metadata is current, so that an unknown epoch does not
 /// exist.
-async fn answer(
+async fn respond(
     context: &Context,
-    asked: &RequestContext,
+    request_ctx: &RequestContext,
     request: OffsetForLeaderEpochRequest,
     is_current: bool,
-) -> Answered {
+) -> ResponseResult {
     let image = context.image();
     let mut topics: Vec<OffsetForLeaderTopicResult> = Vec::with_capacity(request.topics.len());
-    let mut queries = OffsetQueries::new(context, Asker::Consumer);
-    let mut comparisons = OffsetQueries::new(context, Asker::Debugger);
-    let compares = asked.version >= 3 && request.replica_id == DEBUGGER;
+    let mut queries = OffsetQueries::new(context, OffsetRequester::Consumer);
+    let mut comparisons = OffsetQueries::new(context, OffsetRequester::Debugger);
+    let compares = request_ctx.version >= 3 && request.replica_id == DEBUGGER;
     for topic in request.topics {
         let known = find_topic(&image, &topic.topic, Uuid::ZERO);
         let mut partitions = Vec::with_capacity(topic.partitions.len());
-        for wanted in topic.partitions {
-            let index = PartitionIndex(wanted.partition);
+        for requested in topic.partitions {
+            let index = PartitionIndex(requested.partition);
             let known = known.filter(|topic| topic.partitions.contains_key(&index));
-            let later = |topic: &Topic| wanted.leader_epoch > topic.partitions[&index].leader_epoch.0;
+            let later = |topic: &Topic| requested.leader_epoch > topic.partitions[&index].leader_epoch.0;
             let error = match known {
                 None => ErrorCode::UnknownTopicOrPartition,
                 Some(topic) if !is_current && later(topic) => ErrorCode::UnknownLeaderEpoch,
                 Some(topic) => {
                     let key = PartitionKey { topic: topic.id, index };
                     let (current, up_to) =
-                        (LeaderEpoch(wanted.current_leader_epoch), LeaderEpoch(wanted.leader_epoch));
-                    let (place, partition) = ((topics.len(), partitions.len()), &topic.partitions[&index]);
+                        (LeaderEpoch(requested.current_leader_epoch), LeaderEpoch(requested.leader_epoch));
+                    let (position, partition) = ((topics.len(), partitions.len()), &topic.partitions[&index]);
                     if compares && partition.leader.is_none() && partition.leader_epoch == current {
-                        comparisons.push(context, place, key, current, Target::RecordsUpTo(up_to));
+                        comparisons.push(context, position, key, current, Target::RecordsUpTo(up_to));
                     } else {
-                        queries.push(context, place, key, current, Target::EndOf(up_to));
+                        queries.push(context, position, key, current, Target::EndOf(up_to));
                     }
                     // This error remains only if the shard has stopped.
                     ErrorCode::KafkaStorageError
@@ -105,20 +104,20 @@ async fn answer(
         topics.push(OffsetForLeaderTopicResult { topic: topic.topic, partitions });
     }
     for ((topic, partition), result) in
-        queries.ask(context).await.into_iter().chain(comparisons.ask(context).await)
+        queries.run(context).await.into_iter().chain(comparisons.run(context).await)
     {
-        tell(&mut topics[topic].partitions[partition], result);
+        set_result(&mut topics[topic].partitions[partition], result);
     }
     let response = OffsetForLeaderEpochResponse { topics, ..OffsetForLeaderEpochResponse::default() };
-    encode(asked, &response, Vec::new())
+    encode(request_ctx, &response, Vec::new())
 }
 
 /// Copies a shard's result into the partition's response.
-fn tell(answer: &mut EpochEndOffset, result: Result<Listing, ErrorCode>) {
-    answer.error_code = match result {
+fn set_result(response: &mut EpochEndOffset, result: Result<Listing, ErrorCode>) {
+    response.error_code = match result {
         Ok(Listing::Known(found)) => {
             if let Some(end) = found {
-                (answer.leader_epoch, answer.end_offset) = (end.epoch.0, end.offset.0);
+                (response.leader_epoch, response.end_offset) = (end.epoch.0, end.offset.0);
             }
             ErrorCode::None as i16
         }

@@ -28,20 +28,17 @@
 mod own_writes;
 mod validation;
 
-use super::leader_hints::{LeaderHints, Node};
+use super::leader_hints::{LeaderEndpoint, LeaderHints};
 use crate::context::Context;
-use crate::handlers::common::RequestContext;
-use crate::handlers::common::RequestError;
-use crate::handlers::common::check_named;
-use crate::handlers::common::client_quota::Account;
-use crate::handlers::common::decode;
-use crate::handlers::common::find_topic;
-use crate::handlers::common::{Outcome, encode};
-use crate::handlers::connection_state::Conversation;
+use crate::handlers::common::client_quota::ClientQuota;
+use crate::handlers::common::{
+    Outcome, RequestContext, RequestError, check_entry_count, decode, encode, find_topic,
+};
+use crate::handlers::connection_state::ConnectionState;
 use crate::quotas;
-use crate::quotas::Limited;
+use crate::quotas::QuotaType;
 use crate::shard::error_codes;
-use crate::shard::messages::{Message, Placed, Produce, ProducePart, Produced, Refused};
+use crate::shard::messages::{AppendRejection, AppendedBatch, Message, Produce, ProducePart, Produced};
 use crate::support::request_memory::Reservation;
 use bytes::Bytes;
 use controller::{ClusterImage, INTERNAL_TOPICS};
@@ -53,7 +50,7 @@ use protocol::messages::produce::{
     BatchIndexAndErrorMessage, LeaderIdAndEpoch, NodeEndpoint, PartitionProduceResponse, ProduceRequest,
     ProduceResponse, TopicProduceResponse,
 };
-use records::batch::ProduceRefusal;
+use records::batch::ProduceValidationError;
 use runtime::{Acks, Event};
 use std::sync::Arc;
 use tokio::sync::oneshot;
@@ -67,18 +64,18 @@ const HINTS_FROM: i16 = 10;
 const FAULTS_MAX: usize = 1000;
 
 /// One partition of the request, in request order.
-struct Slot {
+struct ProduceSlot {
     /// The index of its topic in the request and in the response.
     topic: usize,
     index: i32,
     /// The partition's key, if the partition exists.
     partition: Option<PartitionKey>,
-    result: Result<Placed, Refused>,
+    result: Result<AppendedBatch, AppendRejection>,
 }
 
 /// The state that one connection keeps between its produce requests.
 #[derive(Default)]
-pub struct Session {
+pub struct ProduceState {
     rules: RulesCache,
     /// The connection's recent acks=0 writes.
     pub(crate) own_writes: OwnWrites,
@@ -124,33 +121,40 @@ impl Appends<'_> {
 /// Charges the client's produce quota, then applies the request.
 pub(crate) async fn handle(
     context: &Arc<Context>,
-    connection: &mut Conversation,
-    asked: RequestContext,
+    connection: &mut ConnectionState,
+    request_ctx: RequestContext,
     body: Bytes,
 ) -> Result<Outcome, RequestError> {
-    let throttle = match Account::of(context, &asked, Limited::Produced) {
-        Some(account) => account.charge(context, asked.frame_len).await,
+    let throttle = match ClientQuota::of(context, &request_ctx, QuotaType::Produce) {
+        Some(account) => account.charge(context, request_ctx.frame_len).await,
         None => Duration::ZERO,
     };
     connection.mute(context.now(), throttle);
-    let throttle = throttle.max(asked.throttle);
+    let throttle = throttle.max(request_ctx.throttle);
     let appending = connection.meter.as_mut().map(|meter| &mut meter.appending);
-    let request = decode(body, asked.version)?;
+    let request = decode(body, request_ctx.version)?;
     // No pool accounts for a pending produce response, so it must not keep a client id of up to 32 KiB.
-    let asked = RequestContext { client_id: None, ..asked };
-    apply(context, (&mut connection.produces, &mut connection.memory), asked, throttle, appending, request)
-        .await
+    let request_ctx = RequestContext { client_id: None, ..request_ctx };
+    apply(
+        context,
+        (&mut connection.produces, &mut connection.memory),
+        request_ctx,
+        throttle,
+        appending,
+        request,
+    )
+    .await
 }
 
 async fn apply(
     context: &Arc<Context>,
-    (session, memory): (&mut Session, &mut Reservation),
-    asked: RequestContext,
+    (state, memory): (&mut ProduceState, &mut Reservation),
+    request_ctx: RequestContext,
     throttle: Duration,
     appending: Option<&mut Duration>,
     request: ProduceRequest,
 ) -> Result<Outcome, RequestError> {
-    check_named(request.topic_data.iter().map(|topic| topic.partition_data.len()))?;
+    check_entry_count(request.topic_data.iter().map(|topic| topic.partition_data.len()))?;
     let partitions: usize = request.topic_data.iter().map(|topic| topic.partition_data.len()).sum();
     let faults_max = 1 + FAULTS_MAX / partitions.max(1);
     let acks = match request.acks {
@@ -161,18 +165,18 @@ async fn apply(
     };
     let transactional = request.transactional_id.is_some();
     let timeout = Duration::from_millis(u64::try_from(request.timeout_ms).unwrap_or(0));
-    let mut answer = Vec::with_capacity(request.topic_data.len());
+    let mut topic_responses = Vec::with_capacity(request.topic_data.len());
     let mut slots = Vec::new();
     let mut appends = Appends {
         context,
         acks: acks.unwrap_or(Acks::Leader),
-        deadline: asked.arrived + timeout,
+        deadline: request_ctx.arrived + timeout,
         appending,
         by_shard: (0..context.shards.count()).map(|_| Vec::new()).collect(),
         results: Vec::new(),
     };
-    let image = cluster(context, &request).await;
-    let mut validator = Validator::new(context, &image, &mut session.rules, memory, asked.frame_len);
+    let image = image_for_request(context, &request).await;
+    let mut validator = Validator::new(context, &image, &mut state.rules, memory, request_ctx.frame_len);
     for (at, topic) in request.topic_data.into_iter().enumerate() {
         let known = find_topic(&image, &topic.name, topic.topic_id);
         let reserved = known.is_some_and(|topic| INTERNAL_TOPICS.contains(&&*topic.name));
@@ -181,18 +185,20 @@ async fn apply(
             let partition = known
                 .filter(|topic| topic.partitions.contains_key(&PartitionIndex(data.index)))
                 .map(|topic| PartitionKey { topic: topic.id, index: PartitionIndex(data.index) });
-            let unknown = if asked.version >= 13 {
+            let unknown = if request_ctx.version >= 13 {
                 ErrorCode::UnknownTopicId
             } else {
                 ErrorCode::UnknownTopicOrPartition
             };
-            let part: Result<ProducePart, Refused> = match (partition, acks) {
+            let part: Result<ProducePart, AppendRejection> = match (partition, acks) {
                 (None, _) if known.is_some() => Err(ErrorCode::UnknownTopicOrPartition.into()),
                 (None, _) => Err(unknown.into()),
                 (Some(_), Err(code)) => {
                     let batch = data.records.unwrap_or_default();
                     let topic = known.expect("the partition's topic");
-                    Err(validator.framing_error(topic, &batch, asked.version >= 7).unwrap_or(code.into()))
+                    Err(validator
+                        .framing_error(topic, &batch, request_ctx.version >= 7)
+                        .unwrap_or(code.into()))
                 }
                 (Some(_), Ok(_)) if reserved => Err(ErrorCode::InvalidTopicException.into()),
                 (Some(_), Ok(_)) if transactional => Err(ErrorCode::InvalidTxnState.into()),
@@ -200,8 +206,8 @@ async fn apply(
                     slot,
                     partition,
                     batch: data.records.unwrap_or_default(),
-                    keeps_alive: asked.frame_len,
-                    zstd: asked.version >= 7,
+                    keeps_alive: request_ctx.frame_len,
+                    zstd: request_ctx.version >= 7,
                     validated: None,
                     faults_max,
                     led_in: None,
@@ -212,16 +218,16 @@ async fn apply(
             match part {
                 Ok(mut part) => {
                     let held = validator.validate(known.expect("the partition's topic"), &mut part).await;
-                    appends.by_shard[context.shards.of(part.partition)].push(part);
+                    appends.by_shard[context.shards.shard_of(part.partition)].push(part);
                     if held.is_some() {
                         appends.flush().await;
                     }
                 }
-                Err(refused) => result = Err(refused),
+                Err(error) => result = Err(error),
             }
-            slots.push(Slot { topic: at, index: data.index, partition, result });
+            slots.push(ProduceSlot { topic: at, index: data.index, partition, result });
         }
-        answer.push(TopicProduceResponse {
+        topic_responses.push(TopicProduceResponse {
             name: topic.name,
             topic_id: topic.topic_id,
             ..TopicProduceResponse::default()
@@ -240,25 +246,26 @@ async fn apply(
     if acks == Acks::None {
         let slots = complete.await;
         let ends = slots.iter().filter_map(|slot| Some((slot.partition?, slot.result.as_ref().ok()?.end)));
-        session.own_writes.add(ends, context.now());
+        state.own_writes.add(ends, context.now());
         return match slots.iter().find_map(|slot| slot.result.as_ref().err()) {
-            Some(refused) => Err(RequestError::UnacknowledgedProduce(refused.code)),
-            None => Ok(Outcome::Silent(Box::pin(async {}))),
+            Some(error) => Err(RequestError::UnacknowledgedProduce(error.code)),
+            None => Ok(Outcome::NoResponse(Box::pin(async {}))),
         };
     }
     let context = context.clone();
-    Ok(Outcome::Later(Box::pin(async move {
+    Ok(Outcome::Delayed(Box::pin(async move {
         let slots = complete.await;
         let events = acknowledged(&slots, acks);
         let throttle_time_ms = quotas::throttle_ms(throttle);
-        let response = ProduceResponse { throttle_time_ms, ..respond(&context, &asked, answer, slots) };
-        encode(&asked, &response, events)
+        let response =
+            ProduceResponse { throttle_time_ms, ..respond(&context, &request_ctx, topic_responses, slots) };
+        encode(&request_ctx, &response, events)
     })))
 }
 
 /// Returns the metadata image. If a requested partition is unknown, first waits briefly for this broker to
 /// apply pending metadata.
-async fn cluster(context: &Context, request: &ProduceRequest) -> Arc<ClusterImage> {
+async fn image_for_request(context: &Context, request: &ProduceRequest) -> Arc<ClusterImage> {
     let image = context.image();
     let all_known = request.topic_data.iter().all(|topic| {
         let known = find_topic(&image, &topic.name, topic.topic_id);
@@ -274,34 +281,34 @@ async fn cluster(context: &Context, request: &ProduceRequest) -> Arc<ClusterImag
 
 fn respond(
     context: &Context,
-    asked: &RequestContext,
+    request_ctx: &RequestContext,
     mut topics: Vec<TopicProduceResponse>,
-    slots: Vec<Slot>,
+    slots: Vec<ProduceSlot>,
 ) -> ProduceResponse {
     let image = context.image();
-    let mut hints = LeaderHints::new(&image, asked.listener_name(context));
-    for Slot { topic, index, partition, result } in slots {
+    let mut hints = LeaderHints::new(&image, request_ctx.listener_name(context));
+    for ProduceSlot { topic, index, partition, result } in slots {
         let mut response = PartitionProduceResponse { index, ..PartitionProduceResponse::default() };
         match result {
-            Ok(Placed { base: None, .. }) => {
+            Ok(AppendedBatch { base: None, .. }) => {
                 // Clients treat this error as success without an offset. Any other error would make them
                 // retry until they time out.
                 response.error_code = ErrorCode::DuplicateSequenceNumber as i16;
                 response.base_offset = -1;
             }
-            Ok(placed @ Placed { base: Some(base), .. }) => {
+            Ok(appended @ AppendedBatch { base: Some(base), .. }) => {
                 response.base_offset = base.0;
-                response.log_append_time_ms = placed.log_append_time.0;
-                response.log_start_offset = placed.log_start.0;
+                response.log_append_time_ms = appended.log_append_time.0;
+                response.log_start_offset = appended.log_start.0;
             }
-            Err(refused) => {
-                response.error_code = refused.code as i16;
-                response.error_message = refused.why.map(|why| why.to_string());
-                response.record_errors = refused.faults.into_iter().filter_map(record_error).collect();
+            Err(error) => {
+                response.error_code = error.code as i16;
+                response.error_message = error.reason.map(|why| why.to_string());
+                response.record_errors = error.faults.into_iter().filter_map(record_error).collect();
                 response.base_offset = -1;
-                response.log_start_offset = refused.log_start.map_or(-1, |start| start.0);
-                if refused.code == ErrorCode::NotLeaderOrFollower
-                    && asked.version >= HINTS_FROM
+                response.log_start_offset = error.log_start.map_or(-1, |start| start.0);
+                if error.code == ErrorCode::NotLeaderOrFollower
+                    && request_ctx.version >= HINTS_FROM
                     && let Some((leader, epoch)) = partition.and_then(|partition| hints.leader(partition))
                 {
                     response.current_leader = LeaderIdAndEpoch { leader_id: leader.0, leader_epoch: epoch.0 };
@@ -310,7 +317,7 @@ fn respond(
         }
         topics[topic].partition_responses.push(response);
     }
-    let endpoint = |node: Node| NodeEndpoint {
+    let endpoint = |node: LeaderEndpoint| NodeEndpoint {
         node_id: node.id.0,
         host: node.host,
         port: i32::from(node.port),
@@ -321,18 +328,18 @@ fn respond(
 }
 
 /// The response entry for one invalid record of a rejected batch.
-fn record_error(why: ProduceRefusal) -> Option<BatchIndexAndErrorMessage> {
+fn record_error(why: ProduceValidationError) -> Option<BatchIndexAndErrorMessage> {
     let batch_index = error_codes::record(why)?;
     Some(BatchIndexAndErrorMessage { batch_index, batch_index_error_message: Some(why.to_string()) })
 }
 
-fn acknowledged(slots: &[Slot], acks: Acks) -> Vec<Event> {
-    let event = |slot: &Slot| {
-        let (partition, placed) = (slot.partition?, slot.result.as_ref().ok()?);
+fn acknowledged(slots: &[ProduceSlot], acks: Acks) -> Vec<Event> {
+    let event = |slot: &ProduceSlot| {
+        let (partition, appended) = (slot.partition?, slot.result.as_ref().ok()?);
         // For a duplicate whose offset is no longer cached, the event states only that the log up to `end`
         // meets `acks`.
-        let base = placed.base.unwrap_or(placed.end);
-        Some(Event::Acknowledged { partition, base, end: placed.end, acks })
+        let base = appended.base.unwrap_or(appended.end);
+        Some(Event::Acknowledged { partition, base, end: appended.end, acks })
     };
     slots.iter().filter_map(event).collect()
 }

@@ -5,15 +5,11 @@
 //! * Authorized operations, if requested, include all operations: there is no authorizer yet. They are
 //!   omitted for a group with an error.
 
-use super::error_codes;
-use super::routing;
+use super::{error_codes, routing};
 use crate::context::Context;
-use crate::handlers::common::RequestContext;
-use crate::handlers::common::RequestError;
-use crate::handlers::common::check_named;
 use crate::handlers::common::metadata_view::GROUP_OPERATIONS;
-use crate::handlers::common::{Outcome, encode};
-use coordinator::{Answer, DescribedMember, Description, Question, Refusal};
+use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count, encode};
+use coordinator::{DescribedMember, Description, GroupError, GroupRequest, GroupResponse};
 use protocol::ErrorCode;
 use protocol::messages::describe_groups::{
     DescribeGroupsRequest, DescribeGroupsResponse, DescribedGroup, DescribedGroupMember,
@@ -25,34 +21,36 @@ const NOT_FOUND_FROM: i16 = 6;
 
 pub(crate) async fn apply(
     context: &Arc<Context>,
-    asked: RequestContext,
+    request_ctx: RequestContext,
     mut request: DescribeGroupsRequest,
 ) -> Result<Outcome, RequestError> {
-    check_named(request.groups.iter().map(|_| 0))?;
+    check_entry_count(request.groups.iter().map(|_| 0))?;
     // A description can be much longer than the group's name, so describe each group only once.
-    routing::once(&mut request.groups);
-    let mut asking = Vec::with_capacity(request.groups.len());
+    routing::deduplicate(&mut request.groups);
+    let mut pending = Vec::with_capacity(request.groups.len());
     for group in request.groups {
-        let answer = context.coordinators.send(&group, Question::Describe(group.clone())).await;
-        asking.push((group, answer));
+        let response = context.coordinators.send(&group, GroupRequest::Describe(group.clone())).await;
+        pending.push((group, response));
     }
     let context = context.clone();
     let operations = if request.include_authorized_operations { GROUP_OPERATIONS } else { i32::MIN };
-    Ok(Outcome::Later(Box::pin(async move {
-        let mut groups = Vec::with_capacity(asking.len());
-        for (group_id, asking) in asking {
-            let described = match routing::answer(&context, asking).await {
-                Ok(Answer::Described(Ok(description))) => describe(description),
-                Ok(Answer::Described(Err(Refusal::GroupIdNotFound))) => dead(&group_id, asked.version),
-                Ok(Answer::Described(Err(refused))) => refused_with(error_codes::group(refused)),
-                Ok(other) => routing::other(&other),
-                Err(code) => refused_with(code),
+    Ok(Outcome::Delayed(Box::pin(async move {
+        let mut groups = Vec::with_capacity(pending.len());
+        for (group_id, pending) in pending {
+            let described = match routing::result(&context, pending).await {
+                Ok(GroupResponse::Described(Ok(description))) => describe(description),
+                Ok(GroupResponse::Described(Err(GroupError::GroupIdNotFound))) => {
+                    dead(&group_id, request_ctx.version)
+                }
+                Ok(GroupResponse::Described(Err(rejected))) => error_result(error_codes::group(rejected)),
+                Ok(other) => routing::unexpected_response(&other),
+                Err(code) => error_result(code),
             };
             let authorized_operations = if described.error_code == 0 { operations } else { i32::MIN };
             groups.push(DescribedGroup { group_id, authorized_operations, ..described });
         }
         let response = DescribeGroupsResponse { groups, ..DescribeGroupsResponse::default() };
-        encode(&asked, &response, Vec::new())
+        encode(&request_ctx, &response, Vec::new())
     })))
 }
 
@@ -83,6 +81,6 @@ fn dead(group: &str, version: i16) -> DescribedGroup {
     DescribedGroup { error_code: ErrorCode::GroupIdNotFound as i16, error_message, ..described }
 }
 
-fn refused_with(code: ErrorCode) -> DescribedGroup {
+fn error_result(code: ErrorCode) -> DescribedGroup {
     DescribedGroup { error_code: code as i16, ..DescribedGroup::default() }
 }

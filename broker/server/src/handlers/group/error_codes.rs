@@ -3,27 +3,27 @@
 use protocol::ErrorCode;
 
 /// The error code for a request that a group coordinator rejected.
-pub fn group(refused: coordinator::Refusal) -> ErrorCode {
-    use coordinator::Refusal;
-    match refused {
-        Refusal::InvalidGroupId => ErrorCode::InvalidGroupId,
-        Refusal::UnknownMemberId => ErrorCode::UnknownMemberId,
-        Refusal::MemberIdRequired => ErrorCode::MemberIdRequired,
-        Refusal::FencedInstanceId => ErrorCode::FencedInstanceId,
-        Refusal::IllegalGeneration => ErrorCode::IllegalGeneration,
-        Refusal::RebalanceInProgress => ErrorCode::RebalanceInProgress,
-        Refusal::InconsistentGroupProtocol => ErrorCode::InconsistentGroupProtocol,
-        Refusal::InvalidSessionTimeout => ErrorCode::InvalidSessionTimeout,
-        Refusal::GroupMaxSizeReached => ErrorCode::GroupMaxSizeReached,
-        Refusal::GroupIdNotFound => ErrorCode::GroupIdNotFound,
-        Refusal::NonEmptyGroup => ErrorCode::NonEmptyGroup,
-        Refusal::GroupSubscribedToTopic => ErrorCode::GroupSubscribedToTopic,
-        Refusal::OffsetMetadataTooLarge => ErrorCode::OffsetMetadataTooLarge,
-        Refusal::InvalidCommitOffsetSize => ErrorCode::InvalidCommitOffsetSize,
-        Refusal::UnstableOffsetCommit => ErrorCode::UnstableOffsetCommit,
-        Refusal::UnknownTopicOrPartition => ErrorCode::UnknownTopicOrPartition,
+pub fn group(error: coordinator::GroupError) -> ErrorCode {
+    use coordinator::GroupError;
+    match error {
+        GroupError::InvalidGroupId => ErrorCode::InvalidGroupId,
+        GroupError::UnknownMemberId => ErrorCode::UnknownMemberId,
+        GroupError::MemberIdRequired => ErrorCode::MemberIdRequired,
+        GroupError::FencedInstanceId => ErrorCode::FencedInstanceId,
+        GroupError::IllegalGeneration => ErrorCode::IllegalGeneration,
+        GroupError::RebalanceInProgress => ErrorCode::RebalanceInProgress,
+        GroupError::InconsistentGroupProtocol => ErrorCode::InconsistentGroupProtocol,
+        GroupError::InvalidSessionTimeout => ErrorCode::InvalidSessionTimeout,
+        GroupError::GroupMaxSizeReached => ErrorCode::GroupMaxSizeReached,
+        GroupError::GroupIdNotFound => ErrorCode::GroupIdNotFound,
+        GroupError::NonEmptyGroup => ErrorCode::NonEmptyGroup,
+        GroupError::GroupSubscribedToTopic => ErrorCode::GroupSubscribedToTopic,
+        GroupError::OffsetMetadataTooLarge => ErrorCode::OffsetMetadataTooLarge,
+        GroupError::InvalidCommitOffsetSize => ErrorCode::InvalidCommitOffsetSize,
+        GroupError::UnstableOffsetCommit => ErrorCode::UnstableOffsetCommit,
+        GroupError::UnknownTopicOrPartition => ErrorCode::UnknownTopicOrPartition,
         // Kafka returns UNKNOWN_SERVER_ERROR, which does not name the cause.
-        Refusal::RecordTooLarge => ErrorCode::MessageTooLarge,
-        Refusal::MetadataLimitReached => ErrorCode::GroupMaxSizeReached,
+        GroupError::RecordTooLarge => ErrorCode::MessageTooLarge,
+        GroupError::MetadataLimitReached => ErrorCode::GroupMaxSizeReached,
     }
 }

@@ -14,11 +14,9 @@
 
 use crate::context::Context;
 use crate::groups::{OFFSETS_TOPIC, partition_of};
-use crate::handlers::common::RequestContext;
-use crate::handlers::common::RequestError;
-use crate::handlers::common::check_named;
-use crate::handlers::common::metadata_view;
-use crate::handlers::common::{Outcome, encode};
+use crate::handlers::common::{
+    Outcome, RequestContext, RequestError, check_entry_count, encode, metadata_view,
+};
 use crate::handlers::forward;
 use controller::ClusterImage;
 use model::PartitionIndex;
@@ -31,37 +29,37 @@ use std::sync::Arc;
 use tracing::{debug, info};
 
 /// The first version with several keys in one request.
-const MANY_FROM: i16 = 4;
+const BATCHED_FROM: i16 = 4;
 /// How long the first client waits for the creation of `__consumer_offsets`.
-const CREATE_MAX: Duration = Duration::from_secs(5);
+const CREATE_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long after its start this broker waits for other brokers to register.
-const GATHERING: Duration = Duration::from_secs(30);
+const BROKER_STARTUP_WAIT: Duration = Duration::from_secs(30);
 /// The replication factor of `__consumer_offsets` if none is configured and there are enough brokers: Kafka's
 /// default.
-const REPLICAS: usize = 3;
+const DEFAULT_REPLICATION_FACTOR: usize = 3;
 
 pub(crate) async fn apply(
     context: &Arc<Context>,
-    asked: RequestContext,
+    request_ctx: RequestContext,
     request: FindCoordinatorRequest,
 ) -> Result<Outcome, RequestError> {
-    check_named(request.coordinator_keys.iter().map(|_| 0))?;
-    let refused = match request.key_type {
+    check_entry_count(request.coordinator_keys.iter().map(|_| 0))?;
+    let error = match request.key_type {
         0 => None,
         1 | 2 => Some(ErrorCode::UnsupportedVersion),
         _ => Some(ErrorCode::InvalidRequest),
     };
-    if refused.is_none() && context.image().topic_named(OFFSETS_TOPIC).is_none() {
+    if error.is_none() && context.image().topic_named(OFFSETS_TOPIC).is_none() {
         create(context).await;
     }
     let context = context.clone();
-    Ok(Outcome::Later(Box::pin(async move {
+    Ok(Outcome::Delayed(Box::pin(async move {
         let image = context.image();
-        let find = |key: &String| match refused {
-            Some(code) => none(key, code),
-            None => find(&image, asked.listener_name(&context), key),
+        let find = |key: &String| match error {
+            Some(code) => error_result(key, code),
+            None => find(&image, request_ctx.listener_name(&context), key),
         };
-        let response = if asked.version >= MANY_FROM {
+        let response = if request_ctx.version >= BATCHED_FROM {
             let coordinators = request.coordinator_keys.iter().map(find).collect();
             FindCoordinatorResponse { coordinators, ..FindCoordinatorResponse::default() }
         } else {
@@ -77,7 +75,7 @@ pub(crate) async fn apply(
                 coordinators,
             }
         };
-        encode(&asked, &response, Vec::new())
+        encode(&request_ctx, &response, Vec::new())
     })))
 }
 
@@ -99,11 +97,11 @@ fn find(image: &ClusterImage, listener: &str, key: &str) -> Coordinator {
             error_code: ErrorCode::None as i16,
             error_message: None,
         },
-        None => none(key, ErrorCode::CoordinatorNotAvailable),
+        None => error_result(key, ErrorCode::CoordinatorNotAvailable),
     }
 }
 
-fn none(key: &str, code: ErrorCode) -> Coordinator {
+fn error_result(key: &str, code: ErrorCode) -> Coordinator {
     Coordinator {
         key: key.to_owned(),
         node_id: -1,
@@ -118,17 +116,19 @@ fn none(key: &str, code: ErrorCode) -> Coordinator {
 /// may be about to register, because the topic keeps the factor that it is created with.
 fn replicas(settings: &BrokerSettings, registered: usize, uptime: Duration) -> Option<u16> {
     // If this node is both a voter and a broker, assume that the other voters are brokers too.
-    let like_this = if settings.roles.controller { settings.quorum_voters.len() } else { 0 };
-    let brokers = registered.max(like_this).max(1);
+    let combined_nodes = if settings.roles.controller { settings.quorum_voters.len() } else { 0 };
+    let brokers = registered.max(combined_nodes).max(1);
     // Without a controller listener, or with one on loopback only, no broker on another machine can join.
-    let at_hand = settings.controller_listeners.iter().all(|listener| listener.endpoint.is_loopback());
-    ((settings.roles.controller && at_hand) || brokers >= REPLICAS || uptime >= GATHERING)
-        .then_some(brokers.min(REPLICAS) as u16)
+    let is_local_only = settings.controller_listeners.iter().all(|listener| listener.endpoint.is_loopback());
+    ((settings.roles.controller && is_local_only)
+        || brokers >= DEFAULT_REPLICATION_FACTOR
+        || uptime >= BROKER_STARTUP_WAIT)
+        .then_some(brokers.min(DEFAULT_REPLICATION_FACTOR) as u16)
 }
 
 /// Creates `__consumer_offsets`. If that succeeds within the timeout, the topic is in the image on return.
 pub(crate) async fn create(context: &Arc<Context>) {
-    if context.metadata.is_vacant(context.now()) {
+    if context.metadata.lacks_controller(context.now()) {
         return debug!("{OFFSETS_TOPIC} is not created: there is no active controller");
     }
     let settings = &context.settings.groups;
@@ -158,8 +158,8 @@ pub(crate) async fn create(context: &Arc<Context>) {
     };
     let request = CreateTopicsRequest { topics: vec![topic], ..CreateTopicsRequest::default() };
     let version = CreateTopicsRequest::SCHEMA.versions.max;
-    let deadline = context.now() + CREATE_MAX;
-    if let Err(why) = forward::ask(context, None, version, &request, deadline).await {
+    let deadline = context.now() + CREATE_TIMEOUT;
+    if let Err(why) = forward::send(context, None, version, &request, deadline).await {
         debug!(%why, "{OFFSETS_TOPIC} is not created");
     }
 }

@@ -28,7 +28,7 @@ fn committed_offsets_have_three_replicas_unless_there_are_fewer_brokers_for_good
         let pairs = pairs.iter().map(|(key, value)| (key.to_string(), value.to_string()));
         BrokerSettings::from_pairs(pairs).unwrap().0
     };
-    let (soon, late) = (Duration::from_secs(1), GATHERING);
+    let (soon, late) = (Duration::from_secs(1), BROKER_STARTUP_WAIT);
     assert_eq!(replicas(&settings(&[]), 1, soon), Some(1), "nobody can join it");
     let others = [
         ("node.id", "4"),
@@ -37,9 +37,9 @@ fn committed_offsets_have_three_replicas_unless_there_are_fewer_brokers_for_good
         ("controller.quorum.voters", "1@h:1,2@h:2,3@h:3"),
     ];
     let dedicated = settings(&others);
-    let told =
+    let factors =
         [(1, soon), (2, late), (3, soon), (9, soon)].map(|(n, uptime)| replicas(&dedicated, n, uptime));
-    assert_eq!(told, [None, Some(2), Some(3), Some(3)]);
+    assert_eq!(factors, [None, Some(2), Some(3), Some(3)]);
     let local = [
         ("node.id", "1"),
         ("listeners", "PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093"),

@@ -1,20 +1,17 @@
 //! Heartbeat (key 12): a member keeps its session alive, and learns whether it must rejoin. As in Kafka,
 //! heartbeats succeed while the coordinator is loading.
 
-use super::error_codes;
-use super::routing;
+use super::{error_codes, routing};
 use crate::context::Context;
-use crate::handlers::common::Outcome;
-use crate::handlers::common::RequestContext;
-use crate::handlers::common::RequestError;
-use coordinator::{Answer, Member, Question};
+use crate::handlers::common::{Outcome, RequestContext, RequestError};
+use coordinator::{GroupRequest, GroupResponse, Member};
 use protocol::ErrorCode;
 use protocol::messages::heartbeat::{HeartbeatRequest, HeartbeatResponse};
 use std::sync::Arc;
 
 pub(crate) async fn apply(
     context: &Arc<Context>,
-    asked: RequestContext,
+    request_ctx: RequestContext,
     request: HeartbeatRequest,
 ) -> Result<Outcome, RequestError> {
     let group = request.group_id;
@@ -24,10 +21,10 @@ pub(crate) async fn apply(
         instance: request.group_instance_id,
         generation: request.generation_id,
     };
-    Ok(routing::ask(context, asked, &group, Question::Heartbeat(member), |answer| {
-        let code = match answer {
-            Ok(Answer::Alive(alive)) => alive.map_or_else(error_codes::group, |()| ErrorCode::None),
-            Ok(other) => routing::other(&other),
+    Ok(routing::submit(context, request_ctx, &group, GroupRequest::Heartbeat(member), |response| {
+        let code = match response {
+            Ok(GroupResponse::Alive(alive)) => alive.map_or_else(error_codes::group, |()| ErrorCode::None),
+            Ok(other) => routing::unexpected_response(&other),
             // No session expires during the load, and the member need not rejoin.
             Err(ErrorCode::CoordinatorLoadInProgress) => ErrorCode::None,
             Err(code) => code,

@@ -5,13 +5,10 @@
 //!   static leader skips the assignment (KIP-814).
 //! * The response is sent when the generation begins. Meanwhile the connection processes further requests.
 
-use super::error_codes;
-use super::routing;
+use super::{error_codes, routing};
 use crate::context::Context;
-use crate::handlers::common::Outcome;
-use crate::handlers::common::RequestContext;
-use crate::handlers::common::RequestError;
-use coordinator::{Answer, Client, Join, JoinRefused, Joined, Question};
+use crate::handlers::common::{Outcome, RequestContext, RequestError};
+use coordinator::{Client, GroupRequest, GroupResponse, Join, JoinGroupError, Joined};
 use protocol::ErrorCode;
 use protocol::messages::join_group::{JoinGroupRequest, JoinGroupResponse, JoinGroupResponseMember};
 use std::sync::Arc;
@@ -25,12 +22,15 @@ const SKIP_FROM: i16 = 9;
 
 pub(crate) async fn apply(
     context: &Arc<Context>,
-    asked: RequestContext,
+    request_ctx: RequestContext,
 
     request: JoinGroupRequest,
 ) -> Result<Outcome, RequestError> {
-    let version = asked.version;
-    let client = Client { id: asked.client_id.clone().unwrap_or_default(), host: format!("/{}", asked.peer) };
+    let version = request_ctx.version;
+    let client = Client {
+        id: request_ctx.client_id.clone().unwrap_or_default(),
+        host: format!("/{}", request_ctx.peer),
+    };
     let rebalance_timeout_ms =
         if version == 0 { request.session_timeout_ms } else { request.rebalance_timeout_ms };
     let join = Join {
@@ -45,15 +45,15 @@ pub(crate) async fn apply(
         id_first: version >= ID_FIRST_FROM,
         can_skip_assignment: version >= SKIP_FROM,
     };
-    let question = Question::Join(join);
-    Ok(routing::ask(context, asked, &request.group_id, question, move |answer| {
-        let response = match answer {
-            Ok(Answer::Joined(Ok(joined))) => return joined_response(joined),
-            Ok(Answer::Joined(Err(JoinRefused { refusal, member }))) => {
-                refused(error_codes::group(refusal), member)
+    let group_request = GroupRequest::Join(join);
+    Ok(routing::submit(context, request_ctx, &request.group_id, group_request, move |result| {
+        let response = match result {
+            Ok(GroupResponse::Joined(Ok(joined))) => return joined_response(joined),
+            Ok(GroupResponse::Joined(Err(JoinGroupError { refusal: rejection, member }))) => {
+                error_response(error_codes::group(rejection), member)
             }
-            Ok(other) => routing::other(&other),
-            Err(code) => refused(code, request.member_id),
+            Ok(other) => routing::unexpected_response(&other),
+            Err(code) => error_response(code, request.member_id),
         };
         JoinGroupResponse { protocol_name: (version < NULL_FROM).then(String::new), ..response }
     })
@@ -79,6 +79,6 @@ fn joined_response(joined: Joined) -> JoinGroupResponse {
     }
 }
 
-fn refused(code: ErrorCode, member: String) -> JoinGroupResponse {
+fn error_response(code: ErrorCode, member: String) -> JoinGroupResponse {
     JoinGroupResponse { error_code: code as i16, member_id: member, ..JoinGroupResponse::default() }
 }

@@ -4,39 +4,35 @@
 //! From version 3 on, it may remove several members, each with its own error code, and may identify static
 //! members by instance ID alone (KIP-345).
 
-use super::error_codes;
-use super::routing;
+use super::{error_codes, routing};
 use crate::context::Context;
-use crate::handlers::common::Outcome;
-use crate::handlers::common::RequestContext;
-use crate::handlers::common::RequestError;
-use crate::handlers::common::check_named;
-use coordinator::{Answer, Leave, Question};
+use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count};
+use coordinator::{GroupRequest, GroupResponse, Leave};
 use protocol::ErrorCode;
 use protocol::messages::leave_group::{LeaveGroupRequest, LeaveGroupResponse, MemberResponse};
 use std::sync::Arc;
 
 /// The first version with several members in one request.
-const MANY_FROM: i16 = 3;
+const BATCHED_FROM: i16 = 3;
 
 pub(crate) async fn apply(
     context: &Arc<Context>,
-    asked: RequestContext,
+    request_ctx: RequestContext,
     request: LeaveGroupRequest,
 ) -> Result<Outcome, RequestError> {
-    check_named(request.members.iter().map(|_| 0))?;
+    check_entry_count(request.members.iter().map(|_| 0))?;
     let group = request.group_id;
-    let many = asked.version >= MANY_FROM;
-    let members: Vec<_> = if many {
+    let is_batched = request_ctx.version >= BATCHED_FROM;
+    let members: Vec<_> = if is_batched {
         request.members.into_iter().map(|member| (member.member_id, member.group_instance_id)).collect()
     } else {
         vec![(request.member_id, None)]
     };
-    let question = Question::Leave(Leave { group: group.clone(), members: members.clone() });
-    Ok(routing::ask(context, asked, &group, question, move |answer| {
-        let left = match answer {
-            Ok(Answer::Left(left)) => left.map_err(error_codes::group),
-            Ok(other) => routing::other(&other),
+    let group_request = GroupRequest::Leave(Leave { group: group.clone(), members: members.clone() });
+    Ok(routing::submit(context, request_ctx, &group, group_request, move |response| {
+        let left = match response {
+            Ok(GroupResponse::Left(left)) => left.map_err(error_codes::group),
+            Ok(other) => routing::unexpected_response(&other),
             Err(code) => Err(code),
         };
         let codes = left.map(|left| {
@@ -44,7 +40,7 @@ pub(crate) async fn apply(
         });
         match codes {
             Err(code) => LeaveGroupResponse { error_code: code as i16, ..LeaveGroupResponse::default() },
-            Ok(mut codes) if !many => {
+            Ok(mut codes) if !is_batched => {
                 let error_code = codes.next().expect("one answer for each member");
                 LeaveGroupResponse { error_code, ..LeaveGroupResponse::default() }
             }

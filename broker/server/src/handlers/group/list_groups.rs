@@ -6,27 +6,25 @@
 
 use super::routing;
 use crate::context::Context;
-use crate::handlers::common::RequestContext;
-use crate::handlers::common::RequestError;
-use crate::handlers::common::{Outcome, encode};
-use coordinator::{Answer, List, Question};
+use crate::handlers::common::{Outcome, RequestContext, RequestError, encode};
+use coordinator::{GroupRequest, GroupResponse, List};
 use protocol::ErrorCode;
 use protocol::messages::list_groups::{ListGroupsRequest, ListGroupsResponse, ListedGroup};
 use std::sync::Arc;
 
 pub(crate) async fn apply(
     context: &Arc<Context>,
-    asked: RequestContext,
+    request_ctx: RequestContext,
     request: ListGroupsRequest,
 ) -> Result<Outcome, RequestError> {
     let list = List { states: request.states_filter, types: request.types_filter };
-    let asking = context.coordinators.broadcast(&Question::List(list)).await;
+    let pending = context.coordinators.broadcast(&GroupRequest::List(list)).await;
     let context = context.clone();
-    Ok(Outcome::Later(Box::pin(async move {
+    Ok(Outcome::Delayed(Box::pin(async move {
         let mut response = ListGroupsResponse::default();
-        for asking in asking {
-            match routing::answer(&context, asking).await {
-                Ok(Answer::Listed(listed)) => {
+        for pending in pending {
+            match routing::result(&context, pending).await {
+                Ok(GroupResponse::Listed(listed)) => {
                     response.groups.extend(listed.into_iter().map(|group| ListedGroup {
                         group_id: group.group,
                         protocol_type: group.protocol_type,
@@ -34,12 +32,12 @@ pub(crate) async fn apply(
                         group_type: group.group_type.to_owned(),
                     }))
                 }
-                Ok(other) => routing::other(&other),
+                Ok(other) => routing::unexpected_response(&other),
                 // Its groups have moved to another broker.
                 Err(ErrorCode::NotCoordinator) => {}
                 Err(code) => response.error_code = code as i16,
             }
         }
-        encode(&asked, &response, Vec::new())
+        encode(&request_ctx, &response, Vec::new())
     })))
 }

@@ -7,15 +7,10 @@
 //! * The response is sent when the offsets are committed. After `offsets.commit.timeout.ms` it is
 //!   COORDINATOR_NOT_AVAILABLE, which clients retry.
 
-use super::error_codes;
-use super::routing;
+use super::{error_codes, routing};
 use crate::context::Context;
-use crate::handlers::common::RequestContext;
-use crate::handlers::common::RequestError;
-use crate::handlers::common::check_named;
-use crate::handlers::common::find_topic;
-use crate::handlers::common::{Outcome, encode};
-use coordinator::{Answer, Commit, CommitOffset, Question};
+use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count, encode, find_topic};
+use coordinator::{Commit, CommitOffset, GroupRequest, GroupResponse};
 use model::{LeaderEpoch, Offset, PartitionIndex};
 use protocol::ErrorCode;
 use protocol::messages::offset_commit::{
@@ -30,15 +25,15 @@ const IDS_FROM: i16 = 10;
 
 pub(crate) async fn apply(
     context: &Arc<Context>,
-    asked: RequestContext,
+    request_ctx: RequestContext,
     request: OffsetCommitRequest,
 ) -> Result<Outcome, RequestError> {
-    check_named(request.topics.iter().map(|topic| topic.partitions.len()))?;
-    let (image, version) = (context.image(), asked.version);
+    check_entry_count(request.topics.iter().map(|topic| topic.partitions.len()))?;
+    let (image, version) = (context.image(), request_ctx.version);
     let group = request.group_id;
     let mut topics = Vec::with_capacity(request.topics.len());
     // The offsets to commit, and their positions in the response.
-    let (mut offsets, mut places) = (Vec::new(), Vec::new());
+    let (mut offsets, mut positions) = (Vec::new(), Vec::new());
     for topic in request.topics {
         let known = find_topic(&image, &topic.name, topic.topic_id);
         let unknown = if known.is_none() && version >= IDS_FROM {
@@ -51,7 +46,7 @@ pub(crate) async fn apply(
             let index = PartitionIndex(partition.partition_index);
             let known = known.filter(|topic| topic.partitions.contains_key(&index));
             if let Some(known) = known {
-                places.push((topics.len(), partitions.len()));
+                positions.push((topics.len(), partitions.len()));
                 offsets.push(CommitOffset {
                     topic: known.name.to_string(),
                     topic_id: known.id,
@@ -71,7 +66,7 @@ pub(crate) async fn apply(
     if offsets.is_empty() {
         // Skip the coordinator, so that a commit for a misspelled topic does not create a group.
         let response = OffsetCommitResponse { topics, ..OffsetCommitResponse::default() };
-        return Ok(Outcome::Ready(encode(&asked, &response, Vec::new())));
+        return Ok(Outcome::Ready(encode(&request_ctx, &response, Vec::new())));
     }
     let commit = Commit {
         group: group.clone(),
@@ -81,21 +76,21 @@ pub(crate) async fn apply(
         retention_ms: u64::try_from(request.retention_time_ms).ok().map(|ms| ms as i64),
         offsets,
     };
-    Ok(routing::ask(context, asked, &group, Question::Commit(commit), move |answer| {
-        let codes: Vec<ErrorCode> = match answer {
-            Ok(Answer::Committed(committed)) => {
-                let refused = |why| match error_codes::group(why) {
+    Ok(routing::submit(context, request_ctx, &group, GroupRequest::Commit(commit), move |result| {
+        let codes: Vec<ErrorCode> = match result {
+            Ok(GroupResponse::Committed(committed)) => {
+                let error_code = |why| match error_codes::group(why) {
                     // Older clients expect ILLEGAL_GENERATION for an unknown group.
                     ErrorCode::GroupIdNotFound if version < NOT_FOUND_FROM => ErrorCode::IllegalGeneration,
                     code => code,
                 };
-                let code = |committed: Result<(), _>| committed.map_or_else(refused, |()| ErrorCode::None);
+                let code = |committed: Result<(), _>| committed.map_or_else(error_code, |()| ErrorCode::None);
                 committed.into_iter().map(code).collect()
             }
-            Ok(other) => routing::other(&other),
-            Err(code) => vec![code; places.len()],
+            Ok(other) => routing::unexpected_response(&other),
+            Err(code) => vec![code; positions.len()],
         };
-        for ((topic, partition), code) in places.into_iter().zip(codes) {
+        for ((topic, partition), code) in positions.into_iter().zip(codes) {
             topics[topic].partitions[partition].error_code = code as i16;
         }
         OffsetCommitResponse { topics, ..OffsetCommitResponse::default() }

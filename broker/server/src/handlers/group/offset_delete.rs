@@ -4,14 +4,10 @@
 //! Errors are per partition: GROUP_SUBSCRIBED_TO_TOPIC if members still subscribe to the topic, and
 //! UNKNOWN_TOPIC_OR_PARTITION if it does not exist.
 
-use super::error_codes;
-use super::routing;
+use super::{error_codes, routing};
 use crate::context::Context;
-use crate::handlers::common::Outcome;
-use crate::handlers::common::RequestContext;
-use crate::handlers::common::RequestError;
-use crate::handlers::common::check_named;
-use coordinator::{Answer, DeleteOffsets, Question};
+use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count};
+use coordinator::{DeleteOffsets, GroupRequest, GroupResponse};
 use model::PartitionIndex;
 use protocol::ErrorCode;
 use protocol::messages::offset_delete::{
@@ -21,14 +17,14 @@ use std::sync::Arc;
 
 pub(crate) async fn apply(
     context: &Arc<Context>,
-    asked: RequestContext,
+    request_ctx: RequestContext,
     request: OffsetDeleteRequest,
 ) -> Result<Outcome, RequestError> {
-    check_named(request.topics.iter().map(|topic| topic.partitions.len()))?;
+    check_entry_count(request.topics.iter().map(|topic| topic.partitions.len()))?;
     let image = context.image();
     let group = request.group_id;
     let mut topics = Vec::with_capacity(request.topics.len());
-    let (mut wanted, mut places) = (Vec::new(), Vec::new());
+    let (mut requested, mut positions) = (Vec::new(), Vec::new());
     for topic in request.topics {
         let known = image.topic_named(&topic.name);
         let mut partitions = Vec::with_capacity(topic.partitions.len());
@@ -36,8 +32,8 @@ pub(crate) async fn apply(
             let index = PartitionIndex(partition.partition_index);
             let exists = known.is_some_and(|topic| topic.partitions.contains_key(&index));
             if exists {
-                places.push((topics.len(), partitions.len()));
-                wanted.push((topic.name.clone(), index));
+                positions.push((topics.len(), partitions.len()));
+                requested.push((topic.name.clone(), index));
             }
             let code = if exists { ErrorCode::None } else { ErrorCode::UnknownTopicOrPartition };
             partitions
@@ -45,16 +41,17 @@ pub(crate) async fn apply(
         }
         topics.push(OffsetDeleteResponseTopic { name: topic.name, partitions });
     }
-    let question = Question::DeleteOffsets(DeleteOffsets { group: group.clone(), partitions: wanted });
-    Ok(routing::ask(context, asked, &group, question, move |answer| {
-        let deleted = match answer {
-            Ok(Answer::OffsetsDeleted(deleted)) => deleted.map_err(error_codes::group),
-            Ok(other) => routing::other(&other),
+    let group_request =
+        GroupRequest::DeleteOffsets(DeleteOffsets { group: group.clone(), partitions: requested });
+    Ok(routing::submit(context, request_ctx, &group, group_request, move |response| {
+        let deleted = match response {
+            Ok(GroupResponse::OffsetsDeleted(deleted)) => deleted.map_err(error_codes::group),
+            Ok(other) => routing::unexpected_response(&other),
             Err(code) => Err(code),
         };
         match deleted {
             Ok(deleted) => {
-                for ((topic, partition), deleted) in places.into_iter().zip(deleted) {
+                for ((topic, partition), deleted) in positions.into_iter().zip(deleted) {
                     let code = deleted.map_or_else(error_codes::group, |()| ErrorCode::None);
                     topics[topic].partitions[partition].error_code = code as i16;
                 }

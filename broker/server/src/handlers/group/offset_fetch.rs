@@ -11,15 +11,11 @@
 //!   already committed. A new coordinator may not know those while too few replicas are in sync. It then
 //!   waits, where Apache Kafka may return an older offset.
 
-use super::error_codes;
-use super::routing;
+use super::{error_codes, routing};
 use crate::context::Context;
-use crate::handlers::common::RequestContext;
-use crate::handlers::common::RequestError;
-use crate::handlers::common::check_named;
-use crate::handlers::common::{Outcome, encode};
+use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count, encode};
 use controller::ClusterImage;
-use coordinator::{Answer, CommittedOffset, FetchOffsets, Offsets, Question};
+use coordinator::{CommittedOffset, FetchOffsets, GroupRequest, GroupResponse, Offsets};
 use model::{PartitionIndex, TopicId, Uuid};
 use protocol::ErrorCode;
 use protocol::messages::offset_fetch::{
@@ -31,60 +27,63 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// The first version with several groups in one request.
-const MANY_FROM: i16 = 8;
+const BATCHED_FROM: i16 = 8;
 /// From this version on topics are named by id.
 const IDS_FROM: i16 = 10;
 
 pub(crate) async fn apply(
     context: &Arc<Context>,
-    asked: RequestContext,
+    request_ctx: RequestContext,
     request: OffsetFetchRequest,
 ) -> Result<Outcome, RequestError> {
-    let (version, stable) = (asked.version, request.require_stable);
-    let mut groups = if version >= MANY_FROM { request.groups } else { vec![only(request)] };
+    let (version, stable) = (request_ctx.version, request.require_stable);
+    let mut groups = if version >= BATCHED_FROM { request.groups } else { vec![single_group(request)] };
     let named = groups.iter().flat_map(|group| group.topics.iter().flatten());
-    check_named(named.map(|topic| topic.partition_indexes.len()).chain(groups.iter().map(|_| 0)))?;
+    check_entry_count(named.map(|topic| topic.partition_indexes.len()).chain(groups.iter().map(|_| 0)))?;
     // A response can be much longer than its request, so deduplicate the groups and their partitions.
     let mut named = BTreeSet::new();
     groups.retain(|group| named.insert(group.group_id.clone()));
-    groups.iter_mut().filter_map(|group| group.topics.as_deref_mut()).for_each(once);
-    let mut asking = Vec::with_capacity(groups.len());
+    groups.iter_mut().filter_map(|group| group.topics.as_deref_mut()).for_each(deduplicate_partitions);
+    let mut pending = Vec::with_capacity(groups.len());
     for group in groups {
-        let wanted = Wanted::of(&context.image(), group, version);
+        let requested = RequestedGroup::of(&context.image(), group, version);
         let fetch = FetchOffsets {
-            group: wanted.group.clone(),
-            member: wanted.member.clone(),
-            topics: wanted.topics.as_ref().map(|topics| topics.iter().filter_map(Topic::question).collect()),
+            group: requested.group.clone(),
+            member: requested.member.clone(),
+            topics: requested
+                .topics
+                .as_ref()
+                .map(|topics| topics.iter().filter_map(QueriedTopic::to_query).collect()),
             stable,
         };
-        let answer = context.coordinators.send(&wanted.group, Question::Fetch(fetch)).await;
-        asking.push((wanted, answer));
+        let submitted = context.coordinators.send(&requested.group, GroupRequest::Fetch(fetch)).await;
+        pending.push((requested, submitted));
     }
     let context = context.clone();
-    Ok(Outcome::Later(Box::pin(async move {
-        let mut groups = Vec::with_capacity(asking.len());
-        for (wanted, asking) in asking {
-            let found = match routing::answer(&context, asking).await {
-                Ok(Answer::Offsets(offsets)) => offsets.map_err(error_codes::group),
-                Ok(other) => routing::other(&other),
+    Ok(Outcome::Delayed(Box::pin(async move {
+        let mut groups = Vec::with_capacity(pending.len());
+        for (requested, pending) in pending {
+            let found = match routing::result(&context, pending).await {
+                Ok(GroupResponse::Offsets(offsets)) => offsets.map_err(error_codes::group),
+                Ok(other) => routing::unexpected_response(&other),
                 // Java consumers before 3.9 treat COORDINATOR_NOT_AVAILABLE as fatal here, although the
                 // coordinator is only slow.
                 Err(ErrorCode::CoordinatorNotAvailable) => Err(ErrorCode::NotCoordinator),
                 Err(code) => Err(code),
             };
-            groups.push(wanted.answer(&context.image(), found, version));
+            groups.push(requested.into_response(&context.image(), found, version));
         }
-        let response = if version >= MANY_FROM {
+        let response = if version >= BATCHED_FROM {
             OffsetFetchResponse { groups, ..OffsetFetchResponse::default() }
         } else {
-            of_one(groups.pop().expect("the one that was asked for"))
+            single_group_response(groups.pop().expect("the one that was asked for"))
         };
-        encode(&asked, &response, Vec::new())
+        encode(&request_ctx, &response, Vec::new())
     })))
 }
 
 /// Removes duplicate partitions, keeping the first of each.
-fn once(topics: &mut [OffsetFetchRequestTopics]) {
+fn deduplicate_partitions(topics: &mut [OffsetFetchRequestTopics]) {
     let mut numbers = BTreeMap::new();
     let mut named = BTreeSet::new();
     for topic in topics {
@@ -95,7 +94,7 @@ fn once(topics: &mut [OffsetFetchRequestTopics]) {
 }
 
 /// Converts a single-group request to the multi-group form.
-fn only(request: OffsetFetchRequest) -> OffsetFetchRequestGroup {
+fn single_group(request: OffsetFetchRequest) -> OffsetFetchRequestGroup {
     let topic = |topic: protocol::messages::offset_fetch::OffsetFetchRequestTopic| OffsetFetchRequestTopics {
         name: topic.name,
         partition_indexes: topic.partition_indexes,
@@ -109,14 +108,14 @@ fn only(request: OffsetFetchRequest) -> OffsetFetchRequestGroup {
 }
 
 /// The request for one group.
-struct Wanted {
+struct RequestedGroup {
     group: String,
     member: Option<(String, i32)>,
-    topics: Option<Vec<Topic>>,
+    topics: Option<Vec<QueriedTopic>>,
 }
 
 /// A requested topic.
-struct Topic {
+struct QueriedTopic {
     /// The name, or `None` if the request has an unknown topic ID.
     name: Option<String>,
     /// The ID, or zero if the request has an unknown topic name.
@@ -124,33 +123,33 @@ struct Topic {
     partitions: Vec<i32>,
 }
 
-impl Topic {
-    fn question(&self) -> Option<(String, TopicId, Vec<PartitionIndex>)> {
+impl QueriedTopic {
+    fn to_query(&self) -> Option<(String, TopicId, Vec<PartitionIndex>)> {
         let partitions = self.partitions.iter().copied().map(PartitionIndex).collect();
         Some((self.name.clone()?, TopicId(self.id), partitions))
     }
 }
 
-impl Wanted {
-    fn of(image: &ClusterImage, group: OffsetFetchRequestGroup, version: i16) -> Wanted {
+impl RequestedGroup {
+    fn of(image: &ClusterImage, group: OffsetFetchRequestGroup, version: i16) -> RequestedGroup {
         let topic = |topic: OffsetFetchRequestTopics| {
             let OffsetFetchRequestTopics { name, topic_id, partition_indexes: partitions } = topic;
             if version >= IDS_FROM {
                 let known = image.topic(TopicId(topic_id));
-                Topic { name: known.map(|known| known.name.to_string()), id: topic_id, partitions }
+                QueriedTopic { name: known.map(|known| known.name.to_string()), id: topic_id, partitions }
             } else {
                 let id = image.topic_named(&name).map_or(Uuid::ZERO, |known| known.id.0);
-                Topic { name: Some(name), id, partitions }
+                QueriedTopic { name: Some(name), id, partitions }
             }
         };
-        Wanted {
+        RequestedGroup {
             group: group.group_id,
             member: group.member_id.map(|member| (member, group.member_epoch)),
             topics: group.topics.map(|topics| topics.into_iter().map(topic).collect()),
         }
     }
 
-    fn answer(
+    fn into_response(
         self,
         image: &ClusterImage,
         found: Result<Offsets, ErrorCode>,
@@ -158,30 +157,31 @@ impl Wanted {
     ) -> OffsetFetchResponseGroup {
         let group_id = self.group;
         let found = match found {
-            Ok(found) if self.topics.is_none() => present(image, found),
+            Ok(found) if self.topics.is_none() => retain_current_topics(image, found),
             Ok(found) => found,
             Err(code) => {
                 let error_code = code as i16;
-                let unknown = |topic: Topic| {
+                let unknown = |topic: QueriedTopic| {
                     let none = |index| partition(index, None, code);
                     topics(topic.name, topic.id, topic.partitions.into_iter().map(none).collect())
                 };
                 // Only version 1 reports the error for each partition.
-                let asked = self.topics.filter(|_| version < 2).unwrap_or_default();
+                let requested = self.topics.filter(|_| version < 2).unwrap_or_default();
                 return OffsetFetchResponseGroup {
                     group_id,
-                    topics: asked.into_iter().map(unknown).collect(),
+                    topics: requested.into_iter().map(unknown).collect(),
                     error_code,
                 };
             }
         };
         let mut found = found.into_iter().map(|(name, offsets)| {
-            let told = offsets.into_iter().map(|(index, offset)| partition(index.0, offset, ErrorCode::None));
-            (name, told.collect::<Vec<_>>())
+            let reported =
+                offsets.into_iter().map(|(index, offset)| partition(index.0, offset, ErrorCode::None));
+            (name, reported.collect::<Vec<_>>())
         });
         let topics = match self.topics {
             // Keep the request order, including unknown topics.
-            Some(asked) => asked
+            Some(requested) => requested
                 .into_iter()
                 .map(|topic| match topic.name {
                     Some(name) => {
@@ -207,11 +207,12 @@ impl Wanted {
 }
 
 /// Removes the offsets that belong to earlier topics with the same names.
-fn present(image: &ClusterImage, mut all: Offsets) -> Offsets {
+fn retain_current_topics(image: &ClusterImage, mut all: Offsets) -> Offsets {
     for (name, partitions) in &mut all {
         let Some(topic) = image.topic_named(name) else { continue };
-        let is_its = |offset: &CommittedOffset| [TopicId(Uuid::ZERO), topic.id].contains(&offset.topic_id);
-        partitions.retain(|(_, offset)| offset.as_ref().is_some_and(is_its));
+        let is_current =
+            |offset: &CommittedOffset| [TopicId(Uuid::ZERO), topic.id].contains(&offset.topic_id);
+        partitions.retain(|(_, offset)| offset.as_ref().is_some_and(is_current));
     }
     all.retain(|(_, partitions)| !partitions.is_empty());
     all
@@ -238,13 +239,13 @@ fn partition(index: i32, offset: Option<CommittedOffset>, code: ErrorCode) -> Of
 }
 
 /// Converts a group's result to the single-group response.
-fn of_one(group: OffsetFetchResponseGroup) -> OffsetFetchResponse {
-    let partition = |of: OffsetFetchResponsePartitions| OffsetFetchResponsePartition {
-        partition_index: of.partition_index,
-        committed_offset: of.committed_offset,
-        committed_leader_epoch: of.committed_leader_epoch,
-        metadata: of.metadata,
-        error_code: of.error_code,
+fn single_group_response(group: OffsetFetchResponseGroup) -> OffsetFetchResponse {
+    let partition = |result: OffsetFetchResponsePartitions| OffsetFetchResponsePartition {
+        partition_index: result.partition_index,
+        committed_offset: result.committed_offset,
+        committed_leader_epoch: result.committed_leader_epoch,
+        metadata: result.metadata,
+        error_code: result.error_code,
     };
     let topic = |topic: OffsetFetchResponseTopics| OffsetFetchResponseTopic {
         name: topic.name,

@@ -3,47 +3,46 @@
 
 use crate::context::Context;
 use crate::coordinator_runtime::PendingResponse;
-use crate::handlers::common::RequestContext;
-use crate::handlers::common::{Outcome, encode};
-use coordinator::{Answer, Question};
+use crate::handlers::common::{Outcome, RequestContext, encode};
+use coordinator::{GroupRequest, GroupResponse};
 use protocol::{ErrorCode, Response};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// Removes duplicate groups, keeping the first of each.
-pub(crate) fn once(groups: &mut Vec<String>) {
+pub(crate) fn deduplicate(groups: &mut Vec<String>) {
     let mut named = BTreeSet::new();
     groups.retain(|group| named.insert(group.clone()));
 }
 
 /// Submits a request to the coordinator of `group`. `respond` converts the result into the response message.
-pub(crate) async fn ask<T: Response>(
+pub(crate) async fn submit<T: Response>(
     context: &Arc<Context>,
-    asked: RequestContext,
+    request_ctx: RequestContext,
     group: &str,
-    question: Question,
-    respond: impl FnOnce(Result<Answer, ErrorCode>) -> T + Send + 'static,
+    group_request: GroupRequest,
+    respond: impl FnOnce(Result<GroupResponse, ErrorCode>) -> T + Send + 'static,
 ) -> Outcome {
-    let asking = context.coordinators.send(group, question).await;
+    let pending = context.coordinators.send(group, group_request).await;
     let context = context.clone();
-    Outcome::Later(Box::pin(
-        async move { encode(&asked, &respond(answer(&context, asking).await), Vec::new()) },
-    ))
+    Outcome::Delayed(Box::pin(async move {
+        encode(&request_ctx, &respond(result(&context, pending).await), Vec::new())
+    }))
 }
 
 /// Waits for the coordinator's response. On shutdown, members that wait for a rebalance get NOT_COORDINATOR.
-pub(crate) async fn answer(
+pub(crate) async fn result(
     context: &Context,
-    asking: PendingResponse<coordinator::Answer>,
-) -> Result<Answer, ErrorCode> {
+    pending: PendingResponse<coordinator::GroupResponse>,
+) -> Result<GroupResponse, ErrorCode> {
     tokio::select! { biased;
-        answer = asking.response() => answer,
+        result = pending.response() => result,
         () = context.closing() => Err(ErrorCode::NotCoordinator),
     }
 }
 
 /// Panics on a response of the wrong type for its request, which a coordinator never sends.
-pub(crate) fn other(answer: &Answer) -> ! {
+pub(crate) fn unexpected_response(answer: &GroupResponse) -> ! {
     unreachable!("a coordinator answers another question: {answer:?}")
 }
 

@@ -3,28 +3,25 @@
 //! Versions 0 to 5. From version 5 on, the client must send the group's protocol type and name, or it gets
 //! INCONSISTENT_GROUP_PROTOCOL (KIP-559). The response is sent when the assignment is committed.
 
-use super::error_codes;
-use super::routing;
+use super::{error_codes, routing};
 use crate::context::Context;
-use crate::handlers::common::RequestContext;
-use crate::handlers::common::RequestError;
-use crate::handlers::common::{Outcome, encode};
-use coordinator::{Answer, Member, Question, Sync, Synced};
+use crate::handlers::common::{Outcome, RequestContext, RequestError, encode};
+use coordinator::{GroupRequest, GroupResponse, Member, Sync, Synced};
 use protocol::ErrorCode;
 use protocol::messages::sync_group::{SyncGroupRequest, SyncGroupResponse};
 use std::sync::Arc;
 
 /// The first version that requires the protocol type and name.
-const NAMED_FROM: i16 = 5;
+const PROTOCOL_REQUIRED_FROM: i16 = 5;
 
 pub(crate) async fn apply(
     context: &Arc<Context>,
-    asked: RequestContext,
+    request_ctx: RequestContext,
     request: SyncGroupRequest,
 ) -> Result<Outcome, RequestError> {
-    if !is_named(&request, asked.version) {
-        let refused = refused_with(ErrorCode::InconsistentGroupProtocol);
-        return Ok(Outcome::Ready(encode(&asked, &refused, Vec::new())));
+    if !has_required_protocol(&request, request_ctx.version) {
+        let rejected = error_response(ErrorCode::InconsistentGroupProtocol);
+        return Ok(Outcome::Ready(encode(&request_ctx, &rejected, Vec::new())));
     }
     let group = request.group_id;
     let who = Member {
@@ -40,26 +37,26 @@ pub(crate) async fn apply(
         protocol: request.protocol_name,
         assignments: assignments.collect(),
     };
-    Ok(routing::ask(context, asked, &group, Question::Sync(sync), |answer| match answer {
-        Ok(Answer::Synced(Ok(Synced { protocol_type, protocol, assignment }))) => SyncGroupResponse {
+    Ok(routing::submit(context, request_ctx, &group, GroupRequest::Sync(sync), |response| match response {
+        Ok(GroupResponse::Synced(Ok(Synced { protocol_type, protocol, assignment }))) => SyncGroupResponse {
             protocol_type: Some(protocol_type),
             protocol_name: Some(protocol),
             assignment,
             ..SyncGroupResponse::default()
         },
-        Ok(Answer::Synced(Err(refused))) => refused_with(error_codes::group(refused)),
-        Ok(other) => routing::other(&other),
-        Err(code) => refused_with(code),
+        Ok(GroupResponse::Synced(Err(rejected))) => error_response(error_codes::group(rejected)),
+        Ok(other) => routing::unexpected_response(&other),
+        Err(code) => error_response(code),
     })
     .await)
 }
 
 /// Whether the request has the protocol type and name, if its version requires them.
-fn is_named(request: &SyncGroupRequest, version: i16) -> bool {
-    version < NAMED_FROM || (request.protocol_type.is_some() && request.protocol_name.is_some())
+fn has_required_protocol(request: &SyncGroupRequest, version: i16) -> bool {
+    version < PROTOCOL_REQUIRED_FROM || (request.protocol_type.is_some() && request.protocol_name.is_some())
 }
 
-fn refused_with(code: ErrorCode) -> SyncGroupResponse {
+fn error_response(code: ErrorCode) -> SyncGroupResponse {
     SyncGroupResponse { error_code: code as i16, ..SyncGroupResponse::default() }
 }
 

@@ -9,9 +9,9 @@ fn the_assignor_has_to_be_named_from_version_5_on() {
         protocol_name: name.map(str::to_owned),
         ..SyncGroupRequest::default()
     };
-    assert!(is_named(&named(None, None), 4));
-    assert!(is_named(&named(Some("consumer"), Some("range")), 5));
+    assert!(has_required_protocol(&named(None, None), 4));
+    assert!(has_required_protocol(&named(Some("consumer"), Some("range")), 5));
     for lacking in [named(Some("consumer"), None), named(None, Some("range"))] {
-        assert!(!is_named(&lacking, 5));
+        assert!(!has_required_protocol(&lacking, 5));
     }
 }

@@ -28,187 +28,188 @@ pub(crate) mod probe;
 pub(crate) mod suspicion;
 
 use super::Handle;
-use super::handle::Seen;
-use crate::support::node_client::Link;
+use super::handle::QuorumView;
+use crate::support::node_client::NodeClient;
 use controller::{Broker, Decision, NodeEndpoint};
 use model::config::BrokerSettings;
 use model::time::Duration;
 use model::{BrokerEpoch, BrokerId, Instant, LeaderEpoch};
-use probe::{ANSWER_MAX, Found, inquire, is_late};
+use probe::{PROBE_TIMEOUT, ProbeResult, is_late, probe_node};
 use raft::Failure;
-use runtime::{Event, Runtime, Sign};
+use runtime::{Event, FencingReason, Runtime};
 use std::collections::{BTreeMap, BTreeSet};
-use suspicion::Watched;
+use suspicion::BrokerContact;
 use tokio::sync::mpsc;
 use tracing::{debug, warn};
 
 /// Capacity of the alert queue. Further alerts are dropped; the broker's silence is noticed soon after.
-pub(super) const ALARMS_MAX: usize = 256;
+pub(super) const ALERTS_MAX: usize = 256;
 /// Minimum interval between scans for silent brokers.
-const LOOK_EVERY: Duration = Duration::from_millis(50);
+const SCAN_INTERVAL_MIN: Duration = Duration::from_millis(50);
 /// Maximum interval between scans, so that new brokers are probed soon.
-const LOOK_EVERY_MAX: Duration = Duration::from_millis(250);
+const SCAN_INTERVAL_MAX: Duration = Duration::from_millis(250);
 /// Interval between scans for new brokers on a standby controller.
-const STANDBY_LOOK_EVERY: Duration = Duration::from_secs(1);
+const STANDBY_SCAN_INTERVAL: Duration = Duration::from_secs(1);
 /// Maximum number of concurrent probes.
-const ASKED_MAX: usize = 32;
+const PROBES_MAX: usize = 32;
 /// Minimum interval between routine probes of one broker.
-const REST: Duration = Duration::from_secs(1);
+const PROBE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// An event that may require a probe.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Alarm {
+pub(super) enum LivenessAlert {
     /// The broker's heartbeat connection has closed.
-    CutOff(BrokerId),
+    Disconnected(BrokerId),
     /// The quorum's leader is unresponsive.
-    Mute(BrokerId),
+    Unresponsive(BrokerId),
     /// The quorum's leadership has changed.
-    Turned,
+    LeaderChanged,
 }
 
 /// The task's state.
-pub(super) struct Probes<R: Runtime> {
+pub(super) struct FailureDetector<R: Runtime> {
     rt: R,
     me: BrokerId,
     /// The listener at which brokers are probed.
     listener: String,
     heartbeat_every: Duration,
     metadata: Handle,
-    alarms: mpsc::Receiver<Alarm>,
+    alerts: mpsc::Receiver<LivenessAlert>,
     /// Results of finished probes.
-    done: mpsc::Receiver<Judged>,
-    told: mpsc::Sender<Judged>,
+    done: mpsc::Receiver<ProbeReport>,
+    done_sender: mpsc::Sender<ProbeReport>,
     /// The epoch in which this node is the active controller, and its start time.
     leading: Option<(LeaderEpoch, Instant)>,
     /// Time of the next scan while this node is a standby.
-    standby_look: Instant,
+    standby_scan: Instant,
     /// Brokers to probe.
-    wanted: BTreeSet<BrokerId>,
+    suspects: BTreeSet<BrokerId>,
     /// The quorum's leader, once found unresponsive, and whether a further probe has timed out. It is probed
     /// until it responds or is replaced.
-    mute: Option<(BrokerId, bool)>,
+    unresponsive: Option<(BrokerId, bool)>,
     /// That same state after this node has been elected in its place. The old leader is to be fenced.
     deposed: Option<(BrokerId, bool)>,
     /// Brokers with a probe in progress.
-    asked: BTreeSet<BrokerId>,
+    in_flight: BTreeSet<BrokerId>,
     /// Recently probed brokers, with the earliest time of their next routine probe.
-    resting: BTreeMap<BrokerId, Instant>,
+    next_probe_at: BTreeMap<BrokerId, Instant>,
     /// Unfenced brokers that have responded at their address, with their broker epoch.
-    met: BTreeMap<BrokerId, BrokerEpoch>,
+    verified: BTreeMap<BrokerId, BrokerEpoch>,
     /// Unfenced brokers already logged as unreachable.
     unreachable: BTreeMap<BrokerId, BrokerEpoch>,
 }
 
 /// A probed broker and the outcome.
-type Judged = (BrokerId, BrokerEpoch, Verdict);
+type ProbeReport = (BrokerId, BrokerEpoch, ProbeOutcome);
 
 /// Outcome of a probe.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Verdict {
+enum ProbeOutcome {
     /// The broker responded.
-    Answered,
+    Alive,
     /// The broker was dead or unresponsive and has been fenced.
     Fenced,
     /// The address refuses connections and has never responded, but the broker is in contact.
     Unreachable,
     /// The unresponsive quorum leader timed out again.
-    Mute,
+    Unresponsive,
     /// The probe was inconclusive.
-    Open,
+    Inconclusive,
 }
 
-impl<R: Runtime> Probes<R> {
+impl<R: Runtime> FailureDetector<R> {
     pub(super) fn new(
         rt: R,
         settings: &BrokerSettings,
         metadata: Handle,
-        alarms: mpsc::Receiver<Alarm>,
-    ) -> Probes<R> {
-        let (told, done) = mpsc::channel(ASKED_MAX);
-        Probes {
+        alerts: mpsc::Receiver<LivenessAlert>,
+    ) -> FailureDetector<R> {
+        let (done_sender, done) = mpsc::channel(PROBES_MAX);
+        FailureDetector {
             rt,
             me: settings.node_id,
             listener: settings.inter_broker_listener.clone(),
             heartbeat_every: Duration::from_millis(settings.heartbeat_interval_ms),
             metadata,
-            alarms,
+            alerts,
             done,
-            told,
+            done_sender,
             leading: None,
-            standby_look: Instant::default(),
-            wanted: BTreeSet::new(),
-            mute: None,
+            standby_scan: Instant::default(),
+            suspects: BTreeSet::new(),
+            unresponsive: None,
             deposed: None,
-            asked: BTreeSet::new(),
-            resting: BTreeMap::new(),
-            met: BTreeMap::new(),
+            in_flight: BTreeSet::new(),
+            next_probe_at: BTreeMap::new(),
+            verified: BTreeMap::new(),
             unreachable: BTreeMap::new(),
         }
     }
 
     /// Runs until the metadata task stops.
     pub(super) async fn run(mut self) {
-        let mut next = self.rt.now() + LOOK_EVERY;
+        let mut next = self.rt.now() + SCAN_INTERVAL_MIN;
         loop {
             tokio::select! { biased;
-                Some(judged) = self.done.recv() => self.note(judged),
-                Some(alarm) = self.alarms.recv() => match alarm {
-                    Alarm::CutOff(id) => drop(self.wanted.insert(id)),
-                    Alarm::Mute(id) if self.leading.is_some() => drop(self.wanted.insert(id)),
-                    Alarm::Mute(id) => {
-                        self.mute = Some((id, false));
-                        self.standby_look = self.rt.now();
+                Some(report) = self.done.recv() => self.record(report),
+                Some(alert) = self.alerts.recv() => match alert {
+                    LivenessAlert::Disconnected(id) => drop(self.suspects.insert(id)),
+                    LivenessAlert::Unresponsive(id) if self.leading.is_some() => drop(self.suspects.insert(id)),
+                    LivenessAlert::Unresponsive(id) => {
+                        self.unresponsive = Some((id, false));
+                        self.standby_scan = self.rt.now();
                     }
-                    Alarm::Turned => {}
+                    LivenessAlert::LeaderChanged => {}
                 },
                 () = self.rt.sleep_until(next) => {}
             }
             let leader = self.metadata.leadership().leader;
             if leader != Some(self.me) {
-                self.mute = self.mute.filter(|(id, _)| leader.is_none_or(|leader| leader == *id));
+                self.unresponsive =
+                    self.unresponsive.filter(|(id, _)| leader.is_none_or(|leader| leader == *id));
                 self.deposed = None;
                 self.leading = None;
-                self.wanted.clear();
-                if self.rt.now() < self.standby_look {
-                    next = self.standby_look;
+                self.suspects.clear();
+                if self.rt.now() < self.standby_scan {
+                    next = self.standby_scan;
                     continue;
                 }
-                self.standby_look = self.rt.now() + STANDBY_LOOK_EVERY;
+                self.standby_scan = self.rt.now() + STANDBY_SCAN_INTERVAL;
             }
-            let Some((active, watched)) = self.metadata.look(watched).await else { return };
-            self.consider(active, &watched);
-            self.ask(&watched);
-            next = self.next_look(&watched);
+            let Some((active, watched)) = self.metadata.read(watched).await else { return };
+            self.select_suspects(active, &watched);
+            self.start_probes(&watched);
+            next = self.next_scan(&watched);
         }
     }
 
     /// Time of the next scan: when a broker will have been silent too long, or may be probed again.
-    fn next_look(&self, watched: &BTreeMap<BrokerId, Watched>) -> Instant {
-        let soon = self.rt.now() + LOOK_EVERY;
-        let Some((_, since)) = self.leading else { return soon.max(self.standby_look) };
+    fn next_scan(&self, watched: &BTreeMap<BrokerId, BrokerContact>) -> Instant {
+        let soon = self.rt.now() + SCAN_INTERVAL_MIN;
+        let Some((_, since)) = self.leading else { return soon.max(self.standby_scan) };
         let others = watched.iter().filter(|(id, _)| **id != self.me);
         let silent = others.map(|(_, broker)| broker.silent_after(since, self.heartbeat_every));
-        let late = self.rt.now() + LOOK_EVERY_MAX;
-        silent.chain(self.resting.values().copied()).min().map_or(late, |next| next.clamp(soon, late))
+        let late = self.rt.now() + SCAN_INTERVAL_MAX;
+        silent.chain(self.next_probe_at.values().copied()).min().map_or(late, |next| next.clamp(soon, late))
     }
 
-    fn note(&mut self, (id, epoch, verdict): Judged) {
-        self.asked.remove(&id);
-        self.resting.insert(id, self.rt.now() + REST);
-        match verdict {
-            Verdict::Answered => {
-                self.met.insert(id, epoch);
-                self.mute = self.mute.filter(|(mute, _)| *mute != id);
+    fn record(&mut self, (id, epoch, outcome): ProbeReport) {
+        self.in_flight.remove(&id);
+        self.next_probe_at.insert(id, self.rt.now() + PROBE_INTERVAL);
+        match outcome {
+            ProbeOutcome::Alive => {
+                self.verified.insert(id, epoch);
+                self.unresponsive = self.unresponsive.filter(|(unresponsive, _)| *unresponsive != id);
                 self.deposed = self.deposed.filter(|(deposed, _)| *deposed != id);
             }
-            Verdict::Mute => {
-                for found in [&mut self.mute, &mut self.deposed].into_iter().flatten() {
+            ProbeOutcome::Unresponsive => {
+                for found in [&mut self.unresponsive, &mut self.deposed].into_iter().flatten() {
                     found.1 |= found.0 == id;
                 }
-                self.standby_look = self.rt.now();
+                self.standby_scan = self.rt.now();
             }
-            Verdict::Fenced => drop(self.met.remove(&id)),
-            Verdict::Unreachable => {
+            ProbeOutcome::Fenced => drop(self.verified.remove(&id)),
+            ProbeOutcome::Unreachable => {
                 if self.unreachable.insert(id, epoch) != Some(epoch) {
                     warn!(
                         %id,
@@ -217,99 +218,103 @@ impl<R: Runtime> Probes<R> {
                     );
                 }
             }
-            Verdict::Open => {}
+            ProbeOutcome::Inconclusive => {}
         }
     }
 
     /// Selects the suspect brokers.
-    fn consider(&mut self, active: Option<LeaderEpoch>, watched: &BTreeMap<BrokerId, Watched>) {
+    fn select_suspects(&mut self, active: Option<LeaderEpoch>, watched: &BTreeMap<BrokerId, BrokerContact>) {
         let now = self.rt.now();
-        self.resting.retain(|_, until| now < *until);
+        self.next_probe_at.retain(|_, until| now < *until);
         let is_available = |id: &BrokerId, epoch: &mut BrokerEpoch| {
             watched.get(id).is_some_and(|watched| watched.broker.epoch == *epoch)
         };
-        self.met.retain(is_available);
+        self.verified.retain(is_available);
         self.unreachable.retain(is_available);
-        let Some(epoch) = active else { return self.wanted.clear() };
+        let Some(epoch) = active else { return self.suspects.clear() };
         if self.leading.is_none_or(|(before, _)| before != epoch) {
             // Earlier alerts went to the previous controller, so probe every broker.
             self.leading = Some((epoch, now));
-            self.wanted.extend(watched.keys());
-            self.deposed = self.mute.take();
+            self.suspects.extend(watched.keys());
+            self.deposed = self.unresponsive.take();
         }
         let (_, since) = self.leading.expect("just set");
         for (id, broker) in watched {
-            if !self.resting.contains_key(id) && broker.is_silent(now, since, self.heartbeat_every) {
-                self.wanted.insert(*id);
+            if !self.next_probe_at.contains_key(id) && broker.is_silent(now, since, self.heartbeat_every) {
+                self.suspects.insert(*id);
             }
         }
         // This node is alive, and fenced brokers need no probe.
-        self.wanted.retain(|id| *id != self.me && watched.contains_key(id));
+        self.suspects.retain(|id| *id != self.me && watched.contains_key(id));
     }
 
     /// Probes the suspect brokers, and those that have never responded to this node.
-    fn ask(&mut self, watched: &BTreeMap<BrokerId, Watched>) {
-        let is_stranger =
-            |id: &&BrokerId| **id != self.me && !self.met.contains_key(id) && !self.resting.contains_key(id);
-        let urgent = self.mute.or(self.deposed).map(|(id, _)| id);
+    fn start_probes(&mut self, watched: &BTreeMap<BrokerId, BrokerContact>) {
+        let is_unverified = |id: &&BrokerId| {
+            **id != self.me && !self.verified.contains_key(id) && !self.next_probe_at.contains_key(id)
+        };
+        let urgent = self.unresponsive.or(self.deposed).map(|(id, _)| id);
         let urgent = urgent.as_ref().filter(|id| watched.contains_key(id));
-        let strangers = watched.keys().filter(is_stranger).filter(|id| !self.wanted.contains(id));
-        let free =
-            urgent.into_iter().chain(&self.wanted).chain(strangers).filter(|id| !self.asked.contains(id));
+        let unverified = watched.keys().filter(is_unverified).filter(|id| !self.suspects.contains(id));
+        let free = urgent
+            .into_iter()
+            .chain(&self.suspects)
+            .chain(unverified)
+            .filter(|id| !self.in_flight.contains(id));
         let free: Vec<BrokerId> = free.copied().collect();
         for id in free {
-            if self.asked.len() >= ASKED_MAX {
+            if self.in_flight.len() >= PROBES_MAX {
                 return;
             }
             let deposed = self.deposed.take_if(|(deposed, _)| *deposed == id);
-            let mute = self.mute.is_some_and(|(mute, _)| mute == id);
-            let suspected = self.wanted.remove(&id);
+            let unresponsive = self.unresponsive.is_some_and(|(unresponsive, _)| unresponsive == id);
+            let suspected = self.suspects.remove(&id);
             let broker = &watched[&id].broker;
             let Some(at) = endpoint(broker, &self.listener) else { continue };
-            self.asked.insert(id);
+            self.in_flight.insert(id);
             let alone = !is_shared(watched, id, &at, &self.listener);
             let probe = Probe {
                 rt: self.rt.clone(),
                 id,
                 epoch: broker.epoch,
-                known: self.met.get(&id) == Some(&broker.epoch) && alone,
+                known: self.verified.get(&id) == Some(&broker.epoch) && alone,
                 since: self.leading.map_or(self.rt.now(), |(_, since)| since),
                 heartbeat_every: self.heartbeat_every,
                 metadata: self.metadata.clone(),
-                link: Link::new(self.rt.clone(), at, format!("controller-{}-probe", self.me)),
+                link: NodeClient::new(self.rt.clone(), at, format!("controller-{}-probe", self.me)),
             };
-            let (told, epoch) = (self.told.clone(), broker.epoch);
+            let (done_sender, epoch) = (self.done_sender.clone(), broker.epoch);
             self.rt.spawn_detached("probe", async move {
                 let mut probe = probe;
-                let verdict = match deposed {
-                    Some((_, asked_again)) => probe.depose(asked_again).await,
-                    None if suspected => probe.judge().await,
-                    None if mute => probe.ask_again().await,
-                    None => probe.meet().await,
+                let outcome = match deposed {
+                    Some((_, probed_again)) => probe.depose(probed_again).await,
+                    None if suspected => probe.check().await,
+                    None if unresponsive => probe.probe_again().await,
+                    None => probe.verify().await,
                 };
-                let _ = told.send((id, epoch, verdict)).await;
+                let _ = done_sender.send((id, epoch, outcome)).await;
             });
         }
     }
 }
 
 /// This node's epoch if it is the active controller, and the unfenced brokers.
-fn watched(seen: &Seen<'_>) -> (Option<LeaderEpoch>, BTreeMap<BrokerId, Watched>) {
-    let available = seen.controller.speculative().brokers().filter(|broker| !broker.fenced);
-    let mut watched: BTreeMap<BrokerId, Watched> = available
+fn watched(view: &QuorumView<'_>) -> (Option<LeaderEpoch>, BTreeMap<BrokerId, BrokerContact>) {
+    let available = view.controller.speculative().brokers().filter(|broker| !broker.fenced);
+    let mut watched: BTreeMap<BrokerId, BrokerContact> = available
         .map(|broker| {
-            let heard = seen.controller.heard(broker.id, broker.epoch);
-            (broker.id, Watched { broker: broker.clone(), heard, fetched: None })
+            let heard = view.controller.last_contact(broker.id, broker.epoch);
+            (broker.id, BrokerContact { broker: broker.clone(), last_heartbeat: heard, fetched: None })
         })
         .collect();
-    let voters = seen.quorum.voters().into_iter().flatten().map(|(id, progress)| (*id, progress.fetched));
-    let observers = seen.quorum.observers().into_iter().flatten();
+    let voters = view.quorum.voters().into_iter().flatten().map(|(id, progress)| (*id, progress.fetched));
+    let observers = view.quorum.observers().into_iter().flatten();
     for (id, fetched) in voters.chain(observers.map(|(key, progress)| (key.id, progress.fetched))) {
         if let Some(broker) = watched.get_mut(&id) {
             broker.fetched = broker.fetched.max(Some(fetched));
         }
     }
-    (seen.controller.active(), watched)
+    (view.controller.active(), watched)
 }
 
 fn endpoint(broker: &Broker, listener: &str) -> Option<NodeEndpoint> {
@@ -318,7 +323,12 @@ fn endpoint(broker: &Broker, listener: &str) -> Option<NodeEndpoint> {
 }
 
 /// Whether another broker advertises the same address as `id`. A response there identifies neither.
-fn is_shared(watched: &BTreeMap<BrokerId, Watched>, id: BrokerId, at: &NodeEndpoint, listener: &str) -> bool {
+fn is_shared(
+    watched: &BTreeMap<BrokerId, BrokerContact>,
+    id: BrokerId,
+    at: &NodeEndpoint,
+    listener: &str,
+) -> bool {
     let mut others = watched.values().filter(|other| other.broker.id != id);
     others.any(|other| {
         let theirs = endpoint(&other.broker, listener);
@@ -332,7 +342,7 @@ enum Silence {
     /// No heartbeat or fetch has arrived for a long time.
     Lost,
     /// Nothing arrived during the probe or shortly before it.
-    Mute,
+    Unresponsive,
 }
 
 /// A probe of one broker.
@@ -346,90 +356,92 @@ struct Probe<R: Runtime> {
     since: Instant,
     heartbeat_every: Duration,
     metadata: Handle,
-    link: Link<R>,
+    link: NodeClient<R>,
 }
 
 impl<R: Runtime> Probe<R> {
     /// Checks once whether the broker responds at its address.
-    async fn meet(mut self) -> Verdict {
-        let deadline = self.link.deadline(ANSWER_MAX);
-        match self.link.answers(deadline).await {
-            Ok(()) => Verdict::Answered,
-            Err(_) => Verdict::Open,
+    async fn verify(mut self) -> ProbeOutcome {
+        let deadline = self.link.deadline(PROBE_TIMEOUT);
+        match self.link.ping(deadline).await {
+            Ok(()) => ProbeOutcome::Alive,
+            Err(_) => ProbeOutcome::Inconclusive,
         }
     }
 
     /// Checks whether an unresponsive broker still times out.
-    async fn ask_again(&mut self) -> Verdict {
-        let deadline = self.link.deadline(ANSWER_MAX);
-        match self.link.answers(deadline).await {
-            Ok(()) => Verdict::Answered,
-            Err(Failure::TimedOut) if !is_late(self.rt.now(), deadline) => Verdict::Mute,
-            Err(_) => Verdict::Open,
+    async fn probe_again(&mut self) -> ProbeOutcome {
+        let deadline = self.link.deadline(PROBE_TIMEOUT);
+        match self.link.ping(deadline).await {
+            Ok(()) => ProbeOutcome::Alive,
+            Err(Failure::TimedOut) if !is_late(self.rt.now(), deadline) => ProbeOutcome::Unresponsive,
+            Err(_) => ProbeOutcome::Inconclusive,
         }
     }
 
     /// Fences the previous quorum leader, which was replaced for being unresponsive, unless it has made
     /// contact since. By now three probes have timed out, and it has been silent as long as any broker that
     /// is fenced.
-    async fn depose(mut self, asked_again: bool) -> Verdict {
-        if !asked_again {
-            let verdict = self.ask_again().await;
-            if verdict != Verdict::Mute {
-                return verdict;
+    async fn depose(mut self, probed_again: bool) -> ProbeOutcome {
+        if !probed_again {
+            let outcome = self.probe_again().await;
+            if outcome != ProbeOutcome::Unresponsive {
+                return outcome;
             }
         }
         let (id, since) = (self.id, self.since);
-        let is_back = move |seen: &Seen<'_>| {
-            let (_, watched) = watched(seen);
+        let is_back = move |view: &QuorumView<'_>| {
+            let (_, watched) = watched(view);
             watched.get(&id).is_none_or(|broker| broker.is_back(since))
         };
-        match self.metadata.look(is_back).await {
-            Some(false) => self.fence(since, Sign::Unanswered).await,
-            Some(true) | None => Verdict::Open,
+        match self.metadata.read(is_back).await {
+            Some(false) => self.fence(since, FencingReason::Unanswered).await,
+            Some(true) | None => ProbeOutcome::Inconclusive,
         }
     }
 
     /// Probes a suspect broker and fences it if it is dead.
-    async fn judge(mut self) -> Verdict {
+    async fn check(mut self) -> ProbeOutcome {
         let began = self.rt.now();
-        match inquire(&self.rt, &mut self.link).await {
-            Found::Answered => Verdict::Answered,
-            Found::Refused(asked) if self.known => self.fence(asked, Sign::Refused).await,
-            Found::Refused(_) => match self.fence_if(began, Silence::Lost).await {
-                Verdict::Open => Verdict::Unreachable,
-                verdict => verdict,
+        match probe_node(&self.rt, &mut self.link).await {
+            ProbeResult::Alive => ProbeOutcome::Alive,
+            ProbeResult::Refused(probed_at) if self.known => {
+                self.fence(probed_at, FencingReason::Refused).await
+            }
+            ProbeResult::Refused(_) => match self.fence_if(began, Silence::Lost).await {
+                ProbeOutcome::Inconclusive => ProbeOutcome::Unreachable,
+                outcome => outcome,
             },
-            Found::Broken => self.fence_if(began, Silence::Lost).await,
-            Found::Mute => self.fence_if(began, Silence::Mute).await,
-            Found::Late => Verdict::Open,
+            ProbeResult::Broken => self.fence_if(began, Silence::Lost).await,
+            ProbeResult::Unresponsive => self.fence_if(began, Silence::Unresponsive).await,
+            ProbeResult::Late => ProbeOutcome::Inconclusive,
         }
     }
 
     /// Fences the broker only if it is also silent. A broker that fails a probe may be busy or unreachable.
-    async fn fence_if(&mut self, began: Instant, silence: Silence) -> Verdict {
+    async fn fence_if(&mut self, began: Instant, silence: Silence) -> ProbeOutcome {
         let (id, since, heartbeat_every) = (self.id, self.since, self.heartbeat_every);
-        let is_gone = move |seen: &Seen<'_>| {
-            let (_, watched) = watched(seen);
+        let is_dead = move |view: &QuorumView<'_>| {
+            let (_, watched) = watched(view);
             watched.get(&id).is_some_and(|broker| match silence {
-                Silence::Lost => broker.is_lost(seen.now, since, heartbeat_every),
-                Silence::Mute => broker.is_mute(seen.now, since, began),
+                Silence::Lost => broker.is_lost(view.now, since, heartbeat_every),
+                Silence::Unresponsive => broker.is_unresponsive(view.now, since, began),
             })
         };
-        match self.metadata.look(is_gone).await {
-            Some(true) => self.fence(began, Sign::Unanswered).await,
-            Some(false) | None => Verdict::Open,
+        match self.metadata.read(is_dead).await {
+            Some(true) => self.fence(began, FencingReason::Unanswered).await,
+            Some(false) | None => ProbeOutcome::Inconclusive,
         }
     }
 
     /// Fences the broker, unless it has sent a heartbeat after `probed_at`.
-    async fn fence(&mut self, asked: Instant, sign: Sign) -> Verdict {
+    async fn fence(&mut self, probed_at: Instant, sign: FencingReason) -> ProbeOutcome {
         let (id, epoch) = (self.id, self.epoch);
-        let decided = self.metadata.decide(move |desk| {
-            if desk.controller.heard(id, epoch).is_some_and(|heard| heard > asked) {
+        let decided = self.metadata.decide(move |context| {
+            if context.controller.last_contact(id, epoch).is_some_and(|heard| heard > probed_at) {
                 return Ok(Decision::nothing(false));
             }
-            let Decision { records, atomicity, .. } = desk.controller.gone(id, epoch)?;
+            let Decision { records, atomicity, .. } = context.controller.fence_dead_broker(id, epoch)?;
             let reply = !records.is_empty();
             Ok(Decision { records, atomicity, reply })
         });
@@ -437,13 +449,13 @@ impl<R: Runtime> Probe<R> {
             Ok(committed) if committed.value => {
                 warn!(%id, ?sign, "a broker is gone and is fenced");
                 self.rt.observe(Event::BrokerFenced { broker: id, epoch, sign });
-                Verdict::Fenced
+                ProbeOutcome::Fenced
             }
             // Another incarnation has registered, another controller is active, or the write failed.
-            Ok(_) => Verdict::Open,
-            Err(refusal) => {
-                debug!(%id, %refusal, "a broker that is gone is not fenced");
-                Verdict::Open
+            Ok(_) => ProbeOutcome::Inconclusive,
+            Err(rejection) => {
+                debug!(%id, %rejection, "a broker that is gone is not fenced");
+                ProbeOutcome::Inconclusive
             }
         }
     }

@@ -7,8 +7,8 @@ fn at(name: &str, host: &str, port: u16) -> NodeEndpoint {
     NodeEndpoint { name: name.to_owned(), host: host.to_owned(), port, security_protocol: 0 }
 }
 
-fn watched(id: i32, endpoints: Vec<NodeEndpoint>) -> (BrokerId, Watched) {
-    (BrokerId(id), Watched { broker: available(id, endpoints), heard: None, fetched: None })
+fn watched(id: i32, endpoints: Vec<NodeEndpoint>) -> (BrokerId, BrokerContact) {
+    (BrokerId(id), BrokerContact { broker: available(id, endpoints), last_heartbeat: None, fetched: None })
 }
 
 #[test]

@@ -5,7 +5,7 @@
 //! connection refused ─▶ no process    timeout         ─▶ retried once, then unresponsive
 //! ```
 
-use crate::support::node_client::Link;
+use crate::support::node_client::NodeClient;
 use model::Instant;
 use model::time::Duration;
 use raft::Failure;
@@ -13,27 +13,27 @@ use runtime::Runtime;
 use tracing::debug;
 
 /// Timeout of one probe, including the connect.
-pub(crate) const ANSWER_MAX: Duration = Duration::from_millis(250);
+pub(crate) const PROBE_TIMEOUT: Duration = Duration::from_millis(250);
 /// A timer that fires this late shows that this process was stalled, so the timeout proves nothing.
 const LATE_MAX: Duration = Duration::from_millis(100);
 /// Backoff after a lost connection, which happens while a process exits. It doubles each time.
-const BROKEN_PAUSE: Duration = Duration::from_millis(25);
+const BROKEN_BACKOFF: Duration = Duration::from_millis(25);
 /// Maximum number of lost connections.
 const BROKEN_MAX: u32 = 4;
 /// Maximum number of timeouts.
-const UNANSWERED_MAX: u32 = 2;
+const TIMEOUTS_MAX: u32 = 2;
 
 /// Result of probing a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Found {
+pub(crate) enum ProbeResult {
     /// The node responded.
-    Answered,
+    Alive,
     /// The connection was refused. Holds the start time of that attempt.
     Refused(Instant),
     /// Every connection closed before a response.
     Broken,
     /// The probes timed out repeatedly.
-    Mute,
+    Unresponsive,
     /// This process was stalled, so the result is unknown.
     Late,
 }
@@ -44,31 +44,33 @@ pub(crate) fn is_late(now: Instant, deadline: Instant) -> bool {
 }
 
 /// Probes the node until there is a result.
-pub(crate) async fn inquire<R: Runtime>(rt: &R, link: &mut Link<R>) -> Found {
-    let (mut broken, mut unanswered) = (0, 0);
+pub(crate) async fn probe_node<R: Runtime>(rt: &R, link: &mut NodeClient<R>) -> ProbeResult {
+    let (mut broken, mut timeouts) = (0, 0);
     loop {
-        let asked = rt.now();
-        let deadline = asked + ANSWER_MAX;
-        let pause = match link.answers(deadline).await {
-            Ok(()) => return Found::Answered,
-            Err(Failure::Refused) => return Found::Refused(asked),
-            Err(Failure::TimedOut | Failure::Mute) if is_late(rt.now(), deadline) => return Found::Late,
+        let sent_at = rt.now();
+        let deadline = sent_at + PROBE_TIMEOUT;
+        let pause = match link.ping(deadline).await {
+            Ok(()) => return ProbeResult::Alive,
+            Err(Failure::Refused) => return ProbeResult::Refused(sent_at),
+            Err(Failure::TimedOut | Failure::Mute) if is_late(rt.now(), deadline) => {
+                return ProbeResult::Late;
+            }
             Err(Failure::TimedOut | Failure::Mute) => {
-                unanswered += 1;
+                timeouts += 1;
                 Duration::ZERO
             }
             Err(Failure::Lost) => {
                 broken += 1;
-                BROKEN_PAUSE * (1 << broken)
+                BROKEN_BACKOFF * (1 << broken)
             }
         };
-        debug!(to = ?link.to(), unanswered, broken, "a node does not answer");
+        debug!(to = ?link.to(), timeouts, broken, "a node does not answer");
         rt.sleep_until(rt.now() + pause).await;
-        if unanswered == UNANSWERED_MAX {
-            return Found::Mute;
+        if timeouts == TIMEOUTS_MAX {
+            return ProbeResult::Unresponsive;
         }
         if broken == BROKEN_MAX {
-            return Found::Broken;
+            return ProbeResult::Broken;
         }
     }
 }

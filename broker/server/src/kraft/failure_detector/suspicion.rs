@@ -14,7 +14,7 @@ use std::sync::Arc;
 const NO_FETCH_MAX: Duration = Duration::from_millis(600);
 /// Time without a metadata fetch after which a broker that fails two probes is unresponsive. It exceeds one
 /// TCP retransmission.
-const MUTE_FETCH_MAX: Duration = Duration::from_millis(1100);
+const UNRESPONSIVE_FETCH_MAX: Duration = Duration::from_millis(1100);
 /// Time without a metadata fetch after which a broker is lost, if its probe is inconclusive and its heartbeat
 /// is overdue too. It exceeds several TCP retransmissions.
 const LOST_FETCH_MAX: Duration = Duration::from_millis(1500);
@@ -23,16 +23,16 @@ const LATE_MAX: Duration = Duration::from_millis(500);
 
 /// The active controller's contact times for an unfenced broker.
 #[derive(Clone, Debug)]
-pub(crate) struct Watched {
+pub(crate) struct BrokerContact {
     /// The broker's registration.
     pub(crate) broker: Arc<Broker>,
     /// Time of the last heartbeat, or of this controller's election.
-    pub(crate) heard: Option<Instant>,
+    pub(crate) last_heartbeat: Option<Instant>,
     /// Time of the last metadata fetch.
     pub(crate) fetched: Option<Instant>,
 }
 
-impl Watched {
+impl BrokerContact {
     /// Whether a fetch or a heartbeat is overdue. `since` is when this controller became active.
     pub(crate) fn is_silent(&self, now: Instant, since: Instant, heartbeat_every: Duration) -> bool {
         now > self.silent_after(since, heartbeat_every)
@@ -40,33 +40,34 @@ impl Watched {
 
     /// When the broker becomes silent if it makes no further contact.
     pub(crate) fn silent_after(&self, since: Instant, heartbeat_every: Duration) -> Instant {
-        let (heard, fetched) = self.last_signs(since);
-        (fetched + NO_FETCH_MAX).min(heard + overdue(heartbeat_every))
+        let (last_heartbeat, fetched) = self.last_contacts(since);
+        (fetched + NO_FETCH_MAX).min(last_heartbeat + overdue(heartbeat_every))
     }
 
     /// Whether the broker has not fetched for long and has sent no heartbeat since its probe `began`. If the
     /// probe also timed out, the broker is dead.
-    pub(crate) fn is_mute(&self, now: Instant, since: Instant, began: Instant) -> bool {
-        let (_, fetched) = self.last_signs(since);
-        now > fetched + MUTE_FETCH_MAX && self.heard.is_none_or(|heard| heard <= began)
+    pub(crate) fn is_unresponsive(&self, now: Instant, since: Instant, began: Instant) -> bool {
+        let (_, fetched) = self.last_contacts(since);
+        now > fetched + UNRESPONSIVE_FETCH_MAX
+            && self.last_heartbeat.is_none_or(|last_heartbeat| last_heartbeat <= began)
     }
 
     /// Whether the broker has made contact after `since`, when this controller was elected.
     pub(crate) fn is_back(&self, since: Instant) -> bool {
-        self.heard.max(self.fetched).is_some_and(|last| last > since)
+        self.last_heartbeat.max(self.fetched).is_some_and(|last| last > since)
     }
 
     /// Whether both fetches and heartbeats have been missing so long that the broker is dead even without a
     /// conclusive probe.
     pub(crate) fn is_lost(&self, now: Instant, since: Instant, heartbeat_every: Duration) -> bool {
-        let (heard, fetched) = self.last_signs(since);
-        now > fetched + LOST_FETCH_MAX && now > heard + overdue(heartbeat_every)
+        let (last_heartbeat, fetched) = self.last_contacts(since);
+        now > fetched + LOST_FETCH_MAX && now > last_heartbeat + overdue(heartbeat_every)
     }
 
     /// Times of the last heartbeat and the last metadata fetch, each no earlier than `since`.
-    fn last_signs(&self, since: Instant) -> (Instant, Instant) {
+    fn last_contacts(&self, since: Instant) -> (Instant, Instant) {
         let last = |at: Option<Instant>| at.map_or(since, |at| at.max(since));
-        (last(self.heard), last(self.fetched))
+        (last(self.last_heartbeat), last(self.fetched))
     }
 }
 

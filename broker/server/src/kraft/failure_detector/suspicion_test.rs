@@ -9,8 +9,12 @@ fn at(ms: u64) -> Instant {
     Instant::default() + Duration::from_millis(ms)
 }
 
-fn watched(heard: Option<u64>, fetched: Option<u64>) -> Watched {
-    Watched { broker: available(1, Vec::new()), heard: heard.map(at), fetched: fetched.map(at) }
+fn watched(heard: Option<u64>, fetched: Option<u64>) -> BrokerContact {
+    BrokerContact {
+        broker: available(1, Vec::new()),
+        last_heartbeat: heard.map(at),
+        fetched: fetched.map(at),
+    }
 }
 
 #[test]
@@ -61,7 +65,7 @@ fn a_broker_is_lost_when_every_sign_is_missing() {
 #[test]
 fn a_broker_is_mute_when_nothing_came_while_it_was_asked() {
     let (since, began) = (at(1000), at(9_500));
-    for (now, heard, fetched, mute) in [
+    for (now, heard, fetched, unresponsive) in [
         (10_000, Some(9_500), Some(8_900), false),
         (10_001, Some(9_500), Some(8_900), true),
         (10_001, Some(9_501), Some(8_900), false),
@@ -70,8 +74,8 @@ fn a_broker_is_mute_when_nothing_came_while_it_was_asked() {
         (2_101, None, None, true),
     ] {
         assert_eq!(
-            watched(heard, fetched).is_mute(at(now), since, began),
-            mute,
+            watched(heard, fetched).is_unresponsive(at(now), since, began),
+            unresponsive,
             "{now} {heard:?} {fetched:?}"
         );
     }

@@ -13,17 +13,17 @@
 pub(crate) mod policy;
 pub(crate) mod restore;
 
-use super::driver::{METADATA, Node, NodeError};
+use super::driver::{DriverError, KraftDriver, METADATA};
 use super::log_replay::ReplayError;
 
-use crate::storage::checkpoints::Points;
-use crate::storage::dir_failure::Fences;
+use crate::storage::checkpoints::LogOffsets;
+use crate::storage::dir_failure::LogDirFailure;
 use bytes::Bytes;
 use controller::ClusterImage;
 use log::AppendError;
 use log::snapshot::{SnapshotError, Snapshots};
 use model::{Offset, SnapshotId, Timestamp};
-use policy::Kept;
+use policy::RetainedSnapshot;
 use raft::{Input, Rejection, SnapshotPiece};
 use records::batch::BatchHeader;
 use runtime::{Disk, DiskError, DiskErrorKind, Event, Runtime};
@@ -31,7 +31,7 @@ use tokio::sync::oneshot;
 use tracing::{error, info, warn};
 
 /// A snapshot that is being taken.
-pub(super) struct Taking {
+pub(super) struct SnapshotInProgress {
     id: SnapshotId,
     last_contained: Timestamp,
     outcome: Outcome,
@@ -43,95 +43,97 @@ enum Outcome {
     Known(Option<Result<u64, SnapshotError>>),
 }
 
-impl Taking {
+impl SnapshotInProgress {
     /// Waits until the snapshot's outcome is known.
     pub(super) async fn ended(&mut self) {
-        if let Outcome::Awaited(told) = &mut self.outcome {
-            self.outcome = Outcome::Known(told.await.ok());
+        if let Outcome::Awaited(receiver) = &mut self.outcome {
+            self.outcome = Outcome::Known(receiver.await.ok());
         }
     }
 }
 
-impl<R: Runtime> Node<R> {
+impl<R: Runtime> KraftDriver<R> {
     /// Handles a finished snapshot, and begins one if it is due.
-    pub(super) async fn see_to_snapshots(&mut self) -> Result<(), NodeError> {
-        if matches!(&self.taking, Some(Taking { outcome: Outcome::Known(_), .. })) {
-            let Taking { id, last_contained, outcome } = self.taking.take().expect("just looked at");
-            let Outcome::Known(Some(outcome)) = outcome else { return Err(NodeError::Fenced) };
-            self.taken(id, last_contained, outcome).await?;
+    pub(super) async fn maintain_snapshots(&mut self) -> Result<(), DriverError> {
+        if matches!(&self.taking, Some(SnapshotInProgress { outcome: Outcome::Known(_), .. })) {
+            let SnapshotInProgress { id, last_contained, outcome } =
+                self.taking.take().expect("just looked at");
+            let Outcome::Known(Some(outcome)) = outcome else { return Err(DriverError::DirFailed) };
+            self.snapshot_finished(id, last_contained, outcome).await?;
         }
         if self.incoming.as_ref().is_some_and(|incoming| self.quorum.fetching() != Some(incoming.id())) {
-            self.give_incoming_up().await?;
+            self.discard_incoming().await?;
         }
-        if self.taking.is_none() && self.incoming.is_none() && self.shelf.is_due(self.rt.now()) {
+        if self.taking.is_none() && self.incoming.is_none() && self.snapshot_policy.is_due(self.rt.now()) {
             self.begin_snapshot().await?;
         }
         self.purge_timestamp_deltas().await
     }
 
-    pub(super) async fn begin_snapshot(&mut self) -> Result<(), NodeError> {
-        self.unfenced()?;
+    pub(super) async fn begin_snapshot(&mut self) -> Result<(), DriverError> {
+        self.check_dir()?;
         let image = self.controller.committed();
         if image.transaction().is_some() {
-            self.shelf.postpone(self.rt.now());
+            self.snapshot_policy.postpone(self.rt.now());
             return Ok(());
         }
-        let (end, latest) = (image.end(), self.shelf.latest().map_or(Offset::ZERO, |latest| latest.end));
-        self.shelf.begun();
+        let (end, latest) =
+            (image.end(), self.snapshot_policy.latest().map_or(Offset::ZERO, |latest| latest.end));
+        self.snapshot_policy.begun();
         if end <= latest.max(self.log.start()) {
             return Ok(());
         }
         let last = self.log.slice(Offset(end.0 - 1), end, 1, true).read().await;
-        let last = last.map_err(|error| NodeError::Replay(ReplayError::Read(error)))?;
+        let last = last.map_err(|error| DriverError::Replay(ReplayError::Read(error)))?;
         let last = BatchHeader::parse(&last)
-            .map_err(|error| NodeError::Replay(ReplayError::Batch(Offset(end.0 - 1), error)))?;
+            .map_err(|error| DriverError::Replay(ReplayError::Batch(Offset(end.0 - 1), error)))?;
         assert_eq!(last.next_offset(), end, "an image that does not end with a batch");
         let (id, last_contained) = (SnapshotId { end, epoch: last.leader_epoch }, last.max_timestamp);
-        let (tell, told) = oneshot::channel();
-        let (files, fences, image) = (self.snapshots.clone(), self.fences.clone(), image.clone());
-        self.taking = Some(Taking { id, last_contained, outcome: Outcome::Awaited(told) });
+        let (sender, receiver) = oneshot::channel();
+        let (files, dir_failure, image) = (self.snapshots.clone(), self.dir_failure.clone(), image.clone());
+        self.taking = Some(SnapshotInProgress { id, last_contained, outcome: Outcome::Awaited(receiver) });
         self.rt.spawn_detached("snapshot", async move {
-            if let Some(written) = write(&files, &fences, id, &image, last_contained).await {
+            if let Some(written) = write(&files, &dir_failure, id, &image, last_contained).await {
                 // The driver may have stopped.
-                let _ = tell.send(written);
+                let _ = sender.send(written);
             }
         });
         Ok(())
     }
 
-    async fn taken(
+    async fn snapshot_finished(
         &mut self,
         id: SnapshotId,
         last_contained: Timestamp,
         outcome: Result<u64, SnapshotError>,
-    ) -> Result<(), NodeError> {
+    ) -> Result<(), DriverError> {
         let bytes = match outcome {
             Ok(bytes) => bytes,
             Err(error) => {
                 // A retry may find disk space, or a different image.
-                self.shelf.postpone(self.rt.now());
+                self.snapshot_policy.postpone(self.rt.now());
                 self.postpone_purge();
-                return self.give_up(id, error).await;
+                return self.discard_failed(id, error).await;
             }
         };
-        if self.shelf.latest() >= Some(id) {
+        if self.snapshot_policy.latest() >= Some(id) {
             // The leader's snapshot was installed meanwhile and covers at least as much.
-            return match self.shelf.latest() == Some(id) {
+            return match self.snapshot_policy.latest() == Some(id) {
                 true => Ok(()),
-                false => self.snapshots.remove(id).await.map_err(NodeError::Disk),
+                false => self.snapshots.remove(id).await.map_err(DriverError::Disk),
             };
         }
         info!(snapshot = %id, bytes, "took a snapshot of the metadata");
-        self.shelf.add(Kept { id, bytes, last_contained });
+        self.snapshot_policy.add(RetainedSnapshot { id, bytes, last_contained });
         self.rt.observe(Event::SnapshotTaken { partition: METADATA, end: id.end, epoch: id.epoch });
-        self.take(Input::SnapshotTaken(id)).await?;
-        self.trim().await
+        self.process(Input::SnapshotTaken(id)).await?;
+        self.apply_retention().await
     }
 
     /// Removes the snapshots that exceed retention, and the log below the oldest remaining one.
-    pub(super) async fn trim(&mut self) -> Result<(), NodeError> {
-        while let Some(to) = self.shelf.surplus(self.log.size_bytes(), self.wall()) {
-            if !self.trim_to(to).await? {
+    pub(super) async fn apply_retention(&mut self) -> Result<(), DriverError> {
+        while let Some(to) = self.snapshot_policy.next_log_start(self.log.size_bytes(), self.wall()) {
+            if !self.advance_log_start(to).await? {
                 break;
             }
         }
@@ -140,32 +142,32 @@ impl<R: Runtime> Node<R> {
 
     /// Moves the log start to the snapshot `to`, and removes older segments and snapshots. False on a full
     /// disk.
-    pub(super) async fn trim_to(&mut self, to: SnapshotId) -> Result<bool, NodeError> {
-        self.unfenced()?;
+    pub(super) async fn advance_log_start(&mut self, to: SnapshotId) -> Result<bool, DriverError> {
+        self.check_dir()?;
         if self.log.active_base() < to.end {
             // Roll, so that the next advance can delete the segment file.
             match self.log.roll().await {
                 Ok(()) | Err(AppendError::NoSpace(_)) => {}
-                Err(error) => return Err(NodeError::Append(error)),
+                Err(error) => return Err(DriverError::Append(error)),
             }
         }
-        let Points { name, recovery_point, .. } = self.points();
-        let points = Points { name, recovery_point, log_start: to.end };
-        match self.checkpoints.note_durably(points).await {
+        let LogOffsets { name, recovery_point, .. } = self.log_offsets();
+        let points = LogOffsets { name, recovery_point, log_start: to.end };
+        match self.checkpoints.record_durably(points).await {
             Ok(()) => {}
             Err(error) if error.kind == DiskErrorKind::NoSpace => {
                 warn!(%error, "the disk is full: the metadata log can't be trimmed");
                 return Ok(false);
             }
-            Err(error) => return Err(NodeError::Disk(error)),
+            Err(error) => return Err(DriverError::Disk(error)),
         }
-        self.unfenced()?;
-        self.log.trim_to(to.end).await.map_err(NodeError::Disk)?;
-        self.snapshots.remove_before(to).await.map_err(NodeError::Disk)?;
-        self.shelf.removed_before(to);
+        self.check_dir()?;
+        self.log.advance_start(to.end).await.map_err(DriverError::Disk)?;
+        self.snapshots.remove_before(to).await.map_err(DriverError::Disk)?;
+        self.snapshot_policy.removed_before(to);
         info!(snapshot = %to, "trimmed the metadata log");
         self.rt.observe(Event::Trimmed { partition: METADATA, start: to.end });
-        self.take(Input::Trimmed(to)).await?;
+        self.process(Input::Trimmed(to)).await?;
         Ok(true)
     }
 
@@ -174,26 +176,26 @@ impl<R: Runtime> Node<R> {
         &mut self,
         piece: &SnapshotPiece,
         bytes_max: usize,
-    ) -> Result<Result<(Bytes, u64), Rejection>, NodeError> {
-        let snapshot = self.snapshots.read(piece.id).await.map_err(NodeError::Disk)?;
+    ) -> Result<Result<(Bytes, u64), Rejection>, DriverError> {
+        let snapshot = self.snapshots.read(piece.id).await.map_err(DriverError::Disk)?;
         let Some(snapshot) = snapshot else { return Ok(Err(Rejection::SnapshotNotFound)) };
         if piece.position >= snapshot.len() {
             return Ok(Err(Rejection::PositionOutOfRange));
         }
-        let bytes = snapshot.piece(piece.position, bytes_max).await.map_err(NodeError::Disk)?;
+        let bytes = snapshot.piece(piece.position, bytes_max).await.map_err(DriverError::Disk)?;
         Ok(Ok((bytes, snapshot.len())))
     }
 
     /// Writes a chunk of the leader's snapshot.
-    pub(super) async fn write_piece(&mut self, piece: SnapshotPiece) -> Result<Option<Input>, NodeError> {
+    pub(super) async fn write_piece(&mut self, piece: SnapshotPiece) -> Result<Option<Input>, DriverError> {
         let SnapshotPiece { id, position, bytes, .. } = piece;
-        self.unfenced()?;
+        self.check_dir()?;
         if position == 0 {
             // This node may be taking a snapshot with the same ID.
             if let Some(taking) = &mut self.taking {
                 taking.ended().await;
             }
-            self.give_incoming_up().await?;
+            self.discard_incoming().await?;
             match self.snapshots.begin(id).await {
                 Ok(writer) => self.incoming = Some(writer),
                 Err(error) => return self.not_installed(id, error.into()).await.map(Some),
@@ -213,8 +215,8 @@ impl<R: Runtime> Node<R> {
     }
 
     /// Installs a completely fetched snapshot, which replaces the log and the image.
-    pub(super) async fn install(&mut self, id: SnapshotId) -> Result<Input, NodeError> {
-        self.unfenced()?;
+    pub(super) async fn install(&mut self, id: SnapshotId) -> Result<Input, DriverError> {
+        self.check_dir()?;
         let Some(incoming) = self.incoming.take().filter(|incoming| incoming.id() == id) else {
             return Ok(Input::SnapshotFailed(id));
         };
@@ -226,62 +228,62 @@ impl<R: Runtime> Node<R> {
         let image = match restore::load(&self.snapshots, id, &cluster).await {
             Ok(image) => image.expect("a snapshot that was just written"),
             Err(restore::LoadError::Snapshot(SnapshotError::Disk(error))) => {
-                return Err(NodeError::Disk(error));
+                return Err(DriverError::Disk(error));
             }
             Err(error) => {
                 error!(snapshot = %id, %error, "the leader's snapshot can't be loaded");
-                self.snapshots.remove(id).await.map_err(NodeError::Disk)?;
+                self.snapshots.remove(id).await.map_err(DriverError::Disk)?;
                 return Ok(Input::SnapshotFailed(id));
             }
         };
-        self.unfenced()?;
+        self.check_dir()?;
         let (log, name) = (&mut self.log, &self.name);
         let replaced = restore::replace_log(&self.rt, log, name, &self.checkpoints, id).await;
         match replaced {
             Ok(()) => {}
             Err(error) if error.kind == DiskErrorKind::NoSpace => {
                 warn!(snapshot = %id, %error, "the disk is full: the leader's snapshot is not installed");
-                self.snapshots.remove(id).await.map_err(NodeError::Disk)?;
+                self.snapshots.remove(id).await.map_err(DriverError::Disk)?;
                 return Ok(Input::SnapshotFailed(id));
             }
-            Err(error) => return Err(NodeError::Disk(error)),
+            Err(error) => return Err(DriverError::Disk(error)),
         }
-        self.snapshots.remove_before(id).await.map_err(NodeError::Disk)?;
-        let installed = self.snapshots.read(id).await.map_err(NodeError::Disk)?;
+        self.snapshots.remove_before(id).await.map_err(DriverError::Disk)?;
+        let installed = self.snapshots.read(id).await.map_err(DriverError::Disk)?;
         let installed = installed.expect("a snapshot that was just loaded");
         let last_contained = restore::last_contained(&installed).await;
         let last_contained =
-            last_contained.map_err(|error| disk(error).map_or(NodeError::Fenced, NodeError::Disk))?;
-        self.shelf.replace(Kept { id, bytes, last_contained });
-        self.checkpoints.note(self.points());
+            last_contained.map_err(|error| disk(error).map_or(DriverError::DirFailed, DriverError::Disk))?;
+        self.snapshot_policy.replace(RetainedSnapshot { id, bytes, last_contained });
+        self.checkpoints.record(self.log_offsets());
         info!(snapshot = %id, bytes, "the leader's snapshot takes the place of the metadata log");
         self.controller.load(image);
         Ok(Input::SnapshotInstalled(id))
     }
 
     /// Discards the leader's snapshot after an error.
-    async fn not_installed(&mut self, id: SnapshotId, error: SnapshotError) -> Result<Input, NodeError> {
-        self.give_up(id, error).await?;
+    async fn not_installed(&mut self, id: SnapshotId, error: SnapshotError) -> Result<Input, DriverError> {
+        self.discard_failed(id, error).await?;
         Ok(Input::SnapshotFailed(id))
     }
 
     /// Removes the partly fetched snapshot, if any.
-    pub(super) async fn give_incoming_up(&mut self) -> Result<(), NodeError> {
+    pub(super) async fn discard_incoming(&mut self) -> Result<(), DriverError> {
         match self.incoming.take() {
-            Some(incoming) => self.snapshots.discard(incoming.id()).await.map_err(NodeError::Disk),
+            Some(incoming) => self.snapshots.discard(incoming.id()).await.map_err(DriverError::Disk),
             None => Ok(()),
         }
     }
 
     /// Removes a snapshot whose write failed. Only disk errors other than a full disk are fatal.
-    async fn give_up(&mut self, id: SnapshotId, error: SnapshotError) -> Result<(), NodeError> {
+    async fn discard_failed(&mut self, id: SnapshotId, error: SnapshotError) -> Result<(), DriverError> {
         if let Some(error) = disk(error.clone())
             && error.kind != DiskErrorKind::NoSpace
         {
-            return Err(NodeError::Disk(error));
+            return Err(DriverError::Disk(error));
         }
         warn!(snapshot = %id, %error, "a snapshot of the metadata is not written");
-        self.snapshots.discard(id).await.map_err(NodeError::Disk)
+        self.snapshots.discard(id).await.map_err(DriverError::Disk)
     }
 }
 
@@ -295,7 +297,7 @@ fn disk(error: SnapshotError) -> Option<DiskError> {
 /// Writes a snapshot of `image` and returns its size in bytes. `None` if the log directory has failed.
 async fn write<D: Disk>(
     files: &Snapshots<D>,
-    fences: &Fences,
+    dir_failure: &LogDirFailure,
     id: SnapshotId,
     image: &ClusterImage,
     last_contained: Timestamp,
@@ -307,7 +309,7 @@ async fn write<D: Disk>(
         Err(error) => return Some(Err(error.into())),
     };
     for batch in batches {
-        if fences.is_fenced() {
+        if dir_failure.has_failed() {
             return None;
         }
         let written = match batch {
@@ -318,7 +320,7 @@ async fn write<D: Disk>(
             return Some(Err(error));
         }
     }
-    if fences.is_fenced() {
+    if dir_failure.has_failed() {
         return None;
     }
     let bytes = writer.position();

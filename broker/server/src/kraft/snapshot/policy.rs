@@ -15,7 +15,7 @@ const RETRY_AFTER: Duration = Duration::from_secs(60);
 
 /// An existing snapshot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Kept {
+pub(crate) struct RetainedSnapshot {
     /// Its end offset and epoch.
     pub(crate) id: SnapshotId,
     /// Size of its file in bytes.
@@ -26,10 +26,10 @@ pub(crate) struct Kept {
 
 /// The retained snapshots, and the state that triggers the next one.
 #[derive(Debug)]
-pub(crate) struct Shelf {
+pub(crate) struct SnapshotPolicy {
     settings: SnapshotSettings,
     /// Oldest first.
-    kept: VecDeque<Kept>,
+    kept: VecDeque<RetainedSnapshot>,
     /// Bytes appended here as the leader that are not known to be committed.
     appended_bytes: u64,
     /// Committed bytes of the log since the last snapshot was begun.
@@ -38,12 +38,13 @@ pub(crate) struct Shelf {
     due: Option<Instant>,
 }
 
-impl Shelf {
+impl SnapshotPolicy {
     /// Creates the policy with the existing snapshots, oldest first.
-    pub(crate) fn new(settings: SnapshotSettings, kept: Vec<Kept>) -> Shelf {
-        let shelf = Shelf { settings, kept: kept.into(), appended_bytes: 0, log_bytes: 0, due: None };
-        shelf.assert_invariants();
-        shelf
+    pub(crate) fn new(settings: SnapshotSettings, kept: Vec<RetainedSnapshot>) -> SnapshotPolicy {
+        let policy =
+            SnapshotPolicy { settings, kept: kept.into(), appended_bytes: 0, log_bytes: 0, due: None };
+        policy.assert_invariants();
+        policy
     }
 
     /// The latest snapshot.
@@ -94,13 +95,13 @@ impl Shelf {
     }
 
     /// Adds a new snapshot.
-    pub(crate) fn add(&mut self, kept: Kept) {
+    pub(crate) fn add(&mut self, kept: RetainedSnapshot) {
         self.kept.push_back(kept);
         self.assert_invariants();
     }
 
     /// Replaces all snapshots with one that replaces the whole log.
-    pub(crate) fn replace(&mut self, kept: Kept) {
+    pub(crate) fn replace(&mut self, kept: RetainedSnapshot) {
         self.kept = VecDeque::from([kept]);
         self.begun();
     }
@@ -114,12 +115,12 @@ impl Shelf {
     /// The second-oldest snapshot, as the next log start, if the retention size or age is exceeded.
     /// `log_bytes` is the size of the log. As in Kafka, a snapshot's age is that of the last record that it
     /// covers.
-    pub(crate) fn surplus(&self, log_bytes: u64, now: Timestamp) -> Option<SnapshotId> {
+    pub(crate) fn next_log_start(&self, log_bytes: u64, now: Timestamp) -> Option<SnapshotId> {
         let (oldest, next) = (self.kept.front()?, self.kept.get(1)?);
         let bytes = self.kept.iter().fold(log_bytes, |sum, kept| sum.saturating_add(kept.bytes));
         let age = u64::try_from(now.0.saturating_sub(oldest.last_contained.0)).unwrap_or(0);
-        let too_large = self.settings.retention_bytes.is_some_and(|most| bytes > most);
-        let too_old = self.settings.retention_ms.is_some_and(|most| age > most);
+        let too_large = self.settings.retention_bytes.is_some_and(|limit| bytes > limit);
+        let too_old = self.settings.retention_ms.is_some_and(|limit| age > limit);
         (too_large || too_old).then_some(next.id)
     }
 

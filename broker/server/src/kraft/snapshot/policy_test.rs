@@ -10,9 +10,9 @@ const SETTINGS: SnapshotSettings = SnapshotSettings {
     retention_ms: Some(10_000),
 };
 
-fn kept(end: i64, bytes: u64, ms: i64) -> Kept {
+fn kept(end: i64, bytes: u64, ms: i64) -> RetainedSnapshot {
     let id = SnapshotId { end: Offset(end), epoch: LeaderEpoch(1) };
-    Kept { id, bytes, last_contained: Timestamp(ms) }
+    RetainedSnapshot { id, bytes, last_contained: Timestamp(ms) }
 }
 
 fn at(ms: u64) -> Instant {
@@ -21,46 +21,46 @@ fn at(ms: u64) -> Instant {
 
 #[test]
 fn bytes_make_a_snapshot_due_once_they_are_committed() {
-    let mut shelf = Shelf::new(SETTINGS, Vec::new());
-    shelf.appended(70);
-    shelf.appended(70);
-    assert!(!shelf.is_due(at(0)));
-    shelf.committed(0, at(0));
-    assert!(shelf.is_due(at(0)));
-    shelf.begun();
-    shelf.committed(99, at(0));
-    assert!(!shelf.is_due(at(0)));
-    shelf.committed(1, at(0));
-    assert!(shelf.is_due(at(0)));
-    shelf.begun();
-    shelf.appended(100);
-    shelf.resigned();
-    shelf.committed(1, at(0));
-    assert!(!shelf.is_due(at(0)));
+    let mut policy = SnapshotPolicy::new(SETTINGS, Vec::new());
+    policy.appended(70);
+    policy.appended(70);
+    assert!(!policy.is_due(at(0)));
+    policy.committed(0, at(0));
+    assert!(policy.is_due(at(0)));
+    policy.begun();
+    policy.committed(99, at(0));
+    assert!(!policy.is_due(at(0)));
+    policy.committed(1, at(0));
+    assert!(policy.is_due(at(0)));
+    policy.begun();
+    policy.appended(100);
+    policy.resigned();
+    policy.committed(1, at(0));
+    assert!(!policy.is_due(at(0)));
 }
 
 #[test]
 fn time_makes_a_snapshot_due_if_anything_has_changed() {
-    let mut shelf = Shelf::new(SETTINGS, Vec::new());
-    shelf.committed(0, at(0));
-    assert_eq!(shelf.deadline(), None);
-    shelf.committed(1, at(500));
-    shelf.committed(1, at(900));
-    assert!(!shelf.is_due(at(1499)) && shelf.is_due(at(1500)));
-    shelf.postpone(at(1500));
-    assert!(!shelf.is_due(at(61_499)) && shelf.is_due(at(61_500)));
-    shelf.begun();
-    assert_eq!(shelf.deadline(), None);
-    let mut never = Shelf::new(SnapshotSettings { interval_ms: None, ..SETTINGS }, Vec::new());
+    let mut policy = SnapshotPolicy::new(SETTINGS, Vec::new());
+    policy.committed(0, at(0));
+    assert_eq!(policy.deadline(), None);
+    policy.committed(1, at(500));
+    policy.committed(1, at(900));
+    assert!(!policy.is_due(at(1499)) && policy.is_due(at(1500)));
+    policy.postpone(at(1500));
+    assert!(!policy.is_due(at(61_499)) && policy.is_due(at(61_500)));
+    policy.begun();
+    assert_eq!(policy.deadline(), None);
+    let mut never = SnapshotPolicy::new(SnapshotSettings { interval_ms: None, ..SETTINGS }, Vec::new());
     never.committed(1, at(0));
     assert_eq!(never.deadline(), None);
 }
 
 #[test]
 fn the_oldest_goes_when_there_is_too_much_or_it_is_too_old_and_the_latest_never() {
-    let surplus = |kept: &[Kept], log_bytes, now| {
-        let shelf = Shelf::new(SETTINGS, kept.to_vec());
-        shelf.surplus(log_bytes, Timestamp(now)).map(|id| id.end.0)
+    let surplus = |kept: &[RetainedSnapshot], log_bytes, now| {
+        let policy = SnapshotPolicy::new(SETTINGS, kept.to_vec());
+        policy.next_log_start(log_bytes, Timestamp(now)).map(|id| id.end.0)
     };
     assert_eq!(surplus(&[], 1000, 1 << 40), None);
     assert_eq!(surplus(&[kept(5, 1000, 0)], 1000, 1 << 40), None);
@@ -70,11 +70,11 @@ fn the_oldest_goes_when_there_is_too_much_or_it_is_too_old_and_the_latest_never(
     assert_eq!(surplus(&three, 200, 11_001), Some(7));
     // A wall clock that moved back expires nothing.
     assert_eq!(surplus(&three, 200, 0), None);
-    let mut shelf = Shelf::new(SETTINGS, three.to_vec());
-    shelf.removed_before(three[1].id);
-    assert_eq!(shelf.surplus(300, Timestamp(0)), None);
-    assert_eq!(shelf.surplus(301, Timestamp(0)), Some(three[2].id));
-    shelf.removed_before(three[2].id);
-    assert_eq!(shelf.surplus(1 << 40, Timestamp(1 << 40)), None);
-    assert_eq!(shelf.latest(), Some(three[2].id));
+    let mut policy = SnapshotPolicy::new(SETTINGS, three.to_vec());
+    policy.removed_before(three[1].id);
+    assert_eq!(policy.next_log_start(300, Timestamp(0)), None);
+    assert_eq!(policy.next_log_start(301, Timestamp(0)), Some(three[2].id));
+    policy.removed_before(three[2].id);
+    assert_eq!(policy.next_log_start(1 << 40, Timestamp(1 << 40)), None);
+    assert_eq!(policy.latest(), Some(three[2].id));
 }

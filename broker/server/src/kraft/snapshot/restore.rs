@@ -11,10 +11,10 @@
 //!
 //! Snapshots below the log start offset, which a crash can leave behind, are removed.
 
-use super::policy::Kept;
+use super::policy::RetainedSnapshot;
 use crate::kraft::driver::METADATA;
 use crate::kraft::startup::BootError;
-use crate::storage::checkpoints::{Checkpoints, Points};
+use crate::storage::checkpoints::{Checkpoints, LogOffsets};
 use controller::ClusterImage;
 use log::snapshot::{Snapshot, SnapshotError, Snapshots};
 use log::{Log, PartitionName};
@@ -31,7 +31,7 @@ pub(crate) struct Restored<D: Disk> {
     /// The snapshot files.
     pub(crate) snapshots: Snapshots<D>,
     /// The existing snapshots, oldest first.
-    pub(crate) kept: Vec<Kept>,
+    pub(crate) kept: Vec<RetainedSnapshot>,
     /// The image of the latest snapshot.
     pub(crate) image: Option<ClusterImage>,
     /// The Raft core's view of the log.
@@ -53,11 +53,11 @@ pub(crate) async fn restore<R: Runtime>(
     ids.retain(|id| id.end > Offset::ZERO);
     let chosen = choose(&snapshots, &ids, log.start(), cluster).await?;
     let latest = chosen.as_ref().map(|(id, _)| *id);
-    for damaged in ids.iter().filter(|id| latest.is_none_or(|latest| **id > latest)) {
-        snapshots.remove(*damaged).await.map_err(|error| failed(&error))?;
+    for corrupt in ids.iter().filter(|id| latest.is_none_or(|latest| **id > latest)) {
+        snapshots.remove(*corrupt).await.map_err(|error| failed(&error))?;
     }
     ids.retain(|id| latest.is_some_and(|latest| *id <= latest));
-    if let Some(latest) = latest.filter(|latest| !holds(log, *latest)) {
+    if let Some(latest) = latest.filter(|latest| !log_contains(log, *latest)) {
         warn!(snapshot = %latest, end = %log.end(), "a snapshot was being installed: it takes the place of the log");
         let replaced = replace_log(rt, log, name, checkpoints, latest).await;
         replaced.map_err(|error| failed(&error))?;
@@ -72,7 +72,7 @@ pub(crate) async fn restore<R: Runtime>(
         let snapshot = snapshots.read(id).await.map_err(|error| failed(&error))?;
         let snapshot = snapshot.ok_or_else(|| BootError(format!("snapshot {id} has vanished")))?;
         let last_contained = last_contained(&snapshot).await.map_err(|error| failed(&error))?;
-        kept.push(Kept { id, bytes: snapshot.len(), last_contained });
+        kept.push(RetainedSnapshot { id, bytes: snapshot.len(), last_contained });
     }
     let base = base.unwrap_or(SnapshotId { end: start, epoch: first_epoch(log) });
     let view = log_view(log, base, latest)?;
@@ -89,7 +89,7 @@ async fn choose<D: Disk>(
     start: Offset,
     cluster: &ClusterId,
 ) -> Result<Option<(SnapshotId, ClusterImage)>, BootError> {
-    let mut damaged = String::new();
+    let mut corrupt = String::new();
     for id in ids.iter().rev().copied().take_while(|id| id.end >= start) {
         match load(snapshots, id, cluster).await {
             Ok(Some(image)) => return Ok(Some((id, image))),
@@ -98,12 +98,12 @@ async fn choose<D: Disk>(
                 return Err(BootError(format!("snapshot {id} of the metadata: {error}")));
             }
             // Probably written by another Kafka version, which can still use it.
-            Err(error @ (LoadError::Read(_) | LoadError::Meaning(_))) => {
+            Err(error @ (LoadError::Read(_) | LoadError::Inconsistent(_))) => {
                 return Err(BootError(format!("snapshot {id} of the metadata can't be understood: {error}")));
             }
             Err(error) => {
                 warn!(snapshot = %id, %error, "a snapshot of the metadata is damaged");
-                damaged += &format!("; snapshot {id} is damaged: {error}");
+                corrupt += &format!("; snapshot {id} is damaged: {error}");
             }
         }
     }
@@ -111,12 +111,12 @@ async fn choose<D: Disk>(
         return Ok(None);
     }
     Err(BootError(format!(
-        "the metadata log begins at {start}, and no snapshot stands for what came before{damaged}"
+        "the metadata log begins at {start}, and no snapshot stands for what came before{corrupt}"
     )))
 }
 
 /// Whether the log has the records up to the end of `id`, which are committed.
-fn holds<D: Disk>(log: &Log<D>, id: SnapshotId) -> bool {
+fn log_contains<D: Disk>(log: &Log<D>, id: SnapshotId) -> bool {
     let last = Offset(id.end.0 - 1);
     id.end == log.start() || (id.end <= log.end().0 && log.epoch_at(last) == Some(id.epoch))
 }
@@ -130,8 +130,10 @@ pub(crate) async fn replace_log<R: Runtime>(
     id: SnapshotId,
 ) -> Result<(), runtime::DiskError> {
     let recovery_point = log.recovery_point().min(id.end);
-    checkpoints.note_durably(Points { name: name.clone(), recovery_point, log_start: log.start() }).await?;
-    log.start_over(id.end).await?;
+    checkpoints
+        .record_durably(LogOffsets { name: name.clone(), recovery_point, log_start: log.start() })
+        .await?;
+    log.reset_to(id.end).await?;
     rt.observe(Event::SnapshotInstalled { partition: METADATA, end: id.end, epoch: id.epoch });
     rt.observe(Event::Synced { partition: METADATA, end: log.durable_end() });
     Ok(())
@@ -163,9 +165,9 @@ pub(crate) enum LoadError {
     /// Its records cannot be decoded.
     Read(ReadError),
     /// A record is inconsistent with the earlier ones.
-    Meaning(controller::ReplayError),
+    Inconsistent(controller::ReplayError),
     /// It has more records than the log prefix that it replaces.
-    Long,
+    TooManyRecords,
 }
 
 impl fmt::Display for LoadError {
@@ -173,8 +175,8 @@ impl fmt::Display for LoadError {
         match self {
             LoadError::Snapshot(error) => error.fmt(f),
             LoadError::Read(error) => error.fmt(f),
-            LoadError::Meaning(error) => error.fmt(f),
-            LoadError::Long => f.write_str("more records than the log had"),
+            LoadError::Inconsistent(error) => error.fmt(f),
+            LoadError::TooManyRecords => f.write_str("more records than the log had"),
         }
     }
 }
@@ -193,11 +195,11 @@ pub(crate) async fn load<D: Disk>(
         let Part::Data(batch) = part else { continue };
         for record in metadata(&batch).map_err(LoadError::Read)? {
             let at = image.end();
-            image.replay(at, &record).map_err(LoadError::Meaning)?;
+            image.replay(at, &record).map_err(LoadError::Inconsistent)?;
         }
     }
     if image.end() > id.end {
-        return Err(LoadError::Long);
+        return Err(LoadError::TooManyRecords);
     }
     image.skip_to(id.end);
     Ok(Some(image))
@@ -207,7 +209,7 @@ pub(crate) async fn load<D: Disk>(
 /// snapshot counts as old.
 pub(crate) async fn last_contained<D: Disk>(snapshot: &Snapshot<D>) -> Result<Timestamp, SnapshotError> {
     match snapshot.parts().next().await {
-        Ok(Some(Part::Control(notes))) => match notes.first() {
+        Ok(Some(Part::Control(control_records))) => match control_records.first() {
             Some(ControlRecord::SnapshotHeader(header)) => Ok(Timestamp(header.last_contained_log_timestamp)),
             _ => Ok(Timestamp(0)),
         },

@@ -3,13 +3,13 @@
 use bytes::Bytes;
 use model::{LeaderEpoch, Offset};
 use raft::{Batches, EpochStart};
-pub use records::batch::Unfit;
-use records::batch::{Place, check_copied};
+pub use records::batch::ReplicatedBatchError;
+use records::batch::{ExpectedRange, check_replicated};
 use std::ops::RangeInclusive;
 
 /// The position that fetched batches must have in the log.
 #[derive(Clone, Debug)]
-pub struct Batched {
+pub struct ExpectedPosition {
     /// The first offset.
     pub from: Offset,
     /// The permitted epochs: from that of the preceding record to the leader's current one.
@@ -17,9 +17,9 @@ pub struct Batched {
 }
 
 /// Validates the whole batches in `bytes` against `expected`. `None` if `bytes` is empty.
-pub fn check(bytes: Bytes, place: Batched) -> Result<Option<Batches>, Unfit> {
-    let Batched { from, epochs } = place;
-    let batches = check_copied(&bytes, Place { from, epochs, holes: false })?;
+pub fn check(bytes: Bytes, expected: ExpectedPosition) -> Result<Option<Batches>, ReplicatedBatchError> {
+    let ExpectedPosition { from, epochs } = expected;
+    let batches = check_replicated(&bytes, ExpectedRange { from, epochs, holes: false })?;
     let Some((last, _)) = batches.last() else { return Ok(None) };
     let end = last.next_offset();
     let whole: usize = batches.iter().map(|(_, batch)| batch.len()).sum();

@@ -3,8 +3,8 @@
 //! Version 1 is flexible and adds the receiver's key and the leader's endpoints.
 
 use super::{
-    Local, PARTITION, Senseless, check_top, directory_id, leader_at, leader_id, only, rejection,
-    rejection_code, standing,
+    InvalidResponse, LocalReplica, PARTITION, check_top, directory_id, epoch_and_leader, leader_at,
+    leader_id, only, rejection, rejection_code,
 };
 use controller::{METADATA_TOPIC, NodeEndpoint};
 use model::{BrokerId, LeaderEpoch};
@@ -13,7 +13,7 @@ use protocol::messages::begin_quorum_epoch::{
     AnsweredPartitionData, AnsweredTopicData, BeginQuorumEpochRequest, BeginQuorumEpochResponse,
     LeaderEndpoint, NodeEndpoint as LeaderAt, RequestedPartitionData, RequestedTopicData,
 };
-use raft::{Answer, ReplicaKey, Request, Response};
+use raft::{ReplicaKey, Request, Response, ResponseBody};
 use std::ops::RangeInclusive;
 
 /// The supported versions.
@@ -24,7 +24,7 @@ const ENDPOINTS: i16 = 1;
 
 /// Builds the request that announces to `to` that this replica, `leader`, leads `epoch`.
 pub fn request(
-    local: &Local,
+    local: &LocalReplica,
     to: ReplicaKey,
     version: i16,
     epoch: LeaderEpoch,
@@ -49,7 +49,7 @@ pub fn request(
 }
 
 /// Validates and converts a request. Returns the code for an [`error_response`] if it is invalid.
-pub fn read(local: &Local, request: BeginQuorumEpochRequest) -> Result<Request, ErrorCode> {
+pub fn read(local: &LocalReplica, request: BeginQuorumEpochRequest) -> Result<Request, ErrorCode> {
     let BeginQuorumEpochRequest { cluster_id, voter_id, topics, .. } = request;
     local.check_cluster(cluster_id.as_deref())?;
     let topic = only(topics).filter(|topic| topic.topic_name == METADATA_TOPIC);
@@ -71,7 +71,7 @@ pub fn response(
     leader: Option<&NodeEndpoint>,
 ) -> BeginQuorumEpochResponse {
     if let Ok(body) = &response.body {
-        assert_eq!(*body, Answer::Noted, "the beginning of an epoch was answered");
+        assert_eq!(*body, ResponseBody::Noted, "the beginning of an epoch was answered");
     }
     let partition = AnsweredPartitionData {
         partition_index: PARTITION,
@@ -90,20 +90,20 @@ pub fn response(
 }
 
 /// The response to a request that [`read`] has rejected.
-pub fn refused(code: ErrorCode) -> BeginQuorumEpochResponse {
+pub fn error_response(code: ErrorCode) -> BeginQuorumEpochResponse {
     BeginQuorumEpochResponse { error_code: code as i16, ..BeginQuorumEpochResponse::default() }
 }
 
 /// Validates and converts a response.
-pub fn answer(response: BeginQuorumEpochResponse) -> Result<Response, Senseless> {
+pub fn read_response(response: BeginQuorumEpochResponse) -> Result<Response, InvalidResponse> {
     check_top(response.error_code)?;
     let topic = only(response.topics).filter(|topic| topic.topic_name == METADATA_TOPIC);
     let partition = topic.and_then(|topic| only(topic.partitions));
     let partition = partition.filter(|partition| partition.partition_index == PARTITION);
-    let partition = partition.ok_or(Senseless::Partition)?;
+    let partition = partition.ok_or(InvalidResponse::Partition)?;
     let body = rejection(partition.error_code)?;
-    let (epoch, leader) = standing(partition.leader_id, partition.leader_epoch)?;
-    Ok(Response { epoch, leader, body: body.map(|()| Answer::Noted) })
+    let (epoch, leader) = epoch_and_leader(partition.leader_id, partition.leader_epoch)?;
+    Ok(Response { epoch, leader, body: body.map(|()| ResponseBody::Noted) })
 }
 
 #[cfg(test)]

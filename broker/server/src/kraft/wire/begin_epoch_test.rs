@@ -15,8 +15,8 @@ fn changed(change: impl FnOnce(&mut BeginQuorumEpochRequest)) -> Result<Request,
 
 #[test]
 fn a_beginning_for_another_cluster_topic_or_voter_is_refused() {
-    let told = Request::BeginEpoch { epoch: LeaderEpoch(5), leader: BrokerId(2) };
-    assert_eq!(changed(|_| {}), Ok(told.clone()));
+    let expected = Request::BeginEpoch { epoch: LeaderEpoch(5), leader: BrokerId(2) };
+    assert_eq!(changed(|_| {}), Ok(expected.clone()));
     let cluster = changed(|request| request.cluster_id = Some("that".into()));
     assert_eq!(cluster, Err(ErrorCode::InconsistentClusterId));
     for change in [
@@ -33,7 +33,7 @@ fn a_beginning_for_another_cluster_topic_or_voter_is_refused() {
     assert_eq!(changed(|request| request.voter_id = 3), Err(ErrorCode::InvalidVoterKey));
     let other_disk = changed(|request| request.topics[0].partitions[0].voter_directory_id = Uuid([9; 16]));
     assert_eq!(other_disk, Err(ErrorCode::InvalidVoterKey));
-    assert_eq!(changed(|request| request.voter_id = -1), Ok(told));
+    assert_eq!(changed(|request| request.voter_id = -1), Ok(expected));
 }
 
 #[test]
@@ -46,15 +46,18 @@ fn the_leader_tells_where_it_listens() {
 
 #[test]
 fn a_refusal_tells_no_epoch_and_a_rejection_does() {
-    let refused = refused(ErrorCode::InvalidRequest);
-    assert_eq!((refused.error_code, refused.topics.len()), (42, 0));
-    assert_eq!(answer(refused), Err(Senseless::Refused(ErrorCode::InvalidRequest)));
+    let invalid = error_response(ErrorCode::InvalidRequest);
+    assert_eq!((invalid.error_code, invalid.topics.len()), (42, 0));
+    assert_eq!(read_response(invalid), Err(InvalidResponse::Rejected(ErrorCode::InvalidRequest)));
     let rejected = Response { epoch: LeaderEpoch(9), leader: None, body: Err(Rejection::FencedEpoch) };
     let mut sent = response(1, &rejected, None);
-    let told = &sent.topics[0].partitions[0];
-    assert_eq!((sent.error_code, told.error_code, told.leader_id, told.leader_epoch), (0, 74, -1, 9));
-    assert_eq!(answer(sent.clone()), Ok(rejected));
+    let expected = &sent.topics[0].partitions[0];
+    assert_eq!(
+        (sent.error_code, expected.error_code, expected.leader_id, expected.leader_epoch),
+        (0, 74, -1, 9)
+    );
+    assert_eq!(read_response(sent.clone()), Ok(rejected));
     sent.topics[0].topic_name = "t".into();
-    assert_eq!(answer(sent), Err(Senseless::Partition));
-    assert_eq!(answer(BeginQuorumEpochResponse::default()), Err(Senseless::Partition));
+    assert_eq!(read_response(sent), Err(InvalidResponse::Partition));
+    assert_eq!(read_response(BeginQuorumEpochResponse::default()), Err(InvalidResponse::Partition));
 }

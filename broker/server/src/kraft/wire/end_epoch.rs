@@ -4,7 +4,8 @@
 //! the directory IDs empty, which Kafka reads as "any", because a node has only one.
 
 use super::{
-    Local, PARTITION, Senseless, check_top, leader_at, leader_id, only, rejection, rejection_code, standing,
+    InvalidResponse, LocalReplica, PARTITION, check_top, epoch_and_leader, leader_at, leader_id, only,
+    rejection, rejection_code,
 };
 use controller::{METADATA_TOPIC, NodeEndpoint};
 use model::{BrokerId, LeaderEpoch, Uuid};
@@ -13,7 +14,7 @@ use protocol::messages::end_quorum_epoch::{
     AnsweredPartitionData, AnsweredTopicData, EndQuorumEpochRequest, EndQuorumEpochResponse, LeaderEndpoint,
     NodeEndpoint as LeaderAt, ReplicaInfo, RequestedPartitionData, RequestedTopicData,
 };
-use raft::{Answer, Request, Response};
+use raft::{Request, Response, ResponseBody};
 use std::ops::RangeInclusive;
 
 /// The supported versions.
@@ -25,7 +26,7 @@ const ENDPOINTS: i16 = 1;
 /// Builds the request in which this replica, `leader`, resigns from `epoch`. `successors` are in order of
 /// preference.
 pub fn request(
-    local: &Local,
+    local: &LocalReplica,
     version: i16,
     epoch: LeaderEpoch,
     leader: BrokerId,
@@ -57,7 +58,7 @@ pub fn request(
 }
 
 /// Validates and converts a request. Returns the code for an [`error_response`] if it is invalid.
-pub fn read(local: &Local, request: EndQuorumEpochRequest) -> Result<Request, ErrorCode> {
+pub fn read(local: &LocalReplica, request: EndQuorumEpochRequest) -> Result<Request, ErrorCode> {
     let EndQuorumEpochRequest { cluster_id, topics, .. } = request;
     local.check_cluster(cluster_id.as_deref())?;
     let topic = only(topics).filter(|topic| topic.topic_name == METADATA_TOPIC);
@@ -77,7 +78,7 @@ pub fn read(local: &Local, request: EndQuorumEpochRequest) -> Result<Request, Er
 /// Builds the response from the quorum's result, with the leader's endpoint if known.
 pub fn response(version: i16, response: &Response, leader: Option<&NodeEndpoint>) -> EndQuorumEpochResponse {
     if let Ok(body) = &response.body {
-        assert_eq!(*body, Answer::Noted, "the end of an epoch was answered");
+        assert_eq!(*body, ResponseBody::Noted, "the end of an epoch was answered");
     }
     let partition = AnsweredPartitionData {
         partition_index: PARTITION,
@@ -96,20 +97,20 @@ pub fn response(version: i16, response: &Response, leader: Option<&NodeEndpoint>
 }
 
 /// The response to a request that [`read`] has rejected.
-pub fn refused(code: ErrorCode) -> EndQuorumEpochResponse {
+pub fn error_response(code: ErrorCode) -> EndQuorumEpochResponse {
     EndQuorumEpochResponse { error_code: code as i16, ..EndQuorumEpochResponse::default() }
 }
 
 /// Validates and converts a response.
-pub fn answer(response: EndQuorumEpochResponse) -> Result<Response, Senseless> {
+pub fn read_response(response: EndQuorumEpochResponse) -> Result<Response, InvalidResponse> {
     check_top(response.error_code)?;
     let topic = only(response.topics).filter(|topic| topic.topic_name == METADATA_TOPIC);
     let partition = topic.and_then(|topic| only(topic.partitions));
     let partition = partition.filter(|partition| partition.partition_index == PARTITION);
-    let partition = partition.ok_or(Senseless::Partition)?;
+    let partition = partition.ok_or(InvalidResponse::Partition)?;
     let body = rejection(partition.error_code)?;
-    let (epoch, leader) = standing(partition.leader_id, partition.leader_epoch)?;
-    Ok(Response { epoch, leader, body: body.map(|()| Answer::Noted) })
+    let (epoch, leader) = epoch_and_leader(partition.leader_id, partition.leader_epoch)?;
+    Ok(Response { epoch, leader, body: body.map(|()| ResponseBody::Noted) })
 }
 
 #[cfg(test)]

@@ -7,11 +7,10 @@
 //!
 //! Fetch sessions and minimum sizes are ignored, because Kafka's replicas use neither.
 
-use super::batches;
-use super::batches::Batched;
+use super::batches::ExpectedPosition;
 use super::{
-    BYTES_MAX, Local, PARTITION, Senseless, asker, check_top, directory_id, leader_at, leader_id, only,
-    rejection, rejection_code, standing,
+    BYTES_MAX, InvalidResponse, LocalReplica, PARTITION, batches, check_top, directory_id, epoch_and_leader,
+    leader_at, leader_id, only, rejection, rejection_code, sender_key,
 };
 use controller::{METADATA_TOPIC, NodeEndpoint};
 use model::time::Duration;
@@ -21,7 +20,7 @@ use protocol::messages::fetch::{
     EpochEndOffset, FetchPartition, FetchRequest, FetchResponse, FetchTopic, FetchableTopicResponse,
     LeaderIdAndEpoch, NodeEndpoint as LeaderAt, PartitionData, ReplicaState, SnapshotId as WireSnapshotId,
 };
-use raft::{Answer, EpochEnd, Fetch, Records, Response, SnapshotId};
+use raft::{EpochEnd, Fetch, Records, Response, ResponseBody, SnapshotId};
 use records::RecordBytes;
 use std::ops::RangeInclusive;
 
@@ -38,7 +37,7 @@ const ENDPOINTS: i16 = 17;
 
 /// A validated Fetch request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Asked {
+pub struct ParsedFetch {
     /// The request for the Raft core.
     pub fetch: Fetch,
     /// Maximum bytes of records in the response, at most [`BYTES_MAX`]. The first batch may exceed it.
@@ -47,7 +46,7 @@ pub struct Asked {
 
 /// The log data for a Fetch response.
 #[derive(Clone, Debug)]
-pub struct Read {
+pub struct LogData {
     /// The batches from the fetch offset on; empty for any other kind of result.
     pub records: RecordBytes,
     /// The log start offset.
@@ -55,9 +54,9 @@ pub struct Read {
 }
 
 /// Builds the request for `fetch`.
-pub fn request(local: &Local, version: i16, fetch: &Fetch) -> FetchRequest {
+pub fn request(local: &LocalReplica, version: i16, fetch: &Fetch) -> FetchRequest {
     let Fetch { replica, epoch, from, last_epoch, high_watermark, wait } = *fetch;
-    let bytes_max = local.portions.log;
+    let bytes_max = local.fetch_limits.log;
     let partition = FetchPartition {
         partition: PARTITION,
         current_leader_epoch: epoch.0,
@@ -85,7 +84,7 @@ pub fn request(local: &Local, version: i16, fetch: &Fetch) -> FetchRequest {
 }
 
 /// Validates and converts a request. Returns the code for an [`error_response`] if it is invalid.
-pub fn read(local: &Local, version: i16, request: FetchRequest) -> Result<Asked, ErrorCode> {
+pub fn read(local: &LocalReplica, version: i16, request: FetchRequest) -> Result<ParsedFetch, ErrorCode> {
     if !VERSIONS.contains(&version) {
         return Err(ErrorCode::UnsupportedVersion);
     }
@@ -96,7 +95,7 @@ pub fn read(local: &Local, version: i16, request: FetchRequest) -> Result<Asked,
     let partition = partition.filter(|partition| partition.partition == PARTITION);
     let partition = partition.ok_or(ErrorCode::InvalidRequest)?;
     let id = if version >= REPLICA_STATE { request.replica_state.replica_id } else { request.replica_id };
-    let replica = asker(id, partition.replica_directory_id)?;
+    let replica = sender_key(id, partition.replica_directory_id)?;
     let FetchPartition { current_leader_epoch, last_fetched_epoch, fetch_offset, high_watermark, .. } =
         partition;
     let in_order = 0 <= last_fetched_epoch && last_fetched_epoch <= current_leader_epoch;
@@ -113,7 +112,7 @@ pub fn read(local: &Local, version: i16, request: FetchRequest) -> Result<Asked,
         wait: Duration::from_millis(wait_ms),
     };
     let bytes_max = usize::try_from(request.max_bytes).unwrap_or(0).min(BYTES_MAX);
-    Ok(Asked { fetch, bytes_max })
+    Ok(ParsedFetch { fetch, bytes_max })
 }
 
 /// Builds the response from the quorum's result and the log data, with the leader's endpoint if known. Any
@@ -121,7 +120,7 @@ pub fn read(local: &Local, version: i16, request: FetchRequest) -> Result<Asked,
 pub fn response(
     version: i16,
     response: &Response,
-    read: Read,
+    read: LogData,
     leader: Option<&NodeEndpoint>,
 ) -> FetchResponse {
     let mut partition = PartitionData {
@@ -133,14 +132,14 @@ pub fn response(
         ..PartitionData::default()
     };
     match &response.body {
-        Ok(Answer::Records(records)) => {
+        Ok(ResponseBody::Records(records)) => {
             partition.high_watermark = records.high_watermark.map_or(-1, |offset| offset.0);
             partition.records = read.records;
         }
-        Ok(Answer::Diverging(EpochEnd { epoch, end })) => {
+        Ok(ResponseBody::Diverging(EpochEnd { epoch, end })) => {
             partition.diverging_epoch = EpochEndOffset { epoch: epoch.0, end_offset: end.0 };
         }
-        Ok(Answer::Snapshot(SnapshotId { end, epoch })) => {
+        Ok(ResponseBody::Snapshot(SnapshotId { end, epoch })) => {
             partition.snapshot_id = WireSnapshotId { end_offset: end.0, epoch: epoch.0 };
         }
         Ok(other) => panic!("a fetch was answered with {other:?}"),
@@ -162,49 +161,64 @@ pub fn response(
 }
 
 /// The response to a request that [`read`](fn@read) has rejected.
-pub fn refused(code: ErrorCode) -> FetchResponse {
+pub fn error_response(code: ErrorCode) -> FetchResponse {
     FetchResponse { error_code: code as i16, ..FetchResponse::default() }
 }
 
 /// Validates and converts the response to `sent`, including its records.
-pub fn answer(version: i16, asked: &Fetch, response: FetchResponse) -> Result<Response, Senseless> {
+pub fn read_response(
+    version: i16,
+    sent: &Fetch,
+    response: FetchResponse,
+) -> Result<Response, InvalidResponse> {
     check_top(response.error_code)?;
     let named = named(version);
     let topic =
         only(response.responses).filter(|topic| (&topic.topic, topic.topic_id) == (&named.0, named.1));
     let partition = topic.and_then(|topic| only(topic.partitions));
     let partition = partition.filter(|partition| partition.partition_index == PARTITION);
-    let partition = partition.ok_or(Senseless::Partition)?;
+    let partition = partition.ok_or(InvalidResponse::Partition)?;
     let rejected = rejection(partition.error_code)?;
     let LeaderIdAndEpoch { leader_id, leader_epoch } = partition.current_leader;
-    let (epoch, leader) = standing(leader_id, leader_epoch)?;
+    let (epoch, leader) = epoch_and_leader(leader_id, leader_epoch)?;
     let body = match rejected {
-        Ok(()) => Ok(served(asked, epoch, partition)?),
+        Ok(()) => Ok(served(sent, epoch, partition)?),
         Err(rejection) => Err(rejection),
     };
     Ok(Response { epoch, leader, body })
 }
 
 /// Extracts the diverging epoch, the snapshot ID or the records, checking in the same order as Kafka.
-fn served(asked: &Fetch, epoch: LeaderEpoch, partition: PartitionData) -> Result<Answer, Senseless> {
+fn served(
+    sent: &Fetch,
+    epoch: LeaderEpoch,
+    partition: PartitionData,
+) -> Result<ResponseBody, InvalidResponse> {
     let EpochEndOffset { epoch: diverging, end_offset } = partition.diverging_epoch;
     if (diverging, end_offset) != (-1, -1) {
         if diverging < 0 || end_offset < 0 {
-            return Err(Senseless::Number("diverging epoch"));
+            return Err(InvalidResponse::Number("diverging epoch"));
         }
-        return Ok(Answer::Diverging(EpochEnd { epoch: LeaderEpoch(diverging), end: Offset(end_offset) }));
+        return Ok(ResponseBody::Diverging(EpochEnd {
+            epoch: LeaderEpoch(diverging),
+            end: Offset(end_offset),
+        }));
     }
-    let WireSnapshotId { end_offset, epoch: of } = partition.snapshot_id;
-    if (of, end_offset) != (-1, -1) {
-        if of < 0 || end_offset < 0 {
-            return Err(Senseless::Number("snapshot id"));
+    let WireSnapshotId { end_offset, epoch: snapshot_epoch } = partition.snapshot_id;
+    if (snapshot_epoch, end_offset) != (-1, -1) {
+        if snapshot_epoch < 0 || end_offset < 0 {
+            return Err(InvalidResponse::Number("snapshot id"));
         }
-        return Ok(Answer::Snapshot(SnapshotId { end: Offset(end_offset), epoch: LeaderEpoch(of) }));
+        return Ok(ResponseBody::Snapshot(SnapshotId {
+            end: Offset(end_offset),
+            epoch: LeaderEpoch(snapshot_epoch),
+        }));
     }
-    let place = Batched { from: asked.from, epochs: asked.last_epoch..=epoch };
-    let batches = batches::check(partition.records.into_bytes(), place).map_err(Senseless::Records)?;
+    let position = ExpectedPosition { from: sent.from, epochs: sent.last_epoch..=epoch };
+    let batches =
+        batches::check(partition.records.into_bytes(), position).map_err(InvalidResponse::Records)?;
     let high_watermark = (partition.high_watermark >= 0).then_some(Offset(partition.high_watermark));
-    Ok(Answer::Records(Records { from: asked.from, high_watermark, batches }))
+    Ok(ResponseBody::Records(Records { from: sent.from, high_watermark, batches }))
 }
 
 /// The metadata topic's name and ID, as `version` encodes them.

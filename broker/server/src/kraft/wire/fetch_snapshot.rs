@@ -6,8 +6,8 @@
 //! SNAPSHOT_NOT_FOUND and the others arrive as a top-level UNKNOWN_SERVER_ERROR, without an epoch.
 
 use super::{
-    BYTES_MAX, Local, PARTITION, Senseless, asker, check_top, directory_id, leader_at, leader_id, only,
-    rejection, rejection_code, standing,
+    BYTES_MAX, InvalidResponse, LocalReplica, PARTITION, check_top, directory_id, epoch_and_leader,
+    leader_at, leader_id, only, rejection, rejection_code, sender_key,
 };
 use controller::{METADATA_TOPIC, NodeEndpoint};
 use model::{LeaderEpoch, Offset};
@@ -17,7 +17,7 @@ use protocol::messages::fetch_snapshot::{
     FetchSnapshotResponse, LeaderIdAndEpoch, NodeEndpoint as LeaderAt, RequestedPartitionSnapshot,
     RequestedSnapshotId, RequestedTopicSnapshot,
 };
-use raft::{Answer, FetchSnapshot, Rejection, Response, SnapshotId, SnapshotPiece};
+use raft::{FetchSnapshot, Rejection, Response, ResponseBody, SnapshotId, SnapshotPiece};
 use std::ops::RangeInclusive;
 
 /// The supported versions.
@@ -28,7 +28,7 @@ const ENDPOINTS: i16 = 1;
 
 /// A validated FetchSnapshot request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Asked {
+pub struct ParsedFetchSnapshot {
     /// The request for the Raft core.
     pub fetch: FetchSnapshot,
     /// Maximum size of the chunk in bytes: at least 1, at most [`BYTES_MAX`].
@@ -36,7 +36,7 @@ pub struct Asked {
 }
 
 /// Builds the request for `fetch`.
-pub fn request(local: &Local, fetch: &FetchSnapshot) -> FetchSnapshotRequest {
+pub fn request(local: &LocalReplica, fetch: &FetchSnapshot) -> FetchSnapshotRequest {
     let FetchSnapshot { replica, epoch, id, position } = *fetch;
     let partition = RequestedPartitionSnapshot {
         partition: PARTITION,
@@ -48,20 +48,20 @@ pub fn request(local: &Local, fetch: &FetchSnapshot) -> FetchSnapshotRequest {
     FetchSnapshotRequest {
         cluster_id: local.cluster_text(),
         replica_id: replica.id.0,
-        max_bytes: local.portions.snapshot,
+        max_bytes: local.fetch_limits.snapshot,
         topics: vec![RequestedTopicSnapshot { name: METADATA_TOPIC.to_owned(), partitions: vec![partition] }],
     }
 }
 
 /// Validates and converts a request. Returns the code for an [`error_response`] if it is invalid.
-pub fn read(local: &Local, request: FetchSnapshotRequest) -> Result<Asked, ErrorCode> {
+pub fn read(local: &LocalReplica, request: FetchSnapshotRequest) -> Result<ParsedFetchSnapshot, ErrorCode> {
     local.check_cluster(request.cluster_id.as_deref())?;
     let topic = only(request.topics).ok_or(ErrorCode::InvalidRequest)?;
     let partition = only(topic.partitions).ok_or(ErrorCode::InvalidRequest)?;
     if topic.name != METADATA_TOPIC || partition.partition != PARTITION {
         return Err(ErrorCode::UnknownTopicOrPartition);
     }
-    let replica = asker(request.replica_id, partition.replica_directory_id)?;
+    let replica = sender_key(request.replica_id, partition.replica_directory_id)?;
     let position = u64::try_from(partition.position).map_err(|_| ErrorCode::PositionOutOfRange)?;
     // With empty chunks the follower would repeat the request forever.
     let bytes_max = usize::try_from(request.max_bytes).ok().filter(|bytes| *bytes > 0);
@@ -73,7 +73,7 @@ pub fn read(local: &Local, request: FetchSnapshotRequest) -> Result<Asked, Error
         id: SnapshotId { end: Offset(end_offset), epoch: LeaderEpoch(epoch) },
         position,
     };
-    Ok(Asked { fetch, bytes_max })
+    Ok(ParsedFetchSnapshot { fetch, bytes_max })
 }
 
 /// Builds the response from the quorum's result, with the leader's endpoint if known. The caller has added
@@ -86,7 +86,7 @@ pub fn response(version: i16, response: &Response, leader: Option<&NodeEndpoint>
         ..AnsweredPartitionSnapshot::default()
     };
     match &response.body {
-        Ok(Answer::SnapshotPiece(SnapshotPiece { id, size, position, bytes })) => {
+        Ok(ResponseBody::SnapshotPiece(SnapshotPiece { id, size, position, bytes })) => {
             partition.snapshot_id = AnsweredSnapshotId { end_offset: id.end.0, epoch: id.epoch.0 };
             (partition.size, partition.position) = (signed(*size), signed(*position));
             partition.unaligned_records = bytes.clone();
@@ -105,39 +105,40 @@ pub fn response(version: i16, response: &Response, leader: Option<&NodeEndpoint>
 }
 
 /// The response to a request that [`read`] has rejected.
-pub fn refused(code: ErrorCode) -> FetchSnapshotResponse {
+pub fn error_response(code: ErrorCode) -> FetchSnapshotResponse {
     FetchSnapshotResponse { error_code: code as i16, ..FetchSnapshotResponse::default() }
 }
 
 /// Validates and converts a response.
-pub fn answer(response: FetchSnapshotResponse) -> Result<Response, Senseless> {
+pub fn read_response(response: FetchSnapshotResponse) -> Result<Response, InvalidResponse> {
     check_top(response.error_code)?;
     let topic = only(response.topics).filter(|topic| topic.name == METADATA_TOPIC);
     let partition = topic.and_then(|topic| only(topic.partitions));
-    let partition = partition.filter(|partition| partition.index == PARTITION).ok_or(Senseless::Partition)?;
+    let partition =
+        partition.filter(|partition| partition.index == PARTITION).ok_or(InvalidResponse::Partition)?;
     let rejected = rejection(partition.error_code)?;
     let LeaderIdAndEpoch { leader_id, leader_epoch } = partition.current_leader;
-    let (epoch, leader) = standing(leader_id, leader_epoch)?;
+    let (epoch, leader) = epoch_and_leader(leader_id, leader_epoch)?;
     let body = match rejected {
-        Ok(()) => piece(partition)?.map(Answer::SnapshotPiece),
+        Ok(()) => piece(partition)?.map(ResponseBody::SnapshotPiece),
         Err(rejection) => Err(rejection),
     };
     Ok(Response { epoch, leader, body })
 }
 
-fn piece(partition: AnsweredPartitionSnapshot) -> Result<Result<SnapshotPiece, Rejection>, Senseless> {
+fn piece(partition: AnsweredPartitionSnapshot) -> Result<Result<SnapshotPiece, Rejection>, InvalidResponse> {
     let AnsweredSnapshotId { end_offset, epoch } = partition.snapshot_id;
     if end_offset < 0 || epoch < 0 {
         // Kafka can report a missing snapshot this way, without an error code.
         return Ok(Err(Rejection::SnapshotNotFound));
     }
     let id = SnapshotId { end: Offset(end_offset), epoch: LeaderEpoch(epoch) };
-    let size = u64::try_from(partition.size).map_err(|_| Senseless::Number("size"))?;
-    let position = u64::try_from(partition.position).map_err(|_| Senseless::Number("position"))?;
+    let size = u64::try_from(partition.size).map_err(|_| InvalidResponse::Number("size"))?;
+    let position = u64::try_from(partition.position).map_err(|_| InvalidResponse::Number("position"))?;
     let bytes = partition.unaligned_records;
     // Both are below 2^63.
     if position + bytes.len() as u64 > size {
-        return Err(Senseless::Number("position"));
+        return Err(InvalidResponse::Number("position"));
     }
     Ok(Ok(SnapshotPiece { id, size, position, bytes }))
 }

@@ -16,7 +16,7 @@ const FETCH: FetchSnapshot = FetchSnapshot {
 };
 
 /// Reads a valid request after applying `change` to it.
-fn changed(change: impl FnOnce(&mut FetchSnapshotRequest)) -> Result<Asked, ErrorCode> {
+fn changed(change: impl FnOnce(&mut FetchSnapshotRequest)) -> Result<ParsedFetchSnapshot, ErrorCode> {
     let mut request = request(&local(2, None), &FETCH);
     change(&mut request);
     read(&local(1, Some(1)), request)
@@ -24,7 +24,10 @@ fn changed(change: impl FnOnce(&mut FetchSnapshotRequest)) -> Result<Asked, Erro
 
 #[test]
 fn a_fetch_of_another_cluster_or_topic_is_refused() {
-    assert_eq!(changed(|_| {}), Ok(Asked { fetch: FETCH, bytes_max: PORTIONS.snapshot as usize }));
+    assert_eq!(
+        changed(|_| {}),
+        Ok(ParsedFetchSnapshot { fetch: FETCH, bytes_max: PORTIONS.snapshot as usize })
+    );
     let cluster = changed(|request| request.cluster_id = Some("that".into()));
     assert_eq!(cluster, Err(ErrorCode::InconsistentClusterId));
     for (change, code) in [
@@ -45,43 +48,50 @@ fn a_fetch_of_another_cluster_or_topic_is_refused() {
 }
 
 /// Reads a response with a five-byte chunk after applying `change` to it.
-fn said(change: impl FnOnce(&mut AnsweredPartitionSnapshot)) -> Result<Result<Answer, Rejection>, Senseless> {
+fn read_changed(
+    change: impl FnOnce(&mut AnsweredPartitionSnapshot),
+) -> Result<Result<ResponseBody, Rejection>, InvalidResponse> {
     let piece = SnapshotPiece { id: ID, size: 12, position: 7, bytes: Bytes::from_static(b"piece") };
-    let body = Ok(Answer::SnapshotPiece(piece));
+    let body = Ok(ResponseBody::SnapshotPiece(piece));
     let response = Response { epoch: LeaderEpoch(5), leader: Some(BrokerId(1)), body };
     let mut sent = super::response(1, &response, None);
     change(&mut sent.topics[0].partitions[0]);
-    answer(sent).map(|response| response.body)
+    read_response(sent).map(|response| response.body)
 }
 
 #[test]
 fn a_piece_lies_within_its_snapshot() {
-    assert!(matches!(said(|_| {}), Ok(Ok(Answer::SnapshotPiece(piece))) if piece.bytes == "piece"));
-    assert_eq!(said(|piece| piece.position = 8), Err(Senseless::Number("position")));
-    assert_eq!(said(|piece| piece.position = i64::MAX), Err(Senseless::Number("position")));
-    assert_eq!(said(|piece| piece.position = -1), Err(Senseless::Number("position")));
-    assert_eq!(said(|piece| piece.size = -1), Err(Senseless::Number("size")));
-    assert_eq!(said(|piece| piece.index = 1), Err(Senseless::Partition));
-    assert_eq!(said(|piece| piece.current_leader.leader_epoch = -1), Err(Senseless::Number("leader epoch")));
+    assert!(
+        matches!(read_changed(|_| {}), Ok(Ok(ResponseBody::SnapshotPiece(piece))) if piece.bytes == "piece")
+    );
+    assert_eq!(read_changed(|piece| piece.position = 8), Err(InvalidResponse::Number("position")));
+    assert_eq!(read_changed(|piece| piece.position = i64::MAX), Err(InvalidResponse::Number("position")));
+    assert_eq!(read_changed(|piece| piece.position = -1), Err(InvalidResponse::Number("position")));
+    assert_eq!(read_changed(|piece| piece.size = -1), Err(InvalidResponse::Number("size")));
+    assert_eq!(read_changed(|piece| piece.index = 1), Err(InvalidResponse::Partition));
+    assert_eq!(
+        read_changed(|piece| piece.current_leader.leader_epoch = -1),
+        Err(InvalidResponse::Number("leader epoch"))
+    );
 }
 
 #[test]
 fn a_snapshot_that_is_gone_is_told_in_two_ways() {
-    let gone = Ok(Err(Rejection::SnapshotNotFound));
-    assert_eq!(said(|piece| piece.error_code = 98), gone);
-    assert_eq!(said(|piece| piece.snapshot_id.epoch = -1), gone);
-    assert_eq!(said(|piece| piece.snapshot_id.end_offset = -1), gone);
+    let not_found = Ok(Err(Rejection::SnapshotNotFound));
+    assert_eq!(read_changed(|piece| piece.error_code = 98), not_found);
+    assert_eq!(read_changed(|piece| piece.snapshot_id.epoch = -1), not_found);
+    assert_eq!(read_changed(|piece| piece.snapshot_id.end_offset = -1), not_found);
 }
 
 /// Kafka returns this error for the partition and omits the leader. The default values must not be read as a
 /// leader and epoch.
 #[test]
 fn an_unknown_topic_tells_nothing_of_epochs() {
-    let unknown = said(|piece| {
+    let unknown = read_changed(|piece| {
         piece.error_code = 3;
         piece.current_leader = LeaderIdAndEpoch::default();
     });
-    assert_eq!(unknown, Err(Senseless::Refused(ErrorCode::UnknownTopicOrPartition)));
-    let refused = refused(ErrorCode::UnknownTopicOrPartition);
-    assert_eq!(answer(refused), Err(Senseless::Refused(ErrorCode::UnknownTopicOrPartition)));
+    assert_eq!(unknown, Err(InvalidResponse::Rejected(ErrorCode::UnknownTopicOrPartition)));
+    let invalid = error_response(ErrorCode::UnknownTopicOrPartition);
+    assert_eq!(read_response(invalid), Err(InvalidResponse::Rejected(ErrorCode::UnknownTopicOrPartition)));
 }

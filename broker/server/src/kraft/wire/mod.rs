@@ -28,7 +28,7 @@ pub mod fetch;
 pub mod fetch_snapshot;
 pub mod vote;
 
-use batches::Unfit;
+use batches::ReplicatedBatchError;
 use controller::NodeEndpoint;
 use model::{BrokerId, ClusterId, DirectoryId, LeaderEpoch, Uuid};
 use protocol::ErrorCode;
@@ -43,7 +43,7 @@ pub const BYTES_MAX: usize = 8 * 1024 * 1024;
 
 /// This replica's identity and fetch limits.
 #[derive(Clone, Debug)]
-pub struct Local {
+pub struct LocalReplica {
     /// The cluster ID. Requests with a different one are rejected.
     pub cluster: ClusterId,
     /// This replica's key, as the receiver and the sender of requests.
@@ -51,12 +51,12 @@ pub struct Local {
     /// This replica's controller endpoints.
     pub endpoints: Vec<NodeEndpoint>,
     /// The size limits of its fetches.
-    pub portions: Portions,
+    pub fetch_limits: FetchLimits,
 }
 
 /// Maximum bytes that a replica requests from its leader in one fetch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Portions {
+pub struct FetchLimits {
     /// Limit for the log: `controller.quorum.fetch.max.bytes`.
     pub log: i32,
     /// Limit for a snapshot: `controller.quorum.fetch.snapshot.max.bytes`. At least 1.
@@ -65,18 +65,18 @@ pub struct Portions {
 
 /// Why a response is unusable. The sender treats it as a failed request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Senseless {
+pub enum InvalidResponse {
     /// The request was rejected before it reached the quorum.
-    Refused(ErrorCode),
+    Rejected(ErrorCode),
     /// The response is not for the metadata partition.
     Partition,
     /// The named field has an invalid value.
     Number(&'static str),
     /// The records do not continue the log.
-    Records(Unfit),
+    Records(ReplicatedBatchError),
 }
 
-impl Local {
+impl LocalReplica {
     fn check_cluster(&self, named: Option<&str>) -> Result<(), ErrorCode> {
         match named {
             Some(named) if *named != *self.cluster.0 => Err(ErrorCode::InconsistentClusterId),
@@ -106,7 +106,7 @@ fn directory_id(directory: Option<DirectoryId>) -> Uuid {
 }
 
 /// The sender's replica key. A negative ID, as admin tools send, is not valid in the quorum.
-fn asker(id: i32, directory: Uuid) -> Result<ReplicaKey, ErrorCode> {
+fn sender_key(id: i32, directory: Uuid) -> Result<ReplicaKey, ErrorCode> {
     if id < 0 {
         return Err(ErrorCode::InvalidRequest);
     }
@@ -145,7 +145,7 @@ fn rejection_code<T>(body: &Result<T, Rejection>) -> i16 {
 }
 
 /// Converts a partition-level error code. A code that no quorum returns makes the response invalid.
-fn rejection(code: i16) -> Result<Result<(), Rejection>, Senseless> {
+fn rejection(code: i16) -> Result<Result<(), Rejection>, InvalidResponse> {
     Ok(match ErrorCode::from_code(code) {
         ErrorCode::None => Ok(()),
         ErrorCode::FencedLeaderEpoch => Err(Rejection::FencedEpoch),
@@ -155,38 +155,41 @@ fn rejection(code: i16) -> Result<Result<(), Rejection>, Senseless> {
         ErrorCode::InvalidRequest => Err(Rejection::Invalid),
         ErrorCode::SnapshotNotFound => Err(Rejection::SnapshotNotFound),
         ErrorCode::PositionOutOfRange => Err(Rejection::PositionOutOfRange),
-        code => return Err(Senseless::Refused(code)),
+        code => return Err(InvalidResponse::Rejected(code)),
     })
 }
 
 /// Fails if a response has a top-level error.
-fn check_top(code: i16) -> Result<(), Senseless> {
+fn check_top(code: i16) -> Result<(), InvalidResponse> {
     match ErrorCode::from_code(code) {
         ErrorCode::None => Ok(()),
-        code => Err(Senseless::Refused(code)),
+        code => Err(InvalidResponse::Rejected(code)),
     }
 }
 
 /// Validates a response's epoch and leader. As in Kafka, any negative leader ID means none.
-fn standing(leader_id: i32, leader_epoch: i32) -> Result<(LeaderEpoch, Option<BrokerId>), Senseless> {
+fn epoch_and_leader(
+    leader_id: i32,
+    leader_epoch: i32,
+) -> Result<(LeaderEpoch, Option<BrokerId>), InvalidResponse> {
     if leader_epoch < 0 {
-        return Err(Senseless::Number("leader epoch"));
+        return Err(InvalidResponse::Number("leader epoch"));
     }
     Ok((LeaderEpoch(leader_epoch), (leader_id >= 0).then_some(BrokerId(leader_id))))
 }
 
-impl fmt::Display for Senseless {
+impl fmt::Display for InvalidResponse {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Senseless::Refused(code) => write!(f, "the question was refused: {code}"),
-            Senseless::Partition => f.write_str("the answer is not about the metadata log"),
-            Senseless::Number(name) => write!(f, "the answer's {name} can't be"),
-            Senseless::Records(unfit) => write!(f, "the answer's records: {unfit}"),
+            InvalidResponse::Rejected(code) => write!(f, "the question was refused: {code}"),
+            InvalidResponse::Partition => f.write_str("the answer is not about the metadata log"),
+            InvalidResponse::Number(name) => write!(f, "the answer's {name} can't be"),
+            InvalidResponse::Records(unfit) => write!(f, "the answer's records: {unfit}"),
         }
     }
 }
 
-impl std::error::Error for Senseless {}
+impl std::error::Error for InvalidResponse {}
 
 #[cfg(test)]
 #[path = "mod_golden.rs"]

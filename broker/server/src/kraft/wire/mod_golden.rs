@@ -10,19 +10,19 @@ use protocol::messages::{
     fetch_snapshot as snapshot_wire, vote as vote_wire,
 };
 use protocol::{Frame, Request};
-use raft::{Answer, EpochEnd, EpochStart, Fetch, Records, SnapshotId, SnapshotPiece};
+use raft::{EpochEnd, EpochStart, Fetch, Records, ResponseBody, SnapshotId, SnapshotPiece};
 
 const RECORDED: &str = include_str!("testdata/kafka-4.1.0.txt");
 
 /// The recorded responses for a test case, as version and frame.
-fn recorded(question: &str) -> impl Iterator<Item = (i16, Bytes)> {
+fn recorded(case: &str) -> impl Iterator<Item = (i16, Bytes)> {
     let lines = RECORDED.lines().filter(|line| !line.starts_with('#'));
     lines.filter_map(move |line| {
         let mut words = line.split(' ');
         let (name, version, frame) = (words.next()?, words.next()?, words.next()?);
         let digits: Vec<u32> = frame.chars().map(|digit| digit.to_digit(16).expect("hexadecimal")).collect();
         let frame: Vec<u8> = digits.chunks(2).map(|pair| (pair[0] * 16 + pair[1]) as u8).collect();
-        (name == question).then(|| (version.parse().expect("a version"), Bytes::from(frame)))
+        (name == case).then(|| (version.parse().expect("a version"), Bytes::from(frame)))
     })
 }
 
@@ -40,7 +40,7 @@ fn endpoint() -> NodeEndpoint {
     NodeEndpoint { name: "CONTROLLER".into(), host: "127.0.0.1".into(), port: 29193, security_protocol: 0 }
 }
 
-fn response(body: Result<Answer, Rejection>) -> Response {
+fn response(body: Result<ResponseBody, Rejection>) -> Response {
     Response { epoch: LeaderEpoch(4), leader: Some(BrokerId(1)), body }
 }
 
@@ -60,29 +60,30 @@ fn fetch(from: i64, last_epoch: i32) -> Fetch {
 }
 
 /// Decodes a recorded Fetch response, and checks that Tidemark encodes the same bytes.
-fn fetched(version: i16, frame_of_kafka: &Bytes, asked: &Fetch) -> Response {
+fn fetched(version: i16, frame_of_kafka: &Bytes, sent: &Fetch) -> Response {
     let theirs = decoded::<fetch_wire::FetchRequest>(version, frame_of_kafka);
-    let said = fetch::answer(version, asked, theirs.clone()).expect("an answer that makes sense");
+    let parsed = fetch::read_response(version, sent, theirs.clone()).expect("an answer that makes sense");
     let theirs = &theirs.responses[0].partitions[0];
-    let read = fetch::Read { records: theirs.records.clone(), log_start: Offset(theirs.log_start_offset) };
-    let mut ours = fetch::response(version, &said, read, Some(&endpoint()));
-    if !matches!(said.body, Ok(Answer::Records(_))) {
+    let read = fetch::LogData { records: theirs.records.clone(), log_start: Offset(theirs.log_start_offset) };
+    let mut ours = fetch::response(version, &parsed, read, Some(&endpoint()));
+    if !matches!(parsed.body, Ok(ResponseBody::Records(_))) {
         // Kafka always includes its high watermark. A follower uses it only with records.
         ours.responses[0].partitions[0].high_watermark = theirs.high_watermark;
     }
-    assert_eq!(frame(version, &ours), frame_of_kafka, "{said}");
-    said
+    assert_eq!(frame(version, &ours), frame_of_kafka, "{parsed}");
+    parsed
 }
 
 #[test]
 fn a_leaders_records_are_taken() {
-    let asked = fetch(345, 4);
+    let sent = fetch(345, 4);
     for (version, bytes) in recorded("fetch-records") {
-        let said = fetched(version, &bytes, &asked);
-        let Ok(Answer::Records(Records { high_watermark, batches: Some(batches), .. })) = said.body else {
-            panic!("{said}");
+        let parsed = fetched(version, &bytes, &sent);
+        let Ok(ResponseBody::Records(Records { high_watermark, batches: Some(batches), .. })) = parsed.body
+        else {
+            panic!("{parsed}");
         };
-        assert_eq!((said.epoch, said.leader), (LeaderEpoch(4), Some(BrokerId(1))));
+        assert_eq!((parsed.epoch, parsed.leader), (LeaderEpoch(4), Some(BrokerId(1))));
         assert_eq!(
             (high_watermark, batches.base, batches.end),
             (Some(HIGH_WATERMARK), Offset(345), HIGH_WATERMARK)
@@ -94,21 +95,22 @@ fn a_leaders_records_are_taken() {
 
 #[test]
 fn a_leaders_other_answers_to_a_fetch_are_understood() {
-    let diverging = response(Ok(Answer::Diverging(EpochEnd { epoch: LeaderEpoch(4), end: HIGH_WATERMARK })));
+    let diverging =
+        response(Ok(ResponseBody::Diverging(EpochEnd { epoch: LeaderEpoch(4), end: HIGH_WATERMARK })));
     for (version, bytes) in recorded("fetch-diverging") {
         assert_eq!(fetched(version, &bytes, &fetch(1_000_000, 4)), diverging);
     }
     for (version, bytes) in recorded("fetch-snapshot") {
-        assert_eq!(fetched(version, &bytes, &fetch(0, 0)), response(Ok(Answer::Snapshot(ID))));
+        assert_eq!(fetched(version, &bytes, &fetch(0, 0)), response(Ok(ResponseBody::Snapshot(ID))));
     }
     for (version, bytes) in recorded("fetch-fenced") {
         assert_eq!(fetched(version, &bytes, &fetch(0, 0)), response(Err(Rejection::FencedEpoch)));
     }
     for (version, bytes) in recorded("fetch-cluster") {
         let theirs = decoded::<fetch_wire::FetchRequest>(version, &bytes);
-        let refused = Senseless::Refused(ErrorCode::InconsistentClusterId);
-        assert_eq!(fetch::answer(version, &fetch(0, 0), theirs), Err(refused));
-        assert_eq!(frame(version, &fetch::refused(ErrorCode::InconsistentClusterId)), bytes);
+        let rejected = InvalidResponse::Rejected(ErrorCode::InconsistentClusterId);
+        assert_eq!(fetch::read_response(version, &fetch(0, 0), theirs), Err(rejected));
+        assert_eq!(frame(version, &fetch::error_response(ErrorCode::InconsistentClusterId)), bytes);
     }
 }
 
@@ -116,41 +118,46 @@ fn a_leaders_other_answers_to_a_fetch_are_understood() {
 fn a_leaders_snapshot_is_taken_piece_by_piece() {
     for (version, bytes) in recorded("snapshot-piece") {
         let theirs = decoded::<snapshot_wire::FetchSnapshotRequest>(version, &bytes);
-        let said = fetch_snapshot::answer(theirs).expect("an answer that makes sense");
-        let Ok(Answer::SnapshotPiece(SnapshotPiece { id, size, position, bytes: piece })) = &said.body else {
-            panic!("{said}");
+        let parsed = fetch_snapshot::read_response(theirs).expect("an answer that makes sense");
+        let Ok(ResponseBody::SnapshotPiece(SnapshotPiece { id, size, position, bytes: piece })) =
+            &parsed.body
+        else {
+            panic!("{parsed}");
         };
         assert_eq!((*id, *size, *position, piece.len()), (ID, 5474, 100, 20));
-        assert_eq!(frame(version, &fetch_snapshot::response(version, &said, Some(&endpoint()))), bytes);
+        assert_eq!(frame(version, &fetch_snapshot::response(version, &parsed, Some(&endpoint()))), bytes);
     }
     // Kafka 4.1 fails to serialize partition-level snapshot errors, which arrive as UNKNOWN_SERVER_ERROR.
     for (version, bytes) in recorded("snapshot-none") {
         let theirs = decoded::<snapshot_wire::FetchSnapshotRequest>(version, &bytes);
-        let refused = Senseless::Refused(ErrorCode::UnknownServerError);
-        assert_eq!(fetch_snapshot::answer(theirs), Err(refused));
+        let rejected = InvalidResponse::Rejected(ErrorCode::UnknownServerError);
+        assert_eq!(fetch_snapshot::read_response(theirs), Err(rejected));
     }
 }
 
 #[test]
 fn a_voters_answers_are_understood() {
     let (granted, fenced) =
-        (response(Ok(Answer::Vote { granted: false })), response(Err(Rejection::FencedEpoch)));
+        (response(Ok(ResponseBody::Vote { granted: false })), response(Err(Rejection::FencedEpoch)));
     for (version, bytes) in recorded("vote") {
-        assert_eq!(vote::answer(decoded::<vote_wire::VoteRequest>(version, &bytes)), Ok(granted.clone()));
+        assert_eq!(
+            vote::read_response(decoded::<vote_wire::VoteRequest>(version, &bytes)),
+            Ok(granted.clone())
+        );
         assert_eq!(frame(version, &vote::response(version, &granted, Some(&endpoint()))), bytes);
     }
     for (version, bytes) in recorded("vote-directory") {
-        let refused = Senseless::Refused(ErrorCode::InvalidVoterKey);
-        assert_eq!(vote::answer(decoded::<vote_wire::VoteRequest>(version, &bytes)), Err(refused));
+        let rejected = InvalidResponse::Rejected(ErrorCode::InvalidVoterKey);
+        assert_eq!(vote::read_response(decoded::<vote_wire::VoteRequest>(version, &bytes)), Err(rejected));
     }
     for (version, bytes) in recorded("begin") {
         let theirs = decoded::<begin_wire::BeginQuorumEpochRequest>(version, &bytes);
-        assert_eq!(begin_epoch::answer(theirs), Ok(fenced.clone()));
+        assert_eq!(begin_epoch::read_response(theirs), Ok(fenced.clone()));
         assert_eq!(frame(version, &begin_epoch::response(version, &fenced, Some(&endpoint()))), bytes);
     }
     for (version, bytes) in recorded("end") {
         let theirs = decoded::<end_wire::EndQuorumEpochRequest>(version, &bytes);
-        assert_eq!(end_epoch::answer(theirs), Ok(fenced.clone()));
+        assert_eq!(end_epoch::read_response(theirs), Ok(fenced.clone()));
         assert_eq!(frame(version, &end_epoch::response(version, &fenced, Some(&endpoint()))), bytes);
     }
     let names = ["vote", "vote-directory", "begin", "end", "snapshot-piece", "snapshot-none", "fetch-fenced"];

@@ -1,7 +1,7 @@
 //! Property tests: every value that a version can carry round-trips through its encoding, and no input causes
 //! a panic.
 
-use super::batches::{Batched, check};
+use super::batches::{ExpectedPosition, check};
 use super::*;
 use bytes::Bytes;
 use model::time::Duration;
@@ -13,8 +13,8 @@ use protocol::messages::{
 };
 use protocol::{Frame, Message, Request as WireRequest};
 use raft::{
-    Answer, Batches, EpochEnd, EpochStart, Fetch, FetchSnapshot, Records, Request, SnapshotId, SnapshotPiece,
-    Vote,
+    Batches, EpochEnd, EpochStart, Fetch, FetchSnapshot, Records, Request, ResponseBody, SnapshotId,
+    SnapshotPiece, Vote,
 };
 use records::RecordBytes;
 use records::batch::BatchBuilder;
@@ -47,12 +47,12 @@ fn endpoint() -> NodeEndpoint {
     NodeEndpoint { name: "CONTROLLER".into(), host: "localhost".into(), port: 9093, security_protocol: 0 }
 }
 
-fn local() -> impl Strategy<Value = Local> {
-    (replica(), 1..=i32::MAX, 1..=i32::MAX).prop_map(|(me, log, snapshot)| Local {
+fn local() -> impl Strategy<Value = LocalReplica> {
+    (replica(), 1..=i32::MAX, 1..=i32::MAX).prop_map(|(me, log, snapshot)| LocalReplica {
         cluster: ClusterId("c".into()),
         me,
         endpoints: vec![endpoint()],
-        portions: Portions { log, snapshot },
+        fetch_limits: FetchLimits { log, snapshot },
     })
 }
 
@@ -69,8 +69,8 @@ fn rejected() -> impl Strategy<Value = Rejection> {
 }
 
 /// A quorum response with this body or a rejection, and whether the leader's endpoint is known.
-fn response_of(answer: impl Strategy<Value = Answer>) -> impl Strategy<Value = (Response, bool)> {
-    let body = prop_oneof![3 => answer.prop_map(Ok), 1 => rejected().prop_map(Err)];
+fn response_of(result: impl Strategy<Value = ResponseBody>) -> impl Strategy<Value = (Response, bool)> {
+    let body = prop_oneof![3 => result.prop_map(Ok), 1 => rejected().prop_map(Err)];
     (epoch(), prop::option::of(id()), body, any::<bool>())
         .prop_map(|(epoch, leader, body, known)| (Response { epoch, leader, body }, known))
 }
@@ -145,14 +145,14 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(400))]
 
     #[test]
-    fn a_vote_survives(here in local(), there in local(), vote in vote(), (answered, known) in response_of(
-        any::<bool>().prop_map(|granted| Answer::Vote { granted })
+    fn a_vote_survives(here in local(), there in local(), vote in vote(), (reply, known) in response_of(
+        any::<bool>().prop_map(|granted| ResponseBody::Vote { granted })
     )) {
         for version in vote::VERSIONS {
             let leader = at(known);
-            let response = vote::response(version, &answered, leader.as_ref());
-            prop_assert_eq!(response.node_endpoints.len(), usize::from(known && version >= 1 && answered.leader.is_some()));
-            prop_assert_eq!(vote::answer(through_bytes(&response, version)), Ok(answered.clone()));
+            let response = vote::response(version, &reply, leader.as_ref());
+            prop_assert_eq!(response.node_endpoints.len(), usize::from(known && version >= 1 && reply.leader.is_some()));
+            prop_assert_eq!(vote::read_response(through_bytes(&response, version)), Ok(reply.clone()));
 
             let Some(request) = vote::request(&here, there.me, version, &vote) else {
                 prop_assert!(vote.pre_vote && version < 2);
@@ -170,25 +170,25 @@ proptest! {
         epoch in epoch(),
         leader in id(),
         successors in prop::collection::vec(id(), 0..4),
-        (answered, known) in response_of(Just(Answer::Noted)),
+        (reply, known) in response_of(Just(ResponseBody::Noted)),
     ) {
         for version in begin_epoch::VERSIONS {
             let request = begin_epoch::request(&here, there.me, version, epoch, leader);
             prop_assert_eq!(request.leader_endpoints.len(), usize::from(version >= 1));
             let read = begin_epoch::read(&there, through_bytes(&request, version));
             prop_assert_eq!(read, Ok(Request::BeginEpoch { epoch, leader }));
-            let response = begin_epoch::response(version, &answered, at(known).as_ref());
-            prop_assert_eq!(response.node_endpoints.len(), usize::from(known && version >= 1 && answered.leader.is_some()));
-            prop_assert_eq!(begin_epoch::answer(through_bytes(&response, version)), Ok(answered.clone()));
+            let response = begin_epoch::response(version, &reply, at(known).as_ref());
+            prop_assert_eq!(response.node_endpoints.len(), usize::from(known && version >= 1 && reply.leader.is_some()));
+            prop_assert_eq!(begin_epoch::read_response(through_bytes(&response, version)), Ok(reply.clone()));
         }
         for version in end_epoch::VERSIONS {
             let request = end_epoch::request(&here, version, epoch, leader, &successors);
             prop_assert_eq!(request.leader_endpoints.len(), usize::from(version >= 1));
             let read = end_epoch::read(&there, through_bytes(&request, version));
             prop_assert_eq!(read, Ok(Request::EndEpoch { epoch, leader, successors: successors.clone() }));
-            let response = end_epoch::response(version, &answered, at(known).as_ref());
-            prop_assert_eq!(response.node_endpoints.len(), usize::from(known && version >= 1 && answered.leader.is_some()));
-            prop_assert_eq!(end_epoch::answer(through_bytes(&response, version)), Ok(answered.clone()));
+            let response = end_epoch::response(version, &reply, at(known).as_ref());
+            prop_assert_eq!(response.node_endpoints.len(), usize::from(known && version >= 1 && reply.leader.is_some()));
+            prop_assert_eq!(end_epoch::read_response(through_bytes(&response, version)), Ok(reply.clone()));
         }
     }
 
@@ -196,48 +196,48 @@ proptest! {
     fn a_fetch_survives(here in local(), there in local(), fetch in fetch()) {
         for version in fetch::VERSIONS {
             let request = through_bytes(&fetch::request(&here, version, &fetch), version);
-            let told = if version >= 18 { fetch.high_watermark } else { Some(Offset(i64::MAX)) };
-            let expected = Fetch { replica: keyed(fetch.replica, version >= 17), high_watermark: told, ..fetch };
-            let bytes_max = BYTES_MAX.min(here.portions.log as usize);
-            let asked = fetch::Asked { fetch: expected, bytes_max };
-            prop_assert_eq!(fetch::read(&there, version, request), Ok(asked));
+            let carried = if version >= 18 { fetch.high_watermark } else { Some(Offset(i64::MAX)) };
+            let expected = Fetch { replica: keyed(fetch.replica, version >= 17), high_watermark: carried, ..fetch };
+            let bytes_max = BYTES_MAX.min(here.fetch_limits.log as usize);
+            let sent = fetch::ParsedFetch { fetch: expected, bytes_max };
+            prop_assert_eq!(fetch::read(&there, version, request), Ok(sent));
         }
     }
 
     #[test]
     fn the_answer_to_a_fetch_survives(
-        asked in fetch(),
+        sent in fetch(),
         which in 0..4,
         from in 0..100i64,
         last_epoch in 0..3,
         shape in prop::collection::vec((0..3i32, 1..4usize), 0..5),
         high_watermark in prop::option::of(offset()),
         (diverging_epoch, snapshot) in (epoch(), snapshot_id()),
-        (mut answered, known) in response_of(Just(Answer::Noted)),
+        (mut reply, known) in response_of(Just(ResponseBody::Noted)),
     ) {
         let (from, last_epoch) = (Offset(from), LeaderEpoch(last_epoch));
-        let asked = Fetch { from, last_epoch, ..asked };
+        let sent = Fetch { from, last_epoch, ..sent };
         let batches = batches(from, last_epoch, &shape);
         let records = RecordBytes::from(batches.clone().map_or_else(Bytes::new, |batches| batches.bytes));
-        answered.body = match which {
-            0 => Ok(Answer::Diverging(EpochEnd { epoch: diverging_epoch, end: snapshot.end })),
-            1 => Ok(Answer::Snapshot(snapshot)),
-            2 => answered.body.map(|_| Answer::Records(Records { from, high_watermark, batches: None })),
+        reply.body = match which {
+            0 => Ok(ResponseBody::Diverging(EpochEnd { epoch: diverging_epoch, end: snapshot.end })),
+            1 => Ok(ResponseBody::Snapshot(snapshot)),
+            2 => reply.body.map(|_| ResponseBody::Records(Records { from, high_watermark, batches: None })),
             _ => {
-                answered.epoch = answered.epoch.max(LeaderEpoch(20));
-                Ok(Answer::Records(Records { from, high_watermark, batches }))
+                reply.epoch = reply.epoch.max(LeaderEpoch(20));
+                Ok(ResponseBody::Records(Records { from, high_watermark, batches }))
             }
         };
-        let of_records = matches!(&answered.body, Ok(Answer::Records(Records { batches: Some(_), .. })));
+        let of_records = matches!(&reply.body, Ok(ResponseBody::Records(Records { batches: Some(_), .. })));
         for version in fetch::VERSIONS {
-            let read = fetch::Read {
+            let read = fetch::LogData {
                 records: if of_records { records.clone() } else { RecordBytes::new() },
                 log_start: Offset(0),
             };
-            let response = fetch::response(version, &answered, read, at(known).as_ref());
-            prop_assert_eq!(response.node_endpoints.len(), usize::from(known && version >= 17 && answered.leader.is_some()));
+            let response = fetch::response(version, &reply, read, at(known).as_ref());
+            prop_assert_eq!(response.node_endpoints.len(), usize::from(known && version >= 17 && reply.leader.is_some()));
             let response = through_bytes(&response, version);
-            prop_assert_eq!(fetch::answer(version, &asked, response), Ok(answered.clone()));
+            prop_assert_eq!(fetch::read_response(version, &sent, response), Ok(reply.clone()));
         }
     }
 
@@ -249,44 +249,44 @@ proptest! {
         (epoch, id) in (epoch(), snapshot_id()),
         position in 0..i64::MAX as u64 - 100,
         piece in prop::collection::vec(any::<u8>(), 0..100),
-        (mut answered, known) in response_of(Just(Answer::Noted)),
+        (mut reply, known) in response_of(Just(ResponseBody::Noted)),
     ) {
         let fetch = FetchSnapshot { replica, epoch, id, position };
         let size = position + piece.len() as u64;
         let bytes = Bytes::from(piece);
-        answered.body = answered.body.map(|_| Answer::SnapshotPiece(SnapshotPiece { id, size, position, bytes }));
+        reply.body = reply.body.map(|_| ResponseBody::SnapshotPiece(SnapshotPiece { id, size, position, bytes }));
         for version in fetch_snapshot::VERSIONS {
             let request = through_bytes(&fetch_snapshot::request(&here, &fetch), version);
             let expected = FetchSnapshot { replica: keyed(replica, version >= 1), ..fetch };
-            let bytes_max = BYTES_MAX.min(here.portions.snapshot as usize);
-            let asked = fetch_snapshot::Asked { fetch: expected, bytes_max };
-            prop_assert_eq!(fetch_snapshot::read(&there, request), Ok(asked));
-            let response = fetch_snapshot::response(version, &answered, at(known).as_ref());
-            prop_assert_eq!(response.node_endpoints.len(), usize::from(known && version >= 1 && answered.leader.is_some()));
-            prop_assert_eq!(fetch_snapshot::answer(through_bytes(&response, version)), Ok(answered.clone()));
+            let bytes_max = BYTES_MAX.min(here.fetch_limits.snapshot as usize);
+            let sent = fetch_snapshot::ParsedFetchSnapshot { fetch: expected, bytes_max };
+            prop_assert_eq!(fetch_snapshot::read(&there, request), Ok(sent));
+            let response = fetch_snapshot::response(version, &reply, at(known).as_ref());
+            prop_assert_eq!(response.node_endpoints.len(), usize::from(known && version >= 1 && reply.leader.is_some()));
+            prop_assert_eq!(fetch_snapshot::read_response(through_bytes(&response, version)), Ok(reply.clone()));
         }
     }
 }
 
 /// Encodes `message`, overwrites some bytes, and decodes the result.
-fn damaged<M: Message>(message: &M, version: i16, damage: &[(prop::sample::Index, u8)]) -> Option<M> {
+fn corrupted<M: Message>(message: &M, version: i16, corruption: &[(prop::sample::Index, u8)]) -> Option<M> {
     let mut writer = records::codec::Writer::new();
     message.encode(&mut writer, version).ok()?;
     let mut bytes = writer.into_bytes().to_vec();
-    for (at, byte) in damage {
+    for (at, byte) in corruption {
         let at = at.index(bytes.len());
         bytes[at] = *byte;
     }
     M::decode(&mut records::codec::Reader::new(Bytes::from(bytes)), version).ok()
 }
 
-fn damage() -> impl Strategy<Value = Vec<(prop::sample::Index, u8)>> {
+fn corruption() -> impl Strategy<Value = Vec<(prop::sample::Index, u8)>> {
     let byte = prop_oneof![any::<u8>(), Just(0xff), Just(0x80), Just(0x7f), Just(0)];
     prop::collection::vec((any::<prop::sample::Index>(), byte), 0..6)
 }
 
 /// Decodes `bytes` as every request and response type, and validates whatever decodes. Nothing may panic.
-fn take(local: &Local, asked: &Fetch, bytes: &Bytes) {
+fn read_all(local: &LocalReplica, sent: &Fetch, bytes: &Bytes) {
     fn body<R: WireRequest>(bytes: &Bytes, version: i16) -> Option<R> {
         R::decode_body(bytes.clone(), version).ok()
     }
@@ -299,11 +299,13 @@ fn take(local: &Local, asked: &Fetch, bytes: &Bytes) {
         let _ = body(bytes, version).map(|request| end_epoch::read(local, request));
         let _ = body(bytes, version).map(|request| fetch::read(local, version, request));
         let _ = body(bytes, version).map(|request| fetch_snapshot::read(local, request));
-        let _ = reply::<vote_wire::VoteRequest>(bytes, version).map(vote::answer);
-        let _ = reply::<begin_wire::BeginQuorumEpochRequest>(bytes, version).map(begin_epoch::answer);
-        let _ = reply::<end_wire::EndQuorumEpochRequest>(bytes, version).map(end_epoch::answer);
-        let _ = reply::<fetch_wire::FetchRequest>(bytes, version).map(|r| fetch::answer(version, asked, r));
-        let _ = reply::<snapshot_wire::FetchSnapshotRequest>(bytes, version).map(fetch_snapshot::answer);
+        let _ = reply::<vote_wire::VoteRequest>(bytes, version).map(vote::read_response);
+        let _ = reply::<begin_wire::BeginQuorumEpochRequest>(bytes, version).map(begin_epoch::read_response);
+        let _ = reply::<end_wire::EndQuorumEpochRequest>(bytes, version).map(end_epoch::read_response);
+        let _ =
+            reply::<fetch_wire::FetchRequest>(bytes, version).map(|r| fetch::read_response(version, sent, r));
+        let _ =
+            reply::<snapshot_wire::FetchSnapshotRequest>(bytes, version).map(fetch_snapshot::read_response);
     }
 }
 
@@ -311,8 +313,8 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(400))]
 
     #[test]
-    fn arbitrary_bytes_never_panic(local in local(), asked in fetch(), bytes in prop::collection::vec(any::<u8>(), 0..300)) {
-        take(&local, &asked, &Bytes::from(bytes));
+    fn arbitrary_bytes_never_panic(local in local(), sent in fetch(), bytes in prop::collection::vec(any::<u8>(), 0..300)) {
+        read_all(&local, &sent, &Bytes::from(bytes));
     }
 
     #[test]
@@ -320,61 +322,61 @@ proptest! {
         here in local(),
         (vote, fetch) in (vote(), fetch()),
         (epoch, id) in (epoch(), snapshot_id()),
-        damage in damage(),
+        damage in corruption(),
     ) {
         let there = here.clone();
         for version in 0..=18 {
             if version <= 2 && let Some(request) = vote::request(&here, there.me, version, &vote) {
-                let _ = damaged(&request, version, &damage).map(|request| vote::read(&there, request));
+                let _ = corrupted(&request, version, &damage).map(|request| vote::read(&there, request));
             }
             if version <= 1 {
                 let begin = begin_epoch::request(&here, there.me, version, epoch, here.me.id);
-                let _ = damaged(&begin, version, &damage).map(|request| begin_epoch::read(&there, request));
+                let _ = corrupted(&begin, version, &damage).map(|request| begin_epoch::read(&there, request));
                 let end = end_epoch::request(&here, version, epoch, here.me.id, &[here.me.id]);
-                let _ = damaged(&end, version, &damage).map(|request| end_epoch::read(&there, request));
-                let ask = FetchSnapshot { replica: here.me, epoch, id, position: 0 };
-                let ask = fetch_snapshot::request(&here, &ask);
-                let _ = damaged(&ask, version, &damage).map(|request| fetch_snapshot::read(&there, request));
+                let _ = corrupted(&end, version, &damage).map(|request| end_epoch::read(&there, request));
+                let message = FetchSnapshot { replica: here.me, epoch, id, position: 0 };
+                let message = fetch_snapshot::request(&here, &message);
+                let _ = corrupted(&message, version, &damage).map(|request| fetch_snapshot::read(&there, request));
             }
             if fetch::VERSIONS.contains(&version) {
-                let ask = fetch::request(&here, version, &fetch);
-                let _ = damaged(&ask, version, &damage).map(|request| fetch::read(&there, version, request));
+                let message = fetch::request(&here, version, &fetch);
+                let _ = corrupted(&message, version, &damage).map(|request| fetch::read(&there, version, request));
             }
         }
     }
 
     #[test]
     fn damaged_responses_never_panic(
-        asked in fetch(),
+        sent in fetch(),
         which in 0..3,
-        (mut answered, known) in response_of(Just(Answer::Noted)),
+        (mut reply, known) in response_of(Just(ResponseBody::Noted)),
         id in snapshot_id(),
         shape in prop::collection::vec((0..3i32, 1..4usize), 0..3),
-        damage in damage(),
+        damage in corruption(),
     ) {
-        let asked = Fetch { from: Offset(3), last_epoch: LeaderEpoch(1), ..asked };
+        let sent = Fetch { from: Offset(3), last_epoch: LeaderEpoch(1), ..sent };
         let leader = at(known);
         for version in 0..=1 {
-            let begin = begin_epoch::response(version, &answered, leader.as_ref());
-            let _ = damaged(&begin, version, &damage).map(begin_epoch::answer);
+            let begin = begin_epoch::response(version, &reply, leader.as_ref());
+            let _ = corrupted(&begin, version, &damage).map(begin_epoch::read_response);
         }
-        let bytes = batches(asked.from, asked.last_epoch, &shape).map_or_else(Bytes::new, |batches| batches.bytes);
-        answered.body = answered.body.map(|_| match which {
-            0 => Answer::Records(Records { from: asked.from, high_watermark: None, batches: None }),
-            1 => Answer::Snapshot(id),
-            _ => Answer::Diverging(EpochEnd { epoch: id.epoch, end: id.end }),
+        let bytes = batches(sent.from, sent.last_epoch, &shape).map_or_else(Bytes::new, |batches| batches.bytes);
+        reply.body = reply.body.map(|_| match which {
+            0 => ResponseBody::Records(Records { from: sent.from, high_watermark: None, batches: None }),
+            1 => ResponseBody::Snapshot(id),
+            _ => ResponseBody::Diverging(EpochEnd { epoch: id.epoch, end: id.end }),
         });
         for version in fetch::VERSIONS {
-            let read = fetch::Read { records: RecordBytes::from(bytes.clone()), log_start: Offset(0) };
-            let response = fetch::response(version, &answered, read, leader.as_ref());
-            let _ = damaged(&response, version, &damage).map(|response| fetch::answer(version, &asked, response));
+            let read = fetch::LogData { records: RecordBytes::from(bytes.clone()), log_start: Offset(0) };
+            let response = fetch::response(version, &reply, read, leader.as_ref());
+            let _ = corrupted(&response, version, &damage).map(|response| fetch::read_response(version, &sent, response));
         }
-        answered.body = answered.body.map(|_| {
-            Answer::SnapshotPiece(SnapshotPiece { id, size: 1 << 40, position: 7, bytes: bytes.clone() })
+        reply.body = reply.body.map(|_| {
+            ResponseBody::SnapshotPiece(SnapshotPiece { id, size: 1 << 40, position: 7, bytes: bytes.clone() })
         });
         for version in fetch_snapshot::VERSIONS {
-            let response = fetch_snapshot::response(version, &answered, leader.as_ref());
-            let _ = damaged(&response, version, &damage).map(fetch_snapshot::answer);
+            let response = fetch_snapshot::response(version, &reply, leader.as_ref());
+            let _ = corrupted(&response, version, &damage).map(fetch_snapshot::read_response);
         }
     }
 
@@ -387,16 +389,16 @@ proptest! {
         up_to in 0..8,
         shape in prop::collection::vec((0..3i32, 1..4usize), 0..5),
         cut in 0..80usize,
-        damage in prop::option::weighted(0.3, (any::<prop::sample::Index>(), any::<u8>())),
+        corruption in prop::option::weighted(0.3, (any::<prop::sample::Index>(), any::<u8>())),
     ) {
         let mut bytes = batches(Offset(3), LeaderEpoch(2), &shape).map_or_else(Vec::new, |b| b.bytes.to_vec());
         bytes.truncate(bytes.len().saturating_sub(cut));
-        if let Some((at, byte)) = damage && !bytes.is_empty() {
+        if let Some((at, byte)) = corruption && !bytes.is_empty() {
             let at = at.index(bytes.len());
             bytes[at] = byte;
         }
-        let place = Batched { from: Offset(from), epochs: LeaderEpoch(first)..=LeaderEpoch(up_to) };
-        let Ok(Some(accepted)) = check(Bytes::from(bytes.clone()), place) else { return Ok(()) };
+        let position = ExpectedPosition { from: Offset(from), epochs: LeaderEpoch(first)..=LeaderEpoch(up_to) };
+        let Ok(Some(accepted)) = check(Bytes::from(bytes.clone()), position) else { return Ok(()) };
         prop_assert_eq!(&bytes[..accepted.bytes.len()], &accepted.bytes[..]);
         prop_assert_eq!(accepted.base, Offset(from));
         let mut next = accepted.base;

@@ -4,8 +4,8 @@
 //! sent to an older peer; Kafka's replica then becomes a candidate at once.
 
 use super::{
-    Local, PARTITION, Senseless, asker, check_top, directory_id, leader_at, leader_id, only, rejection,
-    rejection_code, standing,
+    InvalidResponse, LocalReplica, PARTITION, check_top, directory_id, epoch_and_leader, leader_at,
+    leader_id, only, rejection, rejection_code, sender_key,
 };
 use controller::{METADATA_TOPIC, NodeEndpoint};
 use model::{LeaderEpoch, Offset};
@@ -14,7 +14,7 @@ use protocol::messages::vote::{
     AnsweredPartitionData, AnsweredTopicData, NodeEndpoint as LeaderAt, RequestedPartitionData,
     RequestedTopicData, VoteRequest, VoteResponse,
 };
-use raft::{Answer, EpochEnd, ReplicaKey, Response, Vote};
+use raft::{EpochEnd, ReplicaKey, Response, ResponseBody, Vote};
 use std::ops::RangeInclusive;
 
 /// The supported versions.
@@ -27,7 +27,7 @@ pub const PRE_VOTE: i16 = 2;
 const ENDPOINTS: i16 = 1;
 
 /// Builds the request of `vote` for `to`. `None` for a pre-vote if the version does not support it.
-pub fn request(local: &Local, to: ReplicaKey, version: i16, vote: &Vote) -> Option<VoteRequest> {
+pub fn request(local: &LocalReplica, to: ReplicaKey, version: i16, vote: &Vote) -> Option<VoteRequest> {
     let Vote { epoch, candidate, last, pre_vote } = *vote;
     if pre_vote && version < PRE_VOTE {
         return None;
@@ -47,7 +47,7 @@ pub fn request(local: &Local, to: ReplicaKey, version: i16, vote: &Vote) -> Opti
 }
 
 /// Validates and converts a request. Returns the code for an [`error_response`] if it is invalid.
-pub fn read(local: &Local, request: VoteRequest) -> Result<Vote, ErrorCode> {
+pub fn read(local: &LocalReplica, request: VoteRequest) -> Result<Vote, ErrorCode> {
     let VoteRequest { cluster_id, voter_id, topics } = request;
     local.check_cluster(cluster_id.as_deref())?;
     let topic = only(topics).filter(|topic| topic.topic_name == METADATA_TOPIC);
@@ -55,7 +55,7 @@ pub fn read(local: &Local, request: VoteRequest) -> Result<Vote, ErrorCode> {
     let partition = partition.filter(|partition| partition.partition_index == PARTITION);
     let partition = partition.ok_or(ErrorCode::InvalidRequest)?;
     local.check_voter(voter_id, partition.voter_directory_id)?;
-    let candidate = asker(partition.replica_id, partition.replica_directory_id)?;
+    let candidate = sender_key(partition.replica_id, partition.replica_directory_id)?;
     let (epoch, last_epoch, pre_vote) =
         (partition.replica_epoch, partition.last_offset_epoch, partition.pre_vote);
     // A candidate's epoch is later than that of its last record. For a pre-vote the two may be equal.
@@ -70,7 +70,7 @@ pub fn read(local: &Local, request: VoteRequest) -> Result<Vote, ErrorCode> {
 /// Builds the response from the quorum's result, with the leader's endpoint if known.
 pub fn response(version: i16, response: &Response, leader: Option<&NodeEndpoint>) -> VoteResponse {
     let vote_granted = match &response.body {
-        Ok(Answer::Vote { granted }) => *granted,
+        Ok(ResponseBody::Vote { granted }) => *granted,
         Ok(other) => panic!("a vote was answered with {other:?}"),
         Err(_) => false,
     };
@@ -92,21 +92,21 @@ pub fn response(version: i16, response: &Response, leader: Option<&NodeEndpoint>
 }
 
 /// The response to a request that [`read`] has rejected.
-pub fn refused(code: ErrorCode) -> VoteResponse {
+pub fn error_response(code: ErrorCode) -> VoteResponse {
     VoteResponse { error_code: code as i16, ..VoteResponse::default() }
 }
 
 /// Validates and converts a response.
-pub fn answer(response: VoteResponse) -> Result<Response, Senseless> {
+pub fn read_response(response: VoteResponse) -> Result<Response, InvalidResponse> {
     check_top(response.error_code)?;
     let topic = only(response.topics).filter(|topic| topic.topic_name == METADATA_TOPIC);
     let partition = topic.and_then(|topic| only(topic.partitions));
     let partition = partition.filter(|partition| partition.partition_index == PARTITION);
-    let partition = partition.ok_or(Senseless::Partition)?;
+    let partition = partition.ok_or(InvalidResponse::Partition)?;
     let body = rejection(partition.error_code)?;
-    let (epoch, leader) = standing(partition.leader_id, partition.leader_epoch)?;
+    let (epoch, leader) = epoch_and_leader(partition.leader_id, partition.leader_epoch)?;
     let granted = partition.vote_granted;
-    Ok(Response { epoch, leader, body: body.map(|()| Answer::Vote { granted }) })
+    Ok(Response { epoch, leader, body: body.map(|()| ResponseBody::Vote { granted }) })
 }
 
 #[cfg(test)]

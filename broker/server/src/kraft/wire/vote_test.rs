@@ -72,9 +72,9 @@ fn a_candidate_is_past_its_last_record_and_who_only_asks_need_not_be() {
 
 #[test]
 fn a_refused_vote_tells_no_epoch() {
-    let refused = refused(ErrorCode::InvalidVoterKey);
-    assert_eq!((refused.error_code, refused.topics.len()), (125, 0));
-    assert_eq!(answer(refused), Err(Senseless::Refused(ErrorCode::InvalidVoterKey)));
+    let invalid = error_response(ErrorCode::InvalidVoterKey);
+    assert_eq!((invalid.error_code, invalid.topics.len()), (125, 0));
+    assert_eq!(read_response(invalid), Err(InvalidResponse::Rejected(ErrorCode::InvalidVoterKey)));
 }
 
 #[test]
@@ -84,18 +84,22 @@ fn a_rejected_vote_tells_who_leads_which_epoch() {
     let at = NodeEndpoint { name: "C".into(), host: "c3".into(), port: 9093, security_protocol: 0 };
     let sent = response(2, &rejected, Some(&at));
     assert_eq!(sent.error_code, 0, "the request as a whole was taken");
-    let told = &sent.topics[0].partitions[0];
-    assert_eq!((told.error_code, told.leader_id, told.leader_epoch, told.vote_granted), (74, 3, 9, false));
+    let reported = &sent.topics[0].partitions[0];
+    assert_eq!(
+        (reported.error_code, reported.leader_id, reported.leader_epoch, reported.vote_granted),
+        (74, 3, 9, false)
+    );
     assert_eq!((sent.node_endpoints[0].node_id, &*sent.node_endpoints[0].host), (3, "c3"));
-    assert_eq!(answer(sent), Ok(rejected));
+    assert_eq!(read_response(sent), Ok(rejected));
 }
 
 #[test]
 fn a_response_about_something_else_is_senseless() {
-    let granted = Response { epoch: LeaderEpoch(5), leader: None, body: Ok(Answer::Vote { granted: true }) };
+    let granted =
+        Response { epoch: LeaderEpoch(5), leader: None, body: Ok(ResponseBody::Vote { granted: true }) };
     let sent = || response(2, &granted, None);
-    assert_eq!(answer(sent()), Ok(granted.clone()));
-    assert_eq!(answer(VoteResponse::default()), Err(Senseless::Partition));
+    assert_eq!(read_response(sent()), Ok(granted.clone()));
+    assert_eq!(read_response(VoteResponse::default()), Err(InvalidResponse::Partition));
     for change in [
         (|sent| sent.topics[0].topic_name = "t".into()) as fn(&mut VoteResponse),
         |sent| sent.topics[0].partitions[0].partition_index = 1,
@@ -103,13 +107,13 @@ fn a_response_about_something_else_is_senseless() {
     ] {
         let mut sent = sent();
         change(&mut sent);
-        assert_eq!(answer(sent), Err(Senseless::Partition));
+        assert_eq!(read_response(sent), Err(InvalidResponse::Partition));
     }
     let mut negative = sent();
     negative.topics[0].partitions[0].leader_epoch = -1;
-    assert_eq!(answer(negative), Err(Senseless::Number("leader epoch")));
+    assert_eq!(read_response(negative), Err(InvalidResponse::Number("leader epoch")));
     // Kafka returns this error at partition level, with an arbitrary epoch.
     let mut misdirected = sent();
     misdirected.topics[0].partitions[0].error_code = ErrorCode::InvalidVoterKey as i16;
-    assert_eq!(answer(misdirected), Err(Senseless::Refused(ErrorCode::InvalidVoterKey)));
+    assert_eq!(read_response(misdirected), Err(InvalidResponse::Rejected(ErrorCode::InvalidVoterKey)));
 }

@@ -14,16 +14,16 @@ mod replica_fetcher;
 mod session;
 mod throttle;
 
-use super::suspect_leaders::Doubts;
+use super::suspect_leaders::SuspectLeaders;
 use crate::quotas::Quotas;
 use crate::shard::handle::Shards;
-use crate::shard::outbox::Wanting;
-use crate::shard::replica::messages::{Position, Want};
-use crate::support::node_client::Link;
+use crate::shard::outbox::AssignmentReceiver;
+use crate::shard::replica::messages::{FetchAssignment, FetchPosition};
+use crate::support::node_client::NodeClient;
 use controller::ClusterImage;
 use model::config::{BrokerSettings, RequestSettings};
 use model::{BrokerEpoch, BrokerId, PartitionKey};
-use replica_fetcher::{Line, Wanted};
+use replica_fetcher::{PositionUpdate, ReplicaFetcher};
 use runtime::Runtime;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -44,13 +44,13 @@ pub struct Cluster {
 }
 
 /// The task that routes assignments to the fetchers.
-struct Fetchers<R: Runtime> {
+struct FetcherManager<R: Runtime> {
     rt: R,
     cluster: Cluster,
     shards: Shards,
-    doubts: Doubts,
+    suspect_leaders: SuspectLeaders,
     quotas: Quotas,
-    lines: BTreeMap<BrokerId, mpsc::UnboundedSender<Wanted>>,
+    senders: BTreeMap<BrokerId, mpsc::UnboundedSender<PositionUpdate>>,
     /// The leader that each partition is fetched from. Bound: the followed partitions.
     routes: BTreeMap<PartitionKey, BrokerId>,
 }
@@ -60,53 +60,60 @@ pub fn start<R: Runtime>(
     rt: &R,
     cluster: Cluster,
     shards: Shards,
-    doubts: Doubts,
+    suspect_leaders: SuspectLeaders,
     quotas: Quotas,
-    wanting: Wanting,
+    receiver: AssignmentReceiver,
 ) {
-    let (lines, routes) = (BTreeMap::new(), BTreeMap::new());
-    let fetchers = Fetchers { rt: rt.clone(), cluster, shards, doubts, quotas, lines, routes };
-    rt.spawn_detached("fetchers", fetchers.run(wanting));
+    let (senders, routes) = (BTreeMap::new(), BTreeMap::new());
+    let manager =
+        FetcherManager { rt: rt.clone(), cluster, shards, suspect_leaders, quotas, senders, routes };
+    rt.spawn_detached("fetchers", manager.run(receiver));
 }
 
-impl<R: Runtime> Fetchers<R> {
-    async fn run(mut self, mut wanting: Wanting) {
-        while let Some(Want { partition, from }) = wanting.wants.recv().await {
+impl<R: Runtime> FetcherManager<R> {
+    async fn run(mut self, mut receiver: AssignmentReceiver) {
+        while let Some(FetchAssignment { partition, from }) = receiver.assignments.recv().await {
             let leader = from.map(|(leader, _)| leader);
             if let Some(before) = self.routes.get(&partition).copied()
                 && leader != Some(before)
             {
                 self.routes.remove(&partition);
-                self.tell(before, partition, None);
+                self.forward(before, partition, None);
             }
             if let Some((leader, position)) = from {
                 self.routes.insert(partition, leader);
-                self.tell(leader, partition, Some(position));
+                self.forward(leader, partition, Some(position));
             }
         }
     }
 
-    fn tell(&mut self, leader: BrokerId, partition: PartitionKey, position: Option<Position>) {
-        let line = self.lines.entry(leader).or_insert_with(|| {
-            let (sender, wanted) = mpsc::unbounded_channel();
-            let (lost, quotas) = (self.doubts.of(leader), self.quotas.clone());
-            let line =
-                Line::new(self.rt.clone(), leader, self.cluster.clone(), self.shards.clone(), lost, quotas);
-            self.rt.spawn_detached("fetcher", line.run(wanted));
+    fn forward(&mut self, leader: BrokerId, partition: PartitionKey, position: Option<FetchPosition>) {
+        let fetcher = self.senders.entry(leader).or_insert_with(|| {
+            let (sender, updates) = mpsc::unbounded_channel();
+            let (lost, quotas) = (self.suspect_leaders.register(leader), self.quotas.clone());
+            let fetcher = ReplicaFetcher::new(
+                self.rt.clone(),
+                leader,
+                self.cluster.clone(),
+                self.shards.clone(),
+                lost,
+                quotas,
+            );
+            self.rt.spawn_detached("fetcher", fetcher.run(updates));
             sender
         });
         // A fetcher ends only when this task does.
-        let _ = line.send((partition, position));
+        let _ = fetcher.send((partition, position));
     }
 }
 
 /// A client for the broker's inter-broker listener, with its current epoch. `None` if it has no such
 /// endpoint.
-fn link<R: Runtime>(rt: &R, cluster: &Cluster, to: BrokerId) -> Option<(BrokerEpoch, Link<R>)> {
+fn link<R: Runtime>(rt: &R, cluster: &Cluster, to: BrokerId) -> Option<(BrokerEpoch, NodeClient<R>)> {
     let image = cluster.image.load();
     let broker = image.broker(to)?;
     let listener = &cluster.settings.inter_broker_listener;
     let at = broker.endpoints.iter().find(|endpoint| endpoint.name == *listener)?;
     let client_id = format!("broker-{}-fetcher", cluster.settings.node_id);
-    Some((broker.epoch, Link::new(rt.clone(), at.clone(), client_id)))
+    Some((broker.epoch, NodeClient::new(rt.clone(), at.clone(), client_id)))
 }

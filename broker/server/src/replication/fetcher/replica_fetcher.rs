@@ -11,15 +11,17 @@
 //! After a long network partition a connection stays silent about as long again, because TCP retransmission
 //! backs off. If an assignment arrives while a response is overdue, the fetcher therefore reconnects.
 
-use super::session::{Ask, Plan};
-use super::throttle::Throttling;
+use super::session::{FollowerSession, SessionRequest};
+use super::throttle::FollowerThrottle;
 use super::{Cluster, link};
 use crate::quotas::Quotas;
-use crate::replication::suspect_leaders::Lost;
+use crate::replication::suspect_leaders::ContactLostAt;
 use crate::shard::handle::Shards;
 use crate::shard::messages::Message;
-use crate::shard::replica::messages::{Copied, CopiedPart, Copy, Next, Position};
-use crate::support::node_client::{Link, LinkError};
+use crate::shard::replica::messages::{
+    FetchContinuation, FetchPosition, ReplicatedData, ReplicatedPart, ReplicatedPayload,
+};
+use crate::support::node_client::{NodeClient, NodeClientError};
 use client::CallError;
 use model::time::Duration;
 use model::{
@@ -43,31 +45,31 @@ const FETCH: RangeInclusive<i16> = 15..=17;
 /// Versions of ListOffsets.
 const LIST_OFFSETS: RangeInclusive<i16> = 4..=9;
 /// Maximum number of fetches in flight.
-const UNDER_WAY_MAX: usize = 2;
+const IN_FLIGHT_MAX: usize = 2;
 /// How long the next fetch from a Kafka leader waits for the fsync of the previous response's records.
 const FSYNC_WAIT_MAX: Duration = Duration::from_millis(10);
 /// Request timeout, in addition to the fetch's maximum wait.
-const ANSWER_MAX: Duration = Duration::from_secs(30);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 /// Time past the fetch's maximum wait after which a response is overdue.
 const OVERDUE_AFTER: Duration = Duration::from_secs(2);
 /// Connect timeout. TCP backs off while a host is down, so a new attempt finds a restarted host sooner.
-const CONNECT_MAX: Duration = Duration::from_secs(2);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// Backoff after a failure. It doubles from the minimum to the maximum.
-const PAUSE_MIN: Duration = Duration::from_millis(20);
-const PAUSE_MAX: Duration = Duration::from_secs(1);
+const BACKOFF_MIN: Duration = Duration::from_millis(20);
+const BACKOFF_MAX: Duration = Duration::from_secs(1);
 /// Interval between checks for a restart of the leader.
-const LOOK_EVERY: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// The ListOffsets timestamp that selects the log start offset.
 const EARLIEST: i64 = -2;
 
 /// A partition and its fetch position; `None` stops fetching it.
-pub(super) type Wanted = (PartitionKey, Option<Position>);
+pub(super) type PositionUpdate = (PartitionKey, Option<FetchPosition>);
 
-type Answer = Pin<Box<dyn Future<Output = Result<FetchResponse, CallError>> + Send>>;
+type PendingResponse = Pin<Box<dyn Future<Output = Result<FetchResponse, CallError>> + Send>>;
 
 /// A fetch in flight.
-struct UnderWay {
-    answer: Answer,
+struct InFlightFetch {
+    reply_future: PendingResponse,
     /// The request's sequence number.
     number: u64,
     /// Whether the request begins a session.
@@ -77,111 +79,117 @@ struct UnderWay {
 }
 
 /// The task's state.
-pub(super) struct Line<R: Runtime> {
+pub(super) struct ReplicaFetcher<R: Runtime> {
     rt: R,
     leader: BrokerId,
     cluster: Cluster,
     shards: Shards,
-    lost: Lost,
+    lost: ContactLostAt,
     /// The connection to the leader, and the leader's broker epoch when it was created.
-    link: Option<(BrokerEpoch, Link<R>)>,
-    plan: Plan,
-    under_way: VecDeque<UnderWay>,
+    link: Option<(BrokerEpoch, NodeClient<R>)>,
+    session_state: FollowerSession,
+    in_flight: VecDeque<InFlightFetch>,
     /// Number of consecutive failures.
     failures: u32,
     /// Whether an overdue fetch was abandoned since the last response. The next one then gets its full
     /// timeout, so that a slow link still makes progress.
-    has_redialled: bool,
+    has_reconnected: bool,
     /// End of the current backoff.
-    paused: Instant,
+    backoff_until: Instant,
     /// When the last response was handed to the shards.
     handed_over: Instant,
-    throttling: Throttling,
+    throttling: FollowerThrottle,
 }
 
-impl<R: Runtime> Line<R> {
+impl<R: Runtime> ReplicaFetcher<R> {
     pub(super) fn new(
         rt: R,
         leader: BrokerId,
         cluster: Cluster,
         shards: Shards,
-        lost: Lost,
+        lost: ContactLostAt,
         quotas: Quotas,
-    ) -> Line<R> {
-        Line {
+    ) -> ReplicaFetcher<R> {
+        ReplicaFetcher {
             rt,
             leader,
             cluster,
             shards,
             lost,
             link: None,
-            plan: Plan::default(),
-            under_way: VecDeque::new(),
+            session_state: FollowerSession::default(),
+            in_flight: VecDeque::new(),
             failures: 0,
-            has_redialled: false,
-            paused: Instant::default(),
+            has_reconnected: false,
+            backoff_until: Instant::default(),
             handed_over: Instant::default(),
-            throttling: Throttling::new(quotas),
+            throttling: FollowerThrottle::new(quotas),
         }
     }
 
     /// Fetches until the assignment channel closes.
-    pub(super) async fn run(mut self, mut wanted: mpsc::UnboundedReceiver<Wanted>) {
+    pub(super) async fn run(mut self, mut wanted: mpsc::UnboundedReceiver<PositionUpdate>) {
         let rt = self.rt.clone();
-        let mut is_wanted_anew = false;
+        let mut has_new_position = false;
         loop {
             let now = self.rt.now();
-            self.plan.wake(now);
-            self.forget_the_dead();
-            if now >= self.not_before() && self.may_ask() {
-                self.ask().await;
+            self.session_state.wake(now);
+            self.reconnect_if_restarted();
+            if now >= self.not_before() && self.may_fetch() {
+                self.send_fetch().await;
             }
-            let paused = (!self.plan.is_empty() && self.under_way.is_empty()).then(|| self.not_before());
-            let deadline = self.plan.next_deadline().into_iter().chain(paused.filter(|at| *at > now)).min();
-            let is_held_up = std::mem::take(&mut is_wanted_anew)
-                && !self.has_redialled
-                && self.under_way.front().is_some_and(|first| now >= first.due);
-            let answer = async {
-                match self.under_way.front_mut() {
-                    Some(UnderWay { answer, .. }) => answer.await,
+            let backoff_until =
+                (!self.session_state.is_empty() && self.in_flight.is_empty()).then(|| self.not_before());
+            let deadline = self
+                .session_state
+                .next_deadline()
+                .into_iter()
+                .chain(backoff_until.filter(|at| *at > now))
+                .min();
+            let is_overdue = std::mem::take(&mut has_new_position)
+                && !self.has_reconnected
+                && self.in_flight.front().is_some_and(|first| now >= first.due);
+            let reply_future = async {
+                match self.in_flight.front_mut() {
+                    Some(InFlightFetch { reply_future, .. }) => reply_future.await,
                     None => std::future::pending().await,
                 }
             };
             tokio::select! { biased;
-                want = wanted.recv() => {
-                    if want.is_none() {
+                update = wanted.recv() => {
+                    if update.is_none() {
                         return;
                     }
                     // One group commit updates several partitions. Drain them all into one request.
-                    let mut next = want;
+                    let mut next = update;
                     while let Some((key, position)) = next {
-                        is_wanted_anew |= position.is_some();
+                        has_new_position |= position.is_some();
                         match position {
-                            Some(position) => self.plan.want(key, position),
-                            None => self.plan.leave(key),
+                            Some(position) => self.session_state.assign(key, position),
+                            None => self.session_state.remove(key),
                         }
                         next = wanted.try_recv().ok();
                     }
                 }
-                answer = answer => {
-                    let UnderWay { number, begins, .. } = self.under_way.pop_front().expect("just answered");
-                    match answer {
+                reply_future = reply_future => {
+                    let InFlightFetch { number, begins, .. } = self.in_flight.pop_front().expect("just answered");
+                    match reply_future {
                         Ok(response) => {
-                            self.has_redialled = false;
+                            self.has_reconnected = false;
                             if self.lost.load().is_some() {
                                 self.lost.publish(None);
                             }
-                            self.answered(response, number, begins).await;
+                            self.handle_response(response, number, begins).await;
                         }
                         Err(error) => self.failed(&error.to_string()),
                     }
                 }
                 // This branch comes after the response's: a response that arrived while the task was busy is
                 // not overdue.
-                () = std::future::ready(()), if is_held_up => {
+                () = std::future::ready(()), if is_overdue => {
                     debug!(leader = %self.leader, "a fetch is overdue: the leader is dialled anew");
-                    self.has_redialled = true;
-                    self.hang_up();
+                    self.has_reconnected = true;
+                    self.disconnect();
                 }
                 () = rt.sleep_until(deadline.unwrap_or_default()), if deadline.is_some() => {}
             }
@@ -190,20 +198,20 @@ impl<R: Runtime> Line<R> {
 
     /// Reconnects at once if the leader has a new broker epoch. After a power loss the old connection reports
     /// no error, and its requests never get a response.
-    fn forget_the_dead(&mut self) {
-        let Some((asked, _)) = &self.link else { return };
-        if is_replaced(&self.cluster, self.leader, *asked) {
-            self.hang_up();
+    fn reconnect_if_restarted(&mut self) {
+        let Some((connected_epoch, _)) = &self.link else { return };
+        if is_replaced(&self.cluster, self.leader, *connected_epoch) {
+            self.disconnect();
             self.failures = 0;
-            self.paused = self.rt.now();
+            self.backoff_until = self.rt.now();
         }
     }
 
     /// Drops the connection, the session and the fetches in flight.
-    fn hang_up(&mut self) {
+    fn disconnect(&mut self) {
         self.link = None;
-        self.under_way.clear();
-        self.plan.lost();
+        self.in_flight.clear();
+        self.session_state.lost();
     }
 
     /// Whether the connected leader is a Kafka broker, where a second fetch does not interrupt the first.
@@ -213,49 +221,55 @@ impl<R: Runtime> Line<R> {
 
     /// The earliest time for the next fetch.
     fn not_before(&self) -> Instant {
-        match self.is_sequential() && self.plan.has_in_hand() {
-            true => self.paused.max(self.handed_over + FSYNC_WAIT_MAX),
-            false => self.paused,
+        match self.is_sequential() && self.session_state.is_processing() {
+            true => self.backoff_until.max(self.handed_over + FSYNC_WAIT_MAX),
+            false => self.backoff_until,
         }
     }
 
-    fn may_ask(&self) -> bool {
-        match self.under_way.len() {
-            0 => !self.plan.is_empty(),
-            under_way => under_way < UNDER_WAY_MAX && !self.is_sequential() && self.plan.has_news(),
+    fn may_fetch(&self) -> bool {
+        match self.in_flight.len() {
+            0 => !self.session_state.is_empty(),
+            in_flight => {
+                in_flight < IN_FLIGHT_MAX && !self.is_sequential() && self.session_state.has_updates()
+            }
         }
     }
 
-    async fn ask(&mut self) {
+    async fn send_fetch(&mut self) {
         if self.link.is_none() {
             self.link = link(&self.rt, &self.cluster, self.leader);
         }
         let Some((_, link)) = &mut self.link else { return self.failed("it has no address") };
-        if let Err(failure) = link.ready(link.deadline(CONNECT_MAX)).await {
+        if let Err(failure) = link.ready(link.deadline(CONNECT_TIMEOUT)).await {
             return self.failed(&format!("{failure:?}"));
         }
-        let asked = self.rt.now();
-        self.throttling.hold_back(&self.cluster, &mut self.plan, self.rt.now()).await;
-        let Some(ask) = self.plan.ask() else { return };
-        let (number, begins) = (ask.number, ask.epoch == 0);
+        let sent_at = self.rt.now();
+        self.throttling.delay_throttled(&self.cluster, &mut self.session_state, self.rt.now()).await;
+        let Some(fetch) = self.session_state.next_fetch() else { return };
+        let (number, begins) = (fetch.number, fetch.epoch == 0);
         let mut wait = Duration::from_millis(self.cluster.settings.replication.fetch_wait_ms.into());
         if !link.is_to_tidemark() {
             // The response must arrive before a partition is due to be fetched again.
-            let wanted_again = if self.plan.has_in_hand() { Some(asked) } else { self.plan.next_deadline() };
-            wait = wanted_again.map_or(wait, |at| wait.min(at.max(asked).since(asked)));
+            let wanted_again = if self.session_state.is_processing() {
+                Some(sent_at)
+            } else {
+                self.session_state.next_deadline()
+            };
+            wait = wanted_again.map_or(wait, |at| wait.min(at.max(sent_at).since(sent_at)));
         }
-        let request = request(&self.cluster, ask, wait);
+        let request = request(&self.cluster, fetch, wait);
         match link.send(FETCH, |_| Some(request)).await {
             Ok((_, pending)) => {
-                let answer = Box::pin(pending.answer(asked + wait + ANSWER_MAX));
-                let due = asked + wait + OVERDUE_AFTER;
-                self.under_way.push_back(UnderWay { answer, number, begins, due });
+                let reply_future = Box::pin(pending.response(sent_at + wait + REQUEST_TIMEOUT));
+                let due = sent_at + wait + OVERDUE_AFTER;
+                self.in_flight.push_back(InFlightFetch { reply_future, number, begins, due });
             }
-            Err(LinkError::Unspoken) => {
+            Err(NodeClientError::UnsupportedVersion) => {
                 warn!(leader = %self.leader, "it does not speak the versions of Fetch that followers need");
                 self.failed("versions");
             }
-            Err(LinkError::Failed(failure)) => self.failed(&format!("{failure:?}")),
+            Err(NodeClientError::Failed(failure)) => self.failed(&format!("{failure:?}")),
         }
     }
 
@@ -265,34 +279,34 @@ impl<R: Runtime> Line<R> {
         if self.failures == 0 {
             self.lost.publish(Some(self.rt.now()));
         }
-        self.hang_up();
-        self.paused = self.rt.now() + pause(self.failures);
+        self.disconnect();
+        self.backoff_until = self.rt.now() + backoff(self.failures);
         self.failures += 1;
     }
 
-    async fn answered(&mut self, response: FetchResponse, number: u64, begins: bool) {
+    async fn handle_response(&mut self, response: FetchResponse, number: u64, begins: bool) {
         match ErrorCode::from_code(response.error_code) {
             ErrorCode::None => {}
             ErrorCode::FetchSessionIdNotFound
             | ErrorCode::InvalidFetchSessionEpoch
             | ErrorCode::FetchSessionTopicIdError => {
                 // Later requests in flight use the same session, so they fail too.
-                return self.hang_up();
+                return self.disconnect();
             }
             code => return self.failed(&code.to_string()),
         }
         self.failures = 0;
         if begins {
-            self.plan.begun(response.session_id);
+            self.session_state.begun(response.session_id);
         }
         let mut parts = Vec::new();
         for topic in response.responses {
             for data in topic.partitions {
                 let index = PartitionIndex(data.partition_index);
                 let key = PartitionKey { topic: TopicId(topic.topic_id), index };
-                let Some(asked) = self.plan.asked(key, number) else { continue };
-                if let Some(part) = self.judge(key, asked, data).await {
-                    parts.push((part, asked));
+                let Some(requested) = self.session_state.requested_position(key, number) else { continue };
+                if let Some(part) = self.handle_partition(key, requested, data).await {
+                    parts.push((part, requested));
                 }
             }
         }
@@ -301,12 +315,17 @@ impl<R: Runtime> Line<R> {
     }
 
     /// Converts one partition's response into input for its shard. `None` if the fetch must be retried.
-    async fn judge(&mut self, key: PartitionKey, asked: Position, data: PartitionData) -> Option<CopiedPart> {
-        let part = |found| CopiedPart {
+    async fn handle_partition(
+        &mut self,
+        key: PartitionKey,
+        requested: FetchPosition,
+        data: PartitionData,
+    ) -> Option<ReplicatedPart> {
+        let part = |found| ReplicatedPart {
             partition: key,
             leader: self.leader,
-            epoch: asked.epoch,
-            from: asked.from,
+            epoch: requested.epoch,
+            from: requested.from,
             high_watermark: Offset(data.high_watermark),
             log_start: Offset(data.log_start_offset),
             found,
@@ -315,38 +334,38 @@ impl<R: Runtime> Line<R> {
             ErrorCode::None if data.diverging_epoch.epoch >= 0 && data.diverging_epoch.end_offset >= 0 => {
                 let epoch = LeaderEpoch(data.diverging_epoch.epoch);
                 let end = Offset(data.diverging_epoch.end_offset);
-                Some(part(Copy::Diverges(EpochEnd { epoch, end })))
+                Some(part(ReplicatedPayload::Diverges(EpochEnd { epoch, end })))
             }
-            ErrorCode::None => Some(part(Copy::Records(data.records.into_bytes()))),
-            ErrorCode::OffsetOutOfRange => match self.start(key, asked.epoch).await {
-                Some(start) => Some(CopiedPart {
+            ErrorCode::None => Some(part(ReplicatedPayload::Records(data.records.into_bytes()))),
+            ErrorCode::OffsetOutOfRange => match self.leader_log_start(key, requested.epoch).await {
+                Some(start) => Some(ReplicatedPart {
                     partition: key,
                     leader: self.leader,
-                    epoch: asked.epoch,
-                    from: asked.from,
+                    epoch: requested.epoch,
+                    from: requested.from,
                     high_watermark: start,
                     log_start: start,
-                    found: Copy::OutOfRange,
+                    found: ReplicatedPayload::OutOfRange,
                 }),
                 None => {
-                    self.rest(key, asked, 0);
+                    self.back_off(key, requested, 0);
                     None
                 }
             },
             code => {
                 debug!(partition = %key, %code, "a partition can't be fetched now");
-                self.rest(key, asked, 0);
+                self.back_off(key, requested, 0);
                 None
             }
         }
     }
 
-    fn rest(&mut self, key: PartitionKey, position: Position, failures: u32) {
-        self.plan.rest(key, position, self.rt.now() + pause(failures));
+    fn back_off(&mut self, key: PartitionKey, position: FetchPosition, failures: u32) {
+        self.session_state.delay(key, position, self.rt.now() + backoff(failures));
     }
 
     /// Requests the leader's log start offset.
-    async fn start(&mut self, key: PartitionKey, epoch: LeaderEpoch) -> Option<Offset> {
+    async fn leader_log_start(&mut self, key: PartitionKey, epoch: LeaderEpoch) -> Option<Offset> {
         let request = ListOffsetsRequest {
             replica_id: self.cluster.settings.node_id.0,
             topics: vec![ListOffsetsTopic {
@@ -359,12 +378,12 @@ impl<R: Runtime> Line<R> {
             }],
             ..ListOffsetsRequest::default()
         };
-        let (asked, link) = self.link.as_mut()?;
-        let deadline = link.deadline(ANSWER_MAX);
+        let (connected_epoch, link) = self.link.as_mut()?;
+        let deadline = link.deadline(REQUEST_TIMEOUT);
         let (_, response) = tokio::select! { biased;
-            answered = link.call(LIST_OFFSETS, deadline, |_| Some(request)) => answered.ok()?,
+            result = link.call(LIST_OFFSETS, deadline, |_| Some(request)) => result.ok()?,
             // The main loop is blocked during this call, so watch for a leader restart here.
-            () = replaced(&self.rt, &self.cluster, self.leader, *asked) => return None,
+            () = replaced(&self.rt, &self.cluster, self.leader, *connected_epoch) => return None,
         };
         let partition = response.topics.first()?.partitions.first()?;
         (partition.error_code == 0 && partition.offset >= 0).then_some(Offset(partition.offset))
@@ -372,38 +391,38 @@ impl<R: Runtime> Line<R> {
 
     /// Passes fetched data to the shards and applies the next position of each partition. No assignments are
     /// read meanwhile, which keeps a shard's messages in order.
-    async fn hand_over(&mut self, parts: Vec<(CopiedPart, Position)>) {
-        let mut by_shard: BTreeMap<usize, Vec<CopiedPart>> = BTreeMap::new();
-        let mut asked = BTreeMap::new();
-        self.throttling.copied(&self.cluster, &parts, self.rt.now()).await;
+    async fn hand_over(&mut self, parts: Vec<(ReplicatedPart, FetchPosition)>) {
+        let mut by_shard: BTreeMap<usize, Vec<ReplicatedPart>> = BTreeMap::new();
+        let mut requested = BTreeMap::new();
+        self.throttling.record_fetched(&self.cluster, &parts, self.rt.now()).await;
         for (part, position) in parts {
-            asked.insert(part.partition, position);
-            if !matches!(&part.found, Copy::Records(bytes) if bytes.is_empty()) {
-                self.plan.in_hand(part.partition);
+            requested.insert(part.partition, position);
+            if !matches!(&part.found, ReplicatedPayload::Records(bytes) if bytes.is_empty()) {
+                self.session_state.processing(part.partition);
             }
-            by_shard.entry(self.shards.of(part.partition)).or_default().push(part);
+            by_shard.entry(self.shards.shard_of(part.partition)).or_default().push(part);
         }
-        let mut answers = Vec::new();
+        let mut replies = Vec::new();
         for (shard, parts) in by_shard {
-            let (reply, answer) = oneshot::channel();
-            self.shards.send(shard, Message::Copied(Copied { parts, reply })).await;
-            answers.push(answer);
+            let (reply, reply_future) = oneshot::channel();
+            self.shards.send(shard, Message::ReplicatedData(ReplicatedData { parts, reply })).await;
+            replies.push(reply_future);
         }
-        for answer in answers {
-            for (key, next) in answer.await.unwrap_or_default() {
-                let position = asked[&key];
+        for reply_future in replies {
+            for (key, next) in reply_future.await.unwrap_or_default() {
+                let position = requested[&key];
                 match next {
-                    Next::From(position) => self.plan.want(key, position),
-                    Next::Same => self.plan.want(key, position),
-                    Next::Again => {
+                    FetchContinuation::From(position) => self.session_state.assign(key, position),
+                    FetchContinuation::Same => self.session_state.assign(key, position),
+                    FetchContinuation::Again => {
                         // Back off exponentially: a full disk stays full, and the leader would resend the
                         // same data fifty times a second.
-                        let times = self.plan.refused(key, position);
-                        self.rest(key, position, times);
+                        let times = self.session_state.append_failed(key, position);
+                        self.back_off(key, position, times);
                     }
                     // The shard sends, or has sent, a new assignment.
-                    Next::Later => {}
-                    Next::Gone => self.plan.leave(key),
+                    FetchContinuation::Later => {}
+                    FetchContinuation::Stop => self.session_state.remove(key),
                 }
             }
         }
@@ -411,24 +430,24 @@ impl<R: Runtime> Line<R> {
 }
 
 /// Whether the leader's broker epoch is no longer `connected_epoch`.
-fn is_replaced(cluster: &Cluster, leader: BrokerId, asked: BrokerEpoch) -> bool {
-    cluster.image.load().broker(leader).is_some_and(|present| present.epoch != asked)
+fn is_replaced(cluster: &Cluster, leader: BrokerId, connected_epoch: BrokerEpoch) -> bool {
+    cluster.image.load().broker(leader).is_some_and(|present| present.epoch != connected_epoch)
 }
 
 /// Completes when the leader has a new broker epoch.
-async fn replaced<R: Runtime>(rt: &R, cluster: &Cluster, leader: BrokerId, asked: BrokerEpoch) {
-    while !is_replaced(cluster, leader, asked) {
-        rt.sleep_until(rt.now() + LOOK_EVERY).await;
+async fn replaced<R: Runtime>(rt: &R, cluster: &Cluster, leader: BrokerId, connected_epoch: BrokerEpoch) {
+    while !is_replaced(cluster, leader, connected_epoch) {
+        rt.sleep_until(rt.now() + POLL_INTERVAL).await;
     }
 }
 
 /// Backoff after a failure that follows `failures` consecutive ones.
-fn pause(failures: u32) -> Duration {
-    (PAUSE_MIN * (1 << failures.min(16))).min(PAUSE_MAX)
+fn backoff(failures: u32) -> Duration {
+    (BACKOFF_MIN * (1 << failures.min(16))).min(BACKOFF_MAX)
 }
 
-fn request(cluster: &Cluster, ask: Ask, wait: Duration) -> FetchRequest {
-    let Ask { session, epoch, wanted, forgotten, .. } = ask;
+fn request(cluster: &Cluster, fetch: SessionRequest, wait: Duration) -> FetchRequest {
+    let SessionRequest { session, epoch, assigned: wanted, forgotten, .. } = fetch;
     let settings = &cluster.settings.replication;
     let mut topics: Vec<FetchTopic> = Vec::new();
     for (key, position) in wanted {
@@ -446,12 +465,12 @@ fn request(cluster: &Cluster, ask: Ask, wait: Duration) -> FetchRequest {
         };
         topics.last_mut().expect("just pushed").partitions.push(partition);
     }
-    let mut gone: Vec<ForgottenTopic> = Vec::new();
+    let mut forgotten_topics: Vec<ForgottenTopic> = Vec::new();
     for key in forgotten {
-        if gone.last().is_none_or(|last| last.topic_id != key.topic.0) {
-            gone.push(ForgottenTopic { topic_id: key.topic.0, ..ForgottenTopic::default() });
+        if forgotten_topics.last().is_none_or(|last| last.topic_id != key.topic.0) {
+            forgotten_topics.push(ForgottenTopic { topic_id: key.topic.0, ..ForgottenTopic::default() });
         }
-        gone.last_mut().expect("just pushed").partitions.push(key.index.0);
+        forgotten_topics.last_mut().expect("just pushed").partitions.push(key.index.0);
     }
     FetchRequest {
         replica_state: ReplicaState {
@@ -464,7 +483,7 @@ fn request(cluster: &Cluster, ask: Ask, wait: Duration) -> FetchRequest {
         session_id: session,
         session_epoch: epoch,
         topics,
-        forgotten_topics_data: gone,
+        forgotten_topics_data: forgotten_topics,
         ..FetchRequest::default()
     }
 }

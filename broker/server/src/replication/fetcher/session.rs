@@ -11,13 +11,13 @@
 //! A partition leaves the session while its shard processes a response, or the leader would send the same
 //! data again. The type is pure: the caller reports requests and responses.
 
-use crate::shard::replica::messages::Position;
+use crate::shard::replica::messages::FetchPosition;
 use model::{Instant, PartitionKey};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The session fields and partitions of one fetch request.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Ask {
+pub struct SessionRequest {
     /// The session ID; 0 if there is no session yet.
     pub session: i32,
     /// The session epoch; 0 begins a session.
@@ -25,133 +25,133 @@ pub struct Ask {
     /// Ascending request number. The response covers only the positions sent up to this request.
     pub number: u64,
     /// Partitions that are new or have a new position.
-    pub wanted: Vec<(PartitionKey, Position)>,
+    pub assigned: Vec<(PartitionKey, FetchPosition)>,
     /// Partitions to remove from the session.
     pub forgotten: Vec<PartitionKey>,
 }
 
 /// Fetch session state for one leader.
 #[derive(Debug, Default)]
-pub struct Plan {
+pub struct FollowerSession {
     /// The partitions to fetch and their positions. Written by `set` only. Bound: the followed partitions.
-    wanted: BTreeMap<PartitionKey, Position>,
+    assigned: BTreeMap<PartitionKey, FetchPosition>,
     /// Partitions that may differ from the session, so that a request need not scan the others. Bound: the
     /// partitions ever followed.
     changed: BTreeSet<PartitionKey>,
     /// Partitions whose data a shard is still processing, usually in an fsync. Bound: the followed
     /// partitions.
-    in_hand: BTreeSet<PartitionKey>,
+    processing: BTreeSet<PartitionKey>,
     /// Partitions that are backing off, with the end of the backoff.
-    resting: BTreeMap<PartitionKey, (Instant, Position)>,
+    delayed: BTreeMap<PartitionKey, (Instant, FetchPosition)>,
     /// Position and count of a partition's consecutive failed appends. Each failure doubles the backoff.
-    refused: BTreeMap<PartitionKey, (Position, u32)>,
+    append_failed: BTreeMap<PartitionKey, (FetchPosition, u32)>,
     /// Positions in the leader's session, with the number of the request that sent each.
-    session: BTreeMap<PartitionKey, (Position, u64)>,
+    session: BTreeMap<PartitionKey, (FetchPosition, u64)>,
     id: i32,
     /// Session epoch of the next request.
     epoch: i32,
     number: u64,
 }
 
-impl Plan {
+impl FollowerSession {
     /// Sets the position to fetch a partition from.
-    pub fn want(&mut self, key: PartitionKey, position: Position) {
-        self.resting.remove(&key);
-        if self.refused.get(&key).is_some_and(|(refused, _)| *refused != position) {
-            self.refused.remove(&key);
+    pub fn assign(&mut self, key: PartitionKey, position: FetchPosition) {
+        self.delayed.remove(&key);
+        if self.append_failed.get(&key).is_some_and(|(append_failed, _)| *append_failed != position) {
+            self.append_failed.remove(&key);
         }
         self.set(key, Some(position));
     }
 
     /// Stops fetching a partition until it is assigned again.
-    pub fn leave(&mut self, key: PartitionKey) {
+    pub fn remove(&mut self, key: PartitionKey) {
         self.set(key, None);
-        self.resting.remove(&key);
-        self.refused.remove(&key);
+        self.delayed.remove(&key);
+        self.append_failed.remove(&key);
     }
 
     /// Records a failed append at `position`. Returns the number of consecutive failures before this one.
-    pub fn refused(&mut self, key: PartitionKey, position: Position) -> u32 {
-        let (refused, times) = self.refused.entry(key).or_insert((position, 0));
-        if *refused != position {
-            (*refused, *times) = (position, 0);
+    pub fn append_failed(&mut self, key: PartitionKey, position: FetchPosition) -> u32 {
+        let (append_failed, times) = self.append_failed.entry(key).or_insert((position, 0));
+        if *append_failed != position {
+            (*append_failed, *times) = (position, 0);
         }
         *times += 1;
         *times - 1
     }
 
     /// Delays fetching a partition from `position` until `until`.
-    pub fn rest(&mut self, key: PartitionKey, position: Position, until: Instant) {
+    pub fn delay(&mut self, key: PartitionKey, position: FetchPosition, until: Instant) {
         self.set(key, None);
-        self.resting.insert(key, (until, position));
+        self.delayed.insert(key, (until, position));
     }
 
     /// Resumes the partitions whose backoff has ended.
     pub fn wake(&mut self, now: Instant) {
-        let rested: Vec<_> = self.resting.extract_if(.., |_, (until, _)| *until <= now).collect();
-        for (key, (_, position)) in rested {
+        let resumed: Vec<_> = self.delayed.extract_if(.., |_, (until, _)| *until <= now).collect();
+        for (key, (_, position)) in resumed {
             self.set(key, Some(position));
         }
     }
 
     /// The partitions to fetch now and their positions.
-    pub fn wanted(&self) -> impl Iterator<Item = (PartitionKey, Position)> + '_ {
-        self.wanted.iter().map(|(key, position)| (*key, *position))
+    pub fn assigned(&self) -> impl Iterator<Item = (PartitionKey, FetchPosition)> + '_ {
+        self.assigned.iter().map(|(key, position)| (*key, *position))
     }
 
     /// The earliest end of a backoff.
     pub fn next_deadline(&self) -> Option<Instant> {
-        self.resting.values().map(|(until, _)| *until).min()
+        self.delayed.values().map(|(until, _)| *until).min()
     }
 
     /// Whether there is nothing to fetch, now or after a backoff.
     pub fn is_empty(&self) -> bool {
-        self.wanted.is_empty() && self.resting.is_empty()
+        self.assigned.is_empty() && self.delayed.is_empty()
     }
 
     /// The partition's position as of request `number`, if that is still its current position.
-    pub fn asked(&self, key: PartitionKey, number: u64) -> Option<Position> {
+    pub fn requested_position(&self, key: PartitionKey, number: u64) -> Option<FetchPosition> {
         let (position, since) = self.session.get(&key)?;
-        let current = *since <= number && self.wanted.get(&key) == Some(position);
+        let current = *since <= number && self.assigned.get(&key) == Some(position);
         current.then_some(*position)
     }
 
     /// Whether a session exists and there are positions to send, which justifies a second fetch in flight.
-    pub fn has_news(&self) -> bool {
-        self.id != 0 && self.changed.iter().any(|key| self.news(*key).is_some())
+    pub fn has_updates(&self) -> bool {
+        self.id != 0 && self.changed.iter().any(|key| self.changed_position(*key).is_some())
     }
 
     /// The partition's position, if it differs from the session's.
-    fn news(&self, key: PartitionKey) -> Option<Position> {
-        let told = self.session.get(&key).map(|(told, _)| *told);
-        self.wanted.get(&key).copied().filter(|position| told != Some(*position))
+    fn changed_position(&self, key: PartitionKey) -> Option<FetchPosition> {
+        let cached = self.session.get(&key).map(|(cached, _)| *cached);
+        self.assigned.get(&key).copied().filter(|position| cached != Some(*position))
     }
 
     /// Builds the next request; `None` if there is nothing to fetch.
-    pub fn ask(&mut self) -> Option<Ask> {
-        if self.wanted.is_empty() {
+    pub fn next_fetch(&mut self) -> Option<SessionRequest> {
+        if self.assigned.is_empty() {
             return None;
         }
         self.number += 1;
         let number = self.number;
         if self.id == 0 {
-            self.forget_session();
+            self.clear_session();
         }
-        let (mut wanted, mut forgotten) = (Vec::new(), Vec::new());
+        let (mut assigned, mut forgotten) = (Vec::new(), Vec::new());
         for key in std::mem::take(&mut self.changed) {
-            if let Some(position) = self.news(key) {
+            if let Some(position) = self.changed_position(key) {
                 self.session.insert(key, (position, number));
-                wanted.push((key, position));
-            } else if !self.wanted.contains_key(&key) && self.session.remove(&key).is_some() {
+                assigned.push((key, position));
+            } else if !self.assigned.contains_key(&key) && self.session.remove(&key).is_some() {
                 forgotten.push(key);
             }
         }
         if self.id == 0 {
-            return Some(Ask { session: 0, epoch: 0, number, wanted, forgotten });
+            return Some(SessionRequest { session: 0, epoch: 0, number, assigned, forgotten });
         }
         let epoch = self.epoch;
         self.epoch = if epoch == i32::MAX { 1 } else { epoch + 1 };
-        Some(Ask { session: self.id, epoch, number, wanted, forgotten })
+        Some(SessionRequest { session: self.id, epoch, number, assigned, forgotten })
     }
 
     /// Records the session ID from the response to a full fetch; 0 if the leader created no session.
@@ -162,31 +162,31 @@ impl Plan {
     /// Records the loss of the session or the connection.
     pub fn lost(&mut self) {
         self.id = 0;
-        self.forget_session();
+        self.clear_session();
     }
 
     /// Records that a shard is processing fetched data for the partition.
-    pub fn in_hand(&mut self, key: PartitionKey) {
+    pub fn processing(&mut self, key: PartitionKey) {
         self.set(key, None);
-        self.in_hand.insert(key);
+        self.processing.insert(key);
     }
 
     /// Whether a shard is processing any partition, which it will soon assign again.
-    pub fn has_in_hand(&self) -> bool {
-        !self.in_hand.is_empty()
+    pub fn is_processing(&self) -> bool {
+        !self.processing.is_empty()
     }
 
     /// Clears the session, so that the next request lists all partitions.
-    fn forget_session(&mut self) {
+    fn clear_session(&mut self) {
         self.session.clear();
-        self.changed = self.wanted.keys().copied().collect();
+        self.changed = self.assigned.keys().copied().collect();
     }
 
-    fn set(&mut self, key: PartitionKey, position: Option<Position>) {
-        self.in_hand.remove(&key);
+    fn set(&mut self, key: PartitionKey, position: Option<FetchPosition>) {
+        self.processing.remove(&key);
         let before = match position {
-            Some(position) => self.wanted.insert(key, position),
-            None => self.wanted.remove(&key),
+            Some(position) => self.assigned.insert(key, position),
+            None => self.assigned.remove(&key),
         };
         if position != before {
             self.changed.insert(key);

@@ -2,38 +2,42 @@
 //! (`quotas::Throttle`).
 
 use super::Cluster;
-use super::session::Plan;
-use crate::quotas::Limited;
-use crate::quotas::{Quotas, Throttle};
-use crate::shard::replica::messages::{CopiedPart, Copy, Position};
+use super::session::FollowerSession;
+use crate::quotas::{QuotaType, Quotas, Throttle};
+use crate::shard::replica::messages::{FetchPosition, ReplicatedPart, ReplicatedPayload};
 use model::time::Duration;
 use model::{Instant, Offset, PartitionKey};
 use std::collections::BTreeMap;
 
 /// Maximum delay before the throttle is checked again, since it may have been lifted.
-const LOOK_AFTER: Duration = Duration::from_secs(1);
+const RECHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Throttling state of one replica fetcher.
-pub(super) struct Throttling {
+pub(super) struct FollowerThrottle {
     quotas: Quotas,
     /// The leader's last reported high watermarks. A follower that has reached one is about to join the ISR
     /// and is not throttled. Bound: the followed partitions; empty without a throttle.
     committed: BTreeMap<PartitionKey, Offset>,
 }
 
-impl Throttling {
-    pub(super) fn new(quotas: Quotas) -> Throttling {
-        Throttling { quotas, committed: BTreeMap::new() }
+impl FollowerThrottle {
+    pub(super) fn new(quotas: Quotas) -> FollowerThrottle {
+        FollowerThrottle { quotas, committed: BTreeMap::new() }
     }
 
     /// Charges the fetched bytes of throttled partitions to the quota.
-    pub(super) async fn copied(&mut self, cluster: &Cluster, parts: &[(CopiedPart, Position)], now: Instant) {
+    pub(super) async fn record_fetched(
+        &mut self,
+        cluster: &Cluster,
+        parts: &[(ReplicatedPart, FetchPosition)],
+        now: Instant,
+    ) {
         let Some(mut throttle) = follower_throttle(cluster) else { return self.committed.clear() };
         let mut bytes = 0;
         for (part, _) in parts {
             self.committed.insert(part.partition, part.high_watermark);
-            if let Copy::Records(records) = &part.found
-                && throttle.concerns(part.partition, cluster.settings.node_id)
+            if let ReplicatedPayload::Records(records) = &part.found
+                && throttle.applies_to(part.partition, cluster.settings.node_id)
             {
                 bytes += records.len();
             }
@@ -44,21 +48,26 @@ impl Throttling {
     }
 
     /// Delays the lagging throttled partitions while the quota is exceeded.
-    pub(super) async fn hold_back(&self, cluster: &Cluster, plan: &mut Plan, now: Instant) {
+    pub(super) async fn delay_throttled(
+        &self,
+        cluster: &Cluster,
+        session_state: &mut FollowerSession,
+        now: Instant,
+    ) {
         let Some(mut throttle) = follower_throttle(cluster) else { return };
         let me = cluster.settings.node_id;
         let is_behind =
             |key, from: Offset| self.committed.get(&key).is_none_or(|committed| from < *committed);
-        let concerned = |(key, position): &(PartitionKey, Position)| {
-            is_behind(*key, position.from) && throttle.concerns(*key, me)
+        let concerned = |(key, position): &(PartitionKey, FetchPosition)| {
+            is_behind(*key, position.from) && throttle.applies_to(*key, me)
         };
-        let behind: Vec<_> = plan.wanted().filter(concerned).collect();
+        let behind: Vec<_> = session_state.assigned().filter(concerned).collect();
         if behind.is_empty() {
             return;
         }
         let owed = throttle.charge(&self.quotas, 0, now).await;
         for (key, position) in behind.into_iter().filter(|_| !owed.is_zero()) {
-            plan.rest(key, position, now + owed.min(LOOK_AFTER));
+            session_state.delay(key, position, now + owed.min(RECHECK_INTERVAL));
         }
     }
 }
@@ -66,5 +75,10 @@ impl Throttling {
 /// The throttle of this broker's followers, if `follower.replication.throttled.rate` is set.
 fn follower_throttle(cluster: &Cluster) -> Option<Throttle> {
     let per_second = cluster.request_settings.load().followed_per_second?;
-    Some(Throttle::new(Limited::Followed, per_second, cluster.image.load(), cluster.settings.node_id))
+    Some(Throttle::new(
+        QuotaType::FollowerReplication,
+        per_second,
+        cluster.image.load(),
+        cluster.settings.node_id,
+    ))
 }

@@ -11,75 +11,75 @@
 //! No file of the log is removed until the job has finished. While files are being swapped, the log is
 //! neither truncated nor closed. All other operations continue.
 
-use super::log_cleaner::{Pace, Rate};
+use super::log_cleaner::{IoRateLimit, IoThrottler};
 use super::messages::{CleaningWork, DirtyLog};
 use crate::shard::Shard;
-use crate::storage::dir_failure::Fences;
-use log::cleaner::{Cleaned, Host, How, Memory, Skipped, Unclean, When};
+use crate::storage::dir_failure::LogDirFailure;
+use log::cleaner::{Cleaned, CleanerError, CleanerParams, CleanerThresholds, DedupeBuffer, Host, Skipped};
 use log::{Replacement, Swap, Swapped};
 use model::config::{CleanerSettings, TopicConfig};
 use model::{Offset, PartitionKey, Timestamp};
-use runtime::{Disk, Event, Fence, Runtime};
+use runtime::{Disk, Event, OfflineReason, Runtime};
 use std::sync::Arc;
 use tokio::sync::{SetOnce, mpsc, oneshot};
 use tracing::{error, warn};
 
 /// A request from a compaction job to the shard.
-pub(crate) enum Asked<D: Disk> {
+pub(crate) enum CompactionRequest<D: Disk> {
     /// Replace segments. The reply is `None` if the log has changed.
     Swap(Replacement<D>, oneshot::Sender<Option<Swap<D>>>),
     /// The new segment files are in place.
     Swapped(Swapped),
     /// The job has ended.
-    Over(Result<Cleaned, Unclean>),
+    Finished(Result<Cleaned, CleanerError>),
 }
 
 /// The shard's running compaction, if any.
-pub(crate) struct Cleaning<D: Disk> {
-    of: Option<Of>,
-    asking: mpsc::Sender<Asked<D>>,
-    asked: mpsc::Receiver<Asked<D>>,
+pub(crate) struct CompactionState<D: Disk> {
+    running: Option<RunningCompaction>,
+    sender: mpsc::Sender<CompactionRequest<D>>,
+    receiver: mpsc::Receiver<CompactionRequest<D>>,
 }
 
-struct Of {
+struct RunningCompaction {
     partition: PartitionKey,
     /// Whether files are being swapped.
     swapping: bool,
     /// Set to cancel the job.
-    left: Arc<SetOnce<()>>,
+    cancelled: Arc<SetOnce<()>>,
 }
 
-impl<D: Disk> Cleaning<D> {
-    pub(crate) fn new() -> Cleaning<D> {
+impl<D: Disk> CompactionState<D> {
+    pub(crate) fn new() -> CompactionState<D> {
         // Space for one request and the final `Finished`.
-        let (asking, asked) = mpsc::channel(2);
-        Cleaning { of: None, asking, asked }
+        let (sender, request) = mpsc::channel(2);
+        CompactionState { running: None, sender, receiver: request }
     }
 
     /// Whether a compaction is running.
-    pub(crate) fn under_way(&self) -> bool {
-        self.of.is_some()
+    pub(crate) fn is_running(&self) -> bool {
+        self.running.is_some()
     }
 
     /// Whether files of `partition` are being read or written.
     pub(crate) fn covers(&self, partition: PartitionKey) -> bool {
-        self.of.as_ref().is_some_and(|of| of.partition == partition)
+        self.running.as_ref().is_some_and(|running| running.partition == partition)
     }
 
     /// Whether files of `partition` are being swapped.
     pub(crate) fn swaps(&self, partition: PartitionKey) -> bool {
-        self.of.as_ref().is_some_and(|of| of.partition == partition && of.swapping)
+        self.running.as_ref().is_some_and(|running| running.partition == partition && running.swapping)
     }
 
     /// Waits for the job's next request. Cancel-safe.
-    pub(crate) async fn asks(&mut self) -> Asked<D> {
-        self.asked.recv().await.expect("self has a sender")
+    pub(crate) async fn next_request(&mut self) -> CompactionRequest<D> {
+        self.receiver.recv().await.expect("self has a sender")
     }
 
     /// Cancels the compaction of `partition`, which is being removed.
-    pub(crate) fn leave(&self, partition: PartitionKey) {
-        if let Some(of) = self.of.as_ref().filter(|of| of.partition == partition) {
-            let _ = of.left.set(());
+    pub(crate) fn cancel(&self, partition: PartitionKey) {
+        if let Some(running) = self.running.as_ref().filter(|running| running.partition == partition) {
+            let _ = running.cancelled.set(());
         }
     }
 }
@@ -96,8 +96,8 @@ impl<R: Runtime> Shard<R> {
             let dirty = partition.log.dirty(partition.high_watermark());
             if let Some(dirty) = dirty.filter(|dirty| dirty.may_be_due(&when)) {
                 let (ratio, up_to) = (dirty.ratio(), dirty.up_to());
-                let judge = Box::pin(dirty.judge(when, now));
-                found.push(DirtyLog { partition: *key, ratio, up_to, when, judge });
+                let judge = Box::pin(dirty.check_due(when, now));
+                found.push(DirtyLog { partition: *key, ratio, up_to, when, check_due: judge });
             }
         }
         found
@@ -109,98 +109,98 @@ impl<R: Runtime> Shard<R> {
         key: PartitionKey,
         up_to: Offset,
         settings: CleanerSettings,
-        rate: Rate,
+        rate: IoRateLimit,
     ) -> Option<CleaningWork> {
-        if self.fences.is_fenced() || self.cleaning.under_way() {
+        if self.dir_failure.has_failed() || self.cleaning.is_running() {
             return None;
         }
-        let now = self.today();
+        let now = self.retention_time();
         let partition = self.partitions.get_mut(&key)?;
         let cleaning = partition.log.begin_cleaning(up_to)?;
-        let how = How {
+        let options = CleanerParams {
             now,
             delete_retention_ms: signed(partition.config.delete_retention_ms),
-            memory: Memory { bytes: settings.memory_bytes, load: settings.memory_load },
+            memory: DedupeBuffer { bytes: settings.memory_bytes, load: settings.memory_load },
             secret: self.rt.draw(),
         };
-        let left = Arc::new(SetOnce::new());
-        let pace = Pace::new(self.rt.clone(), rate, left.clone());
-        let (fences, shard) = (self.fences.clone(), self.cleaning.asking.clone());
-        let mut hands = Hands { partition: key, pace, fences, shard };
-        self.cleaning.of = Some(Of { partition: key, swapping: false, left });
+        let cancelled = Arc::new(SetOnce::new());
+        let throttler = IoThrottler::new(self.rt.clone(), rate, cancelled.clone());
+        let (dir_failure, shard) = (self.dir_failure.clone(), self.cleaning.sender.clone());
+        let mut host = CompactionHost { partition: key, throttler, dir_failure, shard };
+        self.cleaning.running = Some(RunningCompaction { partition: key, swapping: false, cancelled });
         Some(Box::pin(async move {
-            let cleaned = cleaning.run(how, &mut hands).await;
-            hands.ask(Asked::Over(cleaned.clone())).await;
+            let cleaned = cleaning.run(options, &mut host).await;
+            host.send(CompactionRequest::Finished(cleaned.clone())).await;
             cleaned
         }))
     }
 
     /// Handles a request from the compaction job.
-    pub(crate) fn asked(&mut self, asked: Asked<R::Disk>) {
-        let of = self.cleaning.of.as_mut().expect("what asks is under way");
-        let key = of.partition;
+    pub(crate) fn handle_compaction_request(&mut self, request: CompactionRequest<R::Disk>) {
+        let running = self.cleaning.running.as_mut().expect("what asks is under way");
+        let key = running.partition;
         // The partition may have been removed meanwhile.
-        let partition = self.partitions.get_mut(&key).filter(|_| !self.fences.is_fenced());
-        match asked {
-            Asked::Swap(replacement, reply) => {
+        let partition = self.partitions.get_mut(&key).filter(|_| !self.dir_failure.has_failed());
+        match request {
+            CompactionRequest::Swap(replacement, reply) => {
                 let swap = partition.and_then(|partition| partition.log.begin_swap(replacement));
-                of.swapping = swap.is_some();
+                running.swapping = swap.is_some();
                 // The cleaner ends only with the process.
                 let _ = reply.send(swap);
             }
-            Asked::Swapped(swapped) => {
-                of.swapping = false;
+            CompactionRequest::Swapped(swapped) => {
+                running.swapping = false;
                 if let Some(partition) = partition {
                     partition.log.finish_swap(swapped);
                 }
             }
-            Asked::Over(cleaned) => {
-                self.cleaning.of = None;
-                if let Err(Unclean::Failed(error)) = &cleaned {
+            CompactionRequest::Finished(cleaned) => {
+                self.cleaning.running = None;
+                if let Err(CleanerError::Failed(error)) = &cleaned {
                     error!(partition = %key, %error, "a log can't be cleaned");
-                    return self.fence(Fence::WriteFailed);
+                    return self.fail_dir(OfflineReason::WriteFailed);
                 }
                 if partition.is_some() {
-                    self.over(key, cleaned.ok().map(|cleaned| cleaned.to));
+                    self.finish_compaction(key, cleaned.ok().map(|cleaned| cleaned.to));
                 }
             }
         }
     }
 
     /// Finishes a compaction. `to` is the offset up to which the log is clean; `None` if the job failed.
-    fn over(&mut self, key: PartitionKey, to: Option<Offset>) {
+    fn finish_compaction(&mut self, key: PartitionKey, to: Option<Offset>) {
         let partition = self.partitions.get_mut(&key).expect("looked at by the caller");
         partition.log.end_cleaning(to);
         if to.is_some() {
             // This is lower than `to` if the log was truncated meanwhile.
             let to = partition.log.clean_to();
-            self.checkpoints.note_cleaned(partition.name.clone(), to);
+            self.checkpoints.record_cleaned(partition.name.clone(), to);
             // Later reads must see the compacted log.
-            self.tail.forget_below(key, to);
+            self.tail.remove_below(key, to);
             self.rt.observe(Event::Cleaned { partition: key, to });
         }
-        if partition.log.has_garbage() {
+        if partition.log.has_deletable_segments() {
             // Delete the files that the compaction had to keep.
-            self.trims.sweep(key, partition.log.first_needed(), self.rt.now());
+            self.log_starts.sweep(key, partition.log.first_needed(), self.rt.now());
         }
     }
 
     /// Cancels the compaction, and waits until any file swap in progress has finished.
     pub(crate) async fn stop_cleaning(&mut self) {
-        let Some(key) = self.cleaning.of.as_ref().map(|of| of.partition) else { return };
+        let Some(key) = self.cleaning.running.as_ref().map(|running| running.partition) else { return };
         if let Some(partition) = self.partitions.get_mut(&key) {
             partition.log.end_cleaning(None);
         }
         while self.cleaning.swaps(key) {
-            let asked = self.cleaning.asks().await;
-            self.asked(asked);
+            let request = self.cleaning.next_request().await;
+            self.handle_compaction_request(request);
         }
     }
 }
 
 /// The compaction thresholds from a topic's config.
-fn when(config: &TopicConfig) -> When {
-    When {
+fn when(config: &TopicConfig) -> CleanerThresholds {
+    CleanerThresholds {
         ratio_min: config.min_cleanable_dirty_ratio,
         lag_ms_min: signed(config.min_compaction_lag_ms),
         lag_ms_max: signed(config.max_compaction_lag_ms),
@@ -212,24 +212,24 @@ fn signed(ms: u64) -> i64 {
 }
 
 /// The services that a compaction job gets from the broker.
-struct Hands<R: Runtime> {
+struct CompactionHost<R: Runtime> {
     partition: PartitionKey,
-    pace: Pace<R>,
-    fences: Fences,
-    shard: mpsc::Sender<Asked<R::Disk>>,
+    throttler: IoThrottler<R>,
+    dir_failure: LogDirFailure,
+    shard: mpsc::Sender<CompactionRequest<R::Disk>>,
 }
 
-impl<R: Runtime> Hands<R> {
-    async fn ask(&self, asked: Asked<R::Disk>) {
+impl<R: Runtime> CompactionHost<R> {
+    async fn send(&self, request: CompactionRequest<R::Disk>) {
         // A stopped shard has closed its logs and needs no more requests.
-        let _ = self.shard.send(asked).await;
+        let _ = self.shard.send(request).await;
     }
 }
 
-impl<R: Runtime> Host<R::Disk> for Hands<R> {
+impl<R: Runtime> Host<R::Disk> for CompactionHost<R> {
     async fn moved(&mut self, bytes: u64) -> bool {
-        self.pace.moved(bytes).await;
-        !self.pace.left.initialized() && !self.fences.is_fenced()
+        self.throttler.throttle(bytes).await;
+        !self.throttler.cancelled.initialized() && !self.dir_failure.has_failed()
     }
 
     fn skipped(&mut self, Skipped { offset, error }: Skipped) {
@@ -238,12 +238,12 @@ impl<R: Runtime> Host<R::Disk> for Hands<R> {
         warn!(partition = %self.partition, %offset, reason, "cannot compact a batch; keeping all later tombstones");
     }
 
-    async fn replace(&mut self, replacement: Replacement<R::Disk>) -> Result<(), Unclean> {
-        let (reply, answer) = oneshot::channel();
-        self.ask(Asked::Swap(replacement, reply)).await;
-        let swap = answer.await.ok().flatten().ok_or(Unclean::Over)?;
-        let swapped = swap.run().await.map_err(Unclean::Failed)?;
-        self.ask(Asked::Swapped(swapped)).await;
+    async fn replace(&mut self, replacement: Replacement<R::Disk>) -> Result<(), CleanerError> {
+        let (reply, response) = oneshot::channel();
+        self.send(CompactionRequest::Swap(replacement, reply)).await;
+        let swap = response.await.ok().flatten().ok_or(CleanerError::Over)?;
+        let swapped = swap.run().await.map_err(CleanerError::Failed)?;
+        self.send(CompactionRequest::Swapped(swapped)).await;
         Ok(())
     }
 }

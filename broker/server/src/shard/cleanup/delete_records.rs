@@ -3,35 +3,35 @@
 
 use super::messages::{DeletePart, DeleteRecords, Deleted};
 use crate::shard::partition::Partition;
-use crate::shard::purgatory::{Line, Until, Wait};
-use crate::shard::{Parked, Shard};
+use crate::shard::purgatory::{Until, Wait, WatchedOffset};
+use crate::shard::{DelayedRequest, Shard};
 use model::{Offset, PartitionKey};
 use protocol::ErrorCode;
 use runtime::{Disk, Runtime};
 use tokio::sync::oneshot;
 
 /// A DeleteRecords request that waits for the replicas.
-pub(crate) struct Deleting {
+pub(crate) struct DelayedDeleteRecords {
     parts: Vec<(PartitionKey, Deleted)>,
     done: oneshot::Sender<Vec<Deleted>>,
 }
 
-impl Deleting {
+impl DelayedDeleteRecords {
     /// Fails all parts of this partition with `code`.
-    pub(crate) fn refuse(&mut self, partition: PartitionKey, code: ErrorCode) {
+    pub(crate) fn fail_partition(&mut self, partition: PartitionKey, code: ErrorCode) {
         self.parts
             .iter_mut()
-            .filter(|(of, _)| *of == partition)
+            .filter(|(key, _)| *key == partition)
             .for_each(|(_, part)| part.result = Err(code));
     }
 
     /// Fails the parts of the `open` waits with `code`, and sends the response.
     pub(crate) fn failed(mut self, open: &[Wait], code: ErrorCode) {
-        open.iter().for_each(|wait| self.refuse(wait.partition, code));
-        self.answer();
+        open.iter().for_each(|wait| self.fail_partition(wait.partition, code));
+        self.respond();
     }
 
-    fn answer(self) {
+    fn respond(self) {
         // The connection may have closed.
         let _ = self.done.send(self.parts.into_iter().map(|(_, deleted)| deleted).collect());
     }
@@ -40,45 +40,45 @@ impl Deleting {
 impl<R: Runtime> Shard<R> {
     pub(crate) fn delete_records(&mut self, delete: DeleteRecords) {
         let DeleteRecords { parts, deadline, done } = delete;
-        let (mut answers, mut waits) = (Vec::with_capacity(parts.len()), Vec::new());
+        let (mut results, mut waits) = (Vec::with_capacity(parts.len()), Vec::new());
         for part in parts {
             let key = part.partition;
             let to = match self.partitions.get(&key) {
-                _ if self.fences.is_fenced() => Err(ErrorCode::KafkaStorageError),
+                _ if self.dir_failure.has_failed() => Err(ErrorCode::KafkaStorageError),
                 None => Err(ErrorCode::NotLeaderOrFollower),
                 Some(partition) => partition.deletable(&part),
             };
             if let Ok(to) = to {
                 if to > self.partitions[&key].log.start() {
-                    self.trims.want(key, to);
+                    self.log_starts.request(key, to);
                 }
-                waits.push(Wait { partition: key, line: Line::Deleted, at: to });
+                waits.push(Wait { partition: key, watched: WatchedOffset::Deleted, threshold: to });
             }
-            answers.push((key, Deleted { slot: part.slot, result: to }));
+            results.push((key, Deleted { slot: part.slot, result: to }));
         }
-        let deleting = Deleting { parts: answers, done };
-        waits.retain(|wait| self.low_watermark(wait.partition) < Some(wait.at));
+        let deleting = DelayedDeleteRecords { parts: results, done };
+        waits.retain(|wait| self.low_watermark(wait.partition) < Some(wait.threshold));
         if waits.is_empty() {
             return self.deleted(deleting);
         }
         self.deleting_until = self.deleting_until.max(Some(deadline));
-        self.make_room();
+        self.purge_abandoned();
         let open = waits.clone();
-        if let Err(Parked::Delete(deleting)) =
-            self.waiters.park(Parked::Delete(deleting), Until::All, waits, deadline)
+        if let Err(DelayedRequest::Delete(deleting)) =
+            self.purgatory.delay(DelayedRequest::Delete(deleting), Until::All, waits, deadline)
         {
             deleting.failed(&open, ErrorCode::RequestTimedOut);
         }
     }
 
     /// Completes the request with each partition's current low watermark.
-    pub(crate) fn deleted(&self, mut deleting: Deleting) {
+    pub(crate) fn deleted(&self, mut deleting: DelayedDeleteRecords) {
         for (key, Deleted { result, .. }) in &mut deleting.parts {
             if let Ok(to) = result {
                 *to = self.low_watermark(*key).unwrap_or(*to);
             }
         }
-        deleting.answer();
+        deleting.respond();
     }
 
     /// The lowest log start offset of the live replicas, if known.

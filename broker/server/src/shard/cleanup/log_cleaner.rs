@@ -8,12 +8,12 @@
 
 use super::messages::DirtyLog;
 use crate::shard::corruption;
-use crate::shard::corruption::Damage;
+use crate::shard::corruption::CorruptionReporter;
 use crate::shard::handle::Shards;
 use crate::shard::messages::Message;
 use controller::ClusterImage;
 use log::ReadError;
-use log::cleaner::{Cleaned, Due, Unclean, When};
+use log::cleaner::{Cleaned, CleanerError, CleanerThresholds, Due};
 use model::config::{BrokerSettings, CleanerSettings, Overrides};
 use model::time::Duration;
 use model::{BrokerId, Instant, Offset, PartitionKey, Timestamp};
@@ -28,14 +28,14 @@ use tracing::{info, warn};
 const AHEAD_MAX: Duration = Duration::from_millis(50);
 
 /// Maximum sleep before the rate limit is read again, since it may have been raised.
-const ASK_AFTER: Duration = Duration::from_secs(1);
+const RATE_RECHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Time for which a log is skipped after its compaction ran out of disk space. Other logs may need less space
 /// and free some.
-const FULL_REST_MS: i64 = 60_000;
+const DISK_FULL_BACKOFF_MS: i64 = 60_000;
 
 /// Returns the current `log.cleaner.io.max.bytes.per.second`, which covers reads and writes.
-pub type Rate = Arc<dyn Fn() -> f64 + Send + Sync>;
+pub type IoRateLimit = Arc<dyn Fn() -> f64 + Send + Sync>;
 
 /// Starts the task.
 pub fn start<R: Runtime>(
@@ -43,11 +43,11 @@ pub fn start<R: Runtime>(
     settings: &BrokerSettings,
     image: Arc<Snapshot<ClusterImage>>,
     shards: Shards,
-    damage: Damage,
+    corruption: CorruptionReporter,
 ) {
     let (unreadable, waiting) = (BTreeSet::new(), BTreeMap::new());
     let (rt, me, given) = (rt.clone(), settings.node_id, settings.given.clone());
-    let cleaner = Cleaner { rt, me, given, image, shards, damage, stopped: false, unreadable, waiting };
+    let cleaner = Cleaner { rt, me, given, image, shards, corruption, stopped: false, unreadable, waiting };
     if cleaner.settings().enabled {
         cleaner.rt.clone().spawn_detached("cleaner", cleaner.run());
     }
@@ -60,23 +60,23 @@ struct Cleaner<R: Runtime> {
     given: Overrides,
     image: Arc<Snapshot<ClusterImage>>,
     shards: Shards,
-    damage: Damage,
+    corruption: CorruptionReporter,
     /// Whether the shards are stopping.
     stopped: bool,
     /// Logs that are skipped because they are unreadable. Bound: the dirty logs.
     unreadable: BTreeSet<PartitionKey>,
     /// Logs that are not due before the timestamp, unless their dirty range or configs change. Bound: the
     /// dirty logs.
-    waiting: BTreeMap<PartitionKey, (Offset, When, Timestamp)>,
+    waiting: BTreeMap<PartitionKey, (Offset, CleanerThresholds, Timestamp)>,
 }
 
 /// The next log to compact.
-struct Next {
+struct CompactionTarget {
     partition: PartitionKey,
     /// Offset to compact up to.
     up_to: Offset,
     /// The end of the dirty range and the configs when the log was chosen.
-    as_it_was: (Offset, When),
+    dirty_state: (Offset, CleanerThresholds),
 }
 
 impl<R: Runtime> Cleaner<R> {
@@ -98,48 +98,50 @@ impl<R: Runtime> Cleaner<R> {
     }
 
     /// The log with the highest dirty ratio among those that are due.
-    async fn dirtiest(&mut self) -> Option<Next> {
+    async fn dirtiest(&mut self) -> Option<CompactionTarget> {
         let mut found: Vec<DirtyLog> = Vec::new();
         for shard in 0..self.shards.count() {
-            let (reply, answer) = oneshot::channel();
+            let (reply, response) = oneshot::channel();
             self.stopped |= !self.shards.send(shard, Message::Dirty(reply)).await;
-            found.extend(answer.await.unwrap_or_default());
+            found.extend(response.await.unwrap_or_default());
         }
         let keys: BTreeSet<PartitionKey> = found.iter().map(|log| log.partition).collect();
         self.unreadable.retain(|key| keys.contains(key));
         self.waiting.retain(|key, _| keys.contains(key));
         found.sort_by(|a, b| b.ratio.total_cmp(&a.ratio).then(a.partition.cmp(&b.partition)));
         let now = Timestamp(self.rt.wall_ms());
-        for DirtyLog { partition, up_to, when, judge, .. } in found {
+        for DirtyLog { partition, up_to, when, check_due, .. } in found {
             let waits = self.waiting.get(&partition);
             let waits = waits.is_some_and(|(to, of, until)| (*to, *of) == (up_to, when) && now <= *until);
             if waits || self.unreadable.contains(&partition) {
                 continue;
             }
-            match judge.await {
-                Ok(Due::Now(due)) => return Some(Next { partition, up_to: due, as_it_was: (up_to, when) }),
+            match check_due.await {
+                Ok(Due::Now(due)) => {
+                    return Some(CompactionTarget { partition, up_to: due, dirty_state: (up_to, when) });
+                }
                 Ok(Due::Later(until)) => drop(self.waiting.insert(partition, (up_to, when, until))),
                 // The next scan checks the log again.
                 Err(ReadError::Replaced | ReadError::Gone) => {}
                 Err(ReadError::Disk(error)) if error.kind == DiskErrorKind::NoSpace => {}
-                Err(error) => self.leave_alone(partition, &Unclean::Unreadable(error)),
+                Err(error) => self.mark_uncleanable(partition, &CleanerError::Unreadable(error)),
             }
         }
         None
     }
 
     /// Compacts a log. Returns whether to continue with the next one at once.
-    async fn clean(&mut self, next: Next) -> bool {
-        let Next { partition: key, up_to, as_it_was: (all, when) } = next;
-        let (reply, answer) = oneshot::channel();
+    async fn clean(&mut self, next: CompactionTarget) -> bool {
+        let CompactionTarget { partition: key, up_to, dirty_state: (all, when) } = next;
+        let (reply, response) = oneshot::channel();
         let (me, given, image) = (self.me, self.given.clone(), self.image.clone());
-        let rate: Rate = Arc::new(move || {
+        let rate: IoRateLimit = Arc::new(move || {
             CleanerSettings::resolve(&image.load().layers_below(me, &given)).bytes_per_second
         });
         let settings = Box::new(self.settings());
         let clean = Message::Clean { partition: key, up_to, settings, rate, reply };
-        self.shards.send(self.shards.of(key), clean).await;
-        let Ok(Some(work)) = answer.await else { return false };
+        self.shards.send(self.shards.shard_of(key), clean).await;
+        let Ok(Some(work)) = response.await else { return false };
         let begun = self.rt.now();
         match work.await {
             Ok(Cleaned { to, read, written }) => {
@@ -148,62 +150,62 @@ impl<R: Runtime> Cleaner<R> {
                 true
             }
             // The log changed during compaction. The next scan checks it again.
-            Err(Unclean::Over) => true,
-            Err(error @ Unclean::Full(_)) => {
+            Err(CleanerError::Over) => true,
+            Err(error @ CleanerError::Full(_)) => {
                 warn!(partition = %key, %error, "there is no space to compact a log");
-                let until = Timestamp(self.rt.wall_ms() + FULL_REST_MS);
+                let until = Timestamp(self.rt.wall_ms() + DISK_FULL_BACKOFF_MS);
                 self.waiting.insert(key, (all, when, until));
                 true
             }
-            Err(error @ Unclean::Unreadable(_)) => {
-                self.leave_alone(key, &error);
+            Err(error @ CleanerError::Unreadable(_)) => {
+                self.mark_uncleanable(key, &error);
                 true
             }
             // The shard has logged the error and failed the log directory.
-            Err(Unclean::Failed(_)) => false,
+            Err(CleanerError::Failed(_)) => false,
         }
     }
 
-    fn leave_alone(&mut self, key: PartitionKey, error: &Unclean) {
+    fn mark_uncleanable(&mut self, key: PartitionKey, error: &CleanerError) {
         warn!(partition = %key, %error, "a log can't be read: it is not compacted any more");
         self.unreadable.insert(key);
-        if let Unclean::Unreadable(error) = error
+        if let CleanerError::Unreadable(error) = error
             && corruption::is_unreadable(error)
         {
-            self.damage.found(key);
+            self.corruption.report(key);
         }
     }
 }
 
 /// I/O throttler for one compaction.
-pub struct Pace<R: Runtime> {
+pub struct IoThrottler<R: Runtime> {
     rt: R,
-    rate: Rate,
+    rate: IoRateLimit,
     /// Bytes transferred that the rate limit has not covered yet.
     owed: f64,
     /// When `owed` was last updated.
     since: Instant,
     /// Bytes transferred since the last yield.
-    turn: u64,
+    bytes_since_yield: u64,
     /// Set when the compaction is cancelled.
-    pub left: Arc<SetOnce<()>>,
+    pub cancelled: Arc<SetOnce<()>>,
 }
 
-impl<R: Runtime> Pace<R> {
+impl<R: Runtime> IoThrottler<R> {
     /// Creates a throttler that starts now.
-    pub fn new(rt: R, rate: Rate, left: Arc<SetOnce<()>>) -> Pace<R> {
+    pub fn new(rt: R, rate: IoRateLimit, cancelled: Arc<SetOnce<()>>) -> IoThrottler<R> {
         let since = rt.now();
-        Pace { rt, rate, owed: 0.0, since, turn: 0, left }
+        IoThrottler { rt, rate, owed: 0.0, since, bytes_since_yield: 0, cancelled }
     }
 
     /// Accounts for `bytes` read or written, and sleeps as long as the rate limit requires.
-    pub async fn moved(&mut self, bytes: u64) {
-        self.turn += bytes;
-        if self.turn < YIELD_BYTES as u64 {
+    pub async fn throttle(&mut self, bytes: u64) {
+        self.bytes_since_yield += bytes;
+        if self.bytes_since_yield < YIELD_BYTES as u64 {
             return;
         }
         yield_now().await;
-        self.owed += std::mem::take(&mut self.turn) as f64;
+        self.owed += std::mem::take(&mut self.bytes_since_yield) as f64;
         loop {
             let (now, rate) = (self.rt.now(), (self.rate)());
             self.owed = (self.owed - now.since(self.since).as_secs_f64() * rate).max(0.0);
@@ -212,9 +214,9 @@ impl<R: Runtime> Pace<R> {
             if rate <= 0.0 || self.owed <= AHEAD_MAX.as_secs_f64() * rate {
                 return;
             }
-            let wait = Duration::from_secs_f64((self.owed / rate).min(ASK_AFTER.as_secs_f64()));
+            let wait = Duration::from_secs_f64((self.owed / rate).min(RATE_RECHECK_INTERVAL.as_secs_f64()));
             tokio::select! { biased;
-                _ = self.left.wait() => return,
+                _ = self.cancelled.wait() => return,
                 () = self.rt.sleep_until(now + wait) => {}
             }
         }

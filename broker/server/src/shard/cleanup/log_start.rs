@@ -17,53 +17,53 @@ use log::{PartitionName, Removal, Removed};
 use model::time::Duration;
 use model::{Instant, Offset, PartitionKey};
 use replica::Step;
-use runtime::{DiskError, DiskErrorKind, Event, Fence, Runtime};
+use runtime::{DiskError, DiskErrorKind, Event, OfflineReason, Runtime};
 use std::collections::{BTreeMap, BTreeSet};
 use tracing::{debug, error, warn};
 
 /// Maximum number of logs whose files one job removes. Each needs a few directory fsyncs.
 const REMOVED_AT_ONCE_MAX: usize = 8;
 /// Backoff after the disk was full.
-const REST: Duration = Duration::from_secs(1);
+const RETRY_BACKOFF: Duration = Duration::from_secs(1);
 
 /// Pending log start offsets and segment deletions of a shard.
-pub(crate) struct Trims<R: Runtime> {
+pub(crate) struct LogStartAdvancer<R: Runtime> {
     /// The requested log start offsets. Bound: the shard's partitions.
-    wanted: BTreeMap<PartitionKey, Offset>,
+    requested: BTreeMap<PartitionKey, Offset>,
     /// End of the backoff after the disk was full.
-    rests: Option<Instant>,
+    backoff_until: Option<Instant>,
     /// Segments to delete: by due time and log, the offset below which they lie. Bound: the number of
     /// segments.
     garbage: BTreeMap<(Instant, PartitionKey), Offset>,
     /// The running job, if any.
-    round: Option<R::Task<Outcome>>,
+    job: Option<R::Task<LogStartOutcome>>,
     /// The logs that the running job covers.
     covered: BTreeSet<PartitionKey>,
 }
 
 /// The result of a job.
-pub(crate) enum Outcome {
+pub(crate) enum LogStartOutcome {
     /// The result of checkpointing these log start offsets.
-    Noted(BTreeMap<PartitionKey, Offset>, Result<(), DiskError>),
+    Checkpointed(BTreeMap<PartitionKey, Offset>, Result<(), DiskError>),
     /// The result of removing files of these logs. A log with many files may have some left.
     Removed(Vec<(PartitionKey, Offset)>, Result<Vec<Removed>, DiskError>),
 }
 
-impl<R: Runtime> Trims<R> {
-    pub(crate) fn new() -> Trims<R> {
-        Trims {
-            wanted: BTreeMap::new(),
-            rests: None,
+impl<R: Runtime> LogStartAdvancer<R> {
+    pub(crate) fn new() -> LogStartAdvancer<R> {
+        LogStartAdvancer {
+            requested: BTreeMap::new(),
+            backoff_until: None,
             garbage: BTreeMap::new(),
-            round: None,
+            job: None,
             covered: BTreeSet::new(),
         }
     }
 
     /// Requests that a log begin at `to`, which must be committed.
-    pub(crate) fn want(&mut self, key: PartitionKey, to: Offset) {
-        let wanted = self.wanted.entry(key).or_insert(to);
-        *wanted = to.max(*wanted);
+    pub(crate) fn request(&mut self, key: PartitionKey, to: Offset) {
+        let requested = self.requested.entry(key).or_insert(to);
+        *requested = to.max(*requested);
     }
 
     /// Schedules the immediate deletion of a log's segments below `below`, such as those that a crash left
@@ -73,8 +73,8 @@ impl<R: Runtime> Trims<R> {
     }
 
     /// Cancels the request of a log that is removed or truncated.
-    pub(crate) fn forget(&mut self, key: PartitionKey) {
-        self.wanted.remove(&key);
+    pub(crate) fn cancel(&mut self, key: PartitionKey) {
+        self.requested.remove(&key);
     }
 
     /// Whether the running job covers `key`.
@@ -83,15 +83,15 @@ impl<R: Runtime> Trims<R> {
     }
 
     /// Whether a job is running.
-    pub(crate) fn under_way(&self) -> bool {
-        self.round.is_some()
+    pub(crate) fn is_running(&self) -> bool {
+        self.job.is_some()
     }
 
     /// Waits for the job, which must be running. Cancel-safe.
-    pub(crate) async fn done(&mut self) -> Outcome {
-        let round = self.round.as_mut().expect("asked for a round that is not there");
-        let outcome = round.await.expect("nobody aborts a round");
-        self.round = None;
+    pub(crate) async fn done(&mut self) -> LogStartOutcome {
+        let job = self.job.as_mut().expect("asked for a round that is not there");
+        let outcome = job.await.expect("nobody aborts a round");
+        self.job = None;
         self.covered.clear();
         outcome
     }
@@ -99,11 +99,11 @@ impl<R: Runtime> Trims<R> {
     /// When the shard must next start a job.
     pub(crate) fn due(&self) -> Option<Instant> {
         let garbage = self.garbage.first_key_value().map(|((at, _), _)| *at);
-        let rests = self.rests.filter(|_| !self.wanted.is_empty());
-        rests.into_iter().chain(garbage).min().filter(|_| self.round.is_none())
+        let backoff_until = self.backoff_until.filter(|_| !self.requested.is_empty());
+        backoff_until.into_iter().chain(garbage).min().filter(|_| self.job.is_none())
     }
 
-    fn note(
+    fn checkpoint(
         &mut self,
         rt: &R,
         checkpoints: &Checkpoints,
@@ -113,9 +113,9 @@ impl<R: Runtime> Trims<R> {
         self.covered = by_key.keys().copied().collect();
         let by_name = starts.into_iter().map(|(_, name, to)| (name, to)).collect();
         let checkpoints = checkpoints.clone();
-        self.round = Some(rt.spawn("log starts", async move {
-            let noted = checkpoints.note_starts(by_name).await;
-            Outcome::Noted(by_key, noted)
+        self.job = Some(rt.spawn("log starts", async move {
+            let result = checkpoints.record_log_starts(by_name).await;
+            LogStartOutcome::Checkpointed(by_key, result)
         }));
     }
 
@@ -125,57 +125,57 @@ impl<R: Runtime> Trims<R> {
             return;
         }
         self.covered = below.iter().map(|(key, _)| *key).collect();
-        self.round = Some(rt.spawn("segment removals", async move {
+        self.job = Some(rt.spawn("segment removals", async move {
             let mut removed = Vec::with_capacity(removals.len());
             for removal in removals {
                 match removal.run().await {
                     Ok(done) => removed.push(done),
-                    Err(error) => return Outcome::Removed(below, Err(error)),
+                    Err(error) => return LogStartOutcome::Removed(below, Err(error)),
                 }
             }
-            Outcome::Removed(below, Ok(removed))
+            LogStartOutcome::Removed(below, Ok(removed))
         }));
     }
 }
 
 impl<R: Runtime> Shard<R> {
     /// Starts a job, if there is work and none is running.
-    pub(crate) fn start_trims(&mut self, now: Instant) {
-        let idle = self.trims.wanted.is_empty() && self.trims.garbage.is_empty();
-        if idle || self.trims.under_way() || self.fences.is_fenced() {
+    pub(crate) fn start_log_start_job(&mut self, now: Instant) {
+        let idle = self.log_starts.requested.is_empty() && self.log_starts.garbage.is_empty();
+        if idle || self.log_starts.is_running() || self.dir_failure.has_failed() {
             return;
         }
-        if self.trims.rests.is_none_or(|until| now >= until) {
-            self.trims.rests = None;
-            self.note_starts();
+        if self.log_starts.backoff_until.is_none_or(|until| now >= until) {
+            self.log_starts.backoff_until = None;
+            self.checkpoint_log_starts();
         }
-        if !self.trims.under_way() {
+        if !self.log_starts.is_running() {
             self.remove_garbage(now);
         }
     }
 
     /// Checkpoints the requested start offsets of logs that are durable up to them, and schedules an fsync
     /// for the others.
-    fn note_starts(&mut self) {
+    fn checkpoint_log_starts(&mut self) {
         let mut starts = Vec::new();
         // A published log start offset never decreases.
-        self.trims.wanted.retain(|key, to| *to > self.partitions[key].log.start());
-        for (key, to) in &self.trims.wanted {
+        self.log_starts.requested.retain(|key, to| *to > self.partitions[key].log.start());
+        for (key, to) in &self.log_starts.requested {
             let partition = self.partitions.get_mut(key).expect("what is left is forgotten");
             if partition.log.durable_end().0 < *to {
-                self.syncs.mark(*key);
+                self.group_commit.mark(*key);
                 continue;
             }
-            partition.moving_to = Some(*to);
+            partition.pending_log_start = Some(*to);
             starts.push((*key, partition.name.clone(), *to));
         }
         if starts.is_empty() {
             return;
         }
         for (key, _, _) in &starts {
-            self.trims.wanted.remove(key);
+            self.log_starts.requested.remove(key);
         }
-        self.trims.note(&self.rt, &self.checkpoints, starts);
+        self.log_starts.checkpoint(&self.rt, &self.checkpoints, starts);
     }
 
     /// Removes the segments whose `file.delete.delay.ms` has passed, or all garbage if the disk is short of
@@ -184,65 +184,65 @@ impl<R: Runtime> Shard<R> {
         let now = if self.others.space.is_short() { Instant(u64::MAX) } else { now };
         let mut due: BTreeMap<PartitionKey, Offset> = BTreeMap::new();
         while due.len() < REMOVED_AT_ONCE_MAX
-            && let Some(entry) = self.trims.garbage.first_entry()
+            && let Some(entry) = self.log_starts.garbage.first_entry()
             && entry.key().0 <= now
         {
             let ((_, key), below) = entry.remove_entry();
             let before = due.entry(key).or_insert(below);
             *before = below.max(*before);
         }
-        let (mut of, mut removals) = (Vec::new(), Vec::new());
+        let (mut logs, mut removals) = (Vec::new(), Vec::new());
         for (key, below) in due {
             let Some(partition) = self.partitions.get_mut(&key) else { continue };
             // The log may have been reset since.
             let below = below.min(partition.log.start());
             if let Some(removal) = partition.log.begin_removal(below) {
-                of.push((key, below));
+                logs.push((key, below));
                 removals.push(removal);
             }
         }
-        self.trims.remove(&self.rt, of, removals);
+        self.log_starts.remove(&self.rt, logs, removals);
     }
 
-    pub(crate) fn trimmed(&mut self, outcome: Outcome) {
-        if self.fences.is_fenced() {
+    pub(crate) fn log_start_job_done(&mut self, outcome: LogStartOutcome) {
+        if self.dir_failure.has_failed() {
             return;
         }
         let now = self.rt.now();
         match outcome {
-            Outcome::Noted(starts, Ok(())) => {
+            LogStartOutcome::Checkpointed(starts, Ok(())) => {
                 for (key, to) in starts {
                     // The partition may have been removed meanwhile.
                     let Some(partition) = self.partitions.get_mut(&key) else { continue };
-                    partition.moving_to = None;
+                    partition.pending_log_start = None;
                     let needed = partition.log.first_needed();
                     partition.log.move_start(to);
                     if partition.log.first_needed() > needed {
                         let delay = Duration::from_millis(partition.config.file_delete_delay_ms);
-                        self.trims.garbage.insert((now + delay, key), partition.log.first_needed());
+                        self.log_starts.garbage.insert((now + delay, key), partition.log.first_needed());
                     }
                     self.start_moved(key);
                 }
             }
-            Outcome::Noted(starts, Err(error)) if error.kind == DiskErrorKind::NoSpace => {
-                if self.full.met(now) {
+            LogStartOutcome::Checkpointed(starts, Err(error)) if error.kind == DiskErrorKind::NoSpace => {
+                if self.full.record(now) {
                     warn!(%error, "the disk is full: segments that are over go before that is noted");
                 }
                 self.make_space(starts);
             }
-            Outcome::Removed(of, Ok(removed)) => {
-                for ((key, below), removed) in of.into_iter().zip(removed) {
+            LogStartOutcome::Removed(logs, Ok(removed)) => {
+                for ((key, below), removed) in logs.into_iter().zip(removed) {
                     let Some(partition) = self.partitions.get_mut(&key) else { continue };
                     partition.log.finish_removal(removed);
-                    if partition.log.has_garbage() {
-                        self.trims.garbage.insert((now, key), below);
+                    if partition.log.has_deletable_segments() {
+                        self.log_starts.garbage.insert((now, key), below);
                     }
                     self.start_moved(key);
                 }
             }
-            Outcome::Noted(_, Err(error)) | Outcome::Removed(_, Err(error)) => {
+            LogStartOutcome::Checkpointed(_, Err(error)) | LogStartOutcome::Removed(_, Err(error)) => {
                 error!(%error, "the beginnings of logs can't be removed");
-                self.fence(Fence::WriteFailed);
+                self.fail_dir(OfflineReason::WriteFailed);
             }
         }
     }
@@ -250,18 +250,18 @@ impl<R: Runtime> Shard<R> {
     /// Deletes whole segments because there is no space for the checkpoint. That also advances the start
     /// durably, and frees space.
     fn make_space(&mut self, starts: BTreeMap<PartitionKey, Offset>) {
-        self.trims.rests = Some(self.rt.now() + REST);
-        let (mut of, mut removals) = (Vec::new(), Vec::new());
+        self.log_starts.backoff_until = Some(self.rt.now() + RETRY_BACKOFF);
+        let (mut logs, mut removals) = (Vec::new(), Vec::new());
         for (key, to) in starts {
             let Some(partition) = self.partitions.get_mut(&key) else { continue };
-            partition.moving_to = None;
-            self.trims.want(key, to);
+            partition.pending_log_start = None;
+            self.log_starts.request(key, to);
             if let Some(removal) = partition.log.begin_removal(to) {
-                of.push((key, to));
+                logs.push((key, to));
                 removals.push(removal);
             }
         }
-        self.trims.remove(&self.rt, of, removals);
+        self.log_starts.remove(&self.rt, logs, removals);
     }
 
     /// Publishes a log's start offset, if it has changed.
@@ -272,12 +272,12 @@ impl<R: Runtime> Shard<R> {
         }
         let start = partition.log.start();
         debug!(partition = %key, %start, "records before it are gone");
-        self.tail.forget_below(key, start);
+        self.tail.remove_below(key, start);
         self.rt.observe(Event::Trimmed { partition: key, start });
         if partition.position().is_some() {
             // The leader needs the follower's new log start offset for DeleteRecords.
-            self.want(key);
+            self.update_fetcher(key);
         }
-        self.moved(key, Step::default());
+        self.offsets_changed(key, Step::default());
     }
 }

@@ -1,13 +1,8 @@
 //! The messages of DeleteRecords and of the log cleaner to a shard, and their results.
 
 use log::ReadError;
-use log::cleaner::Cleaned;
-use log::cleaner::Due;
-use log::cleaner::Unclean;
-use log::cleaner::When;
-use model::Instant;
-use model::Offset;
-use model::PartitionKey;
+use log::cleaner::{Cleaned, CleanerError, CleanerThresholds, Due};
+use model::{Instant, Offset, PartitionKey};
 use protocol::ErrorCode;
 use std::future::Future;
 use std::pin::Pin;
@@ -22,13 +17,13 @@ pub struct DirtyLog {
     /// The offset up to which it can be compacted.
     pub up_to: Offset,
     /// The compaction thresholds from its topic's config.
-    pub when: When,
+    pub when: CleanerThresholds,
     /// Future that checks whether compaction is due.
-    pub judge: Pin<Box<dyn Future<Output = Result<Due, ReadError>> + Send>>,
+    pub check_due: Pin<Box<dyn Future<Output = Result<Due, ReadError>> + Send>>,
 }
 
 /// A compaction job, which runs in the task that awaits it.
-pub type CleaningWork = Pin<Box<dyn Future<Output = Result<Cleaned, Unclean>> + Send>>;
+pub type CleaningWork = Pin<Box<dyn Future<Output = Result<Cleaned, CleanerError>> + Send>>;
 
 /// A request to advance log start offsets on all replicas.
 pub struct DeleteRecords {

@@ -6,122 +6,122 @@
 //! That is done one log at a time, because the shard waits for its fsyncs.
 //!
 //! A deletion here spreads to all replicas and cannot be undone after a wrong clock is corrected: see
-//! [`Calendar`].
+//! [`RetentionClock`].
 
 use crate::shard::Shard;
 use crate::shard::partition::Partition;
-use log::{AppendError, Looked, ReadError, Retention};
+use log::{AppendError, ReadError, Retention, RetentionResult};
 use model::time::Duration;
-use model::{Calendar, Instant, Offset, PartitionKey, Timestamp};
-use runtime::{Disk, Event, Fence, Runtime};
+use model::{Instant, Offset, PartitionKey, RetentionClock, Timestamp};
+use runtime::{Disk, Event, OfflineReason, Runtime};
 use std::collections::VecDeque;
 use std::sync::{Arc, Weak};
 use tracing::{error, warn};
 
 /// Maximum number of logs that one task checks.
-const LOOKS_MAX: usize = 64;
+const CHECKS_MAX: usize = 64;
 
 /// Schedule and state of the retention checks.
-pub(crate) struct Looks<R: Runtime> {
+pub(crate) struct RetentionChecker<R: Runtime> {
     next: Instant,
-    every: Duration,
+    interval: Duration,
     /// Logs still to be checked. Bound: the shard's partitions.
-    left: VecDeque<PartitionKey>,
+    remaining: VecDeque<PartitionKey>,
     /// The running check task, if any.
-    round: Option<R::Task<Vec<Found>>>,
+    task: Option<R::Task<Vec<CheckedLog>>>,
     /// Logs whose records have expired up to an offset in the active segment. Bound: the shard's partitions.
-    over: VecDeque<(PartitionKey, Offset, Weak<()>)>,
-    calendar: Calendar,
+    expired: VecDeque<(PartitionKey, Offset, Weak<()>)>,
+    clock: RetentionClock,
 }
 
 /// The result of checking one log.
-pub(crate) struct Found {
+pub(crate) struct CheckedLog {
     key: PartitionKey,
     /// Alive while the log has not been closed or truncated.
     open: Weak<()>,
-    looked: Result<Looked, ReadError>,
+    result: Result<RetentionResult, ReadError>,
 }
 
-impl<R: Runtime> Looks<R> {
-    pub(crate) fn new(now: Instant, every: Duration, calendar: Calendar) -> Looks<R> {
-        let (left, over) = (VecDeque::new(), VecDeque::new());
-        Looks { next: now + every, every, left, round: None, over, calendar }
+impl<R: Runtime> RetentionChecker<R> {
+    pub(crate) fn new(now: Instant, interval: Duration, clock: RetentionClock) -> RetentionChecker<R> {
+        let (remaining, expired) = (VecDeque::new(), VecDeque::new());
+        RetentionChecker { next: now + interval, interval, remaining, task: None, expired, clock }
     }
 
     /// When the shard must next run retention work.
     pub(crate) fn due(&self) -> Instant {
-        if self.over.is_empty() { self.next } else { Instant::default() }
+        if self.expired.is_empty() { self.next } else { Instant::default() }
     }
 
     /// Whether a check task is running.
-    pub(crate) fn under_way(&self) -> bool {
-        self.round.is_some()
+    pub(crate) fn is_running(&self) -> bool {
+        self.task.is_some()
     }
 
     /// Waits for the task, which must be running. Cancel-safe.
-    pub(crate) async fn done(&mut self) -> Vec<Found> {
-        let round = self.round.as_mut().expect("asked for a look that is not there");
-        let found = round.await.expect("nobody aborts a look");
-        self.round = None;
+    pub(crate) async fn done(&mut self) -> Vec<CheckedLog> {
+        let task = self.task.as_mut().expect("asked for a look that is not there");
+        let found = task.await.expect("nobody aborts a look");
+        self.task = None;
         found
     }
 }
 
 impl<R: Runtime> Shard<R> {
     /// The current time of the retention clock.
-    pub(crate) fn today(&mut self) -> Timestamp {
-        let calendar = &mut self.looks.calendar;
-        let doubted = calendar.is_in_doubt();
-        let today = calendar.read(self.rt.now(), Timestamp(self.rt.wall_ms()));
-        if calendar.is_in_doubt() && !doubted {
+    pub(crate) fn retention_time(&mut self) -> Timestamp {
+        let clock = &mut self.retention.clock;
+        let was_suspect = clock.has_unconfirmed_jump();
+        let time = clock.read(self.rt.now(), Timestamp(self.rt.wall_ms()));
+        if clock.has_unconfirmed_jump() && !was_suspect {
             warn!("the wall clock has jumped ahead: nothing goes for its age unless that lasts an hour");
         }
-        today
+        time
     }
 
     /// Starts retention checks if they are due.
-    pub(crate) fn start_looks(&mut self, now: Instant) {
-        if now >= self.looks.next {
-            self.looks.next = now + self.looks.every;
-            if self.looks.left.is_empty() {
-                self.looks.left = self.partitions.keys().copied().collect();
+    pub(crate) fn start_retention_checks(&mut self, now: Instant) {
+        if now >= self.retention.next {
+            self.retention.next = now + self.retention.interval;
+            if self.retention.remaining.is_empty() {
+                self.retention.remaining = self.partitions.keys().copied().collect();
             }
         }
-        if self.looks.left.is_empty() || self.looks.under_way() {
+        if self.retention.remaining.is_empty() || self.retention.is_running() {
             return;
         }
-        let wall = self.today();
-        let mut looks = Vec::new();
-        while looks.len() < LOOKS_MAX
-            && let Some(key) = self.looks.left.pop_front()
+        let wall = self.retention_time();
+        let mut checks = Vec::new();
+        while checks.len() < CHECKS_MAX
+            && let Some(key) = self.retention.remaining.pop_front()
         {
             let Some(partition) = self.partitions.get(&key) else { continue };
             let Some(retention) = partition.retention() else { continue };
-            if let Some(look) = partition.log.look(retention, wall, partition.high_watermark()) {
-                looks.push((key, Arc::downgrade(&partition.open), look));
+            if let Some(check) = partition.log.plan_retention(retention, wall, partition.high_watermark()) {
+                checks.push((key, Arc::downgrade(&partition.open), check));
             }
         }
-        if looks.is_empty() {
+        if checks.is_empty() {
             return;
         }
-        self.looks.round = Some(self.rt.spawn("retention", async move {
-            let mut found = Vec::with_capacity(looks.len());
-            for (key, open, look) in looks {
-                found.push(Found { key, open, looked: look.read().await });
+        self.retention.task = Some(self.rt.spawn("retention", async move {
+            let mut found = Vec::with_capacity(checks.len());
+            for (key, open, check) in checks {
+                found.push(CheckedLog { key, open, result: check.read().await });
             }
             found
         }));
     }
 
     /// Advances log start offsets past the expired records.
-    pub(crate) fn looked(&mut self, found: Vec<Found>) {
-        for Found { key, open, looked } in found {
+    pub(crate) fn apply_retention_results(&mut self, found: Vec<CheckedLog>) {
+        for CheckedLog { key, open, result } in found {
             let Some(partition) = self.partitions.get_mut(&key) else { continue };
             if open.strong_count() == 0 {
                 continue;
             }
-            let to = match looked {
-                Ok(looked) => partition.log.looked(looked),
+            let to = match result {
+                Ok(result) => partition.log.finish_retention(result),
                 // The segment was compacted meanwhile. The next check reads the new one.
                 Err(ReadError::Replaced) => continue,
                 Err(error) => {
@@ -130,38 +130,38 @@ impl<R: Runtime> Shard<R> {
                 }
             };
             if to > partition.log.active_base() {
-                self.looks.over.push_back((key, to, open));
+                self.retention.expired.push_back((key, to, open));
             } else if to > partition.log.start() {
-                self.trims.want(key, to);
+                self.log_starts.request(key, to);
             }
         }
     }
 
     /// Rolls the active segment of one fully expired log, unless it has new records. The older segments are
     /// deleted either way.
-    pub(crate) async fn close_over(&mut self) {
-        let Some((key, to, open)) = self.looks.over.pop_front() else { return };
-        if self.fences.is_fenced() || open.strong_count() == 0 {
+    pub(crate) async fn roll_expired(&mut self) {
+        let Some((key, to, open)) = self.retention.expired.pop_front() else { return };
+        if self.dir_failure.has_failed() || open.strong_count() == 0 {
             return;
         }
         let Some(partition) = self.partitions.get_mut(&key) else { return };
         if partition.log.end().0 == to {
             match partition.log.roll().await {
                 Ok(()) => {
-                    self.syncs.mark(key);
+                    self.group_commit.mark(key);
                     self.rt.observe(Event::Rolled { partition: key, base: to });
                 }
                 // The next check retries.
                 Err(AppendError::NoSpace(_)) => {}
                 Err(error) => {
                     error!(partition = %key, %error, "a segment can't be closed");
-                    return self.fence(Fence::WriteFailed);
+                    return self.fail_dir(OfflineReason::WriteFailed);
                 }
             }
         }
         let to = to.min(partition.log.active_base());
         if to > partition.log.start() {
-            self.trims.want(key, to);
+            self.log_starts.request(key, to);
         }
     }
 }

@@ -1,21 +1,14 @@
 //! The messages that read records from a shard, and their results.
 
-use crate::shard::purgatory::Line;
-use crate::support::topic_stats::Traffic;
+use crate::shard::purgatory::WatchedOffset;
+use crate::support::topic_stats::TopicStats;
 use bytes::Bytes;
-use model::BrokerEpoch;
-use model::BrokerId;
-use model::EpochEnd;
-use model::Instant;
-use model::LeaderEpoch;
-use model::Offset;
-use model::PartitionKey;
+use model::{BrokerEpoch, BrokerId, EpochEnd, Instant, LeaderEpoch, Offset, PartitionKey};
 use protocol::ErrorCode;
 use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;
-use tokio::sync::mpsc;
-use tokio::sync::oneshot;
+use tokio::sync::{mpsc, oneshot};
 
 /// A read of several partitions.
 pub struct Fetch {
@@ -45,12 +38,12 @@ pub struct FetchPart {
     /// The fetching follower; `None` for a consumer.
     pub replica: Option<ReplicaFetch>,
     /// The replicas that may serve the fetch.
-    pub from_whom: FromWhom,
+    pub served_by: ServingReplicas,
 }
 
 /// Which replicas may serve a fetch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum FromWhom {
+pub enum ServingReplicas {
     /// Only the leader. For followers, and for consumers that cannot be redirected.
     Leader,
     /// Any replica. A follower serves up to its own high watermark (KIP-392).
@@ -58,7 +51,7 @@ pub enum FromWhom {
     /// Any replica, and the leader also lists the followers that could serve it.
     Nearest,
     /// Only the leader, up to its log end. For this broker's own coordinators.
-    Itself,
+    LocalCoordinator,
 }
 
 /// The follower's state in a fetch request.
@@ -71,7 +64,7 @@ pub struct ReplicaFetch {
     /// Its log start offset.
     pub start: Offset,
     /// Whether it has exceeded its replication quota. It then gets no records, unless commits wait for it.
-    pub held_back: bool,
+    pub throttled: bool,
 }
 
 /// The result of a `FetchPart`.
@@ -79,29 +72,29 @@ pub struct Fetched {
     /// The sender's index for the part.
     pub slot: usize,
     /// The records, or an error.
-    pub result: Result<Found, ErrorCode>,
+    pub result: Result<PartitionRead, ErrorCode>,
 }
 
 /// Records of one partition, and its offsets at the time of the read.
-pub struct Found {
+pub struct PartitionRead {
     /// One past the last committed record.
     pub high_watermark: Offset,
     /// The log start offset.
     pub log_start: Offset,
     /// The offset that limits the read, and that a delayed fetch watches: the high watermark for a consumer,
     /// the log end for a follower.
-    pub line: Offset,
+    pub read_limit: Offset,
     /// How the fetcher's log diverges from this one, if it does. There are then no records.
-    pub parting: Option<Parting>,
+    pub divergence: Option<LogDivergence>,
     /// Whether the leader served the read.
     pub is_led: bool,
     /// Whether waiting for more is probably pointless: the leader is out of contact with its ISR, which may
     /// have a new leader, or this follower has fallen behind.
-    pub is_alone: bool,
+    pub is_isolated: bool,
     /// The followers that could serve the fetch, with their log end offsets, if requested.
     pub followers: Vec<(BrokerId, Offset)>,
     /// The topic's counters for the bytes sent; `None` if there are no records.
-    pub traffic: Option<Arc<Traffic>>,
+    pub traffic: Option<Arc<TopicStats>>,
     /// The log's aborted transactions.
     pub aborted: log::AbortedTransactions,
     /// Whole batches below `read_limit`.
@@ -110,7 +103,7 @@ pub struct Found {
 
 /// How a fetcher's log diverges from this one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Parting {
+pub enum LogDivergence {
     /// The diverging epoch, and its end offset in this log.
     At(EpochEnd),
     /// The fetch position is beyond this log, and the divergence cannot be located.
@@ -144,9 +137,9 @@ pub enum Records {
 pub type ColdRead = Pin<Box<dyn Future<Output = Result<(Bytes, Offset), ErrorCode>> + Send>>;
 
 /// A delayed fetch. The shard sends one `Wake` when a watched offset advances, or at the deadline.
-pub struct Park {
+pub struct DelayFetch {
     /// The offset to watch.
-    pub line: Line,
+    pub watched: WatchedOffset,
     /// The value that it must exceed, for each partition.
     pub beyond: Vec<(PartitionKey, Offset)>,
     /// When the fetch expires.
@@ -159,7 +152,7 @@ pub struct Park {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Wake {
     /// There may be more data: read again.
-    Look,
+    Retry,
     /// The purgatory is full: respond with the data found so far.
-    GiveUp,
+    Respond,
 }

@@ -1,9 +1,6 @@
 //! The messages that look up offsets in a shard, and their results.
 
-use model::LeaderEpoch;
-use model::Offset;
-use model::PartitionKey;
-use model::Timestamp;
+use model::{LeaderEpoch, Offset, PartitionKey, Timestamp};
 use protocol::ErrorCode;
 use records::compression::DecodeLimits;
 use std::future::Future;
@@ -30,12 +27,12 @@ pub struct OffsetQuery {
     /// The offset to look up.
     pub target: Target,
     /// The kind of client.
-    pub asker: Asker,
+    pub requester: OffsetRequester,
 }
 
 /// The kind of client that looks up offsets, which decides how much of the log is visible.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Asker {
+pub enum OffsetRequester {
     /// A consumer. The leader serves it up to the high watermark.
     Consumer,
     /// A replica. The leader serves it up to the log end.

@@ -1,13 +1,12 @@
 //! Reads of a partition: records for consumers and followers, and offset lookups.
 
-use super::messages::{FetchPart, Found, FromWhom, Parting, Records, ReplicaFetch};
-use super::offset_messages::{Asker, FoundOffset, Listing, OffsetQuery, Target};
+use super::messages::{FetchPart, LogDivergence, PartitionRead, Records, ReplicaFetch, ServingReplicas};
+use super::offset_messages::{FoundOffset, Listing, OffsetQuery, OffsetRequester, Target};
 use super::tail_cache::TailCache;
-use crate::shard::corruption;
-use crate::shard::corruption::Damage;
-use crate::shard::error_codes;
-use crate::shard::messages::Measured;
+use crate::shard::corruption::CorruptionReporter;
+use crate::shard::messages::LogStats;
 use crate::shard::partition::Partition;
+use crate::shard::{corruption, error_codes};
 use bytes::Bytes;
 use log::{ReadError, TimedOffset};
 use model::{Instant, LeaderEpoch, Offset, PartitionKey, Timestamp};
@@ -23,7 +22,7 @@ const NEVER: Offset = Offset(i64::MAX - 1);
 
 /// The size limits of a read, and the cache that may serve it.
 #[derive(Clone, Copy)]
-pub struct Room<'a> {
+pub struct ReadLimits<'a> {
     /// Maximum bytes, subject to `at_least_one`.
     pub bytes_max: usize,
     /// Whether the first batch may exceed `bytes_max`.
@@ -34,8 +33,8 @@ pub struct Room<'a> {
 
 impl<D: Disk> Partition<D> {
     /// The log's size and offsets.
-    pub fn measured(&self) -> Measured {
-        Measured {
+    pub fn stats(&self) -> LogStats {
+        LogStats {
             partition: self.key,
             bytes: self.log.size_bytes(),
             start: self.log.start(),
@@ -59,124 +58,128 @@ impl<D: Disk> Partition<D> {
     ///
     /// A follower whose high watermark lags returns no records. It redirects to the leader if the offset is
     /// outside its log. The leader suggests only followers that have fetched since `heard_since`.
-    pub fn find(
+    pub fn read_for_consumer(
         &self,
         part: &FetchPart,
         heard_since: Instant,
-        room: Room<'_>,
-    ) -> Result<(Found, usize), ErrorCode> {
+        limits: ReadLimits<'_>,
+    ) -> Result<(PartitionRead, usize), ErrorCode> {
         self.check_epoch(part.epoch)?;
-        if part.from_whom == FromWhom::Leader {
+        if part.served_by == ServingReplicas::Leader {
             // Check leadership before the range. A consumer resets its offset on a range error, and this log
             // may be shorter than the leader's.
             self.leader()?;
         }
-        let parting = self.parting(part);
-        if !matches!(parting, Ok(None)) {
+        let divergence = self.divergence(part);
+        if !matches!(divergence, Ok(None)) {
             // The leader may have records that this follower has deleted or not yet fetched.
             self.leader()?;
         }
-        let parting = parting?;
-        let (high_watermark, followers) = match (self.leader(), part.from_whom) {
-            (Ok(leader), FromWhom::Nearest) => {
-                (leader.high_watermark(), leader.who_has(part.from, heard_since).collect())
+        let divergence = divergence?;
+        let (high_watermark, followers) = match (self.leader(), part.served_by) {
+            (Ok(leader), ServingReplicas::Nearest) => {
+                (leader.high_watermark(), leader.followers_with_offset(part.from, heard_since).collect())
             }
             (Ok(leader), _) => (leader.high_watermark(), Vec::new()),
-            (Err(code), FromWhom::Leader | FromWhom::Itself) => return Err(code),
+            (Err(code), ServingReplicas::Leader | ServingReplicas::LocalCoordinator) => return Err(code),
             (Err(_), _) => (self.high_watermark(), Vec::new()),
         };
-        let line = if part.from_whom == FromWhom::Itself { self.log.end().0 } else { high_watermark };
-        let found = Found {
+        let read_limit = if part.served_by == ServingReplicas::LocalCoordinator {
+            self.log.end().0
+        } else {
+            high_watermark
+        };
+        let found = PartitionRead {
             high_watermark,
             log_start: self.log.start(),
-            line,
-            parting,
+            read_limit,
+            divergence,
             is_led: self.leader().is_ok(),
-            is_alone: false,
+            is_isolated: false,
             followers,
             traffic: None,
             aborted: self.log.aborted_transactions(),
             records: Records::None,
         };
-        if parting.is_some() {
+        if divergence.is_some() {
             return Ok((found, 0));
         }
-        Ok(self.fill(found, part.from, room))
+        Ok(self.fill(found, part.from, limits))
     }
 
     /// How the fetcher's log diverges from this one, if it does. Fails if the offset is below the log start.
-    fn parting(&self, part: &FetchPart) -> Result<Option<Parting>, ErrorCode> {
+    fn divergence(&self, part: &FetchPart) -> Result<Option<LogDivergence>, ErrorCode> {
         let start = self.log.start();
         let known = self.log.epoch_end_offset(part.last);
         match replica::fit(part.from, part.last, start, known) {
-            Fit::Diverges(ours) => Ok(Some(Parting::At(ours))),
+            Fit::Diverges(ours) => Ok(Some(LogDivergence::At(ours))),
             Fit::Agrees if part.from <= self.log.end().0 => Ok(None),
             Fit::OutOfRange if part.from < start => Err(ErrorCode::OffsetOutOfRange),
-            Fit::Agrees | Fit::OutOfRange => Ok(Some(Parting::Beyond)),
+            Fit::Agrees | Fit::OutOfRange => Ok(Some(LogDivergence::Beyond)),
         }
     }
 
     /// Reads for a follower: whole batches up to the log end, or the divergence. Also returns the effects of
     /// the follower's new position.
-    pub fn find_for_replica(
+    pub fn read_for_follower(
         &mut self,
         part: &FetchPart,
         replica: &ReplicaFetch,
         eligible: bool,
         now: Instant,
-        room: Room<'_>,
-    ) -> Result<(Found, usize, Step), ErrorCode> {
+        limits: ReadLimits<'_>,
+    ) -> Result<(PartitionRead, usize, Step), ErrorCode> {
         self.check_epoch(part.epoch)?;
         self.leader()?;
-        let parting = self.parting(part)?;
-        if parting == Some(Parting::Beyond) {
+        let divergence = self.divergence(part)?;
+        if divergence == Some(LogDivergence::Beyond) {
             return Err(ErrorCode::OffsetOutOfRange);
         }
         let (start, end) = (self.log.start(), self.log.end());
         let leader = self.leader_mut()?;
         let mut step = Step::default();
-        if parting.is_none() {
+        if divergence.is_none() {
             let ReplicaFetch { id, broker, start, .. } = *replica;
             let fetched = Fetched { from: part.from, start, broker, eligible };
-            step = leader.follower_fetched(id, &fetched, now).map_err(error_codes::stranger)?;
+            step = leader.follower_fetched(id, &fetched, now).map_err(error_codes::unknown_follower)?;
         }
-        let held_back = replica.held_back && !leader.waits_for(replica.id, now);
+        let throttled = replica.throttled && !leader.waits_for(replica.id, now);
         // A throttled fetch waits only for its deadline.
-        let line = if held_back { NEVER } else { end.0 };
-        let found = Found {
+        let read_limit = if throttled { NEVER } else { end.0 };
+        let found = PartitionRead {
             high_watermark: leader.high_watermark(),
             log_start: start,
-            line,
-            parting,
+            read_limit,
+            divergence,
             is_led: true,
-            is_alone: false,
+            is_isolated: false,
             followers: Vec::new(),
             traffic: None,
             aborted: self.log.aborted_transactions(),
             records: Records::None,
         };
-        if parting.is_some() || held_back {
+        if divergence.is_some() || throttled {
             return Ok((found, 0, step));
         }
-        let (found, bytes) = self.fill(found, part.from, room);
+        let (found, bytes) = self.fill(found, part.from, limits);
         Ok((found, bytes, step))
     }
 
     /// The validator for reads of the log in its current state.
-    fn judge(&self) -> Judge {
+    fn validator(&self) -> ReadValidator {
         // A follower always has another replica: its leader.
         let has_others = match self.leader() {
             Ok(leader) => leader.isr().replicas().count() > 1,
             Err(_) => true,
         };
-        let (open, damage) = (Arc::downgrade(&self.open), self.host.damage.clone());
-        Judge { key: self.key, open, damage, has_others }
+        let (open, corruption) = (Arc::downgrade(&self.open), self.host.corruption.clone());
+        ReadValidator { key: self.key, open, corruption, has_others }
     }
 
     /// Adds the records from `from` up to the read limit.
-    fn fill(&self, mut found: Found, from: Offset, room: Room<'_>) -> (Found, usize) {
-        let Room { bytes_max, at_least_one, tail } = room;
-        let below = found.line;
+    fn fill(&self, mut found: PartitionRead, from: Offset, limits: ReadLimits<'_>) -> (PartitionRead, usize) {
+        let ReadLimits { bytes_max, at_least_one, tail } = limits;
+        let below = found.read_limit;
         if from >= below || (bytes_max == 0 && !at_least_one) {
             return (found, 0);
         }
@@ -189,15 +192,15 @@ impl<D: Disk> Partition<D> {
             return (found, bytes);
         }
         let slice = self.log.slice(from, below, bytes_max, at_least_one);
-        let judge = self.judge();
+        let validator = self.validator();
         let read = Box::pin(async move {
             let read = match slice.read().await {
                 // The segment was compacted meanwhile. Return nothing; the next fetch reads the new one.
                 Err(ReadError::Replaced) => Ok(Bytes::new()),
                 read => read,
             };
-            let batches = judge.read(read)?;
-            let to = judge.last_of(&batches)?.map_or(from, |header| header.next_offset());
+            let batches = validator.read(read)?;
+            let to = validator.last_of(&batches)?.map_or(from, |header| header.next_offset());
             Ok((batches, to))
         });
         found.records = Records::Disk { bytes_max, read };
@@ -208,10 +211,12 @@ impl<D: Disk> Partition<D> {
     /// still be below an earlier leader's (KIP-207).
     pub fn offset(&self, query: &OffsetQuery) -> Result<Listing, ErrorCode> {
         self.check_epoch(query.epoch)?;
-        let (below, knows_all) = match (self.leader(), query.asker) {
-            (Ok(leader), Asker::Consumer) => (leader.high_watermark(), leader.knows_what_is_committed()),
-            (Ok(_), Asker::Replica) | (_, Asker::Debugger) => (self.log.end().0, true),
-            (Err(code), Asker::Consumer | Asker::Replica) => return Err(code),
+        let (below, knows_all) = match (self.leader(), query.requester) {
+            (Ok(leader), OffsetRequester::Consumer) => {
+                (leader.high_watermark(), leader.knows_what_is_committed())
+            }
+            (Ok(_), OffsetRequester::Replica) | (_, OffsetRequester::Debugger) => (self.log.end().0, true),
+            (Err(code), OffsetRequester::Consumer | OffsetRequester::Replica) => return Err(code),
         };
         let end =
             |offset, epoch| Listing::Known(Some(FoundOffset { offset, timestamp: Timestamp::NONE, epoch }));
@@ -234,16 +239,16 @@ impl<D: Disk> Partition<D> {
             Target::MaxTimestamp => self.log.max_timestamp(),
             Target::At(timestamp) => self.log.offset_for_timestamp(timestamp),
         };
-        let planned = Arc::new((search, self.judge()));
+        let planned = Arc::new((search, self.validator()));
         Ok(Listing::Search(Box::new(move |limits| {
             let planned = planned.clone();
             Box::pin(async move {
-                let (search, judge) = &*planned;
+                let (search, validator) = &*planned;
                 let found = match limits {
                     Some(limits) => search.run_within(limits).await?,
                     None => search.run().await,
                 };
-                Some(judge.read(found).and_then(|found| match found {
+                Some(validator.read(found).and_then(|found| match found {
                     Some(TimedOffset { offset, timestamp, epoch }) if offset < below => {
                         Ok(Some(FoundOffset { offset, timestamp, epoch }))
                     }
@@ -256,16 +261,16 @@ impl<D: Disk> Partition<D> {
 }
 
 /// Validates the results of disk reads, outside the shard.
-struct Judge {
+struct ReadValidator {
     key: PartitionKey,
     /// Dead once the log is closed or truncated. The files may then belong to another log of the same name.
     open: Weak<()>,
-    damage: Damage,
+    corruption: CorruptionReporter,
     /// Whether other replicas may have an intact copy.
     has_others: bool,
 }
 
-impl Judge {
+impl ReadValidator {
     /// Converts a read's result, and rejects it if the log has changed meanwhile.
     fn read<T>(&self, read: Result<T, ReadError>) -> Result<T, ErrorCode> {
         if self.open.strong_count() == 0 {
@@ -273,7 +278,7 @@ impl Judge {
         }
         read.map_err(|error| {
             let code = error_codes::read(self.key, &error);
-            if corruption::is_unreadable(&error) { self.damaged(code) } else { code }
+            if corruption::is_unreadable(&error) { self.report_corruption(code) } else { code }
         })
     }
 
@@ -290,7 +295,7 @@ impl Judge {
                 && let Err(error) = check_crc(batch)
             {
                 error!(partition = %self.key, offset = %header.base_offset, %error, "the log is corrupt");
-                return Err(self.damaged(ErrorCode::CorruptMessage));
+                return Err(self.report_corruption(ErrorCode::CorruptMessage));
             }
             (rest, last) = (behind, Some(header));
         }
@@ -298,8 +303,8 @@ impl Judge {
     }
 
     /// Reports corruption, and returns the client's error: a retriable one if other replicas exist.
-    fn damaged(&self, code: ErrorCode) -> ErrorCode {
-        self.damage.found(self.key);
+    fn report_corruption(&self, code: ErrorCode) -> ErrorCode {
+        self.corruption.report(self.key);
         if self.has_others { ErrorCode::KafkaStorageError } else { code }
     }
 }

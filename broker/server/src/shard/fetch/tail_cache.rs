@@ -59,13 +59,13 @@ pub struct TailCache {
     tails: BTreeMap<PartitionKey, VecDeque<Entry>>,
     /// Eviction order: one element per entry, oldest first. Elements of dropped entries stay until they reach
     /// the front or outnumber the live ones: `entries <= order.len() <= 2 * entries + STALE_MAX`.
-    order: VecDeque<Turn>,
+    order: VecDeque<EvictionSlot>,
     entries: usize,
 }
 
 /// An entry's element in the eviction order.
 #[derive(Clone, Copy, Debug)]
-struct Turn {
+struct EvictionSlot {
     partition: PartitionKey,
     base: Offset,
     /// When the entry was added.
@@ -83,13 +83,13 @@ const STALE_MAX: usize = 64;
 
 /// Overhead of an entry in bytes: its slots in two queues, which grow by doubling (the second holds up to two
 /// elements for each entry), and the allocator overhead of its two buffers.
-const ENTRY_BYTES: usize = 2 * size_of::<Entry>() + 4 * size_of::<Turn>() + 2 * BUFFER_BYTES;
+const ENTRY_BYTES: usize = 2 * size_of::<Entry>() + 4 * size_of::<EvictionSlot>() + 2 * BUFFER_BYTES;
 
 /// Overhead of a shared buffer in bytes: its reference count and two allocation headers.
 const BUFFER_BYTES: usize = 3 * size_of::<usize>() + 2 * 16;
 
 /// A queue shrinks when its capacity exceeds its length by this factor.
-const ROOM_FOR_EACH: usize = 4;
+const SHRINK_FACTOR: usize = 4;
 
 impl TailCache {
     /// An empty cache that charges `budget`.
@@ -101,7 +101,7 @@ impl TailCache {
     pub fn push(&mut self, partition: PartitionKey, entry: Entry, now: Instant) {
         while !self.budget.try_charge(entry.charge()) {
             if !self.evict_oldest() {
-                self.forget(partition);
+                self.remove(partition);
                 return;
             }
         }
@@ -109,7 +109,7 @@ impl TailCache {
         if let Some(last) = tail.back() {
             assert!(last.end <= entry.base, "the tail of {partition} goes back");
         }
-        self.order.push_back(Turn { partition, base: entry.base, at: now });
+        self.order.push_back(EvictionSlot { partition, base: entry.base, at: now });
         tail.push_back(entry);
         self.entries += 1;
         if self.order.len() > 2 * self.entries + STALE_MAX {
@@ -147,7 +147,7 @@ impl TailCache {
     }
 
     /// Drops the tail of `partition` after a truncation, a close, or an append that bypassed the cache.
-    pub fn forget(&mut self, partition: PartitionKey) {
+    pub fn remove(&mut self, partition: PartitionKey) {
         for entry in self.tails.remove(&partition).into_iter().flatten() {
             self.entries -= 1;
             self.budget.release(entry.charge());
@@ -155,7 +155,7 @@ impl TailCache {
     }
 
     /// Drops the entries entirely below `start`, because those records were deleted or compacted.
-    pub fn forget_below(&mut self, partition: PartitionKey, start: Offset) {
+    pub fn remove_below(&mut self, partition: PartitionKey, start: Offset) {
         let Some(tail) = self.tails.get_mut(&partition) else { return };
         while tail.front().is_some_and(|first| first.end <= start)
             && let Some(entry) = tail.pop_front()
@@ -170,23 +170,23 @@ impl TailCache {
 
     /// When to call `expire` next.
     pub fn due(&self) -> Option<Instant> {
-        self.order.front().map(|turn| turn.at + KEPT_FOR + SLACK)
+        self.order.front().map(|slot| slot.at + KEPT_FOR + SLACK)
     }
 
     /// Evicts the entries older than `KEPT_FOR`.
     pub fn expire(&mut self, now: Instant) {
-        while self.order.front().is_some_and(|turn| turn.at + KEPT_FOR <= now) {
+        while self.order.front().is_some_and(|slot| slot.at + KEPT_FOR <= now) {
             self.evict_first();
         }
     }
 
     fn sweep(&mut self) {
         let tails = &self.tails;
-        self.order.retain(|Turn { partition, base, .. }| {
+        self.order.retain(|EvictionSlot { partition, base, .. }| {
             let Some(tail) = tails.get(partition) else { return false };
             tail.binary_search_by_key(base, |entry| entry.base).is_ok()
         });
-        give_back(&mut self.order);
+        shrink_queue(&mut self.order);
     }
 
     /// Evicts the oldest entry. Returns false if there is none.
@@ -201,7 +201,7 @@ impl TailCache {
 
     /// Pops the front of `order` and evicts its entry. Returns false if the element was stale.
     fn evict_first(&mut self) -> bool {
-        let Some(Turn { partition, base, .. }) = self.order.pop_front() else { return false };
+        let Some(EvictionSlot { partition, base, .. }) = self.order.pop_front() else { return false };
         let Some(tail) = self.tails.get_mut(&partition) else { return false };
         if tail.front().is_none_or(|entry| entry.base != base) {
             return false;
@@ -210,9 +210,9 @@ impl TailCache {
         if tail.is_empty() {
             self.tails.remove(&partition);
         } else {
-            give_back(tail);
+            shrink_queue(tail);
         }
-        give_back(&mut self.order);
+        shrink_queue(&mut self.order);
         self.entries -= 1;
         self.budget.release(entry.charge());
         true
@@ -220,8 +220,8 @@ impl TailCache {
 }
 
 /// Releases a queue's unused capacity, at amortized constant cost.
-fn give_back<T>(queue: &mut VecDeque<T>) {
-    if queue.capacity() > ROOM_FOR_EACH * queue.len() + STALE_MAX {
+fn shrink_queue<T>(queue: &mut VecDeque<T>) {
+    if queue.capacity() > SHRINK_FACTOR * queue.len() + STALE_MAX {
         queue.shrink_to(2 * queue.len());
     }
 }

@@ -78,7 +78,7 @@ fn what_it_costs_to_remember_an_entry_is_charged() {
             pushed += 1;
         }
         let places: usize = cache.tails.values().map(VecDeque::capacity).sum();
-        let queues = places * size_of::<Entry>() + cache.order.capacity() * size_of::<Turn>();
+        let queues = places * size_of::<Entry>() + cache.order.capacity() * size_of::<EvictionSlot>();
         let buffers = cache.entries * (1 + 2 * BUFFER_BYTES);
         assert!(cache.entries < pushed, "the budget is spent");
         assert!(queues + buffers <= budget.used() as usize, "{queues} and {buffers} of {}", budget.used());
@@ -104,7 +104,7 @@ proptest! {
             prop_assert!(budget.used() <= budget.limit());
             if let Some(start) = start {
                 let before = budget.used();
-                cache.forget_below(partition(index), Offset(start));
+                cache.remove_below(partition(index), Offset(start));
                 let over = cache.tails.get(&partition(index)).and_then(|tail| tail.front());
                 prop_assert!(over.is_none_or(|first| first.end.0 > start) && budget.used() <= before);
             }

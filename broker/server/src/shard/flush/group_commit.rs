@@ -6,8 +6,8 @@
 //! A group commit that requests wait for reports when it is overdue (`stall`).
 
 use crate::shard::partition::Partition;
-use crate::storage::disk_stall::{Stall, TELL_EVERY};
-use crate::support::deadline_timer::Timer;
+use crate::storage::disk_stall::{DiskStall, REPORT_INTERVAL};
+use crate::support::deadline_timer::DeadlineTimer;
 use log::{SyncDone, SyncTicket};
 use model::PartitionKey;
 use model::config::Durability;
@@ -18,37 +18,37 @@ use std::pin::pin;
 use tokio::sync::mpsc;
 
 /// The fsyncs that a group commit completed. After an error, none of its data may be trusted.
-pub type Outcome = Result<Vec<(PartitionKey, SyncDone)>, DiskError>;
+pub type SyncOutcome = Result<Vec<(PartitionKey, SyncDone)>, DiskError>;
 
 /// The dirty logs, and the running group commit.
-pub struct Syncs<R: Runtime> {
+pub struct GroupCommit<R: Runtime> {
     /// Partitions with data that no group commit covers yet.
     dirty: BTreeSet<PartitionKey>,
     /// Requests to the fsync task.
-    rounds: mpsc::Sender<Round<R::Disk>>,
+    groups: mpsc::Sender<SyncGroup<R::Disk>>,
     /// Results from the fsync task.
-    outcomes: mpsc::Receiver<Outcome>,
+    outcomes: mpsc::Receiver<SyncOutcome>,
     /// Whether a group commit is running. At most one is.
-    under_way: bool,
+    is_running: bool,
     /// The partitions in the running group commit.
     covered: BTreeSet<PartitionKey>,
 }
 
 /// One group commit. All its data was appended before it began.
-struct Round<D: Disk> {
+struct SyncGroup<D: Disk> {
     keys: Vec<PartitionKey>,
     tickets: Vec<SyncTicket<D>>,
     /// Whether requests wait for it.
     awaited: bool,
 }
 
-impl<R: Runtime> Syncs<R> {
+impl<R: Runtime> GroupCommit<R> {
     /// Starts the fsync task. A group commit that takes longer than `late_after` is reported to `stall`.
-    pub fn new(rt: &R, stall: Stall, late_after: Duration) -> Syncs<R> {
-        let (rounds, inbox) = mpsc::channel(1);
+    pub fn new(rt: &R, stall: DiskStall, late_after: Duration) -> GroupCommit<R> {
+        let (groups, inbox) = mpsc::channel(1);
         let (done, outcomes) = mpsc::channel(1);
-        rt.spawn_detached("syncs", carry_out(rt.clone(), inbox, done, stall, late_after));
-        Syncs { dirty: BTreeSet::new(), rounds, outcomes, under_way: false, covered: BTreeSet::new() }
+        rt.spawn_detached("syncs", run_group_commits(rt.clone(), inbox, done, stall, late_after));
+        GroupCommit { dirty: BTreeSet::new(), groups, outcomes, is_running: false, covered: BTreeSet::new() }
     }
 
     /// Marks `partition` as dirty.
@@ -58,7 +58,7 @@ impl<R: Runtime> Syncs<R> {
 
     /// Starts a group commit of all dirty logs, unless one is running or none is dirty.
     pub fn start(&mut self, partitions: &mut BTreeMap<PartitionKey, Box<Partition<R::Disk>>>) {
-        if self.under_way {
+        if self.is_running {
             return;
         }
         let (mut keys, mut tickets) = (Vec::new(), Vec::new());
@@ -76,8 +76,11 @@ impl<R: Runtime> Syncs<R> {
             return;
         }
         self.covered = keys.iter().copied().collect();
-        self.under_way = self.rounds.try_send(Round { keys, tickets, awaited }).is_ok();
-        assert!(self.under_way, "nobody else sends rounds, and nobody aborts the task that carries them out");
+        self.is_running = self.groups.try_send(SyncGroup { keys, tickets, awaited }).is_ok();
+        assert!(
+            self.is_running,
+            "nobody else sends rounds, and nobody aborts the task that carries them out"
+        );
     }
 
     /// Whether the running group commit covers `partition`, so that its files are in use.
@@ -86,37 +89,37 @@ impl<R: Runtime> Syncs<R> {
     }
 
     /// Whether a group commit is running.
-    pub fn under_way(&self) -> bool {
-        self.under_way
+    pub fn is_running(&self) -> bool {
+        self.is_running
     }
 
     /// Waits for the group commit, which must be running. Cancel-safe.
-    pub async fn done(&mut self) -> Outcome {
-        assert!(self.under_way, "asked for a sync round that is not there");
+    pub async fn done(&mut self) -> SyncOutcome {
+        assert!(self.is_running, "asked for a sync round that is not there");
         let outcome = self.outcomes.recv().await.expect("nobody aborts the task that carries rounds out");
-        self.under_way = false;
+        self.is_running = false;
         self.covered.clear();
         outcome
     }
 }
 
-async fn carry_out<R: Runtime>(
+async fn run_group_commits<R: Runtime>(
     rt: R,
-    mut rounds: mpsc::Receiver<Round<R::Disk>>,
-    outcomes: mpsc::Sender<Outcome>,
-    stall: Stall,
+    mut groups: mpsc::Receiver<SyncGroup<R::Disk>>,
+    outcomes: mpsc::Sender<SyncOutcome>,
+    stall: DiskStall,
     late_after: Duration,
 ) {
-    let mut timer = Timer::new(&rt);
-    while let Some(Round { keys, tickets, awaited }) = rounds.recv().await {
+    let mut timer = DeadlineTimer::new(&rt);
+    while let Some(SyncGroup { keys, tickets, awaited }) = groups.recv().await {
         let mut late = rt.now() + late_after;
-        let mut round = pin!(log::sync_round(rt.disk(), tickets));
+        let mut sync = pin!(log::group_commit(rt.disk(), tickets));
         let done = loop {
             tokio::select! { biased;
-                done = &mut round => break done,
+                done = &mut sync => break done,
                 () = timer.until(late), if awaited => {
-                    stall.tell(rt.now());
-                    late = rt.now() + TELL_EVERY;
+                    stall.report(rt.now());
+                    late = rt.now() + REPORT_INTERVAL;
                 }
             }
         };

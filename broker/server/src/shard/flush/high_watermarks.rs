@@ -8,14 +8,14 @@ use model::time::Duration;
 use runtime::Runtime;
 
 /// The checkpoint schedule. Each partition stores its last checkpointed value.
-pub(crate) struct Noting {
+pub(crate) struct HighWatermarkSchedule {
     next: Instant,
-    every: Duration,
+    interval: Duration,
 }
 
-impl Noting {
-    pub(crate) fn new(now: Instant, every: Duration) -> Noting {
-        Noting { next: now + every, every }
+impl HighWatermarkSchedule {
+    pub(crate) fn new(now: Instant, interval: Duration) -> HighWatermarkSchedule {
+        HighWatermarkSchedule { next: now + interval, interval }
     }
 
     /// Time of the next checkpoint.
@@ -25,24 +25,24 @@ impl Noting {
 }
 
 impl<R: Runtime> Shard<R> {
-    pub(crate) fn note_high_watermarks_if_due(&mut self, now: Instant) {
-        if now >= self.noting.next {
-            self.note_high_watermarks();
+    pub(crate) fn checkpoint_high_watermarks_if_due(&mut self, now: Instant) {
+        if now >= self.high_watermark_schedule.next {
+            self.checkpoint_high_watermarks();
         }
     }
 
     /// Sends the changed high watermarks to the checkpoint task.
-    pub(crate) fn note_high_watermarks(&mut self) {
-        self.noting.next = self.rt.now() + self.noting.every;
+    pub(crate) fn checkpoint_high_watermarks(&mut self) {
+        self.high_watermark_schedule.next = self.rt.now() + self.high_watermark_schedule.interval;
         let mut moved = Vec::new();
         for partition in self.partitions.values_mut() {
             let to = partition.high_watermark();
-            if partition.watermark_noted.replace(to) != Some(to) {
+            if partition.checkpointed_watermark.replace(to) != Some(to) {
                 moved.push((partition.name.clone(), to));
             }
         }
         if !moved.is_empty() {
-            self.checkpoints.note_high_watermarks(moved);
+            self.checkpoints.record_high_watermarks(moved);
         }
     }
 }

@@ -7,17 +7,17 @@
 //! `tidemark.recovery.point.bytes`, the points are therefore reported at once and written early. The default
 //! is 64 MiB, which a start recovers in a tenth of a second.
 
-use crate::shard::{Shard, points};
+use crate::shard::{Shard, log_offsets};
 use model::time::Duration;
 use model::{Instant, PartitionKey};
 use runtime::Runtime;
 use std::collections::BTreeSet;
 
 /// Minimum interval between reports.
-const EVERY: Duration = Duration::from_secs(1);
+const REPORT_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The logs that have been fsynced since their last report.
-pub(crate) struct Untold {
+pub(crate) struct PendingRecoveryPoints {
     /// Bound: the shard's partitions.
     logs: BTreeSet<PartitionKey>,
     /// Earliest time of the next report.
@@ -28,9 +28,9 @@ pub(crate) struct Untold {
     bytes_max: u64,
 }
 
-impl Untold {
-    pub(crate) fn new(now: Instant, bytes_max: u64) -> Untold {
-        Untold { logs: BTreeSet::new(), next: now, bytes: 0, bytes_max }
+impl PendingRecoveryPoints {
+    pub(crate) fn new(now: Instant, bytes_max: u64) -> PendingRecoveryPoints {
+        PendingRecoveryPoints { logs: BTreeSet::new(), next: now, bytes: 0, bytes_max }
     }
 
     /// Records that `bytes` of a log were fsynced, or with 0 that its report was dropped.
@@ -58,25 +58,25 @@ impl Untold {
         if self.due().is_none_or(|due| now < due) {
             return BTreeSet::new();
         }
-        self.next = now + EVERY;
+        self.next = now + REPORT_INTERVAL;
         std::mem::take(&mut self.logs)
     }
 }
 
 impl<R: Runtime> Shard<R> {
     /// Reports the recovery points that are due.
-    pub(crate) fn tell_recovery_points(&mut self, now: Instant) {
-        let is_urgent = self.untold.is_urgent(now);
-        for key in self.untold.take(now) {
+    pub(crate) fn report_recovery_points(&mut self, now: Instant) {
+        let is_urgent = self.recovery_points.is_urgent(now);
+        for key in self.recovery_points.take(now) {
             // The partition may have been removed meanwhile.
             if let Some(partition) = self.partitions.get(&key)
-                && !self.checkpoints.note(points(partition))
+                && !self.checkpoints.record(log_offsets(partition))
             {
-                self.untold.add(key, 0);
+                self.recovery_points.add(key, 0);
             }
         }
         if is_urgent {
-            self.checkpoints.hasten();
+            self.checkpoints.write_soon();
         }
     }
 }

@@ -12,22 +12,22 @@ const NO_LIMIT: u64 = i64::MAX as u64;
 
 /// The fsync deadlines of a shard's logs.
 #[derive(Debug, Default)]
-pub(crate) struct Flushes {
+pub(crate) struct FlushSchedule {
     /// Bound: the shard's partitions.
     due: BTreeMap<PartitionKey, Instant>,
     /// A lower bound of the earliest deadline.
     next: Option<Instant>,
 }
 
-impl Flushes {
+impl FlushSchedule {
     /// Schedules an fsync of a log for `at`, unless one is due earlier.
-    fn by(&mut self, key: PartitionKey, at: Instant) {
+    fn schedule(&mut self, key: PartitionKey, at: Instant) {
         self.due.entry(key).and_modify(|due| *due = at.min(*due)).or_insert(at);
         self.next = Some(self.next.map_or(at, |next| next.min(at)));
     }
 
     /// Cancels the fsync of a removed log.
-    pub(crate) fn forget(&mut self, key: PartitionKey) {
+    pub(crate) fn remove(&mut self, key: PartitionKey) {
         self.due.remove(&key);
     }
 
@@ -50,20 +50,20 @@ impl Flushes {
 impl<R: Runtime> Shard<R> {
     /// Schedules the fsync of a log after an append, as its topic's config requires. A rolled segment is
     /// always fsynced.
-    pub(crate) fn sync_in_time(&mut self, key: PartitionKey, rolled: bool) {
+    pub(crate) fn schedule_sync(&mut self, key: PartitionKey, rolled: bool) {
         let Some(partition) = self.partitions.get(&key) else { return };
         let unsynced = partition.log.end().0.0 - partition.log.durable_end().0.0;
         if rolled || unsynced.unsigned_abs() >= partition.config.flush_messages {
-            self.syncs.mark(key);
+            self.group_commit.mark(key);
         } else if partition.config.flush_ms < NO_LIMIT {
-            self.flushes.by(key, self.rt.now() + Duration::from_millis(partition.config.flush_ms));
+            self.flushes.schedule(key, self.rt.now() + Duration::from_millis(partition.config.flush_ms));
         }
     }
 
     /// Adds the logs that are due to the next group commit.
     pub(crate) fn flush(&mut self, now: Instant) {
         for key in self.flushes.take(now) {
-            self.syncs.mark(key);
+            self.group_commit.mark(key);
         }
     }
 }

@@ -11,11 +11,11 @@ fn key(index: i32) -> PartitionKey {
 proptest! {
     #[test]
     fn whatever_is_due_is_taken_in_time(steps in prop::collection::vec((0..5i32, 0..50u64, 0..20u64), 1..100)) {
-        let (mut flushes, mut model) = (Flushes::default(), BTreeMap::new());
+        let (mut flushes, mut model) = (FlushSchedule::default(), BTreeMap::new());
         let mut now = Instant(0);
         for (index, within, passes) in steps {
             let at = Instant(now.0 + within);
-            flushes.by(key(index), at);
+            flushes.schedule(key(index), at);
             model.entry(key(index)).and_modify(|due: &mut Instant| *due = at.min(*due)).or_insert(at);
             now = Instant(now.0 + passes);
             let due: Vec<_> = model.extract_if(.., |_, at: &mut Instant| *at <= now).map(|(key, _)| key).collect();

@@ -1,25 +1,16 @@
 //! Appends a run of produce requests, with one write for each partition in it.
 
 use crate::shard::Shard;
-use crate::shard::messages::Placed;
-use crate::shard::messages::Produce;
-use crate::shard::messages::ProducePart;
-use crate::shard::messages::Refused;
-use crate::shard::partition::Appended;
-use crate::shard::partition::New;
-use crate::shard::produce::delayed_produce::Acking;
+use crate::shard::messages::{AppendRejection, AppendedBatch, Produce, ProducePart};
+use crate::shard::partition::{AppendOutcome, New};
+use crate::shard::produce::delayed_produce::DelayedProduce;
 use log::AppendError;
-use model::PartitionKey;
-use model::Timestamp;
 use model::time::Duration;
+use model::{PartitionKey, Timestamp};
 use protocol::ErrorCode;
-use runtime::Acks;
-use runtime::Event;
-use runtime::Fence;
-use runtime::Runtime;
+use runtime::{Acks, Event, OfflineReason, Runtime};
 use std::collections::BTreeMap;
-use tracing::error;
-use tracing::warn;
+use tracing::{error, warn};
 
 /// Maximum batches in one write. With the limits per batch, this keeps a write well within the log's own
 /// limits.
@@ -30,7 +21,7 @@ const WRITE_BYTES_MAX: usize = 64 * 1024 * 1024;
 
 /// The parts that a run of produce requests has for one partition.
 #[derive(Default)]
-struct Grouped {
+struct PartitionParts {
     parts: Vec<ProducePart>,
     /// For each part, the index of its request in the run, and its slot in that request.
     from: Vec<(usize, usize)>,
@@ -43,17 +34,17 @@ impl<R: Runtime> Shard<R> {
             return;
         }
         let (began, timed) = (self.rt.now(), run[0].timed);
-        let mut ackings = Vec::with_capacity(run.len());
-        let mut askers = Vec::with_capacity(run.len());
-        let mut by_partition: BTreeMap<PartitionKey, Grouped> = BTreeMap::new();
+        let mut delayed_produces = Vec::with_capacity(run.len());
+        let mut replies = Vec::with_capacity(run.len());
+        let mut by_partition: BTreeMap<PartitionKey, PartitionParts> = BTreeMap::new();
         for (request, produce) in run.into_iter().enumerate() {
-            ackings.push(Acking::new(produce.done, produce.parts.len(), began));
-            askers.push((produce.acks, produce.deadline, produce.applied));
+            delayed_produces.push(DelayedProduce::new(produce.done, produce.parts.len(), began));
+            replies.push((produce.acks, produce.deadline, produce.applied));
             for part in produce.parts {
                 if part.led_in.is_none()
-                    && let Err(refused) = self.admit(&part, produce.acks)
+                    && let Err(rejection) = self.admit(&part, produce.acks)
                 {
-                    ackings[request].add(part.partition, part.slot, Err(refused));
+                    delayed_produces[request].add(part.partition, part.slot, Err(rejection));
                     continue;
                 }
                 let grouped = by_partition.entry(part.partition).or_default();
@@ -61,27 +52,27 @@ impl<R: Runtime> Shard<R> {
                 grouped.parts.push(part);
             }
         }
-        for (key, Grouped { parts, from }) in by_partition {
+        for (key, PartitionParts { parts, from }) in by_partition {
             let results = self.append(key, parts).await;
             for ((request, slot), result) in from.into_iter().zip(results) {
-                ackings[request].add(key, slot, result);
+                delayed_produces[request].add(key, slot, result);
             }
         }
         let took = if timed { self.rt.now().since(began) } else { Duration::ZERO };
-        for (acking, (acks, deadline, applied)) in ackings.into_iter().zip(askers) {
+        for (delayed_produce, (acks, deadline, applied)) in delayed_produces.into_iter().zip(replies) {
             let _ = applied.send(took);
-            let mut waits = acking.waits(acks);
-            waits.retain(|wait| self.line(wait.partition, wait.line) < wait.at);
+            let mut waits = delayed_produce.waits(acks);
+            waits.retain(|wait| self.watched_offset(wait.partition, wait.watched) < wait.threshold);
             if waits.is_empty() {
-                acking.done();
+                delayed_produce.done();
                 continue;
             }
-            self.delay_produce(acking, waits, deadline);
+            self.delay_produce(delayed_produce, waits, deadline);
         }
     }
 
     /// Whether a batch may be appended that is to be acknowledged so. Who leads is asked later.
-    pub(crate) fn admit(&mut self, part: &ProducePart, acks: Acks) -> Result<(), Refused> {
+    pub(crate) fn admit(&mut self, part: &ProducePart, acks: Acks) -> Result<(), AppendRejection> {
         match self.partitions.get_mut(&part.partition) {
             Some(partition) if acks == Acks::All => {
                 partition.admit(&part.batch, ::replica::Acks::All, self.rt.now())
@@ -95,7 +86,7 @@ impl<R: Runtime> Shard<R> {
         &mut self,
         key: PartitionKey,
         parts: Vec<ProducePart>,
-    ) -> Vec<Result<Placed, Refused>> {
+    ) -> Vec<Result<AppendedBatch, AppendRejection>> {
         let mut results = Vec::with_capacity(parts.len());
         let (mut write, mut bytes) = (Vec::new(), 0);
         for part in parts {
@@ -116,10 +107,10 @@ impl<R: Runtime> Shard<R> {
         &mut self,
         key: PartitionKey,
         parts: Vec<ProducePart>,
-    ) -> Vec<Result<Placed, Refused>> {
+    ) -> Vec<Result<AppendedBatch, AppendRejection>> {
         let count = parts.len();
         let all = |code: ErrorCode| (0..count).map(|_| Err(code.into())).collect();
-        if self.fences.is_fenced() {
+        if self.dir_failure.has_failed() {
             return all(ErrorCode::KafkaStorageError);
         }
         let Some(partition) = self.partitions.get_mut(&key) else {
@@ -127,27 +118,27 @@ impl<R: Runtime> Shard<R> {
         };
         let now = (self.rt.now(), Timestamp(self.rt.wall_ms()));
         match partition.append(parts, now, &mut self.tail).await {
-            Ok(Appended { results, new, step }) => {
+            Ok(AppendOutcome { results, new, step }) => {
                 if let Some(New { base, crc, rolled }) = new {
                     let (epoch, end) = (partition.epoch(), partition.log.end());
                     self.rt.observe(Event::Appended { partition: key, epoch, base, end, crc });
                     if rolled {
                         self.rt.observe(Event::Rolled { partition: key, base: partition.log.active_base() });
                     }
-                    self.sync_in_time(key, rolled);
+                    self.schedule_sync(key, rolled);
                 }
-                self.moved(key, step);
+                self.offsets_changed(key, step);
                 results
             }
             Err(AppendError::NoSpace(error)) => {
-                if self.full.met(self.rt.now()) {
+                if self.full.record(self.rt.now()) {
                     warn!(partition = %key, %error, "the disk is full: appends are refused");
                 }
                 all(ErrorCode::KafkaStorageError)
             }
             Err(error) => {
                 error!(partition = %key, %error, "append failed");
-                self.fence(Fence::WriteFailed);
+                self.fail_dir(OfflineReason::WriteFailed);
                 all(ErrorCode::KafkaStorageError)
             }
         }

@@ -63,18 +63,18 @@ impl<R: Runtime> Shard<R> {
     pub(crate) fn describe_producers(&self, describe: DescribeProducers) {
         let DescribeProducers { parts, producers_max, reply } = describe;
         let mut left = producers_max;
-        let mut answer = Vec::with_capacity(parts.len());
+        let mut results = Vec::with_capacity(parts.len());
         for (slot, key) in parts {
             let result = match self.partitions.get(&key) {
-                _ if self.fences.is_fenced() => Err(ErrorCode::KafkaStorageError),
+                _ if self.dir_failure.has_failed() => Err(ErrorCode::KafkaStorageError),
                 None => Err(ErrorCode::NotLeaderOrFollower),
                 Some(partition) => active(partition.log.producers(), left),
             };
             left -= result.as_ref().map_or(0, Vec::len);
-            answer.push(Described { slot, result });
+            results.push(Described { slot, result });
         }
         // The caller may have stopped waiting.
-        let _ = reply.send(answer);
+        let _ = reply.send(results);
     }
 }
 

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use model::time::Duration;
 use model::{Instant, LeaderEpoch, Offset, PartitionKey, Timestamp};
 use protocol::ErrorCode;
-use records::batch::{BatchHeader, ProduceRefusal};
+use records::batch::{BatchHeader, ProduceValidationError};
 use runtime::Acks;
 use tokio::sync::oneshot;
 
@@ -38,7 +38,7 @@ pub struct ProducePart {
     /// Whether the request's version may carry zstd.
     pub zstd: bool,
     /// The result of validating `batch`, or `None` if the shard has to validate it.
-    pub validated: Option<Result<BatchHeader, Refused>>,
+    pub validated: Option<Result<BatchHeader, AppendRejection>>,
     /// Maximum number of invalid records to report if `batch` is rejected for them.
     pub faults_max: usize,
     /// Set by this broker's coordinators: the only leader epoch in which the write is allowed. The
@@ -52,33 +52,33 @@ pub struct Produced {
     /// The sender's index for the part.
     pub slot: usize,
     /// The batch's offsets, or the error.
-    pub result: Result<Placed, Refused>,
+    pub result: Result<AppendedBatch, AppendRejection>,
 }
 
 /// Why a batch was not appended, or not acknowledged.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Refused {
+pub struct AppendRejection {
     /// The error code.
     pub code: ErrorCode,
     /// The reason for the error message, if the batch itself is invalid.
-    pub why: Option<ProduceRefusal>,
+    pub reason: Option<ProduceValidationError>,
     /// The errors of individual records, in order, if they are the cause.
-    pub faults: Vec<ProduceRefusal>,
+    pub faults: Vec<ProduceValidationError>,
     /// One past its last record, if the batch was appended despite the error. It may still commit.
     pub appended: Option<Offset>,
     /// The partition's log start offset, if the response reports it.
     pub log_start: Option<Offset>,
 }
 
-impl From<ErrorCode> for Refused {
-    fn from(code: ErrorCode) -> Refused {
-        Refused { code, why: None, faults: Vec::new(), appended: None, log_start: None }
+impl From<ErrorCode> for AppendRejection {
+    fn from(code: ErrorCode) -> AppendRejection {
+        AppendRejection { code, reason: None, faults: Vec::new(), appended: None, log_start: None }
     }
 }
 
 /// The offsets and timestamp of an appended batch.
 #[derive(Clone, Copy, Debug)]
-pub struct Placed {
+pub struct AppendedBatch {
     /// Offset of its first record; `None` for a duplicate that is older than the batches in the producer state.
     pub base: Option<Offset>,
     /// One past its last record, or any offset beyond that.

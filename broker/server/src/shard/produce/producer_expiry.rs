@@ -7,23 +7,23 @@ use runtime::Runtime;
 use tracing::debug;
 
 /// The schedule and threshold of the expiration check.
-pub(crate) struct Forgetting {
+pub(crate) struct ProducerExpiry {
     next: Instant,
-    every: Duration,
-    after_ms: i64,
+    interval: Duration,
+    expiration_ms: i64,
 }
 
-impl Forgetting {
-    pub(crate) fn new(now: Instant, settings: model::config::ProducerSettings) -> Forgetting {
-        let every = Duration::from_millis(settings.check_interval_ms);
-        let mut forgetting = Forgetting { next: now + every, every, after_ms: 0 };
-        forgetting.after(settings.expiration_ms);
-        forgetting
+impl ProducerExpiry {
+    pub(crate) fn new(now: Instant, settings: model::config::ProducerSettings) -> ProducerExpiry {
+        let interval = Duration::from_millis(settings.check_interval_ms);
+        let mut expiry = ProducerExpiry { next: now + interval, interval, expiration_ms: 0 };
+        expiry.set_expiration(settings.expiration_ms);
+        expiry
     }
 
     /// Sets the idle time after which a producer expires, in milliseconds.
-    pub(crate) fn after(&mut self, ms: u64) {
-        self.after_ms = i64::try_from(ms).unwrap_or(i64::MAX);
+    pub(crate) fn set_expiration(&mut self, ms: u64) {
+        self.expiration_ms = i64::try_from(ms).unwrap_or(i64::MAX);
     }
 
     /// Time of the next check.
@@ -33,15 +33,15 @@ impl Forgetting {
 }
 
 impl<R: Runtime> Shard<R> {
-    pub(crate) fn forget(&mut self, now: Instant) {
-        if now < self.forgetting.next {
+    pub(crate) fn expire_producers(&mut self, now: Instant) {
+        if now < self.producer_expiry.next {
             return;
         }
-        self.forgetting.next = now + self.forgetting.every;
-        let (wall, after_ms) = (Timestamp(self.rt.wall_ms()), self.forgetting.after_ms);
+        self.producer_expiry.next = now + self.producer_expiry.interval;
+        let (wall, expiration_ms) = (Timestamp(self.rt.wall_ms()), self.producer_expiry.expiration_ms);
         let mut forgotten = 0;
         for partition in self.partitions.values_mut() {
-            let expired = partition.log.forget_producers(wall, after_ms);
+            let expired = partition.log.expire_producers(wall, expiration_ms);
             partition.forgot_producers |= expired > 0;
             forgotten += expired;
         }

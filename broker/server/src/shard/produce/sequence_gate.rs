@@ -24,7 +24,7 @@ use std::collections::BTreeMap;
 
 /// Maximum time that a client waits for a previous leader's response, or before a retry: librdkafka's
 /// `socket.timeout.ms`, the longest default.
-const ANSWERS_MAX: Duration = Duration::from_secs(60);
+const CLIENT_TIMEOUT_MAX: Duration = Duration::from_secs(60);
 /// Time after a partition's first leader opens its log during which requests may follow one that was rejected
 /// before the log was open.
 const OPENED_MAX: Duration = Duration::from_secs(1);
@@ -45,18 +45,18 @@ pub enum History {
 
 /// The sequence numbers of each producer that a leader has rejected and expects again.
 #[derive(Debug, Default)]
-pub struct Early {
-    refused: BTreeMap<ProducerId, Run>,
+pub struct SequenceGate {
+    rejected: BTreeMap<ProducerId, RejectedRange>,
     /// Log end offset when this broker became the leader.
     led_from: Offset,
     /// Until when clients may still await responses from the previous leader or, in the first epoch, from
     /// before the log was open.
-    owed_until: Instant,
+    grace_until: Instant,
 }
 
 /// A range of one producer's rejected sequence numbers.
 #[derive(Debug)]
-struct Run {
+struct RejectedRange {
     epoch: i16,
     /// First sequence number.
     first: i32,
@@ -72,54 +72,54 @@ struct Run {
     early: Vec<i32>,
 }
 
-impl Early {
+impl SequenceGate {
     /// Creates the gate for a leader of `epoch` whose log ends at `led_from`.
-    pub fn new(epoch: LeaderEpoch, led_from: Offset, now: Instant) -> Early {
-        let max = if epoch > LeaderEpoch(0) { ANSWERS_MAX } else { OPENED_MAX };
-        Early { refused: BTreeMap::new(), led_from, owed_until: now + max }
+    pub fn new(epoch: LeaderEpoch, led_from: Offset, now: Instant) -> SequenceGate {
+        let max = if epoch > LeaderEpoch(0) { CLIENT_TIMEOUT_MAX } else { OPENED_MAX };
+        SequenceGate { rejected: BTreeMap::new(), led_from, grace_until: now + max }
     }
 
     /// Records that a valid batch was rejected with a retriable error.
-    pub fn refused(&mut self, batch: &BatchHeader, code: ErrorCode, now: Instant) {
+    pub fn rejected(&mut self, batch: &BatchHeader, code: ErrorCode, now: Instant) {
         if !batch.has_producer_id() {
             return;
         }
-        let until = now + ANSWERS_MAX;
+        let until = now + CLIENT_TIMEOUT_MAX;
         let (epoch, first, last) = (batch.producer_epoch, batch.base_sequence, batch.last_sequence());
-        let new = Run { epoch, first, last, code, until, early: Vec::new() };
-        if let Some(run) = self.refused.get_mut(&batch.producer_id) {
-            let goes_on = run.epoch == epoch && now < run.until;
-            *run = if goes_on { new.with(run.first, run.last) } else { new };
+        let new = RejectedRange { epoch, first, last, code, until, early: Vec::new() };
+        if let Some(range) = self.rejected.get_mut(&batch.producer_id) {
+            let continues = range.epoch == epoch && now < range.until;
+            *range = if continues { new.with(range.first, range.last) } else { new };
             return;
         }
-        if self.refused.len() == PRODUCERS_MAX {
-            self.refused.retain(|_, run| now < run.until);
+        if self.rejected.len() == PRODUCERS_MAX {
+            self.rejected.retain(|_, range| now < range.until);
         }
-        if self.refused.len() < PRODUCERS_MAX {
-            self.refused.insert(batch.producer_id, new);
+        if self.rejected.len() < PRODUCERS_MAX {
+            self.rejected.insert(batch.producer_id, new);
         }
     }
 
     /// Records that a batch was appended.
     pub fn appended(&mut self, batch: &BatchHeader) {
-        let Some(run) = self.refused.get_mut(&batch.producer_id) else { return };
-        run.early.clear();
-        if run.epoch != batch.producer_epoch || !is_after(run.last, batch.last_sequence()) {
-            self.refused.remove(&batch.producer_id);
+        let Some(range) = self.rejected.get_mut(&batch.producer_id) else { return };
+        range.early.clear();
+        if range.epoch != batch.producer_epoch || !is_after(range.last, batch.last_sequence()) {
+            self.rejected.remove(&batch.producer_id);
         }
     }
 
     /// Rejects a batch that must be retried after earlier ones. `producer` is the log's state for the batch's
     /// producer.
-    pub fn judge(
+    pub fn check(
         &mut self,
         batch: &BatchHeader,
         producer: Option<&Producer>,
         history: History,
         now: Instant,
     ) -> Result<(), ErrorCode> {
-        let is_owed = now < self.owed_until;
-        if !batch.has_producer_id() || (self.refused.is_empty() && !is_owed) {
+        let in_grace = now < self.grace_until;
+        if !batch.has_producer_id() || (self.rejected.is_empty() && !in_grace) {
             return Ok(());
         }
         let first = batch.base_sequence;
@@ -130,43 +130,44 @@ impl Early {
             Some(_) => Some(0),
             None => None,
         };
-        if let Some(run) = self.refused.get_mut(&batch.producer_id)
-            && run.epoch == batch.producer_epoch
-            && now < run.until
-            && run.holds(next.unwrap_or(run.first))
-            && is_after(first, next.unwrap_or(run.first))
-            && !run.early.contains(&first)
+        if let Some(range) = self.rejected.get_mut(&batch.producer_id)
+            && range.epoch == batch.producer_epoch
+            && now < range.until
+            && range.holds(next.unwrap_or(range.first))
+            && is_after(first, next.unwrap_or(range.first))
+            && !range.early.contains(&first)
         {
-            if run.early.len() < IN_FLIGHT_MAX {
-                run.early.push(first);
+            if range.early.len() < IN_FLIGHT_MAX {
+                range.early.push(first);
             }
-            run.last = latest(run.last, batch.last_sequence());
-            return Err(run.code);
+            range.last = latest(range.last, batch.last_sequence());
+            return Err(range.code);
         }
-        let is_oldest_retried =
-            |run: &Run| run.epoch == batch.producer_epoch && now < run.until && run.first == first;
+        let is_oldest_retried = |range: &RejectedRange| {
+            range.epoch == batch.producer_epoch && now < range.until && range.first == first
+        };
         if producer.is_none()
             && history == History::Partial
-            && self.refused.get(&batch.producer_id).is_some_and(is_oldest_retried)
+            && self.rejected.get(&batch.producer_id).is_some_and(is_oldest_retried)
         {
             return Ok(());
         }
         // This leader has appended nothing from the producer, so the missing batches may still be in flight
         // to the previous leader.
-        let is_unheard = producer.is_none_or(|known| known.last_offset() < self.led_from);
-        if is_owed && is_unheard && next.map_or(first != 0, |next| is_after(first, next)) {
-            self.refused(batch, ErrorCode::NotLeaderOrFollower, now);
+        let is_new_to_leader = producer.is_none_or(|known| known.last_offset() < self.led_from);
+        if in_grace && is_new_to_leader && next.map_or(first != 0, |next| is_after(first, next)) {
+            self.rejected(batch, ErrorCode::NotLeaderOrFollower, now);
             return Err(ErrorCode::NotLeaderOrFollower);
         }
         Ok(())
     }
 }
 
-impl Run {
+impl RejectedRange {
     /// Extends the range to cover `first..=last` and any gap in between.
-    fn with(self, first: i32, last: i32) -> Run {
+    fn with(self, first: i32, last: i32) -> RejectedRange {
         let first = if is_after(first, self.first) { self.first } else { first };
-        Run { first, last: latest(last, self.last), ..self }
+        RejectedRange { first, last: latest(last, self.last), ..self }
     }
 
     fn holds(&self, sequence: i32) -> bool {

@@ -1,8 +1,7 @@
 //! Tests of the sequence gate with clients that have several requests in flight, some of which are rejected.
 
 use super::*;
-use ::log::producers::Verdict;
-use ::log::producers::{Draft, Producers, Refusal};
+use ::log::producers::{Admission, Draft, ProducerStateError, Producers};
 use model::{LeaderEpoch, Timestamp};
 use proptest::prelude::*;
 use records::batch::BatchBuilder;
@@ -19,72 +18,74 @@ fn batch(sequence: i32) -> BatchHeader {
 /// Submits a batch to a leader with a complete history. The inner error is the gate's, and the outer one the
 /// log's.
 fn place(
-    early: &mut Early,
+    gate: &mut SequenceGate,
     log: &mut Draft<'_>,
     batch: (i32, Offset),
     now: Instant,
-) -> Result<Result<Verdict, ErrorCode>, Refusal> {
-    place_with(History::Complete, early, log, batch, now)
+) -> Result<Result<Admission, ErrorCode>, ProducerStateError> {
+    place_with(History::Complete, gate, log, batch, now)
 }
 
 fn place_with(
     history: History,
-    early: &mut Early,
+    gate: &mut SequenceGate,
     log: &mut Draft<'_>,
     (sequence, end): (i32, Offset),
     now: Instant,
-) -> Result<Result<Verdict, ErrorCode>, Refusal> {
+) -> Result<Result<Admission, ErrorCode>, ProducerStateError> {
     let mut header = batch(sequence);
-    header.place(end, LeaderEpoch(0));
-    if let Err(code) = early.judge(&header, log.get(ID), history, now) {
+    header.assign_offset(end, LeaderEpoch(0));
+    if let Err(code) = gate.check(&header, log.get(ID), history, now) {
         return Ok(Err(code));
     }
-    let verdict = log.admit(&header)?;
-    if verdict == Verdict::Append {
-        early.appended(&header);
+    let result = log.admit(&header)?;
+    if result == Admission::Append {
+        gate.appended(&header);
     }
-    Ok(Ok(verdict))
+    Ok(Ok(result))
 }
 
 #[test]
 fn whoever_is_behind_what_was_refused_comes_again_with_it() {
-    let (table, mut early) = (Producers::default(), Early::default());
+    let (table, mut gate) = (Producers::default(), SequenceGate::default());
     let mut log = table.draft();
-    let mut place = |early: &mut Early, sequence, now| place(early, &mut log, (sequence, Offset(0)), now);
+    let mut place =
+        |gate: &mut SequenceGate, sequence, now| place(gate, &mut log, (sequence, Offset(0)), now);
     let (start, full) = (Instant(0), ErrorCode::KafkaStorageError);
-    early.refused(&batch(0), full, start);
-    assert_eq!(place(&mut early, 1, start), Ok(Err(full)), "it would be taken for the first one");
-    assert_eq!(place(&mut early, 0, start), Ok(Ok(Verdict::Append)));
-    assert_eq!(place(&mut early, 2, start), Ok(Err(full)), "1 was early, and comes again too");
-    assert_eq!(place(&mut early, 1, start), Ok(Ok(Verdict::Append)));
-    assert_eq!(place(&mut early, 2, start), Ok(Ok(Verdict::Append)));
-    assert!(early.refused.is_empty(), "all have come");
+    gate.rejected(&batch(0), full, start);
+    assert_eq!(place(&mut gate, 1, start), Ok(Err(full)), "it would be taken for the first one");
+    assert_eq!(place(&mut gate, 0, start), Ok(Ok(Admission::Append)));
+    assert_eq!(place(&mut gate, 2, start), Ok(Err(full)), "1 was early, and comes again too");
+    assert_eq!(place(&mut gate, 1, start), Ok(Ok(Admission::Append)));
+    assert_eq!(place(&mut gate, 2, start), Ok(Ok(Admission::Append)));
+    assert!(gate.rejected.is_empty(), "all have come");
     assert_eq!(
-        place(&mut early, 4, start),
-        Err(Refusal::OutOfOrder { found: 4, last: 2 }),
+        place(&mut gate, 4, start),
+        Err(ProducerStateError::OutOfOrder { found: 4, last: 2 }),
         "3 was never sent"
     );
 }
 
 #[test]
 fn what_its_client_has_given_up_is_not_waited_for() {
-    let (table, mut early) = (Producers::default(), Early::default());
+    let (table, mut gate) = (Producers::default(), SequenceGate::default());
     let mut log = table.draft();
-    let mut place = |early: &mut Early, sequence, now| place(early, &mut log, (sequence, Offset(0)), now);
+    let mut place =
+        |gate: &mut SequenceGate, sequence, now| place(gate, &mut log, (sequence, Offset(0)), now);
     let (start, short) = (Instant(0), ErrorCode::NotEnoughReplicas);
-    assert_eq!(place(&mut early, 0, start), Ok(Ok(Verdict::Append)));
+    assert_eq!(place(&mut gate, 0, start), Ok(Ok(Admission::Append)));
     for _ in 0..2 {
-        early.refused(&batch(1), short, start);
+        gate.rejected(&batch(1), short, start);
         assert_eq!(
-            [2, 3].map(|sequence| place(&mut early, sequence, start)),
+            [2, 3].map(|sequence| place(&mut gate, sequence, start)),
             [Ok(Err(short)), Ok(Err(short))]
         );
     }
-    let gap = |found| Err(Refusal::OutOfOrder { found, last: 0 });
-    assert_eq!(place(&mut early, 2, start), gap(2), "it comes again, and 1 did not before it");
-    early.refused(&batch(1), short, start);
-    assert_eq!(place(&mut early, 2, start + ANSWERS_MAX / 2), Ok(Err(short)));
-    assert_eq!(place(&mut early, 3, start + ANSWERS_MAX), gap(3), "nobody waits for so long");
+    let gap = |found| Err(ProducerStateError::OutOfOrder { found, last: 0 });
+    assert_eq!(place(&mut gate, 2, start), gap(2), "it comes again, and 1 did not before it");
+    gate.rejected(&batch(1), short, start);
+    assert_eq!(place(&mut gate, 2, start + CLIENT_TIMEOUT_MAX / 2), Ok(Err(short)));
+    assert_eq!(place(&mut gate, 3, start + CLIENT_TIMEOUT_MAX), gap(3), "nobody waits for so long");
 }
 
 #[test]
@@ -92,25 +93,28 @@ fn a_new_leader_takes_no_batch_for_the_first_one_while_those_before_it_may_be_on
     let table = Producers::default();
     let now = Instant(5);
     for first in [1, i32::MAX / 2, i32::MAX / 2 + 1, i32::MAX - 1] {
-        let mut early = Early::new(LeaderEpoch(1), Offset(9), now);
+        let mut gate = SequenceGate::new(LeaderEpoch(1), Offset(9), now);
         let mut log = table.draft();
-        let mut place = |sequence, now| place(&mut early, &mut log, (sequence, Offset(9)), now);
+        let mut place = |sequence, now| place(&mut gate, &mut log, (sequence, Offset(9)), now);
         let later = Ok(Err(ErrorCode::NotLeaderOrFollower));
         for _ in 0..3 {
             assert_eq!([place(first, now), place(after(first), now)], [later, later], "{first}");
         }
         // `first` has been rejected by then, so the batch after it is not accepted in its place.
-        let nearly = now + (ANSWERS_MAX - Duration::from_nanos(1));
-        assert_eq!([place(after(first), nearly), place(after(first), now + ANSWERS_MAX)], [later, later]);
-        assert_eq!(place(first, now + ANSWERS_MAX), Ok(Ok(Verdict::Append)));
-        assert_eq!(place(after(first), now + ANSWERS_MAX), Ok(Ok(Verdict::Append)));
+        let nearly = now + (CLIENT_TIMEOUT_MAX - Duration::from_nanos(1));
+        assert_eq!(
+            [place(after(first), nearly), place(after(first), now + CLIENT_TIMEOUT_MAX)],
+            [later, later]
+        );
+        assert_eq!(place(first, now + CLIENT_TIMEOUT_MAX), Ok(Ok(Admission::Append)));
+        assert_eq!(place(after(first), now + CLIENT_TIMEOUT_MAX), Ok(Ok(Admission::Append)));
     }
 }
 
 #[test]
 fn a_producer_that_may_have_been_forgotten_continues_with_the_retry_of_its_oldest_batch() {
     let (table, now) = (Producers::default(), Instant(5));
-    let (retry, appended) = (Ok(Err(ErrorCode::NotLeaderOrFollower)), Ok(Ok(Verdict::Append)));
+    let (retry, appended) = (Ok(Err(ErrorCode::NotLeaderOrFollower)), Ok(Ok(Admission::Append)));
     let cases: [&[(i32, _)]; 3] = [
         &[(7, retry), (8, retry), (7, appended), (8, appended)],
         // The old leader still had batch 6, so batch 7 must not be accepted as the first one.
@@ -118,9 +122,9 @@ fn a_producer_that_may_have_been_forgotten_continues_with_the_retry_of_its_oldes
         &[(1, retry), (0, appended), (1, appended)],
     ];
     for case in cases {
-        let (mut early, mut log) = (Early::new(LeaderEpoch(1), Offset(9), now), table.draft());
+        let (mut gate, mut log) = (SequenceGate::new(LeaderEpoch(1), Offset(9), now), table.draft());
         for (sequence, expected) in case {
-            let placed = place_with(History::Partial, &mut early, &mut log, (*sequence, Offset(9)), now);
+            let placed = place_with(History::Partial, &mut gate, &mut log, (*sequence, Offset(9)), now);
             assert_eq!(placed, *expected, "{sequence} of {case:?}");
         }
     }
@@ -128,16 +132,16 @@ fn a_producer_that_may_have_been_forgotten_continues_with_the_retry_of_its_oldes
 
 #[test]
 fn no_more_producers_are_remembered_than_there_is_room_for() {
-    let mut early = Early::default();
+    let mut gate = SequenceGate::default();
     let of = |id| BatchHeader { producer_id: ProducerId(id), ..batch(0) };
     for id in 0..2 * PRODUCERS_MAX as i64 {
-        early.refused(&of(id), ErrorCode::NotEnoughReplicas, Instant(0));
+        gate.rejected(&of(id), ErrorCode::NotEnoughReplicas, Instant(0));
     }
-    assert_eq!(early.refused.len(), PRODUCERS_MAX);
-    early.refused(&of(-1), ErrorCode::NotEnoughReplicas, Instant(0) + ANSWERS_MAX);
-    assert_eq!(early.refused.len(), PRODUCERS_MAX, "one that is not idempotent has no order");
-    early.refused(&of(i64::MAX), ErrorCode::NotEnoughReplicas, Instant(0) + ANSWERS_MAX);
-    assert_eq!(early.refused.len(), 1, "nobody comes again after so long");
+    assert_eq!(gate.rejected.len(), PRODUCERS_MAX);
+    gate.rejected(&of(-1), ErrorCode::NotEnoughReplicas, Instant(0) + CLIENT_TIMEOUT_MAX);
+    assert_eq!(gate.rejected.len(), PRODUCERS_MAX, "one that is not idempotent has no order");
+    gate.rejected(&of(i64::MAX), ErrorCode::NotEnoughReplicas, Instant(0) + CLIENT_TIMEOUT_MAX);
+    assert_eq!(gate.rejected.len(), 1, "nobody comes again after so long");
 }
 
 proptest! {
@@ -147,46 +151,46 @@ proptest! {
     fn whoever_sends_all_that_is_refused_again_is_never_out_of_order(
         from in prop_oneof![Just(0), Just(i32::MAX - 7), 1..1000],
         is_new_leader in any::<bool>(),
-        refusals in proptest::collection::vec(any::<bool>(), 0..60),
+        rejections in proptest::collection::vec(any::<bool>(), 0..60),
         delays in proptest::collection::vec(0..IN_FLIGHT_MAX, 0..60),
     ) {
         const BATCHES: i32 = 20;
         let (table, now) = (Producers::default(), Instant(0));
-        let (mut early, history) = match is_new_leader {
-            true => (Early::new(LeaderEpoch(1), Offset(0), now), History::Partial),
-            false => (Early::default(), History::Complete),
+        let (mut gate, history) = match is_new_leader {
+            true => (SequenceGate::new(LeaderEpoch(1), Offset(0), now), History::Partial),
+            false => (SequenceGate::default(), History::Complete),
         };
         let (mut log, mut end) = (table.draft(), Offset(0));
-        let (mut refusals, mut delays) = (refusals.into_iter(), delays.into_iter());
+        let (mut rejections, mut delays) = (rejections.into_iter(), delays.into_iter());
         let mut unsent: BTreeSet<i32> = (0..BATCHES).collect();
-        let (mut requests, mut answers) = (VecDeque::new(), VecDeque::new());
-        while !(unsent.is_empty() && requests.is_empty() && answers.is_empty()) {
-            while requests.len() + answers.len() < IN_FLIGHT_MAX && let Some(next) = unsent.pop_first() {
+        let (mut requests, mut responses) = (VecDeque::new(), VecDeque::new());
+        while !(unsent.is_empty() && requests.is_empty() && responses.is_empty()) {
+            while requests.len() + responses.len() < IN_FLIGHT_MAX && let Some(next) = unsent.pop_first() {
                 requests.push_back(next);
             }
             if let Some(at) = requests.pop_front() {
                 let header = batch(from.wrapping_add(at) & i32::MAX);
-                let answer = if refusals.next().unwrap_or(false) {
-                    early.refused(&header, ErrorCode::NotEnoughReplicas, now);
+                let response = if rejections.next().unwrap_or(false) {
+                    gate.rejected(&header, ErrorCode::NotEnoughReplicas, now);
                     Err(ErrorCode::NotEnoughReplicas)
                 } else {
-                    place_with(history, &mut early, &mut log, (header.base_sequence, end), now).unwrap()
+                    place_with(history, &mut gate, &mut log, (header.base_sequence, end), now).unwrap()
                 };
-                if answer == Ok(Verdict::Append) {
+                if response == Ok(Admission::Append) {
                     prop_assert_eq!(end, Offset(at.into()), "it stands for another one");
                     end = end.plus(1);
                 }
-                answers.push_back((at, answer));
+                responses.push_back((at, response));
             }
             // The client receives the responses after a delay.
-            while answers.len() > delays.next().unwrap_or(0) {
-                let (at, answer) = answers.pop_front().unwrap();
-                if answer.is_err() {
+            while responses.len() > delays.next().unwrap_or(0) {
+                let (at, response) = responses.pop_front().unwrap();
+                if response.is_err() {
                     unsent.insert(at);
                 }
             }
         }
         prop_assert_eq!(end, Offset(BATCHES.into()));
-        prop_assert!(early.refused.is_empty());
+        prop_assert!(gate.rejected.is_empty());
     }
 }

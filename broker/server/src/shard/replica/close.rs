@@ -2,15 +2,15 @@
 
 use crate::shard::Shard;
 use crate::shard::partition::Partition;
-use crate::storage::checkpoints::Points;
+use crate::storage::checkpoints::LogOffsets;
 use log::PartitionName;
 use model::{DurableEnd, Offset, PartitionKey};
-use runtime::{DiskError, DiskErrorKind, Event, Fence, Runtime};
+use runtime::{DiskError, DiskErrorKind, Event, OfflineReason, Runtime};
 use std::collections::VecDeque;
 use tracing::{error, warn};
 
 /// Maximum number of logs that one shard closes concurrently, the same as for opening.
-const AT_ONCE_MAX: usize = 16;
+const CONCURRENCY_MAX: usize = 16;
 
 /// A log that a task is closing.
 struct Closing<R: Runtime> {
@@ -26,35 +26,37 @@ impl<R: Runtime> Shard<R> {
     /// failure it recovers all of them.
     pub(crate) async fn close_logs(&mut self) -> usize {
         let mut open = std::mem::take(&mut self.partitions).into_iter();
-        let mut under_way: VecDeque<Closing<R>> = VecDeque::with_capacity(AT_ONCE_MAX);
-        let mut restless = 0;
+        let mut in_progress: VecDeque<Closing<R>> = VecDeque::with_capacity(CONCURRENCY_MAX);
+        let mut unclean = 0;
         loop {
-            while under_way.len() < AT_ONCE_MAX
-                && !self.fences.is_fenced()
+            while in_progress.len() < CONCURRENCY_MAX
+                && !self.dir_failure.has_failed()
                 && let Some((key, partition)) = open.next()
             {
                 // Count a log with a missing prefix as unclean. After a clean shutdown the next start would
                 // not detect the loss.
                 let before_loss = partition.start_before_loss();
-                restless += usize::from(before_loss.is_some());
+                unclean += usize::from(before_loss.is_some());
                 let Partition { name, log, .. } = *partition;
                 let log_start = before_loss.unwrap_or(log.start());
                 let task = self.rt.spawn("closing", log.close());
-                under_way.push_back(Closing { key, name, log_start, task });
+                in_progress.push_back(Closing { key, name, log_start, task });
             }
-            let Some(Closing { key, name, log_start, task }) = under_way.pop_front() else { return restless };
+            let Some(Closing { key, name, log_start, task }) = in_progress.pop_front() else {
+                return unclean;
+            };
             match task.await.expect("nobody aborts a closing") {
                 Ok(recovery_point) => {
                     self.rt.observe(Event::Synced { partition: key, end: DurableEnd(recovery_point) });
-                    self.checkpoints.note_closed(Points { name, recovery_point, log_start }).await;
+                    self.checkpoints.record_closed(LogOffsets { name, recovery_point, log_start }).await;
                 }
                 Err(error) if error.kind == DiskErrorKind::NoSpace => {
                     warn!(partition = %key, %error, "the disk is full: a log is left for the next start to recover");
-                    restless += 1;
+                    unclean += 1;
                 }
                 Err(error) => {
                     error!(partition = %key, %error, "a log can't be closed");
-                    self.fence(Fence::SyncFailed);
+                    self.fail_dir(OfflineReason::SyncFailed);
                 }
             }
         }

@@ -11,89 +11,107 @@
 //! Data fetched for an earlier role is dropped. A log is not truncated during a group commit or a log start
 //! update (`syncs`, `trims`); the fetcher retries.
 
-use super::messages::{Copied, CopiedPart, Copy, Next, Position, Want};
+use super::messages::{
+    FetchAssignment, FetchContinuation, FetchPosition, ReplicatedData, ReplicatedPart, ReplicatedPayload,
+};
 use crate::shard::Shard;
 use bytes::Bytes;
 use log::{AppendBatch, AppendError, SPAN_MAX, TruncateError};
 use model::{Offset, PartitionKey, Timestamp};
-use records::batch::{BatchHeader, Place, check_copied};
-use replica::{Answer, Found, Step, Todo};
-use runtime::{DiskError, DiskErrorKind, Event, Fence, Runtime};
+use records::batch::{BatchHeader, ExpectedRange, check_replicated};
+use replica::{FetchOutcome, FollowerAction, LeaderResponse, Step};
+use runtime::{DiskError, DiskErrorKind, Event, OfflineReason, Runtime};
 use tracing::{error, info, warn};
 
 impl<R: Runtime> Shard<R> {
-    pub(crate) async fn copied(&mut self, copied: Copied) {
-        let mut next = Vec::with_capacity(copied.parts.len());
-        for part in copied.parts {
+    pub(crate) async fn apply_replicated(&mut self, replicated: ReplicatedData) {
+        let mut next = Vec::with_capacity(replicated.parts.len());
+        for part in replicated.parts {
             let key = part.partition;
-            next.push((key, self.take(part).await));
+            next.push((key, self.apply_part(part).await));
         }
         // If the fetcher has stopped, the partition has moved to another one.
-        let _ = copied.reply.send(next);
+        let _ = replicated.reply.send(next);
     }
 
     /// Sends a partition's current fetch position to the fetchers, or unassigns it if it has none.
-    pub(crate) fn want(&mut self, key: PartitionKey) {
+    pub(crate) fn update_fetcher(&mut self, key: PartitionKey) {
         let from = self.partitions.get(&key).and_then(|partition| partition.position());
-        self.others.wants.want(Want { partition: key, from });
+        self.others.assignments.assign(FetchAssignment { partition: key, from });
     }
 
-    async fn take(&mut self, part: CopiedPart) -> Next {
+    async fn apply_part(&mut self, part: ReplicatedPart) -> FetchContinuation {
         let key = part.partition;
-        if self.fences.is_fenced() {
-            return Next::Gone;
+        if self.dir_failure.has_failed() {
+            return FetchContinuation::Stop;
         }
-        let Some(partition) = self.partitions.get_mut(&key) else { return Next::Gone };
+        let Some(partition) = self.partitions.get_mut(&key) else { return FetchContinuation::Stop };
         let ours = |theirs: model::EpochEnd| partition.log.epoch_end_offset(theirs.epoch);
         let found = match &part.found {
-            Copy::Records(bytes) => Found::Records { first: first_of(bytes, part.from) },
-            Copy::Diverges(theirs) => Found::Diverges { theirs: *theirs, ours: ours(*theirs) },
-            Copy::OutOfRange => Found::OutOfRange,
+            ReplicatedPayload::Records(bytes) => FetchOutcome::Records { first: first_of(bytes, part.from) },
+            ReplicatedPayload::Diverges(theirs) => {
+                FetchOutcome::Diverges { theirs: *theirs, ours: ours(*theirs) }
+            }
+            ReplicatedPayload::OutOfRange => FetchOutcome::OutOfRange,
         };
-        let answer =
-            Answer { from: part.from, high_watermark: part.high_watermark, start: part.log_start, found };
-        let Some(follower) = partition.follower(part.leader, part.epoch) else { return Next::Gone };
-        let todo = follower.answered(&answer);
-        let busy = self.syncs.covers(key) || self.trims.covers(key) || self.cleaning.swaps(key);
-        let taken = match (todo, part.found) {
-            (Todo::Append, Copy::Records(bytes)) => self.append_copied(key, bytes).await,
-            (Todo::Cut(_) | Todo::StartOver(_) | Todo::AppendFrom(_), _) if busy => Ok(false),
-            (Todo::AppendFrom(at), Copy::Records(bytes)) => match self.start_over(key, at).await {
-                Ok(true) => self.append_copied(key, bytes).await,
-                other => other,
-            },
-            (Todo::Cut(to), _) if self.lacks_what_is_below(key, to) => {
+        let response = LeaderResponse {
+            from: part.from,
+            high_watermark: part.high_watermark,
+            start: part.log_start,
+            found,
+        };
+        let Some(follower) = partition.follower(part.leader, part.epoch) else {
+            return FetchContinuation::Stop;
+        };
+        let action = follower.handle_response(&response);
+        let busy = self.group_commit.covers(key) || self.log_starts.covers(key) || self.cleaning.swaps(key);
+        let applied = match (action, part.found) {
+            (FollowerAction::Append, ReplicatedPayload::Records(bytes)) => {
+                self.append_replicated(key, bytes).await
+            }
+            (FollowerAction::Cut(_) | FollowerAction::StartOver(_) | FollowerAction::AppendFrom(_), _)
+                if busy =>
+            {
+                Ok(false)
+            }
+            (FollowerAction::AppendFrom(at), ReplicatedPayload::Records(bytes)) => {
+                match self.start_over(key, at).await {
+                    Ok(true) => self.append_replicated(key, bytes).await,
+                    other => other,
+                }
+            }
+            (FollowerAction::Cut(to), _) if self.truncation_may_lose_keys(key, to) => {
                 self.start_over(key, part.log_start).await
             }
-            (Todo::Cut(to), _) => self.cut(key, to).await,
-            (Todo::StartOver(at), _) => self.start_over(key, at).await,
+            (FollowerAction::Cut(to), _) => self.truncate(key, to).await,
+            (FollowerAction::StartOver(at), _) => self.start_over(key, at).await,
             // The leader's offset range has changed since it responded.
-            (Todo::Nothing, Copy::OutOfRange) => Ok(false),
+            (FollowerAction::Nothing, ReplicatedPayload::OutOfRange) => Ok(false),
             _ => Ok(true),
         };
-        match taken {
+        match applied {
             Ok(true) => {}
-            Ok(false) => return Next::Again,
+            Ok(false) => return FetchContinuation::Again,
             Err(why) => {
-                self.fence(why);
-                return Next::Gone;
+                self.fail_dir(why);
+                return FetchContinuation::Stop;
             }
         }
-        self.learn(key, &answer);
+        self.adopt_leader_offsets(key, &response);
         let position = self.partitions[&key].position().map(|(_, position)| position);
-        next(todo, answer.from, position)
+        next(action, response.from, position)
     }
 
     /// Appends a leader's batches. Returns false if the disk is full or they do not continue the log.
-    async fn append_copied(&mut self, key: PartitionKey, bytes: Bytes) -> Result<bool, Fence> {
+    async fn append_replicated(&mut self, key: PartitionKey, bytes: Bytes) -> Result<bool, OfflineReason> {
         let partition = self.partitions.get_mut(&key).expect("looked at by the caller");
         let from = partition.log.end().0;
         let latest = partition.log.latest_epoch().unwrap_or(model::LeaderEpoch(0));
-        let place = Place { from, epochs: latest..=partition.epoch(), holes: true };
-        let batches = match check_copied(&bytes, place) {
+        let place = ExpectedRange { from, epochs: latest..=partition.epoch(), holes: true };
+        let batches = match check_replicated(&bytes, place) {
             Ok(batches) => batches,
-            Err(unfit) => {
-                warn!(partition = %key, %unfit, "what the leader sent is not what comes next: it is asked again");
+            Err(invalid) => {
+                warn!(partition = %key, %invalid, "what the leader sent is not what comes next: it is asked again");
                 return Ok(false);
             }
         };
@@ -114,25 +132,25 @@ impl<R: Runtime> Shard<R> {
             }
             Err(error) => {
                 error!(partition = %key, %error, "append failed");
-                return Err(Fence::WriteFailed);
+                return Err(OfflineReason::WriteFailed);
             }
         }
-        partition.traffic.copied(&batches);
+        partition.traffic.replicated(&batches);
         let end = partition.log.end();
-        partition.following().expect("looked at by the caller").appended(end);
+        partition.follower_mut().expect("looked at by the caller").appended(end);
         self.rt.observe(Event::Appended { partition: key, epoch, base: from, end, crc });
         let rolled = partition.log.active_base() != segment;
         if rolled {
             self.rt.observe(Event::Rolled { partition: key, base: partition.log.active_base() });
         }
-        self.sync_in_time(key, rolled);
+        self.schedule_sync(key, rolled);
         Ok(true)
     }
 
     /// Whether a truncation to `to` may leave the log without records that the leader has. Compaction may
     /// have removed a record in favor of a later one that is now truncated. Kafka leaves such a replica with
     /// neither.
-    fn lacks_what_is_below(&self, key: PartitionKey, to: Offset) -> bool {
+    fn truncation_may_lose_keys(&self, key: PartitionKey, to: Offset) -> bool {
         let partition = &self.partitions[&key];
         // Committed records outside the active segment may be under compaction right now.
         let compacted = partition.high_watermark().min(partition.log.active_base());
@@ -140,32 +158,32 @@ impl<R: Runtime> Shard<R> {
     }
 
     /// Truncates the records that the leader's log does not have.
-    async fn cut(&mut self, key: PartitionKey, to: Offset) -> Result<bool, Fence> {
-        self.trims.forget(key);
+    async fn truncate(&mut self, key: PartitionKey, to: Offset) -> Result<bool, OfflineReason> {
+        self.log_starts.cancel(key);
         let partition = self.partitions.get_mut(&key).expect("looked at by the caller");
         if to >= partition.log.end().0 {
             // Only an epoch without records is removed, so a crash cannot restore anything.
-            partition.log.truncate(to).await.map_err(|error| cut_failed(key, &error))?;
+            partition.log.truncate(to).await.map_err(|error| truncation_failed(key, &error))?;
             let ends = partition.ends();
-            let _nothing = partition.following().expect("looked at by the caller").cut(ends);
+            let _nothing = partition.follower_mut().expect("looked at by the caller").truncated(ends);
             self.rt.observe(Event::Truncated { partition: key, end: ends.log });
             return Ok(true);
         }
         info!(partition = %key, %to, end = %partition.log.end(), "the log is cut where the leader's differs");
         // Lower the recovery point first, so that recovery validates the records written there later.
-        let end = partition.log.end_if_cut(to).await;
-        let mut points = crate::shard::points(partition);
+        let end = partition.log.end_after_truncation(to).await;
+        let mut points = crate::shard::log_offsets(partition);
         points.recovery_point = points.recovery_point.min(end);
-        if let Err(error) = self.checkpoints.note_cut(points, end).await {
-            return self.not_now(key, &error);
+        if let Err(error) = self.checkpoints.record_truncation(points, end).await {
+            return self.handle_disk_error(key, &error);
         }
-        partition.renew();
-        partition.log.truncate(to).await.map_err(|error| cut_failed(key, &error))?;
+        partition.invalidate_reads();
+        partition.log.truncate(to).await.map_err(|error| truncation_failed(key, &error))?;
         let ends = partition.ends();
-        let lost = partition.following().expect("looked at by the caller").cut(ends);
+        let lost = partition.follower_mut().expect("looked at by the caller").truncated(ends);
         if let Some(committed) = lost {
             warn!(partition = %key, %committed, "the leader lacks what was committed: it is cut off here too");
-            self.note_high_watermarks();
+            self.checkpoint_high_watermarks();
         }
         self.rt.observe(Event::Truncated { partition: key, end: ends.log });
         Ok(true)
@@ -173,49 +191,50 @@ impl<R: Runtime> Shard<R> {
 
     /// Replaces the log with an empty one at `at`: the leader's log start, or the offset from which the logs
     /// diverge.
-    async fn start_over(&mut self, key: PartitionKey, at: Offset) -> Result<bool, Fence> {
-        self.trims.forget(key);
+    async fn start_over(&mut self, key: PartitionKey, at: Offset) -> Result<bool, OfflineReason> {
+        self.log_starts.cancel(key);
         let partition = self.partitions.get_mut(&key).expect("looked at by the caller");
         info!(partition = %key, %at, end = %partition.log.end(), "the log begins anew: nothing of it is in the leader's");
         // Lower both checkpoints first, so that recovery validates later records and does not treat them as
         // deleted.
-        let mut points = crate::shard::points(partition);
+        let mut points = crate::shard::log_offsets(partition);
         points.recovery_point = points.recovery_point.min(at);
         points.log_start = points.log_start.min(at);
-        if let Err(error) = self.checkpoints.note_cut(points, at).await {
-            return self.not_now(key, &error);
+        if let Err(error) = self.checkpoints.record_truncation(points, at).await {
+            return self.handle_disk_error(key, &error);
         }
-        partition.renew();
-        if let Err(error) = partition.log.start_over(at).await {
-            return self.not_now(key, &error);
+        partition.invalidate_reads();
+        if let Err(error) = partition.log.reset_to(at).await {
+            return self.handle_disk_error(key, &error);
         }
-        self.checkpoints.note(crate::shard::points(partition));
+        self.checkpoints.record(crate::shard::log_offsets(partition));
         let ends = partition.ends();
-        partition.following().expect("looked at by the caller").started_over(ends);
-        self.note_high_watermarks();
+        partition.follower_mut().expect("looked at by the caller").started_over(ends);
+        self.checkpoint_high_watermarks();
         self.rt.observe(Event::Truncated { partition: key, end: ends.log });
         self.rt.observe(Event::Synced { partition: key, end: ends.durable });
         Ok(true)
     }
 
     /// Applies the leader's high watermark and log start offset.
-    fn learn(&mut self, key: PartitionKey, answer: &Answer) {
+    fn adopt_leader_offsets(&mut self, key: PartitionKey, response: &LeaderResponse) {
         let partition = self.partitions.get_mut(&key).expect("looked at by the caller");
-        if !matches!(answer.found, Found::Records { .. }) {
+        if !matches!(response.found, FetchOutcome::Records { .. }) {
             return;
         }
-        partition.compare_start(answer.start);
-        let (advance, start) = partition.following().expect("looked at by the caller").learned(answer);
+        partition.compare_start(response.start);
+        let (advance, start) =
+            partition.follower_mut().expect("looked at by the caller").update_offsets(response);
         if let Some(start) = start {
-            self.trims.want(key, start);
+            self.log_starts.request(key, start);
         }
         if let Some(advance) = advance {
-            self.moved(key, Step { advance: Some(advance), ..Step::default() });
+            self.offsets_changed(key, Step { advance: Some(advance), ..Step::default() });
         }
     }
 
     /// Handles a disk error that prevented a change to a log. Only a full disk allows a retry.
-    fn not_now(&mut self, key: PartitionKey, error: &DiskError) -> Result<bool, Fence> {
+    fn handle_disk_error(&mut self, key: PartitionKey, error: &DiskError) -> Result<bool, OfflineReason> {
         if error.kind != DiskErrorKind::NoSpace {
             return Err(failed(key, error));
         }
@@ -224,7 +243,7 @@ impl<R: Runtime> Shard<R> {
     }
 
     fn no_space(&mut self, key: PartitionKey, error: &DiskError) {
-        if self.full.met(self.rt.now()) {
+        if self.full.record(self.rt.now()) {
             warn!(partition = %key, %error, "the disk is full: nothing is copied");
         }
     }
@@ -232,11 +251,13 @@ impl<R: Runtime> Shard<R> {
 
 /// The next step after a fetch from `from`. If the log no longer ends there, the fetcher gets the current
 /// position, because it may have received a stale one and would use it forever.
-fn next(todo: Todo, from: Offset, position: Option<Position>) -> Next {
+fn next(action: FollowerAction, from: Offset, position: Option<FetchPosition>) -> FetchContinuation {
     match position {
-        Some(position) if todo == Todo::Nothing && position.from == from => Next::Same,
-        Some(position) => Next::From(position),
-        None => Next::Later,
+        Some(position) if action == FollowerAction::Nothing && position.from == from => {
+            FetchContinuation::Same
+        }
+        Some(position) => FetchContinuation::From(position),
+        None => FetchContinuation::Later,
     }
 }
 
@@ -246,17 +267,17 @@ fn first_of(bytes: &Bytes, from: Offset) -> Option<Offset> {
     (!bytes.is_empty()).then(|| BatchHeader::parse(bytes).map_or(from, |first| first.base_offset))
 }
 
-fn failed(key: PartitionKey, error: &DiskError) -> Fence {
+fn failed(key: PartitionKey, error: &DiskError) -> OfflineReason {
     error!(partition = %key, %error, "a log can't be changed");
-    Fence::WriteFailed
+    OfflineReason::WriteFailed
 }
 
-fn cut_failed(key: PartitionKey, error: &TruncateError) -> Fence {
+fn truncation_failed(key: PartitionKey, error: &TruncateError) -> OfflineReason {
     error!(partition = %key, %error, "a log can't be cut");
     match error {
         // The next start recovers the log from that offset and finds the same corruption.
-        TruncateError::Corrupt { .. } => Fence::Damaged,
-        TruncateError::Disk(_) => Fence::WriteFailed,
+        TruncateError::Corrupt { .. } => OfflineReason::Damaged,
+        TruncateError::Disk(_) => OfflineReason::WriteFailed,
     }
 }
 

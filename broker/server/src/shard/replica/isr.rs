@@ -4,8 +4,8 @@
 //! Most partitions are idle and cost nothing. The periodic tick visits only those where an ISR member lags or
 //! a follower is about to join.
 
-use super::messages::Altered;
-use crate::shard::purgatory::Line;
+use super::messages::IsrChangeResult;
+use crate::shard::purgatory::WatchedOffset;
 use crate::shard::{Shard, TICK_EVERY};
 use model::time::Duration;
 use model::{BrokerEpoch, BrokerId, Instant, PartitionKey};
@@ -15,19 +15,19 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// Time past the fetch wait after which followers that have not fetched count as out of contact.
-const ALONE_AFTER: Duration = Duration::from_secs(3);
+const ISOLATED_AFTER: Duration = Duration::from_secs(3);
 
 impl<R: Runtime> Shard<R> {
     /// Time of the next tick; `None` while no partition needs one and the purgatory is empty.
     pub(crate) fn tick_due(&self) -> Option<Instant> {
-        (!self.restless.is_empty() || self.waiters.parked() > 0).then_some(self.next_tick)
+        (!self.needs_tick.is_empty() || self.purgatory.delayed() > 0).then_some(self.next_tick)
     }
 
     /// Reports a led partition's ISR as an event, if it has changed.
-    pub(crate) fn tell_in_sync(&mut self, key: PartitionKey) {
-        let news = self.partitions.get_mut(&key).and_then(|partition| partition.in_sync_news());
-        if let Some(news) = news {
-            self.rt.observe(news);
+    pub(crate) fn observe_isr(&mut self, key: PartitionKey) {
+        let event = self.partitions.get_mut(&key).and_then(|partition| partition.isr_event());
+        if let Some(event) = event {
+            self.rt.observe(event);
         }
     }
 
@@ -36,34 +36,35 @@ impl<R: Runtime> Shard<R> {
             return;
         }
         self.next_tick = now + TICK_EVERY;
-        for key in std::mem::take(&mut self.restless) {
+        for key in std::mem::take(&mut self.needs_tick) {
             let Some(partition) = self.partitions.get_mut(&key) else { continue };
             let Ok(leader) = partition.leader_mut() else { continue };
             let step = leader.tick(now);
-            if !leader.is_at_rest() {
-                self.restless.insert(key);
+            if !leader.is_idle() {
+                self.needs_tick.insert(key);
             }
             if step != replica::Step::default() {
-                self.moved(key, step);
+                self.offsets_changed(key, step);
             }
         }
-        self.give_up_alone();
+        self.fail_isolated_requests();
     }
 
     /// Fails the requests that wait for the high watermark of an isolated leader. Another leader may have
     /// been elected, and clients that wait here would not find it. Their records may still commit, as after
     /// any leader change.
-    fn give_up_alone(&mut self) {
-        let is_alone = |key: &PartitionKey| self.is_alone(*key);
-        for key in self.waiters.waited_for(Line::Committed).filter(is_alone).collect::<Vec<_>>() {
-            self.evict_from(key, &[Line::Committed], ErrorCode::NotLeaderOrFollower);
+    fn fail_isolated_requests(&mut self) {
+        let is_isolated = |key: &PartitionKey| self.is_isolated(*key);
+        for key in self.purgatory.waited_for(WatchedOffset::Committed).filter(is_isolated).collect::<Vec<_>>()
+        {
+            self.evict_from(key, &[WatchedOffset::Committed], ErrorCode::NotLeaderOrFollower);
         }
     }
 
     /// Whether this broker leads the partition and is out of contact with all other ISR members.
-    pub(crate) fn is_alone(&self, key: PartitionKey) -> bool {
+    pub(crate) fn is_isolated(&self, key: PartitionKey) -> bool {
         let leader = self.partitions.get(&key).and_then(|partition| partition.leader().ok());
-        leader.is_some_and(|leader| leader.is_alone(self.rt.now(), self.silent_after()))
+        leader.is_some_and(|leader| leader.is_isolated(self.rt.now(), self.silent_after()))
     }
 
     /// Followers whose last fetch was before this time are out of contact.
@@ -73,36 +74,36 @@ impl<R: Runtime> Shard<R> {
     }
 
     fn silent_after(&self) -> Duration {
-        ALONE_AFTER + Duration::from_millis(self.settings.fetch_wait_ms.into())
+        ISOLATED_AFTER + Duration::from_millis(self.settings.fetch_wait_ms.into())
     }
 
     /// Updates the brokers that are eligible for an ISR.
-    pub(crate) fn know(&mut self, brokers: Arc<BTreeMap<BrokerId, BrokerEpoch>>) {
+    pub(crate) fn set_eligible_brokers(&mut self, brokers: Arc<BTreeMap<BrokerId, BrokerEpoch>>) {
         self.brokers = brokers.clone();
         let now = self.rt.now();
-        self.lead(|leader| {
-            let eligible = |id, heard: Option<BrokerEpoch>| is_eligible(&brokers, id, heard);
+        self.for_each_leader(|leader| {
+            let eligible = |id, broker_epoch: Option<BrokerEpoch>| is_eligible(&brokers, id, broker_epoch);
             leader.brokers_changed(eligible, now)
         });
-        let restless = self.partitions.iter().filter(|(_, partition)| partition.is_restless());
-        self.restless.extend(restless.map(|(key, _)| *key));
+        let needing_tick = self.partitions.iter().filter(|(_, partition)| partition.needs_tick());
+        self.needs_tick.extend(needing_tick.map(|(key, _)| *key));
         if self.deleting_until.is_some() {
             // DeleteRecords requests stop waiting for a fenced broker.
             let all: Vec<PartitionKey> = self.partitions.keys().copied().collect();
-            all.into_iter().for_each(|key| self.moved(key, replica::Step::default()));
+            all.into_iter().for_each(|key| self.offsets_changed(key, replica::Step::default()));
         }
     }
 
-    pub(crate) fn altered(&mut self, altered: &Altered) {
+    pub(crate) fn handle_alter_partition_result(&mut self, altered: &IsrChangeResult) {
         let now = self.rt.now();
         let Some(partition) = self.partitions.get_mut(&altered.partition) else { return };
         let Ok(leader) = partition.leader_mut() else { return };
-        let step = leader.proposal_answered(altered.of, &altered.verdict, now);
-        self.moved(altered.partition, step);
+        let step = leader.proposal_completed(altered.partition_epoch, &altered.result, now);
+        self.offsets_changed(altered.partition, step);
     }
 
     /// Applies an input to every partition that this shard leads.
-    fn lead(&mut self, input: impl Fn(&mut replica::Leader) -> replica::Step) {
+    fn for_each_leader(&mut self, input: impl Fn(&mut replica::Leader) -> replica::Step) {
         let led = self.partitions.iter_mut().filter_map(|(key, partition)| {
             let step = input(partition.leader_mut().ok()?);
             Some((*key, step))
@@ -110,7 +111,7 @@ impl<R: Runtime> Shard<R> {
         let steps: Vec<(PartitionKey, replica::Step)> =
             led.filter(|(_, step)| *step != replica::Step::default()).collect();
         for (key, step) in steps {
-            self.moved(key, step);
+            self.offsets_changed(key, step);
         }
     }
 }
@@ -119,7 +120,7 @@ impl<R: Runtime> Shard<R> {
 pub(crate) fn is_eligible(
     brokers: &BTreeMap<BrokerId, BrokerEpoch>,
     id: BrokerId,
-    heard: Option<BrokerEpoch>,
+    broker_epoch: Option<BrokerEpoch>,
 ) -> bool {
-    brokers.get(&id).is_some_and(|known| heard.is_none_or(|heard| heard == *known))
+    brokers.get(&id).is_some_and(|known| broker_epoch.is_none_or(|broker_epoch| broker_epoch == *known))
 }

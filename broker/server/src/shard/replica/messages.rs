@@ -1,30 +1,24 @@
 //! The messages that change a replica's role or ISR, or pass it what a replica fetcher has received.
 
-use crate::support::topic_stats::Traffic;
+use crate::support::topic_stats::TopicStats;
 use bytes::Bytes;
-use model::BrokerId;
-use model::EpochEnd;
-use model::LeaderEpoch;
-use model::Offset;
-use model::PartitionEpoch;
-use model::PartitionKey;
 use model::config::TopicConfig;
+use model::{BrokerId, EpochEnd, LeaderEpoch, Offset, PartitionEpoch, PartitionKey};
 use protocol::ErrorCode;
-use replica::Leadership;
-use replica::Verdict;
+use replica::{Leadership, ProposalResult};
 use std::sync::Arc;
 use tokio::sync::oneshot;
 
 /// Data that a replica fetcher got from a leader.
-pub struct Copied {
+pub struct ReplicatedData {
     /// The leader's response for each partition.
-    pub parts: Vec<CopiedPart>,
+    pub parts: Vec<ReplicatedPart>,
     /// Channel for each partition's next step.
-    pub reply: oneshot::Sender<Vec<(PartitionKey, Next)>>,
+    pub reply: oneshot::Sender<Vec<(PartitionKey, FetchContinuation)>>,
 }
 
 /// A leader's response for one partition.
-pub struct CopiedPart {
+pub struct ReplicatedPart {
     /// Which one.
     pub partition: PartitionKey,
     /// The leader.
@@ -38,11 +32,11 @@ pub struct CopiedPart {
     /// The leader's log start offset.
     pub log_start: Offset,
     /// The result of the fetch.
-    pub found: Copy,
+    pub found: ReplicatedPayload,
 }
 
 /// The result of a follower's fetch for one partition.
-pub enum Copy {
+pub enum ReplicatedPayload {
     /// Batches as they are stored; empty when there is nothing new.
     Records(Bytes),
     /// The logs diverge. Holds the leader's diverging epoch and its end offset.
@@ -53,9 +47,9 @@ pub enum Copy {
 
 /// The fetcher's next step for a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Next {
+pub enum FetchContinuation {
     /// Fetch from this position.
-    From(Position),
+    From(FetchPosition),
     /// Fetch from the same position.
     Same,
     /// Wait for the [`FetchAssignment`] that follows the fsync.
@@ -63,12 +57,12 @@ pub enum Next {
     /// The data could not be applied. Fetch from the same position after a backoff.
     Again,
     /// Stop: the partition is no longer followed in that epoch.
-    Gone,
+    Stop,
 }
 
 /// A follower's fetch position.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Position {
+pub struct FetchPosition {
     /// The current leader epoch.
     pub epoch: LeaderEpoch,
     /// The fetch offset: the follower's log end.
@@ -81,26 +75,26 @@ pub struct Position {
 
 /// A shard's instruction to start, move or stop the fetching of a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Want {
+pub struct FetchAssignment {
     /// Which one.
     pub partition: PartitionKey,
     /// The leader and the position; `None` stops fetching.
-    pub from: Option<(BrokerId, Position)>,
+    pub from: Option<(BrokerId, FetchPosition)>,
 }
 
 /// The result of an ISR proposal.
 #[derive(Clone, Debug)]
-pub struct Altered {
+pub struct IsrChangeResult {
     /// The partition.
     pub partition: PartitionKey,
     /// The partition epoch that identifies the proposal.
-    pub of: PartitionEpoch,
+    pub partition_epoch: PartitionEpoch,
     /// What became of it.
-    pub verdict: Verdict,
+    pub result: ProposalResult,
 }
 
 /// Assigns a replica to the shard: opens or creates its log if necessary, and applies the role.
-pub struct Hold {
+pub struct AssignReplica {
     /// Which one.
     pub partition: PartitionKey,
     /// Its topic's name, for the directory.
@@ -112,7 +106,7 @@ pub struct Hold {
     /// The topic's configuration.
     pub config: TopicConfig,
     /// The topic's counters.
-    pub traffic: Arc<Traffic>,
+    pub traffic: Arc<TopicStats>,
     /// Sent when the role is applied, or on failure. A full disk counts as success, and the shard keeps
     /// retrying.
     pub done: oneshot::Sender<Result<(), ErrorCode>>,
@@ -143,7 +137,7 @@ impl Role {
 }
 
 /// Removes a replica that is open or being opened. Its log is not fsynced.
-pub struct Leave {
+pub struct RemoveReplica {
     /// Which one.
     pub partition: PartitionKey,
     /// Sent when its files are no longer in use, or on failure.

@@ -5,37 +5,41 @@
 //! normally checkpointed before segments are deleted, but not on a full disk or by Apache Kafka. In those
 //! cases a healthy log may be replicated again.
 
-use crate::shard::corruption::Damage;
+use crate::shard::corruption::CorruptionReporter;
 use model::{Offset, PartitionKey};
 use std::sync::Arc;
 
 /// A suspected loss of a log's prefix.
 #[derive(Debug)]
-pub struct LostStart {
+pub struct MissingPrefix {
     /// The checkpointed log start offset, which is below `found`. `None` once the replica has led.
-    noted: Option<Offset>,
+    checkpointed: Option<Offset>,
     /// The log start offset when the log was opened.
     found: Offset,
     /// Set once the loss is reported as corruption. The repair is retried while this is alive.
-    told: Option<Arc<()>>,
+    reported: Option<Arc<()>>,
 }
 
-impl LostStart {
+impl MissingPrefix {
     /// Checks a log that was not closed cleanly. `None` if it does not begin after its checkpointed start.
-    pub fn suspect(noted: Offset, found: Offset) -> Option<LostStart> {
-        (found > noted).then_some(LostStart { noted: Some(noted), found, told: None })
+    pub fn suspect(checkpointed: Offset, found: Offset) -> Option<MissingPrefix> {
+        (found > checkpointed).then_some(MissingPrefix {
+            checkpointed: Some(checkpointed),
+            found,
+            reported: None,
+        })
     }
 
     /// The start offset to keep in the checkpoint of a log that begins at `ours`, so that the next start
     /// suspects the same loss.
-    pub fn to_note(&self, ours: Offset) -> Option<Offset> {
-        self.noted.filter(|_| ours == self.found)
+    pub fn start_to_checkpoint(&self, ours: Offset) -> Option<Offset> {
+        self.checkpointed.filter(|_| ours == self.found)
     }
 
     /// Accepts the log start because the replica leads, so that the next start suspects nothing. A sole
     /// replica would otherwise never clear the suspicion.
-    pub fn believe(&mut self) {
-        self.noted = None;
+    pub fn accept(&mut self) {
+        self.checkpointed = None;
     }
 
     /// Whether a log that begins at `ours` lacks records of the leader's log, which begins at `theirs`.
@@ -44,10 +48,10 @@ impl LostStart {
     }
 
     /// Reports the loss as corruption, once.
-    pub fn tell(&mut self, damage: &Damage, partition: PartitionKey) {
-        if self.told.is_none() {
-            let lasts = Arc::new(());
-            self.told = damage.lasts(partition, Arc::downgrade(&lasts)).then_some(lasts);
+    pub fn report(&mut self, corruption: &CorruptionReporter, partition: PartitionKey) {
+        if self.reported.is_none() {
+            let alive = Arc::new(());
+            self.reported = corruption.report_persistent(partition, Arc::downgrade(&alive)).then_some(alive);
         }
     }
 }

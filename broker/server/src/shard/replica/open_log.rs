@@ -1,18 +1,20 @@
 //! Opens a partition's log: checks the directory's topic ID, applies the config, and runs recovery.
 
-use super::missing_prefix::LostStart;
+use super::missing_prefix::MissingPrefix;
 use crate::shard::corruption;
-use crate::storage::checkpoints::{Checkpoints, Known};
+use crate::storage::checkpoints::{CheckpointedState, Checkpoints};
 use crate::storage::dir_rename;
-use crate::storage::dir_rename::Owner;
-use log::{Aside, CheckpointError, Log, LogConfig, OpenError, PartitionName, Recovered, partition_metadata};
+use crate::storage::dir_rename::DirOwner;
+use log::{
+    CheckpointError, Log, LogConfig, OpenError, PartitionName, Recovered, RenameReason, partition_metadata,
+};
 use model::config::TopicConfig;
 use model::{Offset, PartitionKey};
 use runtime::{Disk, DiskError, DiskErrorKind};
 use std::fmt;
 
 /// An open log, all of it durable.
-pub struct Opened<D: Disk> {
+pub struct OpenedLog<D: Disk> {
     /// The log.
     pub log: Log<D>,
     /// The result of recovery.
@@ -20,50 +22,52 @@ pub struct Opened<D: Disk> {
     /// The checkpointed high watermark. It may be beyond the log end.
     pub high_watermark: Offset,
     /// Set if the log was not closed cleanly and begins after its checkpointed start offset.
-    pub lost_start: Option<LostStart>,
+    pub lost_start: Option<MissingPrefix>,
 }
 
 /// Why a log could not be opened. The attempt can safely be repeated.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Unopened {
+pub enum OpenLogError {
     /// There was no disk space or no file descriptor. A retry may succeed.
     NoSpace(DiskError),
     /// Data that was fsynced is missing or has changed.
-    Damaged(String),
+    Corrupt(String),
     /// A read failed, transiently or permanently.
     Unreadable(String),
     /// The disk failed, or the log has data that no replica could read.
     Failed(String),
 }
 
-impl fmt::Display for Unopened {
+impl fmt::Display for OpenLogError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Unopened::NoSpace(error) => error.fmt(f),
-            Unopened::Damaged(why) | Unopened::Unreadable(why) | Unopened::Failed(why) => f.write_str(why),
+            OpenLogError::NoSpace(error) => error.fmt(f),
+            OpenLogError::Corrupt(why) | OpenLogError::Unreadable(why) | OpenLogError::Failed(why) => {
+                f.write_str(why)
+            }
         }
     }
 }
 
-impl From<DiskError> for Unopened {
-    fn from(error: DiskError) -> Unopened {
+impl From<DiskError> for OpenLogError {
+    fn from(error: DiskError) -> OpenLogError {
         match error.kind {
-            DiskErrorKind::NoSpace => Unopened::NoSpace(error),
-            DiskErrorKind::Unreadable => Unopened::Unreadable(error.to_string()),
-            _ => Unopened::Failed(error.to_string()),
+            DiskErrorKind::NoSpace => OpenLogError::NoSpace(error),
+            DiskErrorKind::Unreadable => OpenLogError::Unreadable(error.to_string()),
+            _ => OpenLogError::Failed(error.to_string()),
         }
     }
 }
 
-impl From<OpenError> for Unopened {
-    fn from(error: OpenError) -> Unopened {
+impl From<OpenError> for OpenLogError {
+    fn from(error: OpenError) -> OpenLogError {
         match error {
             OpenError::Disk(error) => error.into(),
-            OpenError::Damaged { ref flaw, .. } if !corruption::is_flaw(flaw) => {
-                Unopened::Failed(error.to_string())
+            OpenError::Damaged { ref flaw, .. } if !corruption::is_local_corruption(flaw) => {
+                OpenLogError::Failed(error.to_string())
             }
             OpenError::Damaged { .. } | OpenError::Changed { .. } | OpenError::Lost { .. } => {
-                Unopened::Damaged(error.to_string())
+                OpenLogError::Corrupt(error.to_string())
             }
         }
     }
@@ -80,33 +84,33 @@ pub async fn open<D: Disk>(
     key: PartitionKey,
     topic: &str,
     config: &TopicConfig,
-) -> Result<Opened<D>, Unopened> {
+) -> Result<OpenedLog<D>, OpenLogError> {
     let name = PartitionName::new(topic, key.index);
     let owned = match dir_rename::owner(&disk, &name).await? {
-        Owner::Nobody => false,
-        Owner::Topic(owner) if owner == key.topic => true,
+        DirOwner::Unassigned => false,
+        DirOwner::Topic(owner) if owner == key.topic => true,
         // The directory may be this topic's. An empty log in its place would be treated as the complete
         // committed data.
-        Owner::Unknown(CheckpointError::Disk(error)) => return Err(error.into()),
-        Owner::Unknown(CheckpointError::Malformed { .. }) => {
-            return Err(Unopened::Damaged(format!(
+        DirOwner::Unknown(CheckpointError::Disk(error)) => return Err(error.into()),
+        DirOwner::Unknown(CheckpointError::Malformed { .. }) => {
+            return Err(OpenLogError::Corrupt(format!(
                 "nobody can tell whose the directory {} is",
                 name.dir().display()
             )));
         }
         // Keep the other topic's directory, which may be the last copy of its data.
-        Owner::Topic(_) => {
-            dir_rename::set_aside(&disk, checkpoints, vec![name.clone()], Aside::Stray).await?;
+        DirOwner::Topic(_) => {
+            dir_rename::rename_dirs(&disk, checkpoints, vec![name.clone()], RenameReason::Stray).await?;
             false
         }
     };
-    let Known { recovery, high_watermark } = checkpoints.known(name.clone()).await;
+    let CheckpointedState { recovery, high_watermark } = checkpoints.checkpointed_state(name.clone()).await;
     let (log, recovered) = Log::open(disk.clone(), name.dir(), log_config(config), recovery).await?;
     if !owned {
         partition_metadata::write(&disk, log.dir(), key.topic).await?;
     }
-    let lost_start = LostStart::suspect(recovery.log_start, log.start()).filter(|_| !recovery.clean);
-    Ok(Opened { log, recovered, high_watermark, lost_start })
+    let lost_start = MissingPrefix::suspect(recovery.log_start, log.start()).filter(|_| !recovery.clean);
+    Ok(OpenedLog { log, recovered, high_watermark, lost_start })
 }
 
 /// The log config for a topic config.

@@ -10,66 +10,66 @@
 //! Every replica's log is open in any role, so a follower becomes the leader without I/O. A removed log may
 //! still be in use by a group commit or an opening task. The reply to the removal waits until it is not.
 
-use super::messages::{Hold, Leave, Role};
-use super::open_log::Unopened;
+use super::messages::{AssignReplica, RemoveReplica, Role};
+use super::open_log::OpenLogError;
 use super::open_queue;
 use crate::shard::Shard;
-use crate::shard::partition::{Host, Partition};
-use crate::storage::recovery_report::announce;
+use crate::shard::partition::{BrokerEnv, Partition};
+use crate::storage::recovery_report::report_recovery;
 use model::PartitionKey;
 use model::config::TopicConfig;
 use model::time::Duration;
 use protocol::ErrorCode;
-use runtime::{Event, Fence, Runtime};
+use runtime::{Event, OfflineReason, Runtime};
 use std::collections::BTreeMap;
 use tokio::sync::oneshot;
 use tracing::{error, warn};
 
 /// Removed partitions, with the channel to reply on once their files are unused. Bound: the partitions that
 /// the shard had.
-pub(crate) type Leaving = BTreeMap<PartitionKey, oneshot::Sender<Result<(), ErrorCode>>>;
+pub(crate) type PendingRemovals = BTreeMap<PartitionKey, oneshot::Sender<Result<(), ErrorCode>>>;
 
 impl<R: Runtime> Shard<R> {
-    pub(crate) fn hold(&mut self, hold: Hold) {
-        let key = hold.partition;
-        if self.fences.is_fenced() {
+    pub(crate) fn assign_replica(&mut self, assignment: AssignReplica) {
+        let key = assignment.partition;
+        if self.dir_failure.has_failed() {
             // The metadata publisher may have stopped.
-            let _ = hold.done.send(Err(ErrorCode::KafkaStorageError));
+            let _ = assignment.done.send(Err(ErrorCode::KafkaStorageError));
         } else if self.partitions.contains_key(&key) {
             // Apply the role first. It has both the ISR and its minimum size, whereas the config alone could
             // apply a new minimum to the old ISR.
-            self.play(key, hold.role);
-            self.configure(key, hold.config);
-            let _ = hold.done.send(Ok(()));
+            self.set_role(key, assignment.role);
+            self.configure(key, assignment.config);
+            let _ = assignment.done.send(Ok(()));
         } else {
             assert!(!self.leaving.contains_key(&key), "{key} is held before it was left");
-            self.openings.want(hold);
+            self.openings.enqueue(assignment);
         }
     }
 
     /// Applies a role to a partition whose log is open. A leader's epoch is added to the log now and
     /// checkpointed with its first record.
-    fn play(&mut self, key: PartitionKey, role: Role) {
+    fn set_role(&mut self, key: PartitionKey, role: Role) {
         let partition = self.partitions.get_mut(&key).expect("whose log is open");
         let (led, before) = (partition.leader().is_ok(), partition.epoch());
-        let step = partition.play(role.clone(), self.rt.now());
+        let step = partition.set_role(role.clone(), self.rt.now());
         if led && partition.leader().is_err() {
             self.evict(key, ErrorCode::NotLeaderOrFollower);
-            self.tail.forget(key);
+            self.tail.remove(key);
         }
         if role.epoch() > before {
-            self.tell(key, &role);
+            self.observe_role(key, &role);
         }
-        self.want(key);
-        self.moved(key, step);
+        self.update_fetcher(key);
+        self.offsets_changed(key, step);
     }
 
     /// Reports a new role as events.
-    fn tell(&mut self, key: PartitionKey, role: &Role) {
+    fn observe_role(&mut self, key: PartitionKey, role: &Role) {
         match role {
             Role::Leader(leadership) => {
                 self.rt.observe(Event::BecameLeader { partition: key, epoch: leadership.epoch });
-                self.tell_in_sync(key);
+                self.observe_isr(key);
                 crate::storage::open_transactions::warn_if_open(&self.partitions[&key].log);
                 let leader = self.partitions[&key].leader().expect("the role was taken");
                 self.rt.observe(Event::HighWatermark { partition: key, to: leader.high_watermark() });
@@ -82,115 +82,117 @@ impl<R: Runtime> Shard<R> {
     }
 
     /// Handles the result of opening a log.
-    pub(crate) fn opened(&mut self, outcome: open_queue::Outcome<R>) {
-        let open_queue::Outcome { key, mut wanted, result } = outcome;
-        if self.fences.is_fenced() {
-            return wanted.tell(Err(ErrorCode::KafkaStorageError));
+    pub(crate) fn opened(&mut self, outcome: open_queue::OpenOutcome<R>) {
+        let open_queue::OpenOutcome { key, mut pending, result } = outcome;
+        if self.dir_failure.has_failed() {
+            return pending.reply(Err(ErrorCode::KafkaStorageError));
         }
-        let topic = wanted.topic.clone();
+        let topic = pending.topic.clone();
         match result {
             Ok(opened) => {
-                announce(&self.rt, key, &opened.log, &opened.recovered);
+                report_recovery(&self.rt, key, &opened.log, &opened.recovered);
                 if self.leaving.contains_key(&key) {
-                    return wanted.tell(Err(ErrorCode::NotLeaderOrFollower));
+                    return pending.reply(Err(ErrorCode::NotLeaderOrFollower));
                 }
-                self.damaged.remove(&key);
+                self.corrupt.remove(&key);
                 let lag_max = Duration::from_millis(self.settings.lag_ms_max);
-                let host = Host { me: self.me, lag_max, damage: self.others.damage.clone() };
-                let partition = Partition::new(host, key, &wanted, opened, self.rt.now());
-                if !self.checkpoints.note(crate::shard::points(&partition)) {
-                    self.untold.add(key, 0);
+                let host = BrokerEnv { me: self.me, lag_max, corruption: self.others.corruption.clone() };
+                let partition = Partition::new(host, key, &pending, opened, self.rt.now());
+                if !self.checkpoints.record(crate::shard::log_offsets(&partition)) {
+                    self.recovery_points.add(key, 0);
                 }
-                if partition.log.has_garbage() {
-                    self.trims.sweep(key, partition.log.start(), self.rt.now());
+                if partition.log.has_deletable_segments() {
+                    self.log_starts.sweep(key, partition.log.start(), self.rt.now());
                 }
-                if partition.is_restless() {
-                    self.restless.insert(key);
+                if partition.needs_tick() {
+                    self.needs_tick.insert(key);
                 }
                 self.partitions.insert(key, Box::new(partition));
-                self.tell(key, &wanted.role);
-                self.want(key);
-                wanted.tell(Ok(()));
+                self.observe_role(key, &pending.role);
+                self.update_fetcher(key);
+                pending.reply(Ok(()));
             }
-            Err(Unopened::NoSpace(_) | Unopened::Damaged(_) | Unopened::Unreadable(_))
+            Err(OpenLogError::NoSpace(_) | OpenLogError::Corrupt(_) | OpenLogError::Unreadable(_))
                 if self.leaving.contains_key(&key) =>
             {
-                wanted.tell(Err(ErrorCode::NotLeaderOrFollower));
+                pending.reply(Err(ErrorCode::NotLeaderOrFollower));
             }
-            Err(Unopened::NoSpace(error)) => {
+            Err(OpenLogError::NoSpace(error)) => {
                 // Report it like a failed append: a broker without space for a log should not lead.
-                let _ = self.full.met(self.rt.now());
+                let _ = self.full.record(self.rt.now());
                 warn!(%topic, partition = %key.index, %error, "no space to open a log: it is tried again");
-                wanted.tell(Ok(()));
-                self.openings.rest(key, wanted, self.rt.now());
+                pending.reply(Ok(()));
+                self.openings.retry_later(key, pending, self.rt.now());
             }
-            Err(Unopened::Damaged(error)) if wanted.has_others && self.others.damage.closed(key) => {
+            Err(OpenLogError::Corrupt(error))
+                if pending.has_others && self.others.corruption.report_unopenable(key) =>
+            {
                 error!(%topic, partition = %key.index, error, "a log can't be opened; others may have it");
-                self.damaged.insert(key);
-                wanted.tell(Ok(()));
+                self.corrupt.insert(key);
+                pending.reply(Ok(()));
             }
-            Err(Unopened::Unreadable(error)) if wanted.has_others && self.tell_unreadable(key) => {
+            Err(OpenLogError::Unreadable(error)) if pending.has_others && self.report_unreadable(key) => {
                 warn!(%topic, partition = %key.index, error, "a log can't be read; others may have it");
-                self.damaged.insert(key);
-                wanted.tell(Ok(()));
-                self.openings.rest(key, wanted, self.rt.now());
+                self.corrupt.insert(key);
+                pending.reply(Ok(()));
+                self.openings.retry_later(key, pending, self.rt.now());
             }
             Err(error) => {
                 error!(%topic, partition = %key.index, %error, "a log can't be opened");
-                self.fence(match error {
-                    Unopened::Damaged(_) => Fence::Damaged,
-                    Unopened::Unreadable(_) => Fence::Unreadable,
-                    Unopened::NoSpace(_) | Unopened::Failed(_) => Fence::WriteFailed,
+                self.fail_dir(match error {
+                    OpenLogError::Corrupt(_) => OfflineReason::Damaged,
+                    OpenLogError::Unreadable(_) => OfflineReason::Unreadable,
+                    OpenLogError::NoSpace(_) | OpenLogError::Failed(_) => OfflineReason::WriteFailed,
                 });
-                wanted.tell(Err(ErrorCode::KafkaStorageError));
+                pending.reply(Err(ErrorCode::KafkaStorageError));
             }
         }
     }
 
     /// Reports an unreadable log, unless it is already reported. Returns false if the report was not queued.
-    fn tell_unreadable(&self, key: PartitionKey) -> bool {
-        self.damaged.contains(&key) || self.others.damage.unreadable(key)
+    fn report_unreadable(&self, key: PartitionKey) -> bool {
+        self.corrupt.contains(&key) || self.others.corruption.report_unreadable(key)
     }
 
     /// Removes a partition and fails its delayed requests. The reply is sent once its files are unused.
-    pub(crate) fn leave(&mut self, leave: Leave) {
-        let Leave { partition: key, done } = leave;
-        if self.fences.is_fenced() {
+    pub(crate) fn remove_replica(&mut self, removal: RemoveReplica) {
+        let RemoveReplica { partition: key, done } = removal;
+        if self.dir_failure.has_failed() {
             let _ = done.send(Err(ErrorCode::KafkaStorageError));
             return;
         }
-        self.openings.unwant(key);
+        self.openings.cancel(key);
         self.partitions.remove(&key);
-        self.damaged.remove(&key);
-        self.trims.forget(key);
-        self.flushes.forget(key);
-        self.cleaning.leave(key);
-        self.want(key);
+        self.corrupt.remove(&key);
+        self.log_starts.cancel(key);
+        self.flushes.remove(key);
+        self.cleaning.cancel(key);
+        self.update_fetcher(key);
         self.evict(key, ErrorCode::NotLeaderOrFollower);
-        self.tail.forget(key);
+        self.tail.remove(key);
         let before = self.leaving.insert(key, done);
         assert!(before.is_none(), "{key} is left twice");
     }
 
     /// Whether a log is known to be corrupt. With `is_new`, first records the corruption if the log is still
     /// open here.
-    pub(crate) fn is_damaged(&mut self, key: PartitionKey, is_new: bool) -> bool {
+    pub(crate) fn is_corrupt(&mut self, key: PartitionKey, is_new: bool) -> bool {
         if is_new && self.partitions.contains_key(&key) {
-            self.damaged.insert(key);
+            self.corrupt.insert(key);
         }
-        self.damaged.contains(&key)
+        self.corrupt.contains(&key)
     }
 
     /// Replies to the removals whose files are no longer in use. After a log directory failure, fails all of
     /// them.
-    pub(crate) fn let_go(&mut self) {
-        let fenced = self.fences.is_fenced();
-        let result = if fenced { Err(ErrorCode::KafkaStorageError) } else { Ok(()) };
-        let Shard { syncs, trims, cleaning, openings, leaving, .. } = self;
+    pub(crate) fn complete_removals(&mut self) {
+        let dir_failed = self.dir_failure.has_failed();
+        let result = if dir_failed { Err(ErrorCode::KafkaStorageError) } else { Ok(()) };
+        let Shard { group_commit: syncs, log_starts: trims, cleaning, openings, leaving, .. } = self;
         let busy =
             |key| syncs.covers(key) || trims.covers(key) || cleaning.covers(key) || openings.is_opening(key);
-        let at_rest = leaving.extract_if(.., |key, _| fenced || !busy(*key));
-        for (_, done) in at_rest {
+        let unused = leaving.extract_if(.., |key, _| dir_failed || !busy(*key));
+        for (_, done) in unused {
             let _ = done.send(result);
         }
     }
@@ -206,10 +208,10 @@ impl<R: Runtime> Shard<R> {
         let step = partition.configure(config, self.rt.now());
         let moved = partition.position() != before;
         // Data in the page cache may have to be durable under the new config.
-        self.syncs.mark(key);
+        self.group_commit.mark(key);
         if moved {
-            self.want(key);
+            self.update_fetcher(key);
         }
-        self.moved(key, step);
+        self.offsets_changed(key, step);
     }
 }

@@ -2,9 +2,9 @@
 //! waits for the lease. Also the memory of a fetch session.
 
 use super::session::TopicName;
-use super::{Counted, Slot, look};
+use super::{CountedRead, FetchSlot, query_shards};
 use crate::context::Context;
-use crate::shard::fetch::messages::{Found, Records};
+use crate::shard::fetch::messages::{PartitionRead, Records};
 use crate::support::client_pools::{ReadHistory, UNPOOLED_BYTES};
 use protocol::ErrorCode;
 use protocol::messages::fetch::FetchPartition;
@@ -49,14 +49,14 @@ pub(super) struct Sizing<'a> {
 
 impl Sizing<'_> {
     /// Queries the shards for records beyond `counted`, and leases memory for them.
-    pub(super) async fn look(
+    pub(super) async fn query_and_lease(
         &self,
         context: &Context,
-        slots: &[Slot],
-        counted: &[Counted],
-    ) -> (Vec<Result<Found, ErrorCode>>, Allowance) {
+        slots: &[FetchSlot],
+        counted: &[CountedRead],
+    ) -> (Vec<Result<PartitionRead, ErrorCode>>, Allowance) {
         let bytes_max = self.bytes_max.min(self.history.response_bytes_max(&self.pool.usage()));
-        let found = look(context, slots, counted, bytes_max).await;
+        let found = query_shards(context, slots, counted, bytes_max).await;
         let needed = estimate(&found, bytes_max).max(self.first_batch);
         let mut allowance = Allowance { bytes_max, lease: None };
         if allowance.stretch(self.pool, needed) {
@@ -65,13 +65,13 @@ impl Sizing<'_> {
         drop(found);
         let lease = self.pool.take(needed, self.history.class.ticket(context.now())).await;
         let bytes_max = bytes_max.min(needed);
-        (look(context, slots, counted, bytes_max).await, Allowance { bytes_max, lease: Some(lease) })
+        (query_shards(context, slots, counted, bytes_max).await, Allowance { bytes_max, lease: Some(lease) })
     }
 }
 
 /// Bytes that a response takes of `found`. Each shard applies the limit separately; the response applies it to all of
 /// them, except to its first batch.
-fn estimate(found: &[Result<Found, ErrorCode>], bytes_max: usize) -> usize {
+fn estimate(found: &[Result<PartitionRead, ErrorCode>], bytes_max: usize) -> usize {
     let sizes = found.iter().flatten().map(|found| match found.records {
         Records::Memory { bytes, .. } => bytes,
         Records::Disk { bytes_max, .. } => bytes_max,

@@ -39,26 +39,22 @@ mod response;
 pub(crate) mod session;
 
 use crate::context::Context;
-use crate::handlers::common::RequestContext;
-use crate::handlers::common::RequestError;
-use crate::handlers::common::check_named;
-use crate::handlers::common::client_quota::Account;
-use crate::handlers::common::decode;
-use crate::handlers::common::find_topic;
-use crate::handlers::common::{Answered, Later, Outcome, encode};
-use crate::handlers::connection_state::Conversation;
-use crate::handlers::data::fetch::delay::hold_back;
-use crate::handlers::data::fetch::delay::is_worth_answering;
-use crate::handlers::data::fetch::delay::park;
-use crate::handlers::data::fetch::delay::watched;
+use crate::handlers::common::client_quota::ClientQuota;
+use crate::handlers::common::{
+    BoxFuture, Outcome, RequestContext, RequestError, ResponseResult, check_entry_count, decode, encode,
+    find_topic,
+};
+use crate::handlers::connection_state::ConnectionState;
+use crate::handlers::data::fetch::delay::{
+    apply_replication_throttle, can_complete, wait_in_purgatory, watched,
+};
 use crate::quotas;
-use crate::quotas::Limited;
-use crate::quotas::Throttle;
+use crate::quotas::{QuotaType, Throttle};
 use crate::shard::fetch::messages::{
-    Fetch, FetchPart, Fetched, Found, FromWhom, Records, ReplicaFetch, Wake,
+    Fetch, FetchPart, Fetched, PartitionRead, Records, ReplicaFetch, ServingReplicas, Wake,
 };
 use crate::shard::messages::Message;
-use crate::shard::purgatory::Line;
+use crate::shard::purgatory::WatchedOffset;
 use crate::support::client_pools::ReadHistory;
 use bytes::Bytes;
 use memory::{Reserved, Sizing};
@@ -66,29 +62,29 @@ use model::time::Duration;
 use model::{BrokerEpoch, BrokerId, Instant, LeaderEpoch, Offset, PartitionIndex, PartitionKey};
 use protocol::ErrorCode;
 use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchResponse};
-use replica_selector::{is_left_behind, nearest};
-use response::{Terms, load, respond};
-use session::{Keep, Session, TopicName};
+use replica_selector::{is_stale_follower, nearest};
+use response::{ResponseOptions, load, respond};
+use session::{FetchSession, SessionAction, TopicName};
 use std::sync::Arc;
 use sync::Snapshot;
 use tokio::sync::oneshot;
 
 /// Maximum bytes of records in one response, regardless of the request and `fetch.max.bytes`. It bounds a
 /// connection's memory.
-const ANSWER_BYTES_MAX: usize = 8 * 1024 * 1024;
+const RESPONSE_BYTES_MAX: usize = 8 * 1024 * 1024;
 
 /// The first version in which a consumer can fetch from a follower (KIP-392).
 const FOLLOWERS_FROM: i16 = 11;
 
 /// How long after losing contact with its leader a follower sends consumers back to the leader. By then the
 /// leader no longer redirects consumers to it, and after an ordinary failure there is a new leader.
-const OUT_OF_TOUCH_AFTER: Duration = Duration::from_secs(5);
+const LEADER_LOST_AFTER: Duration = Duration::from_secs(5);
 
 /// How long a session is protected from eviction after its last use, as in Kafka.
-const SESSION_KEPT: Duration = Duration::from_secs(120);
+const SESSION_EVICTION_AGE: Duration = Duration::from_secs(120);
 
 /// One requested partition. Slots are in the order in which they are served.
-struct Slot {
+struct FetchSlot {
     topic: TopicName,
     index: i32,
     /// The query for the partition's shard, or the error if the partition is unknown.
@@ -99,29 +95,29 @@ struct Slot {
 
 /// The records of one partition that a delayed fetch has read from disk, counted and dropped.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-struct Counted {
+struct CountedRead {
     bytes: usize,
     /// One past the last record counted, if there was one.
     to: Option<Offset>,
 }
 
-impl Counted {
+impl CountedRead {
     /// The rest of `part` after the counted records. The earlier read has already checked the logs for
     /// divergence.
-    fn behind(self, part: FetchPart) -> FetchPart {
+    fn remainder(self, part: FetchPart) -> FetchPart {
         let (from, last) = self.to.map_or((part.from, part.last), |to| (to, LeaderEpoch::UNKNOWN));
         FetchPart { from, last, bytes_max: part.bytes_max.saturating_sub(self.bytes), ..part }
     }
 }
 
 /// The state that one connection keeps between its fetches.
-pub struct Fetches {
+pub struct FetchState {
     /// The id of the next session.
     id: i32,
     /// Receives the session, if any, when the previous fetch has completed.
-    session: Option<oneshot::Receiver<Option<Held>>>,
+    session: Option<oneshot::Receiver<Option<SessionEntry>>>,
     /// Completes the previous delayed fetch, if it came from a follower.
-    hurry: Option<oneshot::Sender<()>>,
+    preempt: Option<oneshot::Sender<()>>,
     /// The time from which the session may be evicted. `None` if no consumer has fetched since the last
     /// eviction.
     stale_at: Option<Instant>,
@@ -130,23 +126,23 @@ pub struct Fetches {
 }
 
 /// A session and what it has reserved.
-struct Held {
-    session: Session,
+struct SessionEntry {
+    session: FetchSession,
     reserved: Reserved,
 }
 
 /// The client of a fetch.
 struct Requester {
     /// Its quota, if it has one.
-    account: Option<Account>,
+    account: Option<ClientQuota>,
     history: ReadHistory,
 }
 
-impl Fetches {
+impl FetchState {
     /// Creates the state for a new connection. `random` determines the first session ID.
-    pub fn new(drawn: u64) -> Fetches {
-        let id = (drawn as i32 & i32::MAX).max(1);
-        Fetches { id, session: None, hurry: None, stale_at: None, history: Arc::default() }
+    pub fn new(random: u64) -> FetchState {
+        let id = (random as i32 & i32::MAX).max(1);
+        FetchState { id, session: None, preempt: None, stale_at: None, history: Arc::default() }
     }
 
     /// Where the connection publishes how its client reads responses.
@@ -163,7 +159,7 @@ impl Fetches {
     /// fetch.
     pub fn evict(&mut self, context: &Context) {
         match context.fetch_session() {
-            Some(_free) => self.stale_at = Some(context.now() + SESSION_KEPT),
+            Some(_free) => self.stale_at = Some(context.now() + SESSION_EVICTION_AGE),
             None => (self.session, self.stale_at) = (None, None),
         }
     }
@@ -172,14 +168,15 @@ impl Fetches {
 /// Checks the client's fetch quota, then applies the request. Client quotas do not apply to followers.
 pub(crate) async fn handle(
     context: &Arc<Context>,
-    connection: &mut Conversation,
-    asked: RequestContext,
+    connection: &mut ConnectionState,
+    request_ctx: RequestContext,
     body: Bytes,
 ) -> Result<Outcome, RequestError> {
     connection.produces.own_writes.wait(context).await;
-    let request = decode(body, asked.version)?;
+    let request = decode(body, request_ctx.version)?;
     connection.is_follower = follower(&request).is_some();
-    let account = Account::of(context, &asked, Limited::Fetched).filter(|_| !connection.is_follower);
+    let account =
+        ClientQuota::of(context, &request_ctx, QuotaType::Fetch).filter(|_| !connection.is_follower);
     if connection.is_follower {
         connection.muted_until = None;
     }
@@ -188,220 +185,238 @@ pub(crate) async fn handle(
         None => Duration::ZERO,
     };
     connection.mute(context.now(), throttle);
-    apply(context, &mut connection.fetches, asked, (account, throttle), request).await
+    apply(context, &mut connection.fetches, request_ctx, (account, throttle), request).await
 }
 
 async fn apply(
     context: &Arc<Context>,
-    fetches: &mut Fetches,
-    asked: RequestContext,
-    (account, owed): (Option<Account>, Duration),
+    fetches: &mut FetchState,
+    request_ctx: RequestContext,
+    (account, throttle_time): (Option<ClientQuota>, Duration),
     mut request: FetchRequest,
 ) -> Result<Outcome, RequestError> {
-    check_named(request.topics.iter().map(|topic| topic.partitions.len()))?;
-    let (give, session) = oneshot::channel();
+    check_entry_count(request.topics.iter().map(|topic| topic.partitions.len()))?;
+    let (session_sender, session) = oneshot::channel();
     let before = fetches.session.replace(session);
-    let (hurry, hurried) = oneshot::channel();
+    let (preempt, preempted) = oneshot::channel();
     if follower(&request).is_some()
-        && let Some(before) = fetches.hurry.replace(hurry)
+        && let Some(before) = fetches.preempt.replace(preempt)
     {
         // The new fetch supersedes the previous one, which may have completed already.
         let _ = before.send(());
     }
-    fetches.stale_at = follower(&request).is_none().then(|| asked.arrived + SESSION_KEPT);
+    fetches.stale_at = follower(&request).is_none().then(|| request_ctx.arrived + SESSION_EVICTION_AGE);
     let id = fetches.id;
     fetches.id = id.checked_add(1).unwrap_or(1);
     let (context, history) = (context.clone(), fetches.history());
-    let answer: Later<Answered> = Box::pin(async move {
+    let delayed: BoxFuture<ResponseResult> = Box::pin(async move {
         // A connection's fetches complete in order, so the previous one is done.
-        let held = match before {
+        let entry = match before {
             Some(before) => before.await.unwrap_or_default(),
             None => None,
         };
-        let (session, reserved) = held.map(|held| (held.session, held.reserved)).unzip();
+        let (session, reserved) = entry.map(|entry| (entry.session, entry.reserved)).unzip();
         let mut reserved = reserved.unwrap_or_default();
-        let ask = match session::ask(session, &mut request, asked.version, id) {
-            Ok(ask) => ask,
+        let resolved = match session::resolve(session, &mut request, request_ctx.version, id) {
+            Ok(resolved) => resolved,
             Err((code, session)) => {
-                let held = session.map(|session| Held { session, reserved });
-                let _ = give.send(held);
+                let entry = session.map(|session| SessionEntry { session, reserved });
+                let _ = session_sender.send(entry);
                 let response = FetchResponse { error_code: code as i16, ..FetchResponse::default() };
-                return encode(&asked, &response, Vec::new());
+                return encode(&request_ctx, &response, Vec::new());
             }
         };
-        if !owed.is_zero() {
+        if !throttle_time.is_zero() {
             // This client, or another that shares its quota, is throttled. An empty response creates no
             // session.
-            let session = match ask.keep {
-                Keep::Continue(session) => Some(session),
-                Keep::Begin(_) | Keep::Nothing => None,
+            let session = match resolved.session_action {
+                SessionAction::Continue(session) => Some(session),
+                SessionAction::Create(_) | SessionAction::Sessionless => None,
             };
-            let session_id = session.as_ref().map_or(0, Session::id);
-            let _ = give.send(session.map(|session| Held { session, reserved }));
-            let throttle_time_ms = quotas::throttle_ms(owed);
+            let session_id = session.as_ref().map_or(0, FetchSession::id);
+            let _ = session_sender.send(session.map(|session| SessionEntry { session, reserved }));
+            let throttle_time_ms = quotas::throttle_ms(throttle_time);
             let response = FetchResponse { throttle_time_ms, session_id, ..FetchResponse::default() };
-            return encode(&asked, &response, Vec::new());
+            return encode(&request_ctx, &response, Vec::new());
         }
         let is_follower = follower(&request).is_some();
-        if matches!(ask.keep, Keep::Begin(_)) {
+        if matches!(resolved.session_action, SessionAction::Create(_)) {
             // The session that this one replaces releases its slot first.
             reserved = Reserved::default();
             reserved.slot = if is_follower { None } else { context.fetch_session() };
         }
-        let keep = match ask.keep {
-            Keep::Nothing => Keep::Nothing,
-            Keep::Begin(_) if !is_follower && reserved.slot.is_none() => Keep::Nothing,
-            keep if reserved.fit(&context.pools.of_fetch(is_follower).sessions, &ask.partitions) => keep,
-            _ => Keep::Nothing,
+        let session_action = match resolved.session_action {
+            SessionAction::Sessionless => SessionAction::Sessionless,
+            SessionAction::Create(_) if !is_follower && reserved.slot.is_none() => SessionAction::Sessionless,
+            session_action
+                if reserved.fit(&context.pools.of_fetch(is_follower).sessions, &resolved.partitions) =>
+            {
+                session_action
+            }
+            _ => SessionAction::Sessionless,
         };
-        if matches!(keep, Keep::Nothing) {
+        if matches!(session_action, SessionAction::Sessionless) {
             reserved = Reserved::default();
         }
         let requester = Requester { account, history: *history.load() };
-        let (answered, session) =
-            serve(&context, asked, request, ask.partitions, keep, hurried, requester).await;
+        let (response_result, session) =
+            serve(&context, request_ctx, request, resolved.partitions, session_action, preempted, requester)
+                .await;
         // The connection may have ended.
-        let _ = give.send(session.map(|session| Held { session, reserved }));
-        answered
+        let _ = session_sender.send(session.map(|session| SessionEntry { session, reserved }));
+        response_result
     });
-    Ok(Outcome::Later(answer))
+    Ok(Outcome::Delayed(delayed))
 }
 
 async fn serve(
     context: &Context,
-    asked: RequestContext,
+    request_ctx: RequestContext,
     request: FetchRequest,
-    wanted: Vec<(TopicName, FetchPartition)>,
-    keep: Keep,
-    hurried: oneshot::Receiver<()>,
+    requested: Vec<(TopicName, FetchPartition)>,
+    session_action: SessionAction,
+    preempted: oneshot::Receiver<()>,
     Requester { account, history }: Requester,
-) -> (Answered, Option<Session>) {
+) -> (ResponseResult, Option<FetchSession>) {
     let wait = Duration::from_millis(u64::try_from(request.max_wait_ms).unwrap_or(0));
-    let allowed = (context.settings.fetch_bytes_max as usize).min(ANSWER_BYTES_MAX);
+    let allowed = (context.settings.fetch_bytes_max as usize).min(RESPONSE_BYTES_MAX);
     let quota = account.as_ref().map_or(usize::MAX, |account| account.window_amount(context));
     let bytes_max = usize::try_from(request.max_bytes).unwrap_or(0).min(allowed).min(quota);
     let bytes_min = usize::try_from(request.min_bytes).unwrap_or(0);
-    let from_whom = from_whom(context, &asked, &request);
-    let mut slots = slots(context, &asked, follower(&request), from_whom, wanted);
-    let throttle = hold_back(context, follower(&request), &mut slots).await;
-    let deadline = asked.arrived + wait;
-    let line = if follower(&request).is_some() { Line::End } else { Line::Committed };
+    let eligible_replicas = eligible_replicas(context, &request_ctx, &request);
+    let mut slots = slots(context, &request_ctx, follower(&request), eligible_replicas, requested);
+    let throttle = apply_replication_throttle(context, follower(&request), &mut slots).await;
+    let deadline = request_ctx.arrived + wait;
+    let threshold = if follower(&request).is_some() { WatchedOffset::End } else { WatchedOffset::Committed };
     // An unknown partition cannot get records during the wait, and does not end the wait for the others.
     let mut may_wait = !wait.is_zero() && slots.iter().any(|slot| slot.part.is_ok());
-    let mut counted = vec![Counted::default(); slots.len()];
-    let mut hurried = Some(hurried);
+    let mut counted = vec![CountedRead::default(); slots.len()];
+    let mut preempted = Some(preempted);
     let is_follower = follower(&request).is_some();
     let pool = &context.pools.of_fetch(is_follower).responses;
     let mut sizing = Sizing { pool, history, bytes_max, first_batch: 0 };
-    let (mut found, mut allowance, mut elsewhere) = loop {
+    let (mut found, mut allowance, mut read_replicas) = loop {
         let partial = counted.iter().any(|counted| counted.to.is_some());
-        let (mut found, allowance) = sizing.look(context, &slots, &counted).await;
+        let (mut found, allowance) = sizing.query_and_lease(context, &slots, &counted).await;
         // A fetch does not wait for more than its response may carry.
         let bytes_min = bytes_min.min(allowance.bytes_max);
-        let elsewhere = elsewhere(context, &request.rack_id, &mut found);
-        let is_sent = elsewhere.iter().any(Option::is_some);
+        let read_replicas = preferred_read_replicas(context, &request.rack_id, &mut found);
+        let is_redirected = read_replicas.iter().any(Option::is_some);
         if !may_wait
-            || is_sent
-            || is_worth_answering(&context.cold_reads, &slots, &mut found, &mut counted, bytes_min).await
+            || is_redirected
+            || can_complete(&context.cold_reads, &slots, &mut found, &mut counted, bytes_min).await
         {
             if !partial {
-                break (found, allowance, elsewhere);
+                break (found, allowance, read_replicas);
             }
             drop((found, allowance));
-            let (mut found, allowance) = sizing.look(context, &slots, &[]).await;
-            let elsewhere = super::fetch::elsewhere(context, &request.rack_id, &mut found);
-            break (found, allowance, elsewhere);
+            let (mut found, allowance) = sizing.query_and_lease(context, &slots, &[]).await;
+            let read_replicas = super::fetch::preferred_read_replicas(context, &request.rack_id, &mut found);
+            break (found, allowance, read_replicas);
         }
         let watched = watched(&slots, found);
         drop(allowance);
         // The wait ends on new data, at the deadline, or when the purgatory is full. Only new data allows
         // another wait.
         let woken = tokio::select! { biased;
-            woken = park(context, line, watched, deadline) => woken,
-            () = hurry(&mut hurried) => Wake::GiveUp,
+            woken = wait_in_purgatory(context, threshold, watched, deadline) => woken,
+            () = next_fetch_arrived(&mut preempted) => Wake::Respond,
         };
-        may_wait = woken == Wake::Look && context.now() < deadline;
+        may_wait = woken == Wake::Retry && context.now() < deadline;
     };
     // Whether this broker is sure to lead still. RequestContext once, and only for a consumer that is ahead of its log.
     let mut leads = None;
     let loaded = loop {
-        if !is_follower && leads.is_none() && found.iter().any(parts) {
+        if !is_follower && leads.is_none() && found.iter().any(has_diverged) {
             drop((found, allowance));
-            leads = Some(context.is_current(asked.arrived).await);
+            leads = Some(context.is_current(request_ctx.arrived).await);
         } else {
             let is_current = leads.unwrap_or(true);
-            for found in found.iter_mut().filter(|found| !is_current && parts(found)) {
+            for found in found.iter_mut().filter(|found| !is_current && has_diverged(found)) {
                 *found = Err(ErrorCode::NotLeaderOrFollower);
             }
-            send_back(context, &slots, &mut found);
+            redirect_to_leader(context, &slots, &mut found);
             // Boxed, like `respond`, to keep the future of a delayed fetch small.
             match Box::pin(load(context, pool, &slots, found, allowance)).await {
                 Ok(loaded) => break loaded,
                 Err(first_batch) => sizing.first_batch = first_batch,
             }
         }
-        (found, allowance) = sizing.look(context, &slots, &[]).await;
-        elsewhere = super::fetch::elsewhere(context, &request.rack_id, &mut found);
+        (found, allowance) = sizing.query_and_lease(context, &slots, &[]).await;
+        read_replicas = super::fetch::preferred_read_replicas(context, &request.rack_id, &mut found);
     };
-    let slots = slots.into_iter().zip(elsewhere).collect();
-    let terms = Terms { read_committed: request.isolation_level == 1, account, throttle };
-    Box::pin(respond(context, asked, terms, slots, loaded, keep)).await
+    let slots = slots.into_iter().zip(read_replicas).collect();
+    let terms = ResponseOptions { read_committed: request.isolation_level == 1, account, throttle };
+    Box::pin(respond(context, request_ctx, terms, slots, loaded, session_action)).await
 }
 
 /// Whether the requester has records that this log does not have.
-fn parts(found: &Result<Found, ErrorCode>) -> bool {
-    found.as_ref().is_ok_and(|found| found.parting.is_some())
+fn has_diverged(found: &Result<PartitionRead, ErrorCode>) -> bool {
+    found.as_ref().is_ok_and(|found| found.divergence.is_some())
 }
 
 /// Which replicas may serve the request.
-fn from_whom(context: &Context, asked: &RequestContext, request: &FetchRequest) -> FromWhom {
-    if follower(request).is_some() || asked.version < FOLLOWERS_FROM {
-        FromWhom::Leader
+fn eligible_replicas(
+    context: &Context,
+    request_ctx: &RequestContext,
+    request: &FetchRequest,
+) -> ServingReplicas {
+    if follower(request).is_some() || request_ctx.version < FOLLOWERS_FROM {
+        ServingReplicas::Leader
     } else if context.settings.replication.by_rack && !request.rack_id.is_empty() {
-        FromWhom::Nearest
+        ServingReplicas::Nearest
     } else {
-        FromWhom::Any
+        ServingReplicas::Any
     }
 }
 
 /// Returns the preferred read replica for each slot, and drops the records of the slots that have one.
-fn elsewhere(context: &Context, rack: &str, found: &mut [Result<Found, ErrorCode>]) -> Vec<Option<BrokerId>> {
+fn preferred_read_replicas(
+    context: &Context,
+    rack: &str,
+    found: &mut [Result<PartitionRead, ErrorCode>],
+) -> Vec<Option<BrokerId>> {
     let image = context.image();
-    let one = |found: &mut Result<Found, ErrorCode>| {
+    let one = |found: &mut Result<PartitionRead, ErrorCode>| {
         let found = found.as_mut().ok()?;
         let nearest = nearest(&image, context.settings.node_id, rack, &found.followers)?;
-        (found.records, found.is_alone) = (Records::None, false);
+        (found.records, found.is_isolated) = (Records::None, false);
         Some(nearest)
     };
     found.iter_mut().map(one).collect()
 }
 
 /// Sends caught-up consumers back to the leader if this follower may get no new records for a long time.
-fn send_back(context: &Context, slots: &[Slot], found: &mut [Result<Found, ErrorCode>]) {
+fn redirect_to_leader(
+    context: &Context,
+    slots: &[FetchSlot],
+    found: &mut [Result<PartitionRead, ErrorCode>],
+) {
     let all = slots.iter().zip(found);
     let mut idle = all
         .filter_map(|(slot, found)| Some((slot.part.as_ref().ok()?, found.as_mut().ok()?)))
-        .filter(|(part, found)| !found.is_led && part.from >= found.line)
+        .filter(|(part, found)| !found.is_led && part.from >= found.read_limit)
         .peekable();
     if idle.peek().is_none() {
         return;
     }
     let (now, image) = (context.now(), context.image());
-    let lost = context.doubts.lost_for(now, OUT_OF_TOUCH_AFTER);
+    let lost = context.suspect_leaders.lost_for(now, LEADER_LOST_AFTER);
     // With a full disk, this broker does not even learn that it has left the ISR.
     let is_stuck = context.metadata.is_stuck(now);
     for (part, found) in idle {
-        found.is_alone = is_stuck || is_left_behind(&image, context.settings.node_id, part.partition, &lost);
+        found.is_isolated =
+            is_stuck || is_stale_follower(&image, context.settings.node_id, part.partition, &lost);
     }
 }
 
 /// Completes when the follower's next fetch arrives. Never completes for a consumer.
-async fn hurry(hurried: &mut Option<oneshot::Receiver<()>>) {
-    let came = match hurried {
-        Some(hurried) => hurried.await.is_ok(),
+async fn next_fetch_arrived(preempted: &mut Option<oneshot::Receiver<()>>) {
+    let came = match preempted {
+        Some(preempted) => preempted.await.is_ok(),
         None => false,
     };
-    *hurried = None;
+    *preempted = None;
     if !came {
         std::future::pending().await
     }
@@ -418,16 +433,16 @@ pub(crate) fn follower(request: &FetchRequest) -> Option<(BrokerId, Option<Broke
 /// Resolves the requested partitions against the metadata image.
 fn slots(
     context: &Context,
-    asked: &RequestContext,
+    request_ctx: &RequestContext,
     follower: Option<(BrokerId, Option<BrokerEpoch>)>,
-    from_whom: FromWhom,
-    wanted: Vec<(TopicName, FetchPartition)>,
-) -> Vec<Slot> {
+    eligible_replicas: ServingReplicas,
+    requested: Vec<(TopicName, FetchPartition)>,
+) -> Vec<FetchSlot> {
     let image = context.image();
     // As in Kafka, every negative epoch means none.
     let epoch = |epoch| LeaderEpoch(epoch).max(LeaderEpoch::UNKNOWN);
-    let mut slots = Vec::with_capacity(wanted.len());
-    for (topic, partition) in wanted {
+    let mut slots = Vec::with_capacity(requested.len());
+    for (topic, partition) in requested {
         let known = find_topic(&image, &topic.name, topic.id);
         let index = PartitionIndex(partition.partition);
         let part = match known {
@@ -442,41 +457,41 @@ fn slots(
                     id,
                     broker,
                     start: Offset(partition.log_start_offset),
-                    held_back: false,
+                    throttled: false,
                 }),
-                from_whom,
+                served_by: eligible_replicas,
             }),
-            None if asked.version >= 13 => Err(ErrorCode::UnknownTopicId),
+            None if request_ctx.version >= 13 => Err(ErrorCode::UnknownTopicId),
             _ => Err(ErrorCode::UnknownTopicOrPartition),
         };
-        slots.push(Slot { topic, index: index.0, part, throttled: false });
+        slots.push(FetchSlot { topic, index: index.0, part, throttled: false });
     }
     slots
 }
 
 /// Queries the shards for the records after those already `counted`. Returns one result for each slot.
-async fn look(
+async fn query_shards(
     context: &Context,
-    slots: &[Slot],
-    counted: &[Counted],
+    slots: &[FetchSlot],
+    counted: &[CountedRead],
     bytes_max: usize,
-) -> Vec<Result<Found, ErrorCode>> {
+) -> Vec<Result<PartitionRead, ErrorCode>> {
     let mut by_shard: Vec<Vec<FetchPart>> = (0..context.shards.count()).map(|_| Vec::new()).collect();
     for part in slots.iter().filter_map(|slot| slot.part.as_ref().ok()) {
         let counted = counted.get(part.slot).copied().unwrap_or_default();
-        by_shard[context.shards.of(part.partition)].push(counted.behind(*part));
+        by_shard[context.shards.shard_of(part.partition)].push(counted.remainder(*part));
     }
-    let mut answers = Vec::new();
+    let mut receivers = Vec::new();
     for (shard, parts) in by_shard.into_iter().enumerate().filter(|(_, parts)| !parts.is_empty()) {
-        let (reply, answer) = oneshot::channel();
+        let (reply, receiver) = oneshot::channel();
         context.shards.send(shard, Message::Fetch(Fetch { parts, bytes_max, reply })).await;
-        answers.push(answer);
+        receivers.push(receiver);
     }
     // The slots of a stopped shard keep this error.
-    let mut found: Vec<Result<Found, ErrorCode>> =
+    let mut found: Vec<Result<PartitionRead, ErrorCode>> =
         slots.iter().map(|slot| Err(slot.part.err().unwrap_or(ErrorCode::KafkaStorageError))).collect();
-    for answer in answers {
-        for Fetched { slot, result } in answer.await.unwrap_or_default() {
+    for receiver in receivers {
+        for Fetched { slot, result } in receiver.await.unwrap_or_default() {
             found[slot] = result;
         }
     }
@@ -486,7 +501,7 @@ async fn look(
 /// The throttle of the followers that fetch from this broker, if `leader.replication.throttled.rate` is set.
 fn leader_throttle(context: &Context) -> Option<Throttle> {
     let per_second = context.request_settings().led_per_second?;
-    Some(Throttle::new(Limited::Led, per_second, context.image(), context.settings.node_id))
+    Some(Throttle::new(QuotaType::LeaderReplication, per_second, context.image(), context.settings.node_id))
 }
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! Tests for when a fetch completes, its memory, and the error codes for old clients.
 
 use super::memory::{Allowance, SESSION_PARTITION_BYTES};
-use super::response::suited;
+use super::response::error_for_version;
 use super::*;
 use crate::context::ColdReads;
 use crate::support::client_pools::UNPOOLED_BYTES;
@@ -17,7 +17,7 @@ fn ready<F: Future>(future: F) -> F::Output {
     }
 }
 
-fn known(slot: usize) -> Slot {
+fn known(slot: usize) -> FetchSlot {
     let partition = PartitionKey { topic: TopicId(Uuid::ZERO), index: PartitionIndex(slot as i32) };
     let part = FetchPart {
         slot,
@@ -27,27 +27,27 @@ fn known(slot: usize) -> Slot {
         last: LeaderEpoch(0),
         bytes_max: 1000,
         replica: None,
-        from_whom: FromWhom::Leader,
+        served_by: ServingReplicas::Leader,
     };
-    Slot { topic: no_name(), index: slot as i32, part: Ok(part), throttled: false }
+    FetchSlot { topic: no_name(), index: slot as i32, part: Ok(part), throttled: false }
 }
 
 fn no_name() -> TopicName {
     TopicName { name: "".into(), id: Uuid::ZERO }
 }
 
-fn unknown() -> Slot {
-    Slot { topic: no_name(), index: 9, part: Err(ErrorCode::UnknownTopicOrPartition), throttled: false }
+fn unknown() -> FetchSlot {
+    FetchSlot { topic: no_name(), index: 9, part: Err(ErrorCode::UnknownTopicOrPartition), throttled: false }
 }
 
-fn found(records: Records) -> Result<Found, ErrorCode> {
-    Ok(Found {
+fn found(records: Records) -> Result<PartitionRead, ErrorCode> {
+    Ok(PartitionRead {
         high_watermark: Offset(9),
         log_start: Offset(0),
-        line: Offset(1),
-        parting: None,
+        read_limit: Offset(1),
+        divergence: None,
         is_led: true,
-        is_alone: false,
+        is_isolated: false,
         followers: Vec::new(),
         traffic: None,
         aborted: Default::default(),
@@ -55,84 +55,88 @@ fn found(records: Records) -> Result<Found, ErrorCode> {
     })
 }
 
-fn memory(bytes: usize) -> Result<Found, ErrorCode> {
+fn memory(bytes: usize) -> Result<PartitionRead, ErrorCode> {
     found(Records::Memory { pieces: vec![Bytes::from(vec![0; bytes])], bytes, to: Offset(1) })
 }
 
-fn disk(result: Result<usize, ErrorCode>) -> Result<Found, ErrorCode> {
+fn disk(result: Result<usize, ErrorCode>) -> Result<PartitionRead, ErrorCode> {
     let result = result.map(|bytes| (Bytes::from(vec![0; bytes]), Offset(1)));
     found(Records::Disk { bytes_max: 1000, read: Box::pin(async move { result }) })
 }
 
 /// Whether the fetch can complete, and how many bytes are then in memory.
-fn worth(slots: &[Slot], mut found: Vec<Result<Found, ErrorCode>>, bytes_min: usize) -> (bool, usize) {
-    let mut counted = vec![Counted::default(); slots.len()];
-    let worth = ready(is_worth_answering(&ColdReads::default(), slots, &mut found, &mut counted, bytes_min));
-    let bytes = |found: &Found| match &found.records {
+fn completes(
+    slots: &[FetchSlot],
+    mut found: Vec<Result<PartitionRead, ErrorCode>>,
+    bytes_min: usize,
+) -> (bool, usize) {
+    let mut counted = vec![CountedRead::default(); slots.len()];
+    let completes = ready(can_complete(&ColdReads::default(), slots, &mut found, &mut counted, bytes_min));
+    let bytes = |found: &PartitionRead| match &found.records {
         Records::Memory { bytes, .. } => *bytes,
         _ => 0,
     };
-    (worth, found.iter().flatten().map(bytes).sum())
+    (completes, found.iter().flatten().map(bytes).sum())
 }
 
 #[test]
 fn an_unknown_partition_does_not_end_the_wait_and_a_failed_one_does() {
     let unknown_error = || Err(ErrorCode::UnknownTopicOrPartition);
-    assert_eq!(worth(&[known(0), unknown()], vec![found(Records::None), unknown_error()], 1), (false, 0));
-    assert_eq!(worth(&[known(0), unknown()], vec![memory(5), unknown_error()], 5), (true, 5));
+    assert_eq!(completes(&[known(0), unknown()], vec![found(Records::None), unknown_error()], 1), (false, 0));
+    assert_eq!(completes(&[known(0), unknown()], vec![memory(5), unknown_error()], 5), (true, 5));
     let failed = Err(ErrorCode::OffsetOutOfRange);
-    assert_eq!(worth(&[known(0), known(1)], vec![found(Records::None), failed], 1), (true, 0));
+    assert_eq!(completes(&[known(0), known(1)], vec![found(Records::None), failed], 1), (true, 0));
 }
 
 #[test]
 fn cold_reads_count_for_what_they_give() {
     let slots = [known(0), known(1)];
-    assert_eq!(worth(&slots, vec![disk(Ok(10)), disk(Ok(20))], 31), (false, 30));
-    assert_eq!(worth(&slots, vec![disk(Ok(10)), disk(Ok(20))], 30), (true, 30));
+    assert_eq!(completes(&slots, vec![disk(Ok(10)), disk(Ok(20))], 31), (false, 30));
+    assert_eq!(completes(&slots, vec![disk(Ok(10)), disk(Ok(20))], 30), (true, 30));
     // Reads that the decision does not need are deferred.
-    assert_eq!(worth(&slots, vec![disk(Ok(10)), memory(20)], 20), (true, 20));
-    assert_eq!(worth(&slots, vec![disk(Ok(10)), disk(Err(ErrorCode::CorruptMessage))], 10), (true, 10));
-    assert_eq!(worth(&slots, vec![disk(Err(ErrorCode::CorruptMessage)), disk(Ok(10))], 10), (true, 0));
-    assert_eq!(worth(&slots, vec![disk(Ok(0)), found(Records::None)], 0), (true, 0));
+    assert_eq!(completes(&slots, vec![disk(Ok(10)), memory(20)], 20), (true, 20));
+    assert_eq!(completes(&slots, vec![disk(Ok(10)), disk(Err(ErrorCode::CorruptMessage))], 10), (true, 10));
+    assert_eq!(completes(&slots, vec![disk(Err(ErrorCode::CorruptMessage)), disk(Ok(10))], 10), (true, 0));
+    assert_eq!(completes(&slots, vec![disk(Ok(0)), found(Records::None)], 0), (true, 0));
 }
 
 /// A sealed segment does not grow, and the records after it are already available.
 #[test]
 fn nobody_waits_at_the_end_of_an_old_segment() {
-    let older = |bytes| disk(Ok(bytes)).map(|found| Found { line: Offset(2), ..found });
-    assert_eq!(worth(&[known(0), known(1)], vec![older(10), disk(Ok(20))], 100), (true, 10));
+    let older = |bytes| disk(Ok(bytes)).map(|found| PartitionRead { read_limit: Offset(2), ..found });
+    assert_eq!(completes(&[known(0), known(1)], vec![older(10), disk(Ok(20))], 100), (true, 10));
     // The records have been compacted away, so the fetch waits for the threshold offset to advance.
-    assert_eq!(worth(&[known(0)], vec![older(0)], 100), (false, 0));
+    assert_eq!(completes(&[known(0)], vec![older(0)], 100), (false, 0));
 }
 
 /// A query after the counted records would make the leader assume that the follower has them.
 #[test]
 fn a_follower_does_not_wait_with_what_is_read_from_disk() {
-    let replica = ReplicaFetch { id: BrokerId(2), broker: None, start: Offset(0), held_back: false };
+    let replica = ReplicaFetch { id: BrokerId(2), broker: None, start: Offset(0), throttled: false };
     let part = known(0).part.map(|part| FetchPart { replica: Some(replica), ..part });
-    let follower = Slot { part, ..known(0) };
-    assert_eq!(worth(&[follower], vec![disk(Ok(10))], 100), (true, 10));
-    assert_eq!(worth(&[known(0)], vec![disk(Ok(10))], 100), (false, 10));
+    let follower = FetchSlot { part, ..known(0) };
+    assert_eq!(completes(&[follower], vec![disk(Ok(10))], 100), (true, 10));
+    assert_eq!(completes(&[known(0)], vec![disk(Ok(10))], 100), (false, 10));
 }
 
 #[test]
 fn what_was_read_once_is_counted_and_looked_behind() {
     let slots = [known(0), known(1)];
-    let mut counted = vec![Counted::default(); 2];
-    let worth = |mut found: Vec<_>, counted: &mut Vec<Counted>| {
-        ready(is_worth_answering(&ColdReads::default(), &slots, &mut found, counted, 100))
+    let mut counted = vec![CountedRead::default(); 2];
+    let completes = |mut found: Vec<_>, counted: &mut Vec<CountedRead>| {
+        ready(can_complete(&ColdReads::default(), &slots, &mut found, counted, 100))
     };
-    assert!(!worth(vec![disk(Ok(40)), memory(30)], &mut counted));
+    assert!(!completes(vec![disk(Ok(40)), memory(30)], &mut counted));
     // Records in memory are cheap to query again. Only records from disk are skipped.
-    assert_eq!(counted, [Counted { bytes: 40, to: Some(Offset(1)) }, Counted::default()]);
-    let part = |slot: usize| counted[slot].behind(*slots[slot].part.as_ref().unwrap());
+    assert_eq!(counted, [CountedRead { bytes: 40, to: Some(Offset(1)) }, CountedRead::default()]);
+    let part = |slot: usize| counted[slot].remainder(*slots[slot].part.as_ref().unwrap());
     assert_eq!((part(0).from, part(0).last, part(0).bytes_max), (Offset(1), LeaderEpoch::UNKNOWN, 960));
     assert_eq!((part(1).from, part(1).last, part(1).bytes_max), (Offset(0), LeaderEpoch(0), 1000));
-    assert!(!worth(vec![disk(Ok(0)), memory(59)], &mut counted));
+    assert!(!completes(vec![disk(Ok(0)), memory(59)], &mut counted));
     assert_eq!(counted[0].bytes, 40, "no more came of it");
-    assert!(!worth(vec![disk(Ok(20)), memory(30)], &mut counted));
-    assert!(worth(vec![found(Records::None), memory(40)], &mut counted));
-    assert!(worth(vec![memory(10), memory(30)], &mut counted));
+    assert!(!completes(vec![disk(Ok(20)), memory(30)], &mut counted));
+    assert!(completes(vec![found(Records::None), memory(40)], &mut counted));
+    assert!(completes(vec![memory(10), memory(30)], &mut counted));
 }
 
 /// A fetch of 100 bytes from one cold partition, which gets a new batch each time the fetch waits.
@@ -140,16 +144,16 @@ fn what_was_read_once_is_counted_and_looked_behind() {
 fn however_often_a_fetch_is_woken_it_reads_nothing_more_than_twice() {
     const BATCH: i64 = 7;
     let slot = known(0);
-    let (mut counted, mut read, mut looks) = (vec![Counted::default()], 0, 0);
+    let (mut counted, mut read, mut queries) = (vec![CountedRead::default()], 0, 0);
     for batches in 1.. {
-        let from = counted[0].behind(*slot.part.as_ref().unwrap()).from.0;
+        let from = counted[0].remainder(*slot.part.as_ref().unwrap()).from.0;
         let (new, end) = ((batches - from) * BATCH, Offset(batches));
         let result = Ok((Bytes::from(vec![0; new as usize]), end));
         read += new;
-        looks += 1;
+        queries += 1;
         let read = Box::pin(async move { result });
         let mut found = [found(Records::Disk { bytes_max: 1000, read })];
-        if ready(is_worth_answering(
+        if ready(can_complete(
             &ColdReads::default(),
             std::slice::from_ref(&slot),
             &mut found,
@@ -159,25 +163,27 @@ fn however_often_a_fetch_is_woken_it_reads_nothing_more_than_twice() {
             break;
         }
     }
-    assert_eq!((looks, read), (15, 15 * BATCH), "each byte once; the answer reads them again");
+    assert_eq!((queries, read), (15, 15 * BATCH), "each byte once; the answer reads them again");
 }
 
 #[test]
 fn old_clients_are_not_told_of_storage_errors() {
-    assert_eq!(suited(ErrorCode::KafkaStorageError, 5), ErrorCode::NotLeaderOrFollower);
-    assert_eq!(suited(ErrorCode::KafkaStorageError, 6), ErrorCode::KafkaStorageError);
-    assert_eq!(suited(ErrorCode::OffsetOutOfRange, 4), ErrorCode::OffsetOutOfRange);
+    assert_eq!(error_for_version(ErrorCode::KafkaStorageError, 5), ErrorCode::NotLeaderOrFollower);
+    assert_eq!(error_for_version(ErrorCode::KafkaStorageError, 6), ErrorCode::KafkaStorageError);
+    assert_eq!(error_for_version(ErrorCode::OffsetOutOfRange, 4), ErrorCode::OffsetOutOfRange);
 }
 
 #[test]
 fn a_partition_with_more_records_than_fit_counts_with_its_whole_limit() {
-    let backlog = |found: Result<Found, ErrorCode>| found.map(|found| Found { line: Offset(2), ..found });
+    let backlog = |found: Result<PartitionRead, ErrorCode>| {
+        found.map(|found| PartitionRead { read_limit: Offset(2), ..found })
+    };
     let slots = [known(0), known(1)];
-    assert_eq!(worth(&slots[..1], vec![backlog(memory(900))], 1000), (true, 900));
-    assert_eq!(worth(&slots[..1], vec![backlog(memory(900))], 1001), (false, 900));
-    assert_eq!(worth(&slots[..1], vec![memory(900)], 1000), (false, 900), "there is no more");
-    assert_eq!(worth(&slots, vec![backlog(memory(600)), backlog(memory(600))], 2000), (true, 1200));
-    assert_eq!(worth(&slots, vec![memory(10), backlog(found(Records::None))], 1010), (true, 10));
+    assert_eq!(completes(&slots[..1], vec![backlog(memory(900))], 1000), (true, 900));
+    assert_eq!(completes(&slots[..1], vec![backlog(memory(900))], 1001), (false, 900));
+    assert_eq!(completes(&slots[..1], vec![memory(900)], 1000), (false, 900), "there is no more");
+    assert_eq!(completes(&slots, vec![backlog(memory(600)), backlog(memory(600))], 2000), (true, 1200));
+    assert_eq!(completes(&slots, vec![memory(10), backlog(found(Records::None))], 1010), (true, 10));
 }
 
 #[test]

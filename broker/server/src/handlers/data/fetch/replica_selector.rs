@@ -12,21 +12,21 @@ pub(crate) fn nearest(
     rack: &str,
     followers: &[(BrokerId, Offset)],
 ) -> Option<BrokerId> {
-    let is_there = |id: BrokerId| {
+    let is_in_rack = |id: BrokerId| {
         let broker = image.broker(id).filter(|broker| !broker.fenced);
         broker.is_some_and(|broker| broker.rack.as_deref() == Some(rack))
     };
-    if followers.is_empty() || is_there(leader) {
+    if followers.is_empty() || is_in_rack(leader) {
         return None;
     }
-    let there = followers.iter().filter(|(id, _)| is_there(*id));
-    there.max_by_key(|(id, end)| (*end, Reverse(*id))).map(|(id, _)| *id)
+    let in_rack = followers.iter().filter(|(id, _)| is_in_rack(*id));
+    in_rack.max_by_key(|(id, end)| (*end, Reverse(*id))).map(|(id, _)| *id)
 }
 
 /// Whether follower `me` may get no new records for a long time, because it is out of the ISR or its leader
 /// is in `lost`. A caught-up consumer should then return to the leader, which redirects only to in-sync
 /// replicas.
-pub(crate) fn is_left_behind(
+pub(crate) fn is_stale_follower(
     image: &ClusterImage,
     me: BrokerId,
     partition: PartitionKey,

@@ -55,7 +55,7 @@ fn a_follower_that_is_not_in_sync_or_lost_its_leader_is_left_behind() {
         (2, 9, &[], false),
     ] {
         let lost: Vec<BrokerId> = lost.iter().copied().map(BrokerId).collect();
-        let told = is_left_behind(&image, BrokerId(me), topic.key(PartitionIndex(index)), &lost);
-        assert_eq!(told, expected, "{me} of partition {index}, without {lost:?}");
+        let is_stale = is_stale_follower(&image, BrokerId(me), topic.key(PartitionIndex(index)), &lost);
+        assert_eq!(is_stale, expected, "{me} of partition {index}, without {lost:?}");
     }
 }

@@ -1,18 +1,17 @@
 //! Builds a fetch response: reads the records into memory and fills in each partition.
 
-use super::Slot;
+use super::FetchSlot;
 use super::memory::Allowance;
-use super::session::{Keep, Session};
+use super::session::{FetchSession, SessionAction};
 use crate::context::Context;
-use crate::handlers::common::RequestContext;
-use crate::handlers::common::client_quota::Account;
-use crate::handlers::common::{Answer, Answered, encode};
-use crate::handlers::data::leader_hints::{LeaderHints, Node};
+use crate::handlers::common::client_quota::ClientQuota;
+use crate::handlers::common::{EncodedResponse, RequestContext, ResponseResult, encode};
+use crate::handlers::data::leader_hints::{LeaderEndpoint, LeaderHints};
 use crate::quotas;
 use crate::quotas::Throttle;
-use crate::shard::fetch::messages::{Found, Parting, Records};
+use crate::shard::fetch::messages::{LogDivergence, PartitionRead, Records};
 use crate::support::client_pools::UNPOOLED_BYTES;
-use crate::support::topic_stats::Traffic;
+use crate::support::topic_stats::TopicStats;
 use bytes::Bytes;
 use model::time::Duration;
 use model::{BrokerId, EpochEnd, Offset};
@@ -29,9 +28,9 @@ use sync::{Lease, Pool};
 const HINTS_FROM: i16 = 16;
 
 /// The byte budget of a response.
-struct Room<'a> {
+struct ResponseBudget<'a> {
     /// Bytes of records added so far.
-    taken: usize,
+    used: usize,
     /// The length of a first batch that was left out because the pool had no memory for it.
     missing: Option<usize>,
     allowance: Allowance,
@@ -39,20 +38,20 @@ struct Room<'a> {
 }
 
 /// The records of a response, in memory.
-pub(super) struct Loaded {
-    partitions: Vec<Result<Filled, ErrorCode>>,
+pub(super) struct LoadedRecords {
+    partitions: Vec<Result<LoadedPartition, ErrorCode>>,
     bytes: usize,
     lease: Option<Lease>,
     pool: Pool,
 }
 
 /// One partition's result, with its records in memory.
-struct Filled {
+struct LoadedPartition {
     high_watermark: Offset,
     log_start: Offset,
     diverging: Option<EpochEnd>,
     /// The topic's counters, if the result may have records.
-    traffic: Option<Arc<Traffic>>,
+    traffic: Option<Arc<TopicStats>>,
     records: RecordBytes,
     /// One past the last record.
     to: Offset,
@@ -60,11 +59,11 @@ struct Filled {
 }
 
 /// The inputs to a response other than the partitions' results.
-pub(super) struct Terms {
+pub(super) struct ResponseOptions {
     /// Whether the consumer needs the list of aborted transactions.
     pub(super) read_committed: bool,
     /// The client's fetch quota, if it has one.
-    pub(super) account: Option<Account>,
+    pub(super) account: Option<ClientQuota>,
     /// The replication throttle that a follower's records are charged to.
     pub(super) throttle: Option<Throttle>,
 }
@@ -74,39 +73,41 @@ pub(super) struct Terms {
 pub(super) async fn load(
     context: &Context,
     pool: &Pool,
-    slots: &[Slot],
-    found: Vec<Result<Found, ErrorCode>>,
+    slots: &[FetchSlot],
+    found: Vec<Result<PartitionRead, ErrorCode>>,
     allowance: Allowance,
-) -> Result<Loaded, usize> {
-    let mut room = Room { taken: 0, missing: None, allowance, pool };
+) -> Result<LoadedRecords, usize> {
+    let mut budget = ResponseBudget { used: 0, missing: None, allowance, pool };
     let mut partitions = Vec::with_capacity(found.len());
     for (slot, found) in slots.iter().zip(found) {
         let partition_max = slot.part.as_ref().map_or(0, |part| part.bytes_max);
-        partitions.push(fill(context, found, partition_max, &mut room).await);
-        if let Some(first_batch) = room.missing {
+        partitions.push(fill(context, found, partition_max, &mut budget).await);
+        if let Some(first_batch) = budget.missing {
             return Err(first_batch);
         }
     }
-    Ok(Loaded { partitions, bytes: room.taken, lease: room.allowance.lease, pool: pool.clone() })
+    Ok(LoadedRecords { partitions, bytes: budget.used, lease: budget.allowance.lease, pool: pool.clone() })
 }
 
 /// Builds the response and charges the quotas.
 pub(super) async fn respond(
     context: &Context,
-    asked: RequestContext,
-    terms: Terms,
-    slots: Vec<(Slot, Option<BrokerId>)>,
-    Loaded { partitions, bytes, lease: holds, pool }: Loaded,
-    mut keep: Keep,
-) -> (Answered, Option<Session>) {
-    let Terms { read_committed, account, throttle } = terms;
+    request_ctx: RequestContext,
+    options: ResponseOptions,
+    slots: Vec<(FetchSlot, Option<BrokerId>)>,
+    LoadedRecords { partitions, bytes, lease: holds, pool }: LoadedRecords,
+    mut session_action: SessionAction,
+) -> (ResponseResult, Option<FetchSession>) {
+    let ResponseOptions { read_committed, account, throttle } = options;
     let mut topics: Vec<FetchableTopicResponse> = Vec::new();
     let image = context.image();
-    let mut hints = LeaderHints::new(&image, asked.listener_name(context));
+    let mut hints = LeaderHints::new(&image, request_ctx.listener_name(context));
     let mut last = None;
     let mut events = Vec::new();
     let mut charged = 0;
-    for ((Slot { topic, index, part, throttled }, elsewhere), filled) in slots.into_iter().zip(partitions) {
+    for ((FetchSlot { topic, index, part, throttled }, elsewhere), filled) in
+        slots.into_iter().zip(partitions)
+    {
         let mut data = PartitionData { partition_index: index, ..PartitionData::default() };
         data.preferred_read_replica = elsewhere.map_or(-1, |replica| replica.0);
         let mut served = None;
@@ -139,28 +140,28 @@ pub(super) async fn respond(
                 }
             }
             Err(code) => {
-                data.error_code = suited(code, asked.version) as i16;
+                data.error_code = error_for_version(code, request_ctx.version) as i16;
                 data.high_watermark = -1;
                 // Kafka returns an empty list only for a partition that it does not know.
                 data.aborted_transactions = part.is_err().then(Vec::new);
                 let elsewhere = matches!(code, ErrorCode::NotLeaderOrFollower | ErrorCode::FencedLeaderEpoch);
                 if elsewhere
-                    && asked.version >= HINTS_FROM
+                    && request_ctx.version >= HINTS_FROM
                     && let Some((leader, epoch)) = part.ok().and_then(|part| hints.leader(part.partition))
                 {
                     data.current_leader = LeaderIdAndEpoch { leader_id: leader.0, leader_epoch: epoch.0 };
                 }
             }
         }
-        let told = match &mut keep {
-            Keep::Nothing => true,
-            Keep::Begin(session) => {
-                session.answered(&topic, &data);
+        let is_included = match &mut session_action {
+            SessionAction::Sessionless => true,
+            SessionAction::Create(session) => {
+                session.record_response(&topic, &data);
                 true
             }
-            Keep::Continue(session) => session.answered(&topic, &data),
+            SessionAction::Continue(session) => session.record_response(&topic, &data),
         };
-        if !told {
+        if !is_included {
             continue;
         }
         events.extend(served);
@@ -174,12 +175,12 @@ pub(super) async fn respond(
         topics.last_mut().expect("just pushed").partitions.push(data);
         last = Some(topic);
     }
-    let session = match keep {
-        Keep::Nothing => None,
-        Keep::Begin(session) | Keep::Continue(session) => Some(session),
+    let session = match session_action {
+        SessionAction::Sessionless => None,
+        SessionAction::Create(session) | SessionAction::Continue(session) => Some(session),
     };
-    let session_id = session.as_ref().map_or(0, Session::id);
-    let endpoint = |node: Node| NodeEndpoint {
+    let session_id = session.as_ref().map_or(0, FetchSession::id);
+    let endpoint = |node: LeaderEndpoint| NodeEndpoint {
         node_id: node.id.0,
         host: node.host,
         port: i32::from(node.port),
@@ -202,17 +203,20 @@ pub(super) async fn respond(
         node_endpoints,
         ..FetchResponse::default()
     };
-    let answered = encode(&asked, &response, events).map(|answer| {
+    let response_result = encode(&request_ctx, &response, events).map(|encoded| {
         // A response for many partitions is long even without records.
-        let length = answer.parts.iter().map(Bytes::len).sum();
-        Answer { holds: holds.or_else(|| (length > UNPOOLED_BYTES).then(|| pool.charge(length))), ..answer }
+        let length = encoded.parts.iter().map(Bytes::len).sum();
+        EncodedResponse {
+            lease: holds.or_else(|| (length > UNPOOLED_BYTES).then(|| pool.charge(length))),
+            ..encoded
+        }
     });
-    (answered, session)
+    (response_result, session)
 }
 
 /// Maps an error code to one that a client of this version handles. Before version 6 it may not know
 /// KAFKA_STORAGE_ERROR, but it refreshes its metadata on NOT_LEADER_OR_FOLLOWER (KIP-112).
-pub(super) fn suited(code: ErrorCode, version: i16) -> ErrorCode {
+pub(super) fn error_for_version(code: ErrorCode, version: i16) -> ErrorCode {
     match code {
         ErrorCode::KafkaStorageError if version <= 5 => ErrorCode::NotLeaderOrFollower,
         code => code,
@@ -222,23 +226,32 @@ pub(super) fn suited(code: ErrorCode, version: i16) -> ErrorCode {
 /// Reads a partition's records into memory, unless they exceed the response's budget.
 async fn fill(
     context: &Context,
-    found: Result<Found, ErrorCode>,
+    found: Result<PartitionRead, ErrorCode>,
     partition_max: usize,
-    room: &mut Room<'_>,
-) -> Result<Filled, ErrorCode> {
-    let Found { high_watermark, log_start, parting, is_alone, traffic, records, aborted, .. } = found?;
+    budget: &mut ResponseBudget<'_>,
+) -> Result<LoadedPartition, ErrorCode> {
+    let PartitionRead {
+        high_watermark,
+        log_start,
+        divergence: parting,
+        is_isolated: is_alone,
+        traffic,
+        records,
+        aborted,
+        ..
+    } = found?;
     let diverging = match parting {
-        Some(Parting::Beyond) => return Err(ErrorCode::OffsetOutOfRange),
-        Some(Parting::At(end)) => Some(end),
+        Some(LogDivergence::Beyond) => return Err(ErrorCode::OffsetOutOfRange),
+        Some(LogDivergence::At(end)) => Some(end),
         None if is_alone => return Err(ErrorCode::NotLeaderOrFollower),
         None => None,
     };
-    let (taken, left) = (room.taken, room.allowance.bytes_max.saturating_sub(room.taken));
-    let fits = |bytes: usize| taken == 0 || bytes <= left;
+    let (used, left) = (budget.used, budget.allowance.bytes_max.saturating_sub(budget.used));
+    let fits = |bytes: usize| used == 0 || bytes <= left;
     let (mut records, mut to) = match records {
         Records::Memory { pieces, to, bytes } if fits(bytes) => (RecordBytes::from(pieces), to),
         Records::Disk { bytes_max, read } if fits(bytes_max) => {
-            let _open = context.cold_reads.place().await;
+            let _open = context.cold_reads.acquire().await;
             let (bytes, to) = read.await?;
             (RecordBytes::from(bytes), to)
         }
@@ -246,12 +259,12 @@ async fn fill(
         _ => (RecordBytes::new(), Offset::ZERO),
     };
     // Each shard gives a first batch whole, but only the first batch of the response may exceed a limit.
-    if !fits(records.len()) || taken > 0 && records.len() > partition_max {
+    if !fits(records.len()) || used > 0 && records.len() > partition_max {
         (records, to) = (RecordBytes::new(), Offset::ZERO);
-    } else if !room.allowance.stretch(room.pool, taken + records.len()) {
-        room.missing = (taken == 0).then(|| records.len());
+    } else if !budget.allowance.stretch(budget.pool, used + records.len()) {
+        budget.missing = (used == 0).then(|| records.len());
         (records, to) = (RecordBytes::new(), Offset::ZERO);
     }
-    room.taken += records.len();
-    Ok(Filled { high_watermark, log_start, diverging, traffic, records, to, aborted })
+    budget.used += records.len();
+    Ok(LoadedPartition { high_watermark, log_start, diverging, traffic, records, to, aborted })
 }

@@ -23,7 +23,7 @@ use std::sync::Arc;
 pub const PARTITIONS_MAX: usize = 200_000;
 
 /// The first epoch of a session. The epoch also wraps around to this value.
-const FIRST: i32 = 1;
+const INITIAL_EPOCH: i32 = 1;
 
 /// A topic as a request identifies it: by name or by ID, with the other field empty.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -36,22 +36,22 @@ pub struct TopicName {
 
 /// A partition of a session.
 #[derive(Clone, Debug)]
-struct Wanted {
+struct CachedPartition {
     topic: TopicName,
     partition: FetchPartition,
-    told: Option<Told>,
+    last_sent: Option<SentOffsets>,
 }
 
 /// The offsets that were last sent for a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Told {
+struct SentOffsets {
     high_watermark: Offset,
     log_start: Offset,
 }
 
 /// A fetch session: the partitions that a client fetches repeatedly.
 #[derive(Debug)]
-pub struct Session {
+pub struct FetchSession {
     id: i32,
     /// The expected epoch of the next request.
     epoch: i32,
@@ -59,38 +59,44 @@ pub struct Session {
     by_id: bool,
     /// The partitions in the order in which they are served. A partition that returned records moves to the
     /// end.
-    turns: BTreeMap<u64, Wanted>,
+    order: BTreeMap<u64, CachedPartition>,
     /// Each partition's key in `order`. Invariant: it contains exactly the partitions in `order`.
-    places: BTreeMap<(TopicName, i32), u64>,
+    positions: BTreeMap<(TopicName, i32), u64>,
     next: u64,
 }
 
 /// A fetch request, resolved against its session.
 #[derive(Debug)]
-pub struct Ask {
+pub struct ResolvedFetch {
     /// Each partition, in the order in which they are served.
     pub partitions: Vec<(TopicName, FetchPartition)>,
     /// What happens to the session.
-    pub keep: Keep,
+    pub session_action: SessionAction,
 }
 
 /// What happens to the session when the response is sent.
 #[derive(Debug)]
-pub enum Keep {
+pub enum SessionAction {
     /// There is no session. The response contains all partitions.
-    Nothing,
+    Sessionless,
     /// A session is created if a slot is free. The response contains all partitions.
-    Begin(Session),
+    Create(FetchSession),
     /// The session continues. The response contains only the partitions that changed.
-    Continue(Session),
+    Continue(FetchSession),
 }
 
-impl Session {
-    fn begin(id: i32, by_id: bool, partitions: &[(TopicName, FetchPartition)]) -> Session {
-        let mut session =
-            Session { id, epoch: FIRST, by_id, turns: BTreeMap::new(), places: BTreeMap::new(), next: 0 };
+impl FetchSession {
+    fn begin(id: i32, by_id: bool, partitions: &[(TopicName, FetchPartition)]) -> FetchSession {
+        let mut session = FetchSession {
+            id,
+            epoch: INITIAL_EPOCH,
+            by_id,
+            order: BTreeMap::new(),
+            positions: BTreeMap::new(),
+            next: 0,
+        };
         for (topic, partition) in partitions {
-            session.want(topic.clone(), partition.clone());
+            session.upsert(topic.clone(), partition.clone());
         }
         session
     }
@@ -102,56 +108,58 @@ impl Session {
 
     /// The number of partitions in the session.
     pub fn len(&self) -> usize {
-        self.turns.len()
+        self.order.len()
     }
 
     /// Whether the session has no partitions.
     pub fn is_empty(&self) -> bool {
-        self.turns.is_empty()
+        self.order.is_empty()
     }
 
     /// Adds or updates a partition. An update clears the last sent offsets, because the client may have
     /// ignored them: they came with a diverging epoch, or after it had sent another request.
-    fn want(&mut self, topic: TopicName, partition: FetchPartition) {
+    fn upsert(&mut self, topic: TopicName, partition: FetchPartition) {
         let key = (topic.clone(), partition.partition);
-        match self.places.get(&key) {
-            Some(place) => {
-                let wanted = self.turns.get_mut(place).expect("it has a place");
-                (wanted.partition, wanted.told) = (partition, None);
+        match self.positions.get(&key) {
+            Some(position) => {
+                let cached = self.order.get_mut(position).expect("it has a place");
+                (cached.partition, cached.last_sent) = (partition, None);
             }
             None => {
-                self.places.insert(key, self.next);
-                self.turns.insert(self.next, Wanted { topic, partition, told: None });
+                self.positions.insert(key, self.next);
+                self.order.insert(self.next, CachedPartition { topic, partition, last_sent: None });
                 self.next += 1;
             }
         }
     }
 
-    fn forget(&mut self, topic: &TopicName, partition: i32) {
-        if let Some(place) = self.places.remove(&(topic.clone(), partition)) {
-            self.turns.remove(&place);
+    fn remove(&mut self, topic: &TopicName, partition: i32) {
+        if let Some(position) = self.positions.remove(&(topic.clone(), partition)) {
+            self.order.remove(&position);
         }
     }
 
     /// Records the response data of one partition. Returns whether it must be sent, because it has records or
     /// has changed.
-    pub fn answered(&mut self, topic: &TopicName, data: &PartitionData) -> bool {
+    pub fn record_response(&mut self, topic: &TopicName, data: &PartitionData) -> bool {
         let key = (topic.clone(), data.partition_index);
-        let Some(place) = self.places.get(&key).copied() else { return true };
-        let wanted = self.turns.get_mut(&place).expect("it has a place");
-        let told =
-            Told { high_watermark: Offset(data.high_watermark), log_start: Offset(data.log_start_offset) };
-        let news =
+        let Some(position) = self.positions.get(&key).copied() else { return true };
+        let cached = self.order.get_mut(&position).expect("it has a place");
+        let offsets = SentOffsets {
+            high_watermark: Offset(data.high_watermark),
+            log_start: Offset(data.log_start_offset),
+        };
+        let must_send =
             data.error_code != 0 || data.diverging_epoch.epoch >= 0 || data.preferred_read_replica >= 0;
-        let changed = wanted.told != Some(told);
+        let changed = cached.last_sent != Some(offsets);
         // The first response after an error must include the partition.
-        wanted.told = Some(told).filter(|_| data.error_code == 0);
+        cached.last_sent = Some(offsets).filter(|_| data.error_code == 0);
         if data.records.is_empty() {
-            return news || changed;
+            return must_send || changed;
         }
-        let wanted = self.turns.remove(&place).expect("it has a place");
-        self.places.insert(key, self.next);
-        self.turns.insert(self.next, wanted);
+        let cached = self.order.remove(&position).expect("it has a place");
+        self.positions.insert(key, self.next);
+        self.order.insert(self.next, cached);
         self.next += 1;
         true
     }
@@ -162,20 +170,24 @@ impl Session {
 ///
 /// Errors apply to the whole request: FETCH_SESSION_ID_NOT_FOUND, INVALID_FETCH_SESSION_EPOCH,
 /// FETCH_SESSION_TOPIC_ID_ERROR.
-pub fn ask(
-    session: Option<Session>,
+pub fn resolve(
+    session: Option<FetchSession>,
     request: &mut FetchRequest,
     version: i16,
     id: i32,
-) -> Result<Ask, (ErrorCode, Option<Session>)> {
+) -> Result<ResolvedFetch, (ErrorCode, Option<FetchSession>)> {
     let by_id = version >= 13;
     let named = named(request);
     match request.session_epoch {
-        -1 => return Ok(Ask { partitions: named, keep: Keep::Nothing }),
+        -1 => return Ok(ResolvedFetch { partitions: named, session_action: SessionAction::Sessionless }),
         0 => {
             let begin = !named.is_empty() && named.len() <= PARTITIONS_MAX;
-            let keep = if begin { Keep::Begin(Session::begin(id, by_id, &named)) } else { Keep::Nothing };
-            return Ok(Ask { partitions: named, keep });
+            let session_action = if begin {
+                SessionAction::Create(FetchSession::begin(id, by_id, &named))
+            } else {
+                SessionAction::Sessionless
+            };
+            return Ok(ResolvedFetch { partitions: named, session_action });
         }
         _ => {}
     }
@@ -189,22 +201,22 @@ pub fn ask(
     if by_id != session.by_id {
         return Err((ErrorCode::FetchSessionTopicIdError, None));
     }
-    session.epoch = if session.epoch == i32::MAX { FIRST } else { session.epoch + 1 };
+    session.epoch = if session.epoch == i32::MAX { INITIAL_EPOCH } else { session.epoch + 1 };
     for (topic, partition) in named {
-        session.want(topic, partition);
+        session.upsert(topic, partition);
     }
     for forgotten in std::mem::take(&mut request.forgotten_topics_data) {
         let topic = TopicName { name: forgotten.topic.into(), id: forgotten.topic_id };
         for partition in forgotten.partitions {
-            session.forget(&topic, partition);
+            session.remove(&topic, partition);
         }
     }
-    let turns = session.turns.values();
-    let partitions = turns.map(|wanted| (wanted.topic.clone(), wanted.partition.clone())).collect();
+    let in_order = session.order.values();
+    let partitions = in_order.map(|cached| (cached.topic.clone(), cached.partition.clone())).collect();
     if session.is_empty() || session.len() > PARTITIONS_MAX {
-        return Ok(Ask { partitions, keep: Keep::Nothing });
+        return Ok(ResolvedFetch { partitions, session_action: SessionAction::Sessionless });
     }
-    Ok(Ask { partitions, keep: Keep::Continue(session) })
+    Ok(ResolvedFetch { partitions, session_action: SessionAction::Continue(session) })
 }
 
 /// The partitions that a request names. As in Kafka, the last entry of a repeated partition takes the place of the first.

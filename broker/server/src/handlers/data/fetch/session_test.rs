@@ -36,22 +36,22 @@ fn forgetting(mut request: FetchRequest, name: &str, partition: i32) -> FetchReq
     request
 }
 
-fn asked(ask: &Ask) -> Vec<(&str, i32, i64)> {
-    ask.partitions.iter().map(|(topic, at)| (&*topic.name, at.partition, at.fetch_offset)).collect()
+fn fetch_offsets(resolved: &ResolvedFetch) -> Vec<(&str, i32, i64)> {
+    resolved.partitions.iter().map(|(topic, at)| (&*topic.name, at.partition, at.fetch_offset)).collect()
 }
 
-fn begun() -> Session {
-    let ask = ask(None, &mut request(0, 0, &[("a", 0, 5), ("b", 1, 7)]), VERSION, 9).unwrap();
-    assert_eq!(asked(&ask), [("a", 0, 5), ("b", 1, 7)]);
-    match ask.keep {
-        Keep::Begin(session) => session,
+fn new_session() -> FetchSession {
+    let resolved = resolve(None, &mut request(0, 0, &[("a", 0, 5), ("b", 1, 7)]), VERSION, 9).unwrap();
+    assert_eq!(fetch_offsets(&resolved), [("a", 0, 5), ("b", 1, 7)]);
+    match resolved.session_action {
+        SessionAction::Create(session) => session,
         other => panic!("{other:?}"),
     }
 }
 
-fn continued(ask: Ask) -> Session {
-    match ask.keep {
-        Keep::Continue(session) => session,
+fn continued(resolved: ResolvedFetch) -> FetchSession {
+    match resolved.session_action {
+        SessionAction::Continue(session) => session,
         other => panic!("{other:?}"),
     }
 }
@@ -68,100 +68,114 @@ fn data(partition_index: i32, high_watermark: i64, records: &'static [u8]) -> Pa
 
 #[test]
 fn a_client_says_what_has_changed() {
-    let session = begun();
+    let session = new_session();
     assert_eq!((session.id(), session.len()), (9, 2));
-    let next = ask(Some(session), &mut request(9, 1, &[("a", 0, 6)]), VERSION, 0).unwrap();
-    assert_eq!(asked(&next), [("a", 0, 6), ("b", 1, 7)]);
+    let next = resolve(Some(session), &mut request(9, 1, &[("a", 0, 6)]), VERSION, 0).unwrap();
+    assert_eq!(fetch_offsets(&next), [("a", 0, 6), ("b", 1, 7)]);
     let next = forgetting(request(9, 2, &[("c", 0, 0)]), "a", 0);
-    let next = ask(Some(continued(ask_of(next, begun_at(2)))), &mut request(9, 3, &[]), VERSION, 0).unwrap();
-    assert_eq!(asked(&next), [("b", 1, 7), ("c", 0, 0)]);
+    let next = resolve(
+        Some(continued(resolve_with(next, session_at_epoch(2)))),
+        &mut request(9, 3, &[]),
+        VERSION,
+        0,
+    )
+    .unwrap();
+    assert_eq!(fetch_offsets(&next), [("b", 1, 7), ("c", 0, 0)]);
 }
 
 #[test]
 fn what_a_client_knows_of_leaders_epochs_is_kept() {
-    let epochs = |ask: &Ask| {
-        let epochs = ask.partitions.iter().map(|(_, at)| (at.current_leader_epoch, at.last_fetched_epoch));
+    let epochs = |resolved: &ResolvedFetch| {
+        let epochs =
+            resolved.partitions.iter().map(|(_, at)| (at.current_leader_epoch, at.last_fetched_epoch));
         epochs.collect::<Vec<_>>()
     };
-    let of = |session_epoch, known: i32| {
+    let request_with_epochs = |session_epoch, known: i32| {
         let mut request = request(9, session_epoch, &[("a", 0, 5)]);
         let partition = &mut request.topics[0].partitions[0];
         (partition.current_leader_epoch, partition.last_fetched_epoch) = (known, known - 1);
         request
     };
-    let named = ask_of(of(1, 4), begun());
+    let named = resolve_with(request_with_epochs(1, 4), new_session());
     assert_eq!(epochs(&named), [(4, 3), (-1, -1)]);
-    let unnamed = ask_of(request(9, 2, &[]), continued(named));
+    let unnamed = resolve_with(request(9, 2, &[]), continued(named));
     assert_eq!(epochs(&unnamed), [(4, 3), (-1, -1)], "KAFKA-9338");
-    assert_eq!(epochs(&ask_of(of(3, 6), continued(unnamed))), [(6, 5), (-1, -1)]);
+    assert_eq!(epochs(&resolve_with(request_with_epochs(3, 6), continued(unnamed))), [(6, 5), (-1, -1)]);
 }
 
 /// A session whose next request has this epoch.
-fn begun_at(epoch: i32) -> Session {
-    Session { epoch, ..begun() }
+fn session_at_epoch(epoch: i32) -> FetchSession {
+    FetchSession { epoch, ..new_session() }
 }
 
-fn ask_of(mut request: FetchRequest, session: Session) -> Ask {
-    ask(Some(session), &mut request, VERSION, 0).unwrap()
+fn resolve_with(mut request: FetchRequest, session: FetchSession) -> ResolvedFetch {
+    resolve(Some(session), &mut request, VERSION, 0).unwrap()
 }
 
 #[test]
 fn what_is_new_is_sent_and_whoever_got_records_is_last_in_line() {
-    let mut session = begun();
-    assert!(session.answered(&topic("a"), &data(0, 5, b"")), "nothing was told before");
-    assert!(!session.answered(&topic("a"), &data(0, 5, b"")));
-    assert!(session.answered(&topic("a"), &data(0, 6, b"")), "the watermark has moved");
+    let mut session = new_session();
+    assert!(session.record_response(&topic("a"), &data(0, 5, b"")), "nothing was told before");
+    assert!(!session.record_response(&topic("a"), &data(0, 5, b"")));
+    assert!(session.record_response(&topic("a"), &data(0, 6, b"")), "the watermark has moved");
     let moved = PartitionData { log_start_offset: 3, ..data(0, 6, b"") };
-    assert!(session.answered(&topic("a"), &moved), "the log's start has moved");
-    assert!(session.answered(&topic("a"), &PartitionData { error_code: 6, ..data(0, -1, b"") }));
-    assert!(session.answered(&topic("a"), &PartitionData { error_code: 6, ..data(0, -1, b"") }));
-    assert!(session.answered(&topic("a"), &moved), "the error is over");
+    assert!(session.record_response(&topic("a"), &moved), "the log's start has moved");
+    assert!(session.record_response(&topic("a"), &PartitionData { error_code: 6, ..data(0, -1, b"") }));
+    assert!(session.record_response(&topic("a"), &PartitionData { error_code: 6, ..data(0, -1, b"") }));
+    assert!(session.record_response(&topic("a"), &moved), "the error is over");
     let diverging_epoch = EpochEndOffset { epoch: 1, end_offset: 2 };
-    assert!(session.answered(&topic("a"), &PartitionData { diverging_epoch, ..moved.clone() }));
-    assert!(!session.answered(&topic("a"), &moved));
-    assert!(session.answered(&topic("a"), &PartitionData { log_start_offset: 3, ..data(0, 6, b"x") }));
-    let next = ask_of(request(9, 1, &[]), session);
-    assert_eq!(asked(&next), [("b", 1, 7), ("a", 0, 5)]);
+    assert!(session.record_response(&topic("a"), &PartitionData { diverging_epoch, ..moved.clone() }));
+    assert!(!session.record_response(&topic("a"), &moved));
+    assert!(session.record_response(&topic("a"), &PartitionData { log_start_offset: 3, ..data(0, 6, b"x") }));
+    let next = resolve_with(request(9, 1, &[]), session);
+    assert_eq!(fetch_offsets(&next), [("b", 1, 7), ("a", 0, 5)]);
 }
 
 /// A follower ignores the log start offset in a response with a diverging epoch. It fetches from another
 /// offset, and must receive the log start offset again.
 #[test]
 fn whoever_asks_from_another_place_is_told_what_it_was_told_before() {
-    let mut session = begun();
+    let mut session = new_session();
     let deleted = PartitionData { log_start_offset: 3, ..data(0, 5, b"") };
     let diverging_epoch = EpochEndOffset { epoch: 1, end_offset: 4 };
-    assert!(session.answered(&topic("a"), &PartitionData { diverging_epoch, ..deleted.clone() }));
-    let mut session = continued(ask_of(request(9, 1, &[("a", 0, 4)]), session));
-    assert!(session.answered(&topic("a"), &deleted));
-    assert!(!session.answered(&topic("a"), &deleted));
+    assert!(session.record_response(&topic("a"), &PartitionData { diverging_epoch, ..deleted.clone() }));
+    let mut session = continued(resolve_with(request(9, 1, &[("a", 0, 4)]), session));
+    assert!(session.record_response(&topic("a"), &deleted));
+    assert!(!session.record_response(&topic("a"), &deleted));
 }
 
 #[test]
 fn a_session_is_continued_where_it_is_and_in_turn() {
-    let refused = |session, id, epoch| {
-        let (code, kept) = ask(session, &mut request(id, epoch, &[]), VERSION, 0).unwrap_err();
+    let rejected = |session, id, epoch| {
+        let (code, kept) = resolve(session, &mut request(id, epoch, &[]), VERSION, 0).unwrap_err();
         (code, kept.is_some())
     };
-    assert_eq!(refused(None, 9, 1), (ErrorCode::FetchSessionIdNotFound, false));
-    assert_eq!(refused(Some(begun()), 8, 1), (ErrorCode::FetchSessionIdNotFound, true));
-    assert_eq!(refused(Some(begun()), 9, 2), (ErrorCode::InvalidFetchSessionEpoch, true));
-    let (code, _) = ask(Some(begun()), &mut request(9, 1, &[]), 13, 0).unwrap_err();
+    assert_eq!(rejected(None, 9, 1), (ErrorCode::FetchSessionIdNotFound, false));
+    assert_eq!(rejected(Some(new_session()), 8, 1), (ErrorCode::FetchSessionIdNotFound, true));
+    assert_eq!(rejected(Some(new_session()), 9, 2), (ErrorCode::InvalidFetchSessionEpoch, true));
+    let (code, _) = resolve(Some(new_session()), &mut request(9, 1, &[]), 13, 0).unwrap_err();
     assert_eq!(code, ErrorCode::FetchSessionTopicIdError);
-    let last = ask_of(request(9, i32::MAX, &[]), begun_at(i32::MAX));
-    assert_eq!(asked(&ask_of(request(9, 1, &[]), continued(last))).len(), 2, "epochs begin anew");
+    let last = resolve_with(request(9, i32::MAX, &[]), session_at_epoch(i32::MAX));
+    assert_eq!(
+        fetch_offsets(&resolve_with(request(9, 1, &[]), continued(last))).len(),
+        2,
+        "epochs begin anew"
+    );
 }
 
 #[test]
 fn a_session_ends_when_it_is_given_up_or_nothing_is_left_of_it() {
-    let given_up = ask_of(request(9, -1, &[("a", 0, 5)]), begun());
-    assert!(matches!(given_up.keep, Keep::Nothing));
-    assert_eq!(asked(&given_up), [("a", 0, 5)]);
+    let closed = resolve_with(request(9, -1, &[("a", 0, 5)]), new_session());
+    assert!(matches!(closed.session_action, SessionAction::Sessionless));
+    assert_eq!(fetch_offsets(&closed), [("a", 0, 5)]);
     let empty = forgetting(forgetting(request(9, 1, &[]), "a", 0), "b", 1);
-    assert!(matches!(ask_of(empty, begun()).keep, Keep::Nothing));
-    let another = ask_of(request(9, 0, &[("c", 0, 0)]), begun());
-    assert!(matches!(another.keep, Keep::Begin(session) if session.len() == 1));
-    assert!(matches!(ask(None, &mut request(0, 0, &[]), VERSION, 9).unwrap().keep, Keep::Nothing));
+    assert!(matches!(resolve_with(empty, new_session()).session_action, SessionAction::Sessionless));
+    let another = resolve_with(request(9, 0, &[("c", 0, 0)]), new_session());
+    assert!(matches!(another.session_action, SessionAction::Create(session) if session.len() == 1));
+    assert!(matches!(
+        resolve(None, &mut request(0, 0, &[]), VERSION, 9).unwrap().session_action,
+        SessionAction::Sessionless
+    ));
 }
 
 #[test]
@@ -176,6 +190,7 @@ fn a_name_is_kept_once_for_all_its_partitions() {
 #[test]
 fn the_last_entry_of_a_repeated_partition_takes_the_place_of_the_first() {
     let named = named(&mut request(0, -1, &[("a", 0, 5), ("b", 0, 6), ("a", 0, 7)]));
-    let offsets: Vec<_> = named.iter().map(|(topic, wanted)| (&*topic.name, wanted.fetch_offset)).collect();
+    let offsets: Vec<_> =
+        named.iter().map(|(topic, requested)| (&*topic.name, requested.fetch_offset)).collect();
     assert_eq!(offsets, [("a", 7), ("b", 6)]);
 }

@@ -5,9 +5,9 @@
 //! waits for the fsync of the connection's earlier acks=0 writes. It does not wait for followers.
 
 use crate::context::Context;
-use crate::shard::fetch::messages::Park;
+use crate::shard::fetch::messages::DelayFetch;
 use crate::shard::messages::Message;
-use crate::shard::purgatory::Line;
+use crate::shard::purgatory::WatchedOffset;
 use model::time::Duration;
 use model::{Instant, Offset, PartitionKey};
 use std::collections::BTreeMap;
@@ -41,8 +41,8 @@ impl OwnWrites {
             }
             let (wake, mut woken) = mpsc::channel(1);
             let beyond = vec![(partition, end.plus(-1))];
-            let park = Park { line: Line::Local, beyond, deadline: self.deadline, wake };
-            context.shards.send(context.shards.of(partition), Message::Park(park)).await;
+            let delayed = DelayFetch { watched: WatchedOffset::Local, beyond, deadline: self.deadline, wake };
+            context.shards.send(context.shards.shard_of(partition), Message::DelayFetch(delayed)).await;
             woken.recv().await;
         }
     }

@@ -4,9 +4,8 @@
 //! rejection also travels to the shard, which first checks that it is the leader, as Kafka does.
 
 use crate::context::Context;
-use crate::shard::error_codes;
-use crate::shard::messages::{ProducePart, Refused};
-use crate::shard::produce_rules;
+use crate::shard::messages::{AppendRejection, ProducePart};
+use crate::shard::{error_codes, produce_rules};
 use crate::support::decompression::SizeClass;
 use crate::support::request_memory::Reservation;
 use bytes::Bytes;
@@ -15,8 +14,8 @@ use model::config::{BrokerSettings, CompressionType};
 use model::{Offset, Timestamp, TopicId};
 use protocol::ErrorCode;
 use records::batch::{
-    BatchError, BatchHeader, Compression, ProduceRefusal, ProduceRules, Produced, Recompression, Rejection,
-    Rewrite, Validated, Validation, check_envelope,
+    BatchError, BatchHeader, Compression, ProduceRules, ProduceValidationError, Produced, Recompression,
+    Rejection, Rewrite, Validated, Validation, check_envelope,
 };
 use records::compression::CompressionError;
 use runtime::{YIELD_BYTES, yield_now};
@@ -81,18 +80,18 @@ impl<'a> Validator<'a> {
         // The shard rejects a malformed header.
         let sent = BatchHeader::parse(&part.batch).ok()?.compression();
         let (settings, overrides) = (self.context.request_settings(), self.image.overrides_of(topic));
-        let wanted = settings.compression(overrides);
-        let to = codec(wanted).unwrap_or(sent);
+        let requested = settings.compression(overrides);
+        let to = codec(requested).unwrap_or(sent);
         if sent == Compression::None && to == Compression::None {
             return None;
         }
-        let level = settings.compression_level(overrides, wanted);
+        let level = settings.compression_level(overrides, requested);
         let rules = ProduceRules { now: self.context.wall(), zstd: part.zstd, ..self.rules(topic) };
         // Boxed, to keep the future of an uncompressed request small.
         let checked = Box::pin(self.check(part, &rules, to, level)).await;
         let (header, slot) = match checked {
             Ok((header, slot)) => (Ok(header), slot),
-            Err(refused) => (Err(refused), None),
+            Err(rejected) => (Err(rejected), None),
         };
         part.validated = Some(header);
         slot
@@ -100,8 +99,13 @@ impl<'a> Validator<'a> {
 
     /// The error for data that is not exactly one batch in a format that the request's version allows. Kafka reports
     /// this error in preference to an invalid `acks`.
-    pub(super) fn framing_error(&mut self, topic: &Topic, batch: &Bytes, zstd: bool) -> Option<Refused> {
-        use ProduceRefusal::{Corrupt, Magic, MoreThanOneBatch, NoBatch, ZstdTooEarly};
+    pub(super) fn framing_error(
+        &mut self,
+        topic: &Topic,
+        batch: &Bytes,
+        zstd: bool,
+    ) -> Option<AppendRejection> {
+        use ProduceValidationError::{Corrupt, Magic, MoreThanOneBatch, NoBatch, ZstdTooEarly};
         let why = check_envelope(batch, &ProduceRules { zstd, ..self.rules(topic) }).err()?;
         matches!(
             why,
@@ -131,7 +135,7 @@ impl<'a> Validator<'a> {
         rules: &ProduceRules,
         to: Compression,
         level: Option<i32>,
-    ) -> Result<(BatchHeader, Option<SemaphorePermit<'a>>), Refused> {
+    ) -> Result<(BatchHeader, Option<SemaphorePermit<'a>>), AppendRejection> {
         if self.processed >= REQUEST_BYTES_MAX {
             let too_large = CompressionError::TooLarge { cap_bytes: REQUEST_BYTES_MAX };
             return Err(error_codes::rejected(BatchError::Compression(too_large).into()));
@@ -173,7 +177,7 @@ impl<'a> Validator<'a> {
         produced: &Produced,
         rules: &ProduceRules,
         faults_max: usize,
-    ) -> Result<(Validated, SizeClass), Refused> {
+    ) -> Result<(Validated, SizeClass), AppendRejection> {
         for class in SizeClass::ALL {
             if class != SizeClass::Small && !self.move_to_slow() {
                 return Err(ErrorCode::RequestTimedOut.into());
@@ -218,9 +222,9 @@ async fn recompress(
     max: usize,
 ) -> Result<Produced, Rejection> {
     let mut recompression = Recompression::with(source.header, &source.batch, rewrite, class.limits())?;
-    while !recompression.take_over(REWRITE_YIELD_BYTES)? {
+    while !recompression.step(REWRITE_YIELD_BYTES)? {
         if recompression.batch_len() > max {
-            return Err(ProduceRefusal::TooLarge { bytes: recompression.batch_len(), max }.into());
+            return Err(ProduceValidationError::TooLarge { bytes: recompression.batch_len(), max }.into());
         }
         yield_now().await;
     }
@@ -230,13 +234,13 @@ async fn recompress(
 fn is_too_large(rejection: &Rejection) -> bool {
     matches!(
         rejection.why,
-        ProduceRefusal::Corrupt(BatchError::Compression(CompressionError::TooLarge { .. }))
+        ProduceValidationError::Corrupt(BatchError::Compression(CompressionError::TooLarge { .. }))
     )
 }
 
 /// The codec that `compression.type` demands, or `None` for `producer`.
-fn codec(wanted: CompressionType) -> Option<Compression> {
-    match wanted {
+fn codec(requested: CompressionType) -> Option<Compression> {
+    match requested {
         CompressionType::Producer => None,
         CompressionType::Uncompressed => Some(Compression::None),
         CompressionType::Gzip => Some(Compression::Gzip),

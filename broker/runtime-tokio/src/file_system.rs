@@ -1,0 +1,78 @@
+//! Detects the type of a file system, and the durability and locking guarantees that depend on it.
+
+use crate::errno::uninterrupted;
+use rustix::fd::{AsFd, BorrowedFd};
+use rustix::fs::{major, minor};
+use std::path::Path;
+
+// File system magic numbers from `statfs(2)`.
+const EXT4: u64 = 0xef53;
+const XFS: u64 = 0x5846_5342;
+const BTRFS: u64 = 0x9123_683e;
+const NFS: u64 = 0x6969;
+const SMB: u64 = 0x517b;
+const SMB2: u64 = 0xfe53_4d42;
+const CIFS: u64 = 0xff53_4d42;
+
+/// The first Linux version whose `syncfs` reports writeback errors.
+const SYNCFS_REPORTS_ERRORS_SINCE: (u32, u32) = (5, 8);
+
+/// Whether `syncfs` reports all writeback errors. It does not before Linux 5.8, nor on stacked or user-space
+/// file systems (overlayfs, FUSE).
+pub(crate) fn syncfs_reports_errors(root: &impl AsFd) -> bool {
+    let release = rustix::system::uname();
+    let release = release.release().to_str().ok().and_then(version);
+    release.is_some_and(|release| release >= SYNCFS_REPORTS_ERRORS_SINCE) && is_local(root)
+}
+
+/// Makes all writes to the file system of `root` durable.
+pub(crate) fn sync_all(root: BorrowedFd<'_>) -> rustix::io::Result<()> {
+    uninterrupted(|| rustix::fs::syncfs(root))?;
+    if kind(&root) == Some(EXT4) && !has_journal(&root) {
+        // Without a journal, ext4 flushes the device cache before it writes the file lengths. The second call
+        // flushes those.
+        uninterrupted(|| rustix::fs::syncfs(root))?;
+    }
+    Ok(())
+}
+
+/// Whether the ext4 file system of `root` has a journal. Returns false if the kernel does not report it.
+fn has_journal(root: &impl AsFd) -> bool {
+    let Ok(device) = rustix::fs::fstat(root).map(|stat| stat.st_dev) else { return false };
+    let link = format!("/sys/dev/block/{}:{}", major(device), minor(device));
+    let Ok(device) = std::fs::read_link(link) else { return false };
+    let Some(name) = device.file_name() else { return false };
+    let task = std::fs::read_to_string(Path::new("/sys/fs/ext4").join(name).join("journal_task"));
+    task.is_ok_and(|task| is_journal_task(&task))
+}
+
+/// Whether the content of `journal_task` names a task: its ID, or 0 if it is in another PID namespace.
+fn is_journal_task(task: &str) -> bool {
+    task.trim().parse::<u32>().is_ok()
+}
+
+/// Whether the file system is on a local device and handled entirely by the kernel, without a network or
+/// another process.
+pub(crate) fn is_local(root: &impl AsFd) -> bool {
+    kind(root).is_some_and(|kind| [EXT4, XFS, BTRFS].contains(&kind))
+}
+
+/// Whether the file is on a network file system, whose server manages the locks.
+pub(crate) fn is_remote(file: &impl AsFd) -> bool {
+    kind(file).is_some_and(|kind| [NFS, SMB, SMB2, CIFS].contains(&kind))
+}
+
+fn kind(file: &impl AsFd) -> Option<u64> {
+    // On some architectures the field is signed and 32 bits wide.
+    rustix::fs::fstatfs(file).ok().map(|stat| stat.f_type as u64 & 0xffff_ffff)
+}
+
+/// The major and minor version of a kernel release, for example 6 and 1 for `6.1.0-13-amd64`.
+fn version(release: &str) -> Option<(u32, u32)> {
+    let mut numbers = release.split(|c: char| !c.is_ascii_digit()).map(str::parse);
+    Some((numbers.next()?.ok()?, numbers.next()?.ok()?))
+}
+
+#[cfg(test)]
+#[path = "file_system_test.rs"]
+mod tests;

@@ -1,0 +1,173 @@
+//! `runtime::Disk` and `runtime::File` of a simulated process.
+
+use super::call::DiskCall;
+use super::directory::Inode;
+use super::perform::{DiskRequest, DiskResponse, FileRef};
+use crate::runtime::Process;
+use ::runtime::{Disk, DiskError, DiskErrorKind, Entry, File, OpenMode};
+use bytes::Bytes;
+use std::path::Path;
+
+/// The disk of a simulated process's machine.
+#[derive(Clone)]
+pub struct SimDisk {
+    process: Process,
+}
+
+/// An open file of a simulated process.
+#[derive(Clone)]
+pub struct SimFile {
+    process: Process,
+    file: FileRef,
+    writable: bool,
+}
+
+/// A held lock. Released when dropped, or when its process dies.
+pub struct SimLock {
+    process: Process,
+    inode: Inode,
+    number: u64,
+}
+
+impl SimDisk {
+    pub(crate) fn new(process: Process) -> SimDisk {
+        SimDisk { process }
+    }
+
+    async fn execute(&self, request: DiskRequest) -> Result<(), DiskError> {
+        DiskCall::new(&self.process, request).await.map(DiskResponse::nothing)
+    }
+}
+
+impl Disk for SimDisk {
+    type File = SimFile;
+    type Lock = SimLock;
+
+    async fn open(&self, path: &Path, mode: OpenMode) -> Result<SimFile, DiskError> {
+        let request = DiskRequest::Open { path: path.to_owned(), mode };
+        match DiskCall::new(&self.process, request).await? {
+            DiskResponse::File(file) => {
+                Ok(SimFile { process: self.process.clone(), file, writable: mode != OpenMode::Read })
+            }
+            _ => unreachable!("an open gives a file"),
+        }
+    }
+
+    async fn lock(&self, path: &Path) -> Result<SimLock, DiskError> {
+        match DiskCall::new(&self.process, DiskRequest::Lock { path: path.to_owned() }).await? {
+            DiskResponse::Lock { inode, number } => {
+                Ok(SimLock { process: self.process.clone(), inode, number })
+            }
+            _ => unreachable!("a lock gives a lock"),
+        }
+    }
+
+    async fn create_dir(&self, path: &Path) -> Result<(), DiskError> {
+        self.execute(DiskRequest::CreateDir { path: path.to_owned() }).await
+    }
+
+    async fn list(&self, path: &Path) -> Result<Vec<Entry>, DiskError> {
+        match DiskCall::new(&self.process, DiskRequest::List { path: path.to_owned() }).await? {
+            DiskResponse::Entries(entries) => Ok(entries),
+            _ => unreachable!("a list gives entries"),
+        }
+    }
+
+    async fn rename(&self, from: &Path, to: &Path) -> Result<(), DiskError> {
+        self.execute(DiskRequest::Rename { from: from.to_owned(), to: to.to_owned() }).await
+    }
+
+    async fn remove_file(&self, path: &Path) -> Result<(), DiskError> {
+        self.execute(DiskRequest::RemoveFile { path: path.to_owned() }).await
+    }
+
+    async fn remove_dir(&self, path: &Path) -> Result<(), DiskError> {
+        self.execute(DiskRequest::RemoveDir { path: path.to_owned() }).await
+    }
+
+    async fn sync_dir(&self, path: &Path) -> Result<(), DiskError> {
+        self.execute(DiskRequest::SyncDir { path: path.to_owned(), below: None }).await
+    }
+
+    async fn sync_many(&self, files: Vec<SimFile>) -> Result<(), DiskError> {
+        let files = files.into_iter().map(|file| file.file).collect();
+        self.execute(DiskRequest::Sync { files, below: Vec::new() }).await
+    }
+
+    async fn sync_all(&self) -> bool {
+        let request = DiskRequest::SyncAll { below: Vec::new() };
+        matches!(DiskCall::new(&self.process, request).await, Ok(DiskResponse::All(true)))
+    }
+
+    async fn free(&self) -> Result<u64, DiskError> {
+        match DiskCall::new(&self.process, DiskRequest::Free).await? {
+            DiskResponse::Free(bytes) => Ok(bytes),
+            _ => unreachable!("free space is told in bytes"),
+        }
+    }
+}
+
+impl SimFile {
+    async fn execute(&self, request: DiskRequest) -> Result<(), DiskError> {
+        DiskCall::new(&self.process, request).await.map(DiskResponse::nothing)
+    }
+
+    fn writable(&self, op: &'static str) -> Result<(), DiskError> {
+        if self.writable {
+            return Ok(());
+        }
+        let detail = "opened for reading only".to_owned();
+        Err(DiskError { kind: DiskErrorKind::Io, op, path: self.file.path.to_path_buf(), detail })
+    }
+}
+
+impl File for SimFile {
+    async fn write_at(&self, offset: u64, parts: Vec<Bytes>) -> Result<(), DiskError> {
+        self.writable("write")?;
+        let max_bytes = parts.iter().map(|part| part.len() as u64).sum();
+        self.execute(DiskRequest::Write { file: self.file.clone(), offset, parts, max_bytes }).await
+    }
+
+    async fn read_at(&self, offset: u64, len: usize) -> Result<Bytes, DiskError> {
+        match DiskCall::new(&self.process, DiskRequest::Read { file: self.file.clone(), offset, len }).await?
+        {
+            DiskResponse::Data(data) => Ok(data),
+            _ => unreachable!("a read gives data"),
+        }
+    }
+
+    async fn len(&self) -> Result<u64, DiskError> {
+        match DiskCall::new(&self.process, DiskRequest::Len { file: self.file.clone() }).await? {
+            DiskResponse::Len(len) => Ok(len),
+            _ => unreachable!("a length is asked for"),
+        }
+    }
+
+    async fn modified(&self) -> Result<i64, DiskError> {
+        match DiskCall::new(&self.process, DiskRequest::Modified { file: self.file.clone() }).await? {
+            DiskResponse::Modified(at_ms) => Ok(at_ms),
+            _ => unreachable!("a time is asked for"),
+        }
+    }
+
+    async fn set_len(&self, len: u64) -> Result<(), DiskError> {
+        self.writable("set_len")?;
+        self.execute(DiskRequest::SetLen { file: self.file.clone(), len }).await
+    }
+
+    async fn sync(&self) -> Result<(), DiskError> {
+        self.execute(DiskRequest::Sync { files: vec![self.file.clone()], below: Vec::new() }).await
+    }
+}
+
+impl Drop for SimLock {
+    fn drop(&mut self) {
+        let mut state = self.process.shared.lock();
+        if state.is_alive(self.process.node, self.process.incarnation) {
+            let locks = &mut state.machine_mut(self.process.node).disk.locks;
+            if locks.get(&self.inode) == Some(&self.number) {
+                locks.remove(&self.inode);
+            }
+        }
+    }
+}

@@ -1,0 +1,314 @@
+//! Samples a scenario's faults: their kinds, counts, triggers and targets.
+
+use super::distribution::{PERCENT, Range, range};
+use super::fault::{Action, ClockFault, DiskFault, EventKind, Fault, LinkFault, Trigger};
+use crate::disk::{DiskOp, NextFailure};
+use crate::random::Stream;
+use serde::Deserialize;
+
+/// The distribution of one kind of fault.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct FaultDistribution {
+    /// Percentage of seeds that have this kind of fault.
+    #[serde(default = "always")]
+    on_percent: u32,
+    #[serde(default = "range::<1, 3>")]
+    count: Range,
+    action: ActionDistribution,
+    /// The events that may trigger it. If empty, it is triggered by time.
+    #[serde(default)]
+    events: Vec<EventKind>,
+    /// Percentage of these faults that wait for an event, if `events` is not empty.
+    #[serde(default = "half")]
+    event_percent: u32,
+    #[serde(default = "range::<1, 50>")]
+    nth: Range,
+    #[serde(default = "range::<0, 2000>")]
+    after_us: Range,
+    /// When it is injected, or starts counting events. By default, any time in the fault phase.
+    #[serde(default)]
+    from_ms: Option<Range>,
+    /// For an event trigger: counts the events of all brokers and targets the broker that emits the last one.
+    #[serde(default)]
+    whoever: bool,
+    /// Targets all brokers at once. An event trigger counts the events of one of them.
+    #[serde(default)]
+    everywhere: bool,
+    /// Targets all brokers, one after the other.
+    #[serde(default)]
+    in_turn: bool,
+    /// All faults of this kind target the same broker.
+    #[serde(default)]
+    always_the_same: bool,
+    /// The candidate targets.
+    #[serde(default)]
+    among: Among,
+    /// Faults that follow once this one has healed, each with its own event trigger.
+    #[serde(default)]
+    then: Vec<FaultDistribution>,
+    /// Faults that occur while this one is active, each with its own event trigger.
+    #[serde(default)]
+    meanwhile: Vec<FaultDistribution>,
+}
+
+/// A subset of the brokers.
+#[derive(Clone, Copy, Debug, Default, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Among {
+    #[default]
+    All,
+    /// Voters in the metadata quorum.
+    Voters,
+    /// Non-voters.
+    Observers,
+}
+
+fn always() -> u32 {
+    100
+}
+
+fn half() -> u32 {
+    50
+}
+
+#[derive(Clone, Debug, Deserialize)]
+#[serde(deny_unknown_fields, rename_all = "snake_case")]
+enum ActionDistribution {
+    Kill { down_ms: Range },
+    PowerLoss { down_ms: Range },
+    Wipe { down_ms: Range },
+    Stop { down_ms: Range },
+    Pause { for_ms: Range },
+    JumpAhead { ms: Range, for_ms: Range },
+    JumpBack { ms: Range, for_ms: Range },
+    RunFast { ppm: Range, for_ms: Range },
+    RunSlow { ppm: Range, for_ms: Range },
+    SyncErrors { ppm: Range, for_ms: Range },
+    WriteErrors { ppm: Range, for_ms: Range },
+    ReadErrors { ppm: Range, for_ms: Range },
+    Full { left_bytes: Range, for_ms: Range },
+    Slow { times: Range, for_ms: Range },
+    HungSync { for_ms: Range },
+    HungWrite { for_ms: Range },
+    Lie { for_ms: Range },
+    Rot { for_ms: Range },
+    Fail { op: DiskOp, path_contains: String, for_ms: Range },
+    Cut { for_ms: Range },
+    CutInbound { for_ms: Range },
+    CutOutbound { for_ms: Range },
+    Loss { ppm: Range, for_ms: Range },
+    Delay { ms: Range, for_ms: Range },
+    Reset {},
+    Forget {},
+    CutPeers { for_ms: Range },
+    CutPeersInbound { for_ms: Range },
+    CutPeersOutbound { for_ms: Range },
+    LosePeers { ppm: Range, for_ms: Range },
+    DelayPeers { ms: Range, for_ms: Range },
+    ResetPeers {},
+    BreakPeers { for_ms: Range },
+    ForgetPeers {},
+}
+
+/// Samples the target brokers of faults.
+pub(super) struct TargetSampler<'a> {
+    brokers: &'a [i32],
+    /// Number of leading `brokers` that are voters.
+    voters: usize,
+    stream: Stream,
+}
+
+impl<'a> TargetSampler<'a> {
+    pub(super) fn new(brokers: &'a [i32], voters: usize, stream: Stream) -> TargetSampler<'a> {
+        TargetSampler { brokers, voters, stream }
+    }
+
+    fn sample(&mut self, among: Among) -> i32 {
+        let from = match among {
+            Among::All => self.brokers,
+            Among::Voters => &self.brokers[..self.voters],
+            Among::Observers => &self.brokers[self.voters..],
+        };
+        *self.stream.pick(from).expect("a scenario has such a broker")
+    }
+}
+
+impl FaultDistribution {
+    /// Samples the faults of this kind. `name` is the prefix of their names.
+    pub(super) fn sample(
+        &self,
+        stream: &mut Stream,
+        name: &str,
+        mut targets: TargetSampler<'_>,
+        duration_ms: u64,
+        into: &mut Vec<Fault>,
+    ) {
+        if !stream.chance(self.on_percent * PERCENT) {
+            return;
+        }
+        let mut same = None;
+        for n in 0..self.count.sample(stream) {
+            let name = format!("{name}.{n}");
+            let sampled = targets.sample(self.among);
+            let broker = if self.always_the_same { *same.get_or_insert(sampled) } else { sampled };
+            let waits = !self.events.is_empty() && stream.chance(self.event_percent * PERCENT);
+            let from_ms = self.from_ms.unwrap_or(Range(0, duration_ms)).sample(stream);
+            let mut trigger = if waits { self.event_trigger(stream, from_ms) } else { Trigger::At(from_ms) };
+            let action = self.action.sample(stream);
+            if self.everywhere {
+                if let Trigger::Event { teller, .. } = &mut trigger {
+                    *teller = Some(broker);
+                }
+                let fault_on = |broker: &i32| Fault {
+                    name: format!("{name}.b{broker}"),
+                    broker: *broker,
+                    trigger: trigger.clone(),
+                    action: action.clone(),
+                };
+                into.extend(targets.brokers.iter().map(fault_on));
+                continue;
+            }
+            if self.in_turn {
+                let every_ms = duration_ms.saturating_sub(from_ms) / targets.brokers.len() as u64;
+                for (n, broker) in (0..).zip(targets.brokers) {
+                    let (name, trigger) = (format!("{name}.b{broker}"), Trigger::At(from_ms + n * every_ms));
+                    into.push(Fault { name, broker: *broker, trigger, action: self.action.sample(stream) });
+                }
+                continue;
+            }
+            into.push(Fault { name: name.clone(), broker, trigger, action });
+            self.sample_dependents(stream, &name, broker, into);
+        }
+    }
+
+    /// Rejects combinations of options in which one would be silently ignored.
+    pub(super) fn validate(&self) -> Result<(), String> {
+        if self.everywhere && self.whoever {
+            return Err("what strikes every broker does not strike `whoever` tells an event".into());
+        }
+        let mut others = self.then.iter().chain(&self.meanwhile).peekable();
+        if (self.everywhere || self.in_turn) && others.peek().is_some() {
+            return Err(
+                "what strikes every broker has no `then` and no `meanwhile`: whom would they strike?".into(),
+            );
+        }
+        others.try_for_each(|other| match other.everywhere || other.in_turn {
+            true => Err("what follows a fault strikes the same broker, not every one".into()),
+            false => other.validate(),
+        })
+    }
+
+    /// Samples the `then` and `meanwhile` faults of the fault `parent`.
+    fn sample_dependents(&self, stream: &mut Stream, parent: &str, broker: i32, into: &mut Vec<Fault>) {
+        let then = self.then.iter().map(|dependent| ("then", dependent));
+        let meanwhile = self.meanwhile.iter().map(|dependent| ("meanwhile", dependent));
+        for (n, (how, dependent)) in then.enumerate().chain(meanwhile.enumerate()) {
+            if stream.chance(dependent.on_percent * PERCENT) {
+                let name = format!("{parent}.{how}{n}");
+                let mut trigger = dependent.event_trigger(stream, 0);
+                if let Trigger::Event { since, during, .. } = &mut trigger {
+                    let waits_for = if how == "then" { since } else { during };
+                    *waits_for = Some(parent.to_string());
+                }
+                let action = dependent.action.sample(stream);
+                into.push(Fault { name: name.clone(), broker, trigger, action });
+                dependent.sample_dependents(stream, &name, broker, into);
+            }
+        }
+    }
+
+    fn event_trigger(&self, stream: &mut Stream, from_ms: u64) -> Trigger {
+        Trigger::Event {
+            since: None,
+            during: None,
+            from_ms,
+            whoever: self.whoever,
+            teller: None,
+            kind: stream.pick(&self.events).copied().unwrap_or(EventKind::Started),
+            nth: self.nth.sample_log(stream).max(1) as u32,
+            after_us: self.after_us.sample_log(stream),
+        }
+    }
+}
+
+impl ActionDistribution {
+    fn sample(&self, stream: &mut Stream) -> Action {
+        let mut log = |range: &Range| range.sample_log(stream);
+        match self {
+            ActionDistribution::Kill { down_ms } => Action::Kill { down_ms: log(down_ms) },
+            ActionDistribution::PowerLoss { down_ms } => Action::PowerLoss { down_ms: log(down_ms) },
+            ActionDistribution::Wipe { down_ms } => Action::Wipe { down_ms: log(down_ms) },
+            ActionDistribution::Stop { down_ms } => Action::Stop { down_ms: log(down_ms) },
+            ActionDistribution::Pause { for_ms } => Action::Pause { for_ms: log(for_ms) },
+            ActionDistribution::JumpAhead { ms, for_ms } => {
+                clock(ClockFault::Jump(log(ms) as i64), log(for_ms))
+            }
+            ActionDistribution::JumpBack { ms, for_ms } => {
+                clock(ClockFault::Jump(-(log(ms) as i64)), log(for_ms))
+            }
+            ActionDistribution::RunFast { ppm, for_ms } => {
+                clock(ClockFault::Drift(log(ppm) as i32), log(for_ms))
+            }
+            ActionDistribution::RunSlow { ppm, for_ms } => {
+                clock(ClockFault::Drift(-(log(ppm) as i32)), log(for_ms))
+            }
+            ActionDistribution::SyncErrors { ppm, for_ms } => {
+                disk(DiskFault::SyncErrors(log(ppm) as u32), log(for_ms))
+            }
+            ActionDistribution::WriteErrors { ppm, for_ms } => {
+                disk(DiskFault::WriteErrors(log(ppm) as u32), log(for_ms))
+            }
+            ActionDistribution::ReadErrors { ppm, for_ms } => {
+                disk(DiskFault::ReadErrors(log(ppm) as u32), log(for_ms))
+            }
+            ActionDistribution::Full { left_bytes, for_ms } => {
+                disk(DiskFault::Full(log(left_bytes)), log(for_ms))
+            }
+            ActionDistribution::Slow { times, for_ms } => {
+                disk(DiskFault::Slow(log(times) as u32), log(for_ms))
+            }
+            ActionDistribution::HungSync { for_ms } => disk(DiskFault::HungSync, log(for_ms)),
+            ActionDistribution::HungWrite { for_ms } => disk(DiskFault::HungWrite, log(for_ms)),
+            ActionDistribution::Lie { for_ms } => disk(DiskFault::Lies, log(for_ms)),
+            ActionDistribution::Rot { for_ms } => disk(DiskFault::Rots, log(for_ms)),
+            ActionDistribution::Fail { op, path_contains, for_ms } => {
+                let next = NextFailure { op: *op, path_contains: path_contains.clone() };
+                Action::Fail { next, for_ms: log(for_ms) }
+            }
+            ActionDistribution::Cut { for_ms } => link(LinkFault::Cut, log(for_ms)),
+            ActionDistribution::CutInbound { for_ms } => link(LinkFault::CutInbound, log(for_ms)),
+            ActionDistribution::CutOutbound { for_ms } => link(LinkFault::CutOutbound, log(for_ms)),
+            ActionDistribution::Loss { ppm, for_ms } => link(LinkFault::Loss(log(ppm) as u32), log(for_ms)),
+            ActionDistribution::Delay { ms, for_ms } => link(LinkFault::Delay(log(ms)), log(for_ms)),
+            ActionDistribution::Reset {} => link(LinkFault::Reset, 0),
+            ActionDistribution::Forget {} => link(LinkFault::Forget, 0),
+            ActionDistribution::CutPeers { for_ms } => peers(LinkFault::Cut, log(for_ms)),
+            ActionDistribution::CutPeersInbound { for_ms } => peers(LinkFault::CutInbound, log(for_ms)),
+            ActionDistribution::CutPeersOutbound { for_ms } => peers(LinkFault::CutOutbound, log(for_ms)),
+            ActionDistribution::LosePeers { ppm, for_ms } => {
+                peers(LinkFault::Loss(log(ppm) as u32), log(for_ms))
+            }
+            ActionDistribution::DelayPeers { ms, for_ms } => peers(LinkFault::Delay(log(ms)), log(for_ms)),
+            ActionDistribution::ResetPeers {} => peers(LinkFault::Reset, 0),
+            ActionDistribution::BreakPeers { for_ms } => peers(LinkFault::Breaks, log(for_ms)),
+            ActionDistribution::ForgetPeers {} => peers(LinkFault::Forget, 0),
+        }
+    }
+}
+
+fn clock(fault: ClockFault, for_ms: u64) -> Action {
+    Action::Clock { fault, for_ms }
+}
+
+fn disk(fault: DiskFault, for_ms: u64) -> Action {
+    Action::Disk { fault, for_ms }
+}
+
+fn link(fault: LinkFault, for_ms: u64) -> Action {
+    Action::Link { fault, for_ms }
+}
+
+fn peers(fault: LinkFault, for_ms: u64) -> Action {
+    Action::Peers { fault, for_ms }
+}

@@ -1,0 +1,301 @@
+//! Tests a log that is corrupt on one replica and intact on the others: which broker serves it, and that it
+//! is re-replicated.
+
+use crate::disk::{DiskOp, NextFailure, SimFile};
+use crate::retention::{Fixture, SMALL, run};
+use ::runtime::{Disk, DiskError, File, OpenMode, Runtime};
+use bytes::Bytes;
+use protocol::ErrorCode;
+use std::path::PathBuf;
+
+/// Two of the three replicas have to be in sync.
+const CONFIGS: &[(&str, &str)] = &[SMALL, ("min.insync.replicas", "2")];
+/// Seconds after which records are no longer read from the tail cache.
+const COLD_AFTER: u64 = 35;
+/// Seconds after which the recovery points have been checkpointed.
+const CHECKPOINTED_AFTER: u64 = 130;
+/// Seconds after which a restarted node is following.
+const FOLLOWS_AFTER: u64 = 5;
+/// Seconds after which a broker reports the same corrupt log to the controller again.
+const RETRY_AFTER: u64 = 15;
+/// Number of injected read failures, more than any retry limit.
+const TRIES: usize = 100;
+/// Number of unreadable logs that indicates a failing disk and not isolated bad sectors.
+const MANY: i32 = 12;
+
+impl Fixture {
+    /// The non-empty segments on a node's disk, in offset order.
+    fn segments(&self, node: usize) -> Vec<PathBuf> {
+        let live = self.nodes[node].disk().live();
+        let logs = live.files().filter(|(path, len)| {
+            path.starts_with("t-0") && path.extension() == Some("log".as_ref()) && *len > 0
+        });
+        logs.map(|(path, _)| path.to_owned()).collect()
+    }
+
+    /// Fetches from a node while its read of the first segment fails, and returns the error code.
+    async fn fetch_unreadable(&self, node: usize) -> ErrorCode {
+        self.nodes[node].disk().fail_next(unreadable(&self.first_segment(node)));
+        self.fetch_at(node, 0).await
+    }
+
+    fn first_segment(&self, node: usize) -> String {
+        self.segments(node)[0].to_string_lossy().into_owned()
+    }
+
+    /// Makes reads fail on a node for paths that contain this string.
+    fn fail_reads(&self, node: usize, path_contains: &str) {
+        (0..TRIES).for_each(|_| self.nodes[node].disk().fail_next(unreadable(path_contains)));
+    }
+
+    /// Undoes `fail_reads`.
+    fn restore_reads(&self, node: usize, path_contains: &str) {
+        (0..TRIES).for_each(|_| self.nodes[node].disk().cancel_failure(&unreadable(path_contains)));
+    }
+
+    /// Durably modifies a file on a node whose broker is stopped.
+    async fn modify_file<Fut>(
+        &self,
+        node: usize,
+        path: PathBuf,
+        change: impl FnOnce(SimFile) -> Fut + Send + 'static,
+    ) where
+        Fut: Future<Output = Result<(), DiskError>> + Send + 'static,
+    {
+        self.nodes[node].boot(move |runtime| async move {
+            let file = runtime.disk().open(&path, OpenMode::Write).await.unwrap();
+            change(file.clone()).await.unwrap();
+            file.sync().await.unwrap();
+        });
+        self.nodes[node].ended().await;
+    }
+
+    /// Cuts a node's power and removes its first segment.
+    async fn lose_first_segment(&self, node: usize) {
+        self.nodes[node].power_loss();
+        let first = self.segments(node).remove(0);
+        self.nodes[node].boot(|runtime| async move { runtime.disk().remove_file(&first).await.unwrap() });
+        self.nodes[node].ended().await;
+    }
+
+    /// Whether a node has quarantined a corrupt log.
+    fn has_quarantined_log(&self, node: usize) -> bool {
+        self.nodes[node].disk().live().dirs().any(|dir| dir.to_string_lossy().ends_with("-stray"))
+    }
+
+    /// Waits until a node has quarantined its log, and all replicas are in sync and readable from offset 0.
+    async fn wait_repaired(&self, node: usize) {
+        for _ in 0..60 {
+            if self.has_quarantined_log(node) && self.leader().await.1 == 3 {
+                for node in 0..3 {
+                    assert_eq!(self.fetch_at(node, 0).await, ErrorCode::None, "node {node}");
+                }
+                return;
+            }
+            self.seconds(1).await;
+        }
+        panic!("not mended after a minute");
+    }
+}
+
+/// A read that fails.
+fn unreadable(path_contains: &str) -> NextFailure {
+    NextFailure { op: DiskOp::Read, path_contains: path_contains.to_owned() }
+}
+
+/// Changes the last byte of a file.
+async fn invert_last(file: SimFile) -> Result<(), DiskError> {
+    let at = file.len().await? - 1;
+    let last = file.read_at(at, 1).await?[0];
+    file.write_at(at, vec![Bytes::from(vec![!last])]).await
+}
+
+#[test]
+fn a_leader_that_cannot_read_an_old_record_gives_way_and_copies_its_log_anew() {
+    run(60, CONFIGS, |fixture| async move {
+        fixture.in_sync(3).await;
+        fixture.produce(30, 1).await;
+        fixture.seconds(COLD_AFTER).await;
+        let (leader, _) = fixture.leader().await;
+        assert_eq!(fixture.fetch_unreadable(leader).await, ErrorCode::KafkaStorageError);
+        fixture.wait_repaired(leader).await;
+        assert_ne!(fixture.leader().await.0, leader);
+        assert_eq!((0..3).filter(|node| fixture.has_quarantined_log(*node)).count(), 1);
+        fixture.produce(1, 1).await;
+    });
+}
+
+#[test]
+fn a_damaged_log_is_kept_while_too_few_others_are_in_sync() {
+    run(61, CONFIGS, |fixture| async move {
+        fixture.in_sync(3).await;
+        fixture.produce(30, 1).await;
+        fixture.seconds(COLD_AFTER).await;
+        let (leader, _) = fixture.leader().await;
+        let stopped = if leader == 2 { 1 } else { 2 };
+        fixture.nodes[stopped].kill();
+        fixture.in_sync(2).await;
+        assert_eq!(fixture.fetch_unreadable(leader).await, ErrorCode::KafkaStorageError);
+        fixture.seconds(RETRY_AFTER).await;
+        assert_eq!((fixture.leader().await, fixture.has_quarantined_log(leader)), ((leader, 2), false));
+        fixture.boot(stopped);
+        fixture.in_sync(3).await;
+        assert_eq!(fixture.fetch_unreadable(leader).await, ErrorCode::KafkaStorageError);
+        fixture.wait_repaired(leader).await;
+    });
+}
+
+#[test]
+fn a_follower_with_a_record_that_has_rotted_copies_its_log_anew() {
+    run(62, CONFIGS, |fixture| async move {
+        fixture.in_sync(3).await;
+        fixture.produce(30, 1).await;
+        fixture.seconds(CHECKPOINTED_AFTER).await;
+        let follower = if fixture.leader().await.0 == 2 { 1 } else { 2 };
+        fixture.nodes[follower].kill();
+        let first = fixture.segments(follower).remove(0);
+        fixture.modify_file(follower, first, invert_last).await;
+        fixture.boot(follower);
+        // The follower may still be listed in the ISR just after it boots.
+        fixture.seconds(FOLLOWS_AFTER).await;
+        fixture.in_sync(3).await;
+        // The last of the five records in the first segment.
+        assert_eq!(fixture.fetch_at(follower, 4).await, ErrorCode::KafkaStorageError);
+        fixture.wait_repaired(follower).await;
+        assert_eq!(fixture.fetch_at(follower, 4).await, ErrorCode::None);
+    });
+}
+
+#[test]
+fn a_broker_starts_though_one_of_its_logs_has_lost_its_end() {
+    run(63, CONFIGS, |fixture| async move {
+        fixture.in_sync(3).await;
+        fixture.produce(30, 1).await;
+        fixture.seconds(CHECKPOINTED_AFTER).await;
+        let follower = if fixture.leader().await.0 == 2 { 1 } else { 2 };
+        fixture.nodes[follower].kill();
+        let last = fixture.segments(follower).pop().unwrap();
+        fixture.modify_file(follower, last, |file| async move { file.set_len(0).await }).await;
+        fixture.boot(follower);
+        fixture.wait_repaired(follower).await;
+    });
+}
+
+#[test]
+fn a_follower_that_has_lost_the_beginning_of_its_log_copies_it_anew() {
+    run(64, CONFIGS, |fixture| async move {
+        fixture.in_sync(3).await;
+        fixture.produce(30, 1).await;
+        let follower = if fixture.leader().await.0 == 2 { 1 } else { 2 };
+        fixture.lose_first_segment(follower).await;
+        fixture.boot(follower);
+        fixture.wait_repaired(follower).await;
+    });
+}
+
+/// There is no produce or fetch in between that could detect the loss again.
+#[test]
+fn a_lost_beginning_is_remembered_until_the_replica_can_be_spared() {
+    for clean_shutdown in [false, true] {
+        run(64, CONFIGS, move |fixture| async move {
+            fixture.in_sync(3).await;
+            fixture.produce(30, 1).await;
+            let (leader, _) = fixture.leader().await;
+            let stopped = if leader == 2 { 1 } else { 2 };
+            let follower = 3 - leader - stopped;
+            fixture.nodes[stopped].kill();
+            fixture.in_sync(2).await;
+            fixture.lose_first_segment(follower).await;
+            fixture.boot_for(follower, clean_shutdown.then_some(CHECKPOINTED_AFTER));
+            if clean_shutdown {
+                fixture.nodes[follower].ended().await;
+            } else {
+                fixture.seconds(CHECKPOINTED_AFTER).await;
+                fixture.nodes[follower].kill();
+            }
+            fixture.boot(follower);
+            fixture.seconds(2 * RETRY_AFTER).await;
+            assert_eq!((fixture.leader().await.0, fixture.has_quarantined_log(follower)), (leader, false));
+            fixture.boot(stopped);
+            fixture.wait_repaired(follower).await;
+        });
+    }
+}
+
+/// All replicas are complete except for the corrupt record. The old leader must not truncate there, and no
+/// follower may truncate to match it.
+#[test]
+fn a_killed_leader_does_not_lead_again_without_what_has_rotted() {
+    run(64, CONFIGS, |fixture| async move {
+        fixture.in_sync(3).await;
+        fixture.produce(30, 1).await;
+        let (leader, _) = fixture.leader().await;
+        (0..3).for_each(|node| fixture.nodes[node].kill());
+        let first = fixture.segments(leader).remove(0);
+        fixture.modify_file(leader, first, invert_last).await;
+        (0..3).for_each(|node| fixture.boot(node));
+        fixture.wait_repaired(leader).await;
+        assert_eq!(fixture.fetch_at(fixture.leader().await.0, 29).await, ErrorCode::None);
+    });
+}
+
+#[test]
+fn a_broker_starts_though_one_of_its_logs_cannot_be_read() {
+    run(65, CONFIGS, |fixture| async move {
+        fixture.in_sync(3).await;
+        fixture.produce(30, 1).await;
+        let follower = if fixture.leader().await.0 == 2 { 1 } else { 2 };
+        fixture.nodes[follower].kill();
+        let first = fixture.first_segment(follower);
+        fixture.fail_reads(follower, &first);
+        fixture.boot(follower);
+        for _ in 0..60 {
+            if fixture.has_quarantined_log(follower) {
+                break;
+            }
+            fixture.seconds(1).await;
+        }
+        // The new replica has a segment with the same name.
+        fixture.restore_reads(follower, &first);
+        fixture.wait_repaired(follower).await;
+    });
+}
+
+#[test]
+fn a_log_that_the_disk_gives_back_after_all_is_kept() {
+    run(66, CONFIGS, |fixture| async move {
+        fixture.in_sync(3).await;
+        fixture.produce(30, 1).await;
+        let follower = if fixture.leader().await.0 == 2 { 1 } else { 2 };
+        fixture.nodes[follower].kill();
+        fixture.nodes[follower].disk().fail_next(unreadable(&fixture.first_segment(follower)));
+        fixture.boot(follower);
+        fixture.in_sync(3).await;
+        fixture.seconds(RETRY_AFTER).await;
+        assert!(!fixture.has_quarantined_log(follower));
+        assert_eq!(fixture.fetch_at(follower, 0).await, ErrorCode::None);
+    });
+}
+
+/// Re-replicating to a failing disk would be pointless.
+#[test]
+fn a_broker_that_cannot_read_many_of_its_logs_ends_and_gives_none_up() {
+    run(67, CONFIGS, |fixture| async move {
+        fixture.create("many", MANY, &[]).await;
+        fixture.in_sync(3).await;
+        fixture.seconds(2).await;
+        fixture.nodes[2].kill();
+        let dirs: Vec<String> = (0..MANY).map(|index| format!("many-{index}/")).collect();
+        dirs.iter().for_each(|dir| fixture.fail_reads(2, dir));
+        fixture.boot(2);
+        tokio::select! { biased;
+            () = fixture.nodes[2].ended() => {}
+            () = fixture.seconds(60) => panic!("it goes on"),
+        }
+        dirs.iter().for_each(|dir| fixture.restore_reads(2, dir));
+        assert!(!fixture.has_quarantined_log(2));
+        fixture.boot(2);
+        fixture.in_sync(3).await;
+        assert!(!fixture.has_quarantined_log(2));
+    });
+}

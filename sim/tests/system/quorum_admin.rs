@@ -1,0 +1,48 @@
+//! Tests DescribeQuorum and UpdateFeatures at every version.
+
+use crate::retention::run;
+use ::runtime::Runtime;
+use model::time::Duration;
+use protocol::messages::describe_quorum::{
+    DescribeQuorumRequest, RequestedPartitionData, RequestedTopicData,
+};
+use protocol::messages::update_features::{FeatureUpdateKey, UpdateFeaturesRequest};
+
+#[test]
+fn the_quorum_is_described_in_every_version() {
+    run(40, &[], |fixture| async move {
+        fixture.in_sync(3).await;
+        let partitions = vec![RequestedPartitionData { partition_index: 0 }];
+        let topic = RequestedTopicData { topic_name: "__cluster_metadata".to_owned(), partitions };
+        let request = DescribeQuorumRequest { topics: vec![topic] };
+        for version in 0..=2 {
+            let soon = fixture.client.now() + Duration::from_secs(60);
+            let response = fixture.connect(1).await.call(version, &request, soon).await.unwrap();
+            let partition = &response.topics[0].partitions[0];
+            let actual = (partition.leader_id, partition.current_voters.len(), partition.observers.len());
+            assert_eq!((response.error_code, actual), (0, (1, 1, 2)), "version {version}");
+        }
+    });
+}
+
+/// The request goes to a broker that must forward it to the controller.
+#[test]
+fn a_feature_goes_down_and_up_in_every_version() {
+    run(41, &[], |fixture| async move {
+        fixture.in_sync(3).await;
+        for (version, level) in [(0, 0), (0, 1), (1, 0), (1, 1), (2, 0), (2, 1)] {
+            let update = FeatureUpdateKey {
+                feature: "eligible.leader.replicas.version".to_owned(),
+                max_version_level: level,
+                allow_downgrade: version == 0 && level == 0,
+                upgrade_type: if version > 0 && level == 0 { 2 } else { 1 },
+            };
+            let request = UpdateFeaturesRequest { feature_updates: vec![update], ..Default::default() };
+            let soon = fixture.client.now() + Duration::from_secs(60);
+            let response = fixture.connect(1).await.call(version, &request, soon).await.unwrap();
+            let actual = (response.error_code, response.error_message, response.results.len());
+            assert_eq!(actual, (0, None, usize::from(version < 2)), "version {version}, level {level}");
+        }
+        fixture.in_sync(3).await;
+    });
+}

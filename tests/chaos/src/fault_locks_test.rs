@@ -1,0 +1,17 @@
+//! Tests that a node stays locked until its guard is dropped.
+
+use super::*;
+
+#[test]
+fn a_node_is_had_by_one_at_a_time() {
+    let locks = FaultLocks::default();
+    let first = locks.lock_first_free([2, 3].into_iter());
+    assert_eq!(first.node, 2);
+    assert!(locks.try_lock_node(2).is_none());
+    assert!(locks.is_locked(2), "whoever asked in vain has changed nothing");
+    let second = locks.lock_first_free([2, 3].into_iter());
+    assert_eq!(second.node, 3);
+    drop(first);
+    assert!(!locks.is_locked(2) && locks.is_locked(3));
+    assert!(locks.try_lock_node(2).is_some_and(|guard| guard.node == 2));
+}

@@ -1,0 +1,16 @@
+//! Tests that a background job runs at low priority and reports its exit status.
+
+use super::*;
+
+fn shell(script: &str) -> Outcome {
+    std::fs::create_dir_all(cargo::target_dir()).unwrap();
+    let mut command = Command::new("sh");
+    command.args(["-c", script]);
+    BackgroundJob::start(&command)?.wait()
+}
+
+#[test]
+fn it_ends_as_the_program_does() {
+    assert_eq!(shell("test $(nice) = 19"), Ok(()));
+    assert_eq!(shell("exit 3"), Err("it ended with exit status: 3".to_string()));
+}
